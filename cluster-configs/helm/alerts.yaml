@@ -140,9 +140,40 @@ groups:
           summary: "Holders of {{ $value | humanize }} locks of cluster {{ $labels.cluster }} did not renew their sessions in time."
           runbook: docs/operate/troubleshooting.md#lockkeeperlockslost
       - alert: LockkeeperLongWait
-        expr: max by (cluster) (lockkeeper_longest_wait_seconds) > 600
+        expr: max by (cluster) (lockkeeper_longest_lock_wait_seconds) > 600
         labels:
           severity: info
         annotations:
           summary: "A request of cluster {{ $labels.cluster }} has waited for {{ $value | humanizeDuration }}."
           runbook: docs/operate/troubleshooting.md#lockkeeperlongwait
+      - alert: LockkeeperLongHold
+        expr: max by (cluster) (lockkeeper_longest_blocking_hold_seconds) > 3600
+        labels:
+          severity: info
+        annotations:
+          summary: "A lock of cluster {{ $labels.cluster }} keeps others out, and has been held for {{ $value | humanizeDuration }}."
+          runbook: docs/operate/troubleshooting.md#lockkeeperlonghold
+      - alert: LockkeeperLeaderlessElection
+        expr: max by (cluster) (lockkeeper_leaderless_elections) > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $value }} elections of cluster {{ $labels.cluster }} have candidates, but no leader."
+          runbook: docs/operate/troubleshooting.md#lockkeeperleaderlesselection
+      - alert: LockkeeperUnknownOutcome
+        expr: max by (cluster) (lockkeeper_unknown_keys) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The outcome of {{ $value }} keys of cluster {{ $labels.cluster }} is unknown."
+          runbook: docs/operate/troubleshooting.md#lockkeeperunknownoutcome
+      - alert: LockkeeperLongSuspension
+        expr: max by (cluster) (lockkeeper_suspended_names) > 0
+        for: 1h
+        labels:
+          severity: info
+        annotations:
+          summary: "{{ $value }} names of cluster {{ $labels.cluster }} are suspended."
+          runbook: docs/operate/troubleshooting.md#lockkeeperlongsuspension

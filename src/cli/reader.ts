@@ -1,15 +1,29 @@
 import { createConnector } from '../client/connector.js'
+import { RefusedError } from '../client/errors.js'
+import type { NameInfo } from '../client/reading/info.js'
 import { Reader } from '../client/reading/reads.js'
 import { Watcher } from '../client/reading/watcher.js'
 import { Route } from '../client/session/route.js'
 import { systemClock } from '../platform/clock.js'
 import { random } from '../platform/random.js'
+import { type ExaminedName, examined } from './printing/unknown-keys.js'
 
 const TIMEOUT_MS = 5_000
 
 export interface Readers {
   readonly reader: Reader
   readonly watcher: Watcher
+}
+
+/** A name that this client may not read counts as absent, so a key that it cannot check is shown as unknown. */
+export function examine(reader: Reader, state: NameInfo): Promise<ExaminedName> {
+  return examined(state, (name) =>
+    reader.get(name).catch((error: unknown) => {
+      if (error instanceof RefusedError && ['PERMISSION_DENIED', 'INVALID', 'LIMIT'].includes(error.code))
+        return undefined
+      throw error
+    }),
+  )
 }
 
 /** Reads without a session, which writes nothing to the log. Rejects as the client does. */

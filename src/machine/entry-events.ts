@@ -10,6 +10,7 @@ export class EntryEvents {
   #events: MachineEvent[] = []
   #changes: NameChange[] = []
   #otherNames: string[] = []
+  #refusedNames: string[] = []
 
   get events(): readonly MachineEvent[] {
     return this.#events
@@ -23,7 +24,12 @@ export class EntryEvents {
     return this.#otherNames
   }
 
+  get refusedNames(): readonly string[] {
+    return this.#refusedNames
+  }
+
   beginEntry(): void {
+    this.#refusedNames = []
     this.#otherNames = []
     this.#events = []
     this.#changes = []
@@ -41,6 +47,11 @@ export class EntryEvents {
   /** An attribute of the name has begun or ended, perhaps without a change of any claim. */
   noteAttribute(name: string): void {
     this.#otherNames.push(name)
+  }
+
+  /** A claim that may not wait was refused these names. */
+  noteRefusal(names: readonly string[]): void {
+    this.#refusedNames.push(...names)
   }
 
   /** One for each name of the claim. */

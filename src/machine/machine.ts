@@ -69,6 +69,8 @@ export interface EntryResult {
   readonly changes: readonly NameChange[]
   /** Names whose suspension has begun, or whose cooldown, suspension or stored result has ended. */
   readonly otherNames: readonly string[]
+  /** Names that were not free for a claim that may not wait. */
+  readonly refusedNames: readonly string[]
 }
 
 const CLOSED: CommandReply = { kind: 'closed' }
@@ -193,9 +195,9 @@ export class Machine {
     this.#entryEvents.beginEntry()
     this.#backlog.beginEntry()
     const replies = entry.commands.map((command) => this.#perform(command))
-    const { events, changes, otherNames } = this.#entryEvents
+    const { events, changes, otherNames, refusedNames } = this.#entryEvents
     this.#digestStep(replies, events)
-    return { replies, events, changes, otherNames }
+    return { replies, events, changes, otherNames, refusedNames }
   }
 
   /**

@@ -40,6 +40,7 @@ export interface ReadonlyMachine
   readonly revocations: Readonly<Pick<Machine['revocations'], 'all' | 'has' | 'revision'>>
   readonly resultQuota: Pick<Machine['resultQuota'], 'count' | 'quotaBytes' | 'usedBytes'>
   readonly interventions: Pick<Machine['interventions'], 'all' | 'of'>
+  readonly nameAttributes: { readonly counts: Readonly<Machine['nameAttributes']['counts']> }
   readonly founding: Readonly<Pick<Machine['founding'], 'earliestMs' | 'id' | 'isAwaited'>>
 }
 
@@ -71,15 +72,30 @@ export interface ReadonlySession
 interface ReadonlyClaims {
   readonly size: number
   readonly waits: { readonly count: number; readonly oldestSince: number | undefined }
+  readonly lockWaits: ReadonlyClaims['waits']
   readonly nextToken: Token
-  readonly queues: { readonly size: number; get(name: string): ReadonlyQueue | undefined }
+  readonly queues: {
+    readonly size: number
+    readonly names: { from(first: string): Iterable<string> }
+    get(name: string): ReadonlyQueue | undefined
+  }
   get(id: number): ReadonlyClaim | undefined
   withToken(token: Token): ReadonlyClaim | undefined
 }
 
 interface ReadonlyQueue {
-  readonly waiting: { readonly count: number }
-  readonly granted: { readonly last: { readonly claim: { readonly since: number } } | undefined }
+  readonly waiting: ReadonlyClaimList
+  readonly granted: ReadonlyClaimList
+  readonly cooldown: object | undefined
+  readonly storedResult: { readonly data: string; readonly token: Token } | undefined
 }
 
-type ReadonlyClaim = Readonly<Pick<Claim, 'data' | 'mode' | 'names' | 'options' | 'session' | 'token'>>
+interface ReadonlyClaimList {
+  readonly count: number
+  readonly first: { readonly claim: ReadonlyClaim } | undefined
+  readonly last: { readonly claim: ReadonlyClaim } | undefined
+}
+
+type ReadonlyClaim = Readonly<
+  Pick<Claim, 'data' | 'id' | 'keyed' | 'since' | 'mode' | 'names' | 'options' | 'session' | 'token'>
+>

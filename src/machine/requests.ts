@@ -221,7 +221,10 @@ export class Requests {
    * the names already.
    */
   #checkWait(session: Session, claim: Claim, { waitMs }: Acquire, isWaiting: boolean): Refused | undefined {
-    if (waitMs === 0 && isWaiting) return refusals.NOT_FREE
+    if (waitMs === 0 && isWaiting) {
+      this.#lifecycle.entryEvents.noteRefusal(claim.names)
+      return refusals.NOT_FREE
+    }
     if (claim.options.steal) return undefined
     const { waiters } = this.#quotaOf(session)
     if (isWaiting && waiters > 0 && session.usage.waiters > waiters)

@@ -39,6 +39,7 @@ export interface AppliedEntry {
   readonly changes: readonly NameChange[]
   /** See `EntryResult`. */
   readonly otherNames: readonly string[]
+  readonly refusedNames: readonly string[]
   /** To decode and apply it, on this node. */
   readonly tookMs: number
 }
@@ -203,7 +204,7 @@ export class Applier {
     const commands = commandsOf(batches, this.#machine.level, ({ origin }, op) =>
       this.#handlers.onForbidden(origin, op),
     )
-    const { replies, events, changes, otherNames } = this.#machine.apply({ at, commands })
+    const { replies, events, changes, otherNames, refusedNames } = this.#machine.apply({ at, commands })
     this.#divergence.onApplied(index, before, at, this.#machine.digest)
     this.#appliedAtMs = this.#clock.nowMs()
     let start = 0
@@ -218,6 +219,7 @@ export class Applier {
       events,
       changes,
       otherNames,
+      refusedNames,
       tookMs: this.#appliedAtMs - beganMs,
     })
     return replies.length

@@ -32,6 +32,7 @@ import { AppliedLog } from './metrics/applied-log.js'
 import { NodeMetrics } from './metrics/node-metrics.js'
 import type { ClientServing, NodePorts, NodeSettings } from './node-inputs.js'
 import { isFitToLead } from './readiness.js'
+import { watchForStalledDisk } from './stalled-disk.js'
 
 /** Clients move to a new leader within 50 ms, unless they have moved often recently. */
 const DRAIN_MS = 500
@@ -82,6 +83,7 @@ export interface NodeParts extends Consensus, MemberParts {
 /** How a node starts and stops, and which part handles what the replica and the peers report. */
 export class Node {
   readonly #ports: NodePorts
+  #stopDiskWatch = (): void => undefined
   #stopDirectoryCheck: () => void = () => undefined
 
   constructor(
@@ -96,6 +98,7 @@ export class Node {
     const { replica, proposals, attachments, reserves, reconciler, fencing, api } = this.parts
     const { clock, directoryCheck, heap, transport } = this.#ports
     this.#stopDirectoryCheck = directoryCheck.watch(clock, (error) => fail(this.#ports, error))
+    this.#stopDiskWatch = watchForStalledDisk(clock, replica, this.#ports.logger)
     heap.start(
       () => replica.machine.heldBytes + proposals.heldBytes + attachments.heldBytes,
       () => replica.machine.sessions.promisedBytes,
@@ -143,6 +146,7 @@ export class Node {
 
   #stopGauges(): void {
     this.#stopDirectoryCheck()
+    this.#stopDiskWatch()
     this.#ports.heap.stop()
     this.parts.reserves.stop()
   }
@@ -161,7 +165,10 @@ export class Node {
         servedClients.onApplied()
         reconciler.onApplied()
         // Entries that an earlier process has applied are not news.
-        if (applied.index <= lastIndexAtStart) return appliedLog.skip()
+        if (applied.index <= lastIndexAtStart) {
+          metrics.onReplayed()
+          return appliedLog.skip()
+        }
         metrics.onApplied(applied)
         appliedLog.onApplied(applied)
       },

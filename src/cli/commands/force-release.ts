@@ -1,11 +1,12 @@
 import type { Command } from 'commander'
-import { LockkeeperError } from '../../client/index.js'
+import { LockkeeperError, type NameInfo } from '../../client/index.js'
 import { CliError, EXIT } from '../exit-codes.js'
 import { isPartlyHidden } from '../hidden-names.js'
 import { addressesOf, connectOption, type HolderFlags, noteOption, tokenOption } from '../options.js'
 import { validName } from '../parsers.js'
 import { formatCount } from '../printing/count.js'
 import { exitCodesOfConnecting } from '../printing/help.js'
+import { cooldownRemedy, unavailability } from '../printing/name.js'
 import { printError, printEscaped } from '../printing/print.js'
 import { withReaders } from '../reader.js'
 import { Interventions } from '../running/interventions.js'
@@ -43,11 +44,13 @@ export function addForceRelease(program: Command): void {
         const { count } = await interventions.perform('forceRelease', { name: each, token, note })
         printEscaped(`Took "${each}" from ${formatCount(count, 'holder')}.`)
       }
-      if (!prefix) return await release(name)
+      if (!prefix) return await release(name).catch((error) => explainNotHeld(error, name, addressesOf(self)))
       await withReaders(addressesOf(self), async ({ reader }) => {
         const isPartial = await isPartlyHidden(reader, name)
         let found = false
-        for await (const { name: each, holderCount } of reader.list(name, 0)) {
+        for await (const state of reader.list(name, 0)) {
+          const { name: each, holderCount } = state
+          if (holderCount === 0 && unavailability(state) !== undefined) printError(stillClosedText(state))
           if (holderCount === 0) continue
           found = true
           await release(each).catch(ignoreReleased)
@@ -58,6 +61,20 @@ export function addForceRelease(program: Command): void {
         if (!found) throw new CliError(EXIT.tempFail, `nobody holds a lock whose name begins with "${name}"`)
       })
     })
+}
+
+/** Nobody holds the name, but it may not be free either. A client that may not read it gets the error as it is. */
+async function explainNotHeld(error: unknown, name: string, addresses: readonly string[]): Promise<never> {
+  if (!(error instanceof LockkeeperError) || error.code !== 'NOT_HELD') throw error
+  const state = await withReaders(addresses, ({ reader }) => reader.get(name)).catch(() => undefined)
+  if (state === undefined || state.holderCount > 0 || unavailability(state) === undefined) throw error
+  throw new CliError(EXIT.tempFail, stillClosedText(state))
+}
+
+function stillClosedText(state: NameInfo): string {
+  const remedy =
+    state.suspension === undefined ? cooldownRemedy(state.name) : 'Run "lockkeeper resume" to end that'
+  return `nobody holds "${state.name}", so it was not changed; it is ${unavailability(state)}. ${remedy}`
 }
 
 /** It may have been released since it was listed. */

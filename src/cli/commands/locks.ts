@@ -1,5 +1,6 @@
 import type { Command } from 'commander'
 import type { ClaimInfo, NameInfo } from '../../client/index.js'
+import type { Reader } from '../../client/reading/reads.js'
 import { isPartlyHidden } from '../hidden-names.js'
 import { addressesOf, connectOption, type JsonFlag, jsonOption } from '../options.js'
 import { modeText, ownerText } from '../printing/claims.js'
@@ -11,12 +12,14 @@ import { noLocksText } from '../printing/no-locks.js'
 import { printError } from '../printing/print.js'
 import { type Column, renderTable } from '../printing/table.js'
 import { TOP } from '../printing/top.js'
-import { withReaders } from '../reader.js'
+import type { ExaminedName } from '../printing/unknown-keys.js'
+import { examine, withReaders } from '../reader.js'
 
 const HELP = `
 Examples:
   lockkeeper locks
   lockkeeper locks orders/                 names that begin with orders/
+  lockkeeper locks --unknown               keys that need "lockkeeper settle"
   lockkeeper locks --json | jq -r 'select(.waiterCount > 10).name'
 
 Elections, semaphores, groups and keys of "lockkeeper once" are listed, too.
@@ -29,20 +32,49 @@ export function addLocks(program: Command): void {
     .summary('list locks with their holders')
     .description('Lists all locks that are in use, with their holders, ordered by name.')
     .argument('[prefix]', 'only names that begin with this')
+    .option('--unknown', 'only the keys of "once" whose outcome is unknown')
     .addOption(jsonOption('one lock per line'))
     .addOption(connectOption())
     .addHelpText('after', HELP)
-    .action(async (prefix = '', { json = false }: JsonFlag, self: Command) => {
-      await withReaders(addressesOf(self), async ({ reader }) => {
-        const isPartial = await isPartlyHidden(reader, prefix)
-        await printList(reader.list(prefix, 0), json, (names) => locksTable(names, prefix, isPartial))
-        if (isPartial) printError('names that this client may not read are left out')
-      })
-    })
+    .action(
+      async (
+        prefix = '',
+        { json = false, unknown = false }: JsonFlag & { unknown?: boolean },
+        self: Command,
+      ) => {
+        await withReaders(addressesOf(self), async ({ reader }) => {
+          const isPartial = await isPartlyHidden(reader, prefix)
+          const toTable = (names: readonly ExaminedName[]): string =>
+            unknown ? unknownTable(names) : locksTable(names, prefix, isPartial)
+          await printList(listed(reader, prefix, unknown), json, toTable)
+          if (isPartial) printError('names that this client may not read are left out')
+        })
+      },
+    )
+}
+
+async function* listed(reader: Reader, prefix: string, isOnlyUnknown: boolean): AsyncGenerator<ExaminedName> {
+  for await (const found of reader.list(prefix, 0)) {
+    const state = await examine(reader, found)
+    if (!isOnlyUnknown || state.unknownKey !== undefined) yield state
+  }
+}
+
+const UNKNOWN_COLUMNS: readonly Column<ExaminedName>[] = [
+  { title: 'KEY', cell: ({ unknownKey }) => unknownKey! },
+  {
+    title: 'UNKNOWN FOR ANOTHER',
+    align: 'right',
+    cell: (state) => formatDuration(Math.max(state.storedResultLeftMs, state.cooldownLeftMs)),
+  },
+]
+
+function unknownTable(names: readonly ExaminedName[]): string {
+  return names.length === 0 ? 'No key needs settling.' : renderTable(UNKNOWN_COLUMNS, names)
 }
 
 interface LockRow {
-  readonly state: NameInfo
+  readonly state: ExaminedName
   readonly holder: ClaimInfo | undefined
 }
 
@@ -78,7 +110,9 @@ export function locksTable(names: readonly NameInfo[], prefix = '', isPartial = 
   return renderTable(COLUMNS, rows)
 }
 
-function withoutHolder(state: NameInfo): string {
-  const reason = unavailability(state) ?? (state.storedResult === undefined ? undefined : 'result stored')
+function withoutHolder(state: ExaminedName): string {
+  if (state.unknownKey !== undefined) return '(outcome unknown)'
+  const reason =
+    unavailability(state) ?? (state.storedResult === undefined ? undefined : TOP.state.cell(state))
   return reason === undefined ? '-' : `(${reason})`
 }

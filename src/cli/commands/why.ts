@@ -29,9 +29,11 @@ export function addWhy(program: Command): void {
     .action(async (name: string, _: unknown, self: Command) => {
       await withReaders(addressesOf(self), async ({ reader }) => {
         // Unlike a listing, this is refused if the client may not read the name.
-        await reader.get(name)
+        const own = await reader.get(name)
         const names: NameInfo[] = []
         for await (const state of reader.list('', 0)) names.push(await withAllClaims(reader, state))
+        // A name that is free again still has its interventions.
+        if (own.interventions.length > 0 && !names.some((state) => state.name === name)) names.push(own)
         print(whyText(name, names))
         if (await isPartlyHidden(reader, ''))
           printError('waits for names that this client may not read are left out')

@@ -1,5 +1,6 @@
 import type { ClaimInfo, NameInfo } from '../../client/index.js'
 import type { Tone } from './table.js'
+import { type ExaminedName, hasUnknownMarker } from './unknown-keys.js'
 
 /** What a name is used for. It is `unused` if no claim and no result says so. */
 export type NameKind = 'lock' | 'shared lock' | 'semaphore' | 'election' | 'group' | 'once' | 'unused'
@@ -15,10 +16,17 @@ const LONG_WAIT_MS = 60_000
 /** The gateway labels the clients of other protocols. Their locks always have a value. */
 const ADAPTER_LABEL = /^(redis|etcd) /
 
-export function kindOf({ holders, waiters, memberCount, storedResult, capacity }: NameInfo): NameKind {
+export function kindOf({
+  holders,
+  waiters,
+  memberCount,
+  storedResult,
+  capacity,
+  unknownKey,
+}: ExaminedName): NameKind {
   const claims = [...holders, ...waiters]
   const mode = claims[0]?.mode ?? (capacity === undefined ? undefined : 'permits')
-  if (mode === 'once' || storedResult !== undefined) return 'once'
+  if (mode === 'once' || (storedResult ?? unknownKey) !== undefined) return 'once'
   if (mode === undefined) return memberCount > 0 ? 'group' : 'unused'
   if (mode === 'permits') return 'semaphore'
   if (mode === 'shared') return 'shared lock'
@@ -37,9 +45,11 @@ function isCampaign({ mode, data, owner, names, sessionLabel }: ClaimInfo): bool
 }
 
 /** What matters most about a name now. */
-export function conditionOf(state: NameInfo): Condition {
+export function conditionOf(state: ExaminedName): Condition {
+  if (state.unknownKey !== undefined) return { text: 'unknown', tone: 'bad' }
   if (state.suspension !== undefined) return { text: 'suspended', tone: 'paused' }
   if (state.cooldownLeftMs > 0) return { text: 'cooldown', tone: 'paused' }
+  if (hasUnknownMarker(state)) return { text: 'settled', tone: 'quiet' }
   if (state.storedResult !== undefined) return { text: 'result stored', tone: 'quiet' }
   const kind = kindOf(state)
   if (kind === 'election' && state.holderCount > 0) return { text: 'elected', tone: 'good' }

@@ -3,6 +3,7 @@ import { interventionText, modeText, ownerText } from './claims.js'
 import { formatCount } from './count.js'
 import { formatDuration } from './durations.js'
 import { type Column, printable, renderTable } from './table.js'
+import { type ExaminedName, hasUnknownMarker, unknownText } from './unknown-keys.js'
 
 /** Everything about a name that `state` has, for people. */
 export function nameText(state: NameInfo): string {
@@ -29,6 +30,11 @@ export function unavailability({ suspension, cooldownLeftMs }: NameInfo): string
   return cooldownLeftMs > 0 ? `in cooldown for ${formatDuration(cooldownLeftMs)}` : undefined
 }
 
+/** A cooldown outlasts a release by force, because work that has lost the lock may still run. */
+export function cooldownRemedy(name: string): string {
+  return `The cooldown ends by itself, or with: lockkeeper lock --steal '${name.replaceAll("'", "'\\''")}' -- true`
+}
+
 /** Why a claim has to wait for the name, as the rest of a sentence that begins with it; undefined if it does not. */
 export function blockingReason(state: NameInfo): string | undefined {
   const reason = unavailability(state)
@@ -41,7 +47,7 @@ export function blockingReason(state: NameInfo): string | undefined {
   return `has been held by ${ownerText(holder)}${others} for ${formatDuration(holder.elapsedMs)}${queue}`
 }
 
-function headingText(state: NameInfo): string {
+function headingText(state: ExaminedName): string {
   const { name, holderCount, waiterCount, memberCount, storedResult, storedResultLeftMs } = state
   const reason = unavailability(state)
   const counts = [
@@ -52,7 +58,9 @@ function headingText(state: NameInfo): string {
   const lines = [`"${name}": ${counts.join(', ')}`]
   if (state.capacity !== undefined) lines.push(`Resized to ${formatCount(state.capacity, 'permit')}.`)
   if (reason !== undefined) lines.push(`Not granted: ${reason}.`)
-  if (storedResult !== undefined)
+  if (state.unknownKey !== undefined) lines.push(unknownText(state.unknownKey))
+  else if (hasUnknownMarker(state)) lines.push('Its outcome was unknown, and has been settled.')
+  else if (storedResult !== undefined)
     lines.push(
       `Done with token ${storedResult.token}; result stored for ${formatDuration(storedResultLeftMs)}: ${storedResult.data}`,
     )

@@ -1,16 +1,63 @@
 import type { NameInfo } from '../../client/index.js'
+import { onceKeyOf } from '../../protocol/once-keys.js'
 import { ownerText } from './claims.js'
 import { formatCount } from './count.js'
 import { formatDuration } from './durations.js'
-import { unavailability } from './name.js'
+import { conditionOf } from './kinds.js'
+import { blockingReason, cooldownRemedy, unavailability } from './name.js'
 import { printable } from './table.js'
+import { hasUnknownMarker, unknownText, withUnknownKeys } from './unknown-keys.js'
 import { type WaitingHolder, waitChain } from './wait-chain.js'
 
 /** The holders of a name, what they wait for themselves, and so on. `names`: all that are in use, with all waiters. */
 export function whyText(name: string, names: readonly NameInfo[]): string {
   const state = names.find((each) => each.name === name)
-  if (state === undefined) return `"${printable(name)}" is not in use.`
-  return [...queueLines(state), ...linesOf(name, waitChain(state, names), 0)].map(printable).join('\n')
+  const isUnknown = withUnknownKeys(names).some(({ unknownKey }) => unknownKey === onceKeyOf(name))
+  const unknown = isUnknown ? [unknownText(onceKeyOf(name))] : []
+  if (state === undefined) return printable(unknown[0] ?? `"${name}" is not in use.`)
+  const lines = [
+    ...unknown,
+    ...queueLines(state),
+    ...(isUnknown ? [] : useLines(state)),
+    ...linesOf(name, waitChain(state, names), 0),
+    ...obstacleLines(state, names),
+  ]
+  return lines.map(printable).join('\n')
+}
+
+/** What the name is used for, where that explains a wait or its absence. */
+function useLines(state: NameInfo): string[] {
+  const { storedResult, storedResultLeftMs, memberCount, cooldownLeftMs, name } = state
+  const forced = state.interventions.filter(({ kind }) => kind === 'forceRelease' || kind === 'steal').at(-1)
+  return [
+    cooldownLeftMs > 0 && cooldownRemedy(name),
+    conditionOf(state).text === 'elected' &&
+      state.waiterCount > 0 &&
+      'It looks like an election, whose candidates stand by.',
+    storedResult &&
+      `Its work is ${hasUnknownMarker(state) ? 'settled' : 'done'}, which is stored for ${formatDuration(storedResultLeftMs)}.`,
+    memberCount > 0 &&
+      `It has ${formatCount(memberCount, 'member')}. Only its clients know how many a barrier needs.`,
+    forced &&
+      `It was taken by force ${formatDuration(forced.agoMs)} ago, so an earlier holder may still be at work.`,
+  ].filter((line) => typeof line === 'string')
+}
+
+/** What keeps the first waiter out, other than the holders of this name. */
+function obstacleLines({ name, waiters, holders }: NameInfo, names: readonly NameInfo[]): string[] {
+  const holding = new Set(holders.map(({ sessionId }) => sessionId))
+  const own = waiters.find(({ sessionId }) => holding.has(sessionId))
+  const [first] = waiters
+  const others = names.filter((other) => other.name !== name && first?.names.includes(other.name))
+  return [
+    ...(own === undefined
+      ? []
+      : [`${ownerText(own)} holds "${name}" and also waits for it, perhaps for itself.`]),
+    ...others.flatMap((other) => {
+      const reason = blockingReason(other)
+      return reason === undefined ? [] : `The first waiter also needs "${other.name}", which ${reason}.`
+    }),
+  ]
 }
 
 /** How many wait, for how long, and whether the name is granted at all. */

@@ -121,7 +121,7 @@ export class ClaimLifecycle {
   /** `waitMs` undefined: as long as its session lives. */
   wait(claim: Claim, waitMs: number | undefined): CommandReply {
     if (waitMs !== undefined) this.claims.limitWait(claim, this.at + waitMs)
-    this.claims.waits.add(claim.since)
+    this.claims.countWait(claim)
     this.entryEvents.change('queued', claim)
     return { kind: 'queued', claim: claim.id }
   }
@@ -232,7 +232,7 @@ export class ClaimLifecycle {
   #grantWaiting(claim: Claim): void {
     this.budget.spend(workOf(claim))
     const waitedMs = this.at - claim.since
-    this.claims.waits.remove(claim.since)
+    this.claims.uncountWait(claim)
     this.#decide(claim, this.claims.grant(claim, this.#nextToken, this.at))
     this.#granted(claim, waitedMs)
   }
@@ -319,7 +319,7 @@ export class ClaimLifecycle {
   leave(claim: Claim, reason: EndReason): void {
     const upgrade = claim.token === undefined ? undefined : upgradeOf(claim)
     if (upgrade !== undefined) this.#endUpgrade(upgrade)
-    if (claim.token === undefined) this.claims.waits.remove(claim.since)
+    if (claim.token === undefined) this.claims.uncountWait(claim)
     this.sessions.dropClaim(claim)
     this.claims.leave(claim)
     if (this.level >= 5 && claim.keyed === undefined) forgetEndedGrants(this.sessions, this.claims, claim)

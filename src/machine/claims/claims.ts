@@ -28,6 +28,7 @@ import { type Claim, type Queue, type QueuePlace, Queues } from '../names/queues
 import type { ChangeTracker } from '../records/dirty-records.js'
 import type { ClaimRecord, KeyFields } from '../records/generated.js'
 import { forEach, type Steps, sorted, sortedById } from '../steps.js'
+import { isCampaign } from './campaign.js'
 import { isGrantable, useOf } from './grant-rule.js'
 import { PermitNumbers } from './permit-numbers.js'
 import { WaitAges } from './wait-ages.js'
@@ -50,6 +51,8 @@ export class Claims {
   readonly newWaiters: NewWaiters
   /** Of claims that were queued. */
   readonly waits = new WaitAges()
+  /** The same, without the candidates of elections. */
+  readonly lockWaits = new WaitAges()
   nextId: ClaimId = 1
   /** Greater than all tokens. There is one counter for all names, which is never reset (P2). */
   nextToken: Token = 1
@@ -167,7 +170,7 @@ export class Claims {
       this.#add(claim)
       if (record.waitLimit !== undefined) this.limitWait(claim, record.waitLimit.at)
       if (record.token !== undefined) holders.push({ claim, token: record.token })
-      else this.waits.add(claim.since)
+      else this.countWait(claim)
       onEntered(claim)
     }
     yield* forEach(yield* sortedById(records), enter, workOf)
@@ -176,6 +179,16 @@ export class Claims {
       onGranted(claim)
     }
     yield* forEach(yield* sorted(holders, (a, b) => a.token - b.token), hold, ({ claim }) => workOf(claim))
+  }
+
+  countWait(claim: Claim): void {
+    this.waits.add(claim.since)
+    if (!isCampaign(claim)) this.lockWaits.add(claim.since)
+  }
+
+  uncountWait(claim: Claim): void {
+    this.waits.remove(claim.since)
+    if (!isCampaign(claim)) this.lockWaits.remove(claim.since)
   }
 
   limitWait(claim: Claim, deadline: number): void {

@@ -8,6 +8,7 @@ import type { ChangeTracker } from '../records/dirty-records.js'
 import type { NameAttribute, NameAttributeRecord, Queue, Queues } from './queues.js'
 
 export class NameAttributes {
+  readonly counts = { cooldown: 0, suspension: 0, storedResult: 0, capacity: 0 }
   readonly #deadlines: Deadlines
   readonly #dirtyRecords: ChangeTracker<NameAttribute>
   readonly #queues: Queues
@@ -15,7 +16,6 @@ export class NameAttributes {
   readonly #byId = new IdMap<NameAttribute>()
   #dataHeapBytes = 0
   #heldBytes = 0
-  #resultCount = 0
   #resultQuotaBytes = 0
 
   constructor(
@@ -40,7 +40,7 @@ export class NameAttributes {
   }
 
   get resultCount(): number {
-    return this.#resultCount
+    return this.counts.storedResult
   }
 
   /** See `quotaBytesOf`. */
@@ -107,11 +107,11 @@ export class NameAttributes {
   }
 
   #count(attribute: NameAttribute, sign: 1 | -1): void {
+    this.counts[attribute.kind] += sign
     this.#heldBytes += sign * nameAttributeBytes(attribute)
     if ('user' in attribute) this.#usages.countAttribute(attribute.user, sign)
     if (attribute.kind !== 'storedResult') return
     this.#dataHeapBytes += sign * attribute.dataHeapBytes
-    this.#resultCount += sign
     this.#resultQuotaBytes += sign * quotaBytesOf(attribute.dataHeapBytes)
   }
 }

@@ -6,6 +6,8 @@ import { addDurations, Durations } from './durations.js'
 import { LockMetrics } from './lock-metrics.js'
 import { addMetric } from './metric.js'
 import { addNodeState, type ObservedParts } from './node-state.js'
+import { addStuckMetrics } from './stuck-metrics.js'
+import { StuckNames } from './stuck-names.js'
 
 /** Up to a second late is as P7 promises for a TTL of a minute or more. */
 const LATE_BUCKETS = [0.005, 0.01, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5]
@@ -16,6 +18,7 @@ const CHECKPOINT_BUCKETS = [0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60]
 export class NodeMetrics {
   readonly registry = new Registry()
   readonly #locks: LockMetrics
+  readonly #stuck: StuckNames
   readonly #refusals = new Map<string, number>([
     ['DEADLOCK', 0],
     ['LIMIT', 0],
@@ -78,10 +81,19 @@ export class NodeMetrics {
       help: 'Snapshots of other nodes by which this node has caught up.',
       read: () => this.#snapshots,
     })
+    this.#stuck = new StuckNames(parts.replica)
+    addStuckMetrics(registry, parts.replica, this.#stuck)
     addNodeState(registry, parts)
   }
 
-  onApplied({ batches, events, changes }: AppliedEntry): void {
+  /** An earlier process has counted this entry. */
+  onReplayed(): void {
+    this.#stuck.reset()
+  }
+
+  onApplied(applied: AppliedEntry): void {
+    const { batches, events, changes } = applied
+    this.#stuck.onApplied(applied)
     this.#locks.onChanges(changes)
     for (const { replies } of batches) {
       this.#commands += replies.length
@@ -106,6 +118,7 @@ export class NodeMetrics {
 
   onSnapshot(): void {
     this.#snapshots++
+    this.#stuck.reset()
   }
 
   onLogWritten(ms: number): void {

@@ -17,14 +17,23 @@ describe('a stuck program', { skip: NO_TOOLS, concurrency: true }, () => {
     describe(language, { concurrency: 1 }, () => {
       const clients: ClientDriver[] = []
       let other: Keeper
-      const nameOf = (row: number, hasLogger: boolean): string => `${language}/${hasLogger ? 'logged' : 'bare'}/${row}`
-      const about = (lines: readonly string[], name: string): string[] => lines.filter((line) => line.includes(`"${name}"`))
+      const nameOf = (row: number, hasLogger: boolean): string =>
+        `${language}/${hasLogger ? 'logged' : 'bare'}/${row}`
+      const about = (lines: readonly string[], name: string): string[] =>
+        lines.filter((line) => line.includes(`"${name}"`))
 
       before(async () => {
-        other = await connect(node.address, { label: 'other', ttlMs: 10 * STEP_MS_MAX, connectTimeoutMs: STEP_MS_MAX, logger: { info() {}, warn() {} } })
-        for (const reports of [false, true]) clients.push(await ClientDriver.connect(language, node.address, { ttlMs: TTL_MS, reports }))
+        other = await connect(node.address, {
+          label: 'other',
+          ttlMs: 10 * STEP_MS_MAX,
+          connectTimeoutMs: STEP_MS_MAX,
+          logger: { info() {}, warn() {} },
+        })
+        for (const reports of [false, true])
+          clients.push(await ClientDriver.connect(language, node.address, { ttlMs: TTL_MS, reports }))
         for (const [k, client] of clients.entries())
-          for (const [row, { arrange }] of ROWS.entries()) await arrange({ name: nameOf(row, k === 1), other, client })
+          for (const [row, { arrange }] of ROWS.entries())
+            await arrange({ name: nameOf(row, k === 1), other, client })
         // This wait began last, so every row has had the time for a report when it has two.
         const last = `${language}/last`
         await other.lock(last)
@@ -35,19 +44,33 @@ describe('a stuck program', { skip: NO_TOOLS, concurrency: true }, () => {
 
       for (const [row, { title, report, isAlwaysPrinted = false }] of ROWS.entries())
         it(`${language}: ${title}`, async () => {
-          const lines = about(clients[1]!.events, nameOf(row, true)).filter((line) => line.startsWith('report '))
+          const lines = about(clients[1]!.events, nameOf(row, true)).filter((line) =>
+            line.startsWith('report '),
+          )
           if (report === undefined) assert.deepEqual(lines, [])
-          else assert.ok(lines.some((line) => report.test(line)), `${report} is not in ${clients[1]!.events.join('\n')}`)
+          else
+            assert.ok(
+              lines.some((line) => report.test(line)),
+              `${report} is not in ${clients[1]!.events.join('\n')}`,
+            )
           // Some loggers quote the whole line again.
-          const printed = () => about(clients[0]!.stderr.replaceAll('\\"', '"').split('\n'), nameOf(row, false))
+          const printed = () =>
+            about(clients[0]!.stderr.replaceAll('\\"', '"').split('\n'), nameOf(row, false))
           if (!isAlwaysPrinted) return assert.deepEqual(printed(), [])
-          await eventually('the line is printed', STEP_MS_MAX, () => printed().find((line) => report!.test(line)))
+          await eventually('the line is printed', STEP_MS_MAX, () =>
+            printed().find((line) => report!.test(line)),
+          )
         })
 
       it(`${language}: reports once for all who wait for a name, and nothing about a free one`, () => {
-        const waits = about(clients[1]!.events, `${language}/last`).map((line) => /after (.*?):/.exec(line)![1])
+        const waits = about(clients[1]!.events, `${language}/last`).map(
+          (line) => /after (.*?):/.exec(line)![1],
+        )
         assert.equal(new Set(waits).size, waits.length, waits.join())
-        assert.deepEqual(clients[1]!.events.filter((line) => /waiting for "[^"]*\/free"/.test(line)), [])
+        assert.deepEqual(
+          clients[1]!.events.filter((line) => /waiting for "[^"]*\/free"/.test(line)),
+          [],
+        )
       })
     })
 })

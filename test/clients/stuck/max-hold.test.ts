@@ -17,58 +17,79 @@ describe('with a maximum hold, every client', { skip: NO_TOOLS }, () => {
     assert.ok(cooldownLeftMs > leastMs, `${name} is in cooldown for ${cooldownLeftMs} ms`)
   }
 
-  scenario('loses only that claim, and frees it after the margin and the lock delay', async (language, name) => {
-    // The margin is 5 % of the TTL.
-    await using client = await ClientDriver.connect(language, node.address, { ttlMs: 1_200_000 })
-    const kept = await client.call('lock', { name: `${name}/kept` })
-    const token = await client.call('lock', { name, maxHoldMs: 200, lockDelayMs: DELAY_MS })
-    await client.call('permits', { name: `${name}/permits`, permits: 1, capacity: 1, maxHoldMs: 200 })
-    await client.call('campaign', { name: `${name}/leader`, value: 'a', maxHoldMs: 200 })
-    await client.event(LOST, 3)
-    await assertCoolsDown(name, DELAY_MS)
-    for (const kind of ['permits', 'leader']) await assertCoolsDown(`${name}/${kind}`, 0)
-    assert.equal(await client.call('state', { token }), 'lost')
-    await assert.rejects(client.call('progress', { token }), { kind: 'lost' })
-    assert.equal(await client.call('release', { token: kept }), 'released')
+  scenario(
+    'loses only that claim, and frees it after the margin and the lock delay',
+    async (language, name) => {
+      // The margin is 5 % of the TTL.
+      await using client = await ClientDriver.connect(language, node.address, { ttlMs: 1_200_000 })
+      const kept = await client.call('lock', { name: `${name}/kept` })
+      const token = await client.call('lock', { name, maxHoldMs: 200, lockDelayMs: DELAY_MS })
+      await client.call('permits', { name: `${name}/permits`, permits: 1, capacity: 1, maxHoldMs: 200 })
+      await client.call('campaign', { name: `${name}/leader`, value: 'a', maxHoldMs: 200 })
+      await client.event(LOST, 3)
+      await assertCoolsDown(name, DELAY_MS)
+      for (const kind of ['permits', 'leader']) await assertCoolsDown(`${name}/${kind}`, 0)
+      assert.equal(await client.call('state', { token }), 'lost')
+      await assert.rejects(client.call('progress', { token }), { kind: 'lost' })
+      assert.equal(await client.call('release', { token: kept }), 'released')
 
-    const reentrant = { name: `${name}/nested`, owner: 'a', reentrant: true }
-    const outer = await client.call('lock', { ...reentrant, lockDelayMs: DELAY_MS })
-    assert.equal(await client.call('lock', { ...reentrant, maxHoldMs: 200 }), outer)
-    await client.event(LOST, 5)
-    await assertCoolsDown(reentrant.name, DELAY_MS)
+      const reentrant = { name: `${name}/nested`, owner: 'a', reentrant: true }
+      const outer = await client.call('lock', { ...reentrant, lockDelayMs: DELAY_MS })
+      assert.equal(await client.call('lock', { ...reentrant, maxHoldMs: 200 }), outer)
+      await client.event(LOST, 5)
+      await assertCoolsDown(reentrant.name, DELAY_MS)
 
-    void client.call('once', { name: `${name}/key`, strict: true, pauses: true, maxHoldMs: 3_000, lockDelayMs: 1 })
-    await client.event(/^working$/)
-    await assertCoolsDown(`${name}/key#running`, DELAY_MS)
-  })
+      void client.call('once', {
+        name: `${name}/key`,
+        strict: true,
+        pauses: true,
+        maxHoldMs: 3_000,
+        lockDelayMs: 1,
+      })
+      await client.event(/^working$/)
+      await assertCoolsDown(`${name}/key#running`, DELAY_MS)
+    },
+  )
 
-  scenario('keeps the lock while it makes progress, and makes a strict key unknown when it stalls', async (language, name) => {
-    await using client = await ClientDriver.connect(language, node.address, { ttlMs: 20_000 })
-    const token = await client.call('lock', { name, maxHoldMs: 3_000 })
-    void client.call('once', { name: `${name}/key`, strict: true, pauses: true, maxHoldMs: 3_000, lockDelayMs: 1 })
-    await client.event(/^working$/)
-    let isOver = false
-    const next = node.other.once(`${name}/key`, assert.fail, { ttl: '1h', strict: true })
-    const refused = assert.rejects(next, { outcome: 'unknown' }).finally(() => {
-      isOver = true
-    })
-    for (; !isOver; await sleep(100)) await client.call('progress', { token })
-    await refused
-    assert.equal(await client.call('state', { token }), 'held')
-    assert.ok((await node.other.lock(name)).token > token)
-    assert.equal(await client.call('state', { token }), 'lost')
-  })
+  scenario(
+    'keeps the lock while it makes progress, and makes a strict key unknown when it stalls',
+    async (language, name) => {
+      await using client = await ClientDriver.connect(language, node.address, { ttlMs: 20_000 })
+      const token = await client.call('lock', { name, maxHoldMs: 3_000 })
+      void client.call('once', {
+        name: `${name}/key`,
+        strict: true,
+        pauses: true,
+        maxHoldMs: 3_000,
+        lockDelayMs: 1,
+      })
+      await client.event(/^working$/)
+      let isOver = false
+      const next = node.other.once(`${name}/key`, assert.fail, { ttl: '1h', strict: true })
+      const refused = assert.rejects(next, { outcome: 'unknown' }).finally(() => {
+        isOver = true
+      })
+      for (; !isOver; await sleep(100)) await client.call('progress', { token })
+      await refused
+      assert.equal(await client.call('state', { token }), 'held')
+      assert.ok((await node.other.lock(name)).token > token)
+      assert.equal(await client.call('state', { token }), 'lost')
+    },
+  )
 
-  scenario('keeps the lock delay if the program releases and closes before a node has the release', async (language, name) => {
-    await using proxy = await TcpProxy.listen(node.address)
-    await using client = await ClientDriver.connect(language, proxy.address, { ttlMs: 8_000 })
-    const token = await client.call('lock', { name, maxHoldMs: 1_000, lockDelayMs: DELAY_MS })
-    proxy.cut()
-    await client.event(LOST)
-    void client.call('release', { token })
-    const closing = client.call('close', {})
-    proxy.heal()
-    await closing
-    await assertCoolsDown(name, DELAY_MS / 2)
-  })
+  scenario(
+    'keeps the lock delay if the program releases and closes before a node has the release',
+    async (language, name) => {
+      await using proxy = await TcpProxy.listen(node.address)
+      await using client = await ClientDriver.connect(language, proxy.address, { ttlMs: 8_000 })
+      const token = await client.call('lock', { name, maxHoldMs: 1_000, lockDelayMs: DELAY_MS })
+      proxy.cut()
+      await client.event(LOST)
+      void client.call('release', { token })
+      const closing = client.call('close', {})
+      proxy.heal()
+      await closing
+      await assertCoolsDown(name, DELAY_MS / 2)
+    },
+  )
 })

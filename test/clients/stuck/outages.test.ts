@@ -33,33 +33,42 @@ describe('every client', { skip: NO_TOOLS }, () => {
     for (const observer of observers) await observer.event(/^leader new$/)
   })
 
-  scenario('starts while the cluster is down, says why its campaign fails, and leads when it is back', async (language, name) => {
-    await using proxy = await TcpProxy.listen(node.address)
-    proxy.refuse()
-    const options = { lazy: true, reports: true, connectTimeoutMs: 1_500 }
-    await using client = await ClientDriver.connect(language, proxy.address, options)
-    void client.call('lead', { name, value: 'a' })
-    await assert.rejects(client.call('lock', { name: `${name}/a`, try: true }), { kind: 'unavailable', outcome: 'not done' })
-    assert.ok((await client.event(/^report .*campaign/)).includes(proxy.address), client.events.join('\n'))
-    proxy.heal()
-    await client.event(/^term begins$/)
-  })
+  scenario(
+    'starts while the cluster is down, says why its campaign fails, and leads when it is back',
+    async (language, name) => {
+      await using proxy = await TcpProxy.listen(node.address)
+      proxy.refuse()
+      const options = { lazy: true, reports: true, connectTimeoutMs: 1_500 }
+      await using client = await ClientDriver.connect(language, proxy.address, options)
+      void client.call('lead', { name, value: 'a' })
+      await assert.rejects(client.call('lock', { name: `${name}/a`, try: true }), {
+        kind: 'unavailable',
+        outcome: 'not done',
+      })
+      assert.ok((await client.event(/^report .*campaign/)).includes(proxy.address), client.events.join('\n'))
+      proxy.heal()
+      await client.event(/^term begins$/)
+    },
+  )
 
-  scenario('enters a read again, is refused a deadlock, and passes waiters with its priority', async (language, name) => {
-    await using client = await ClientDriver.connect(language, node.address)
-    const read = { name, shared: true, owner: 'a', reentrant: true }
-    const token = await client.call('lock', read)
-    const writing = node.other.lock(name)
-    await node.has(name, 1, 1)
-    assert.equal(await client.call('lock', read), token)
-    await assert.rejects(client.call('lock', { name, owner: 'a' }), { kind: 'DEADLOCK' })
-    const urgent = client.call('lock', { name, priority: 9 })
-    await node.has(name, 1, 2)
-    await client.call('release', { token })
-    assert.equal((await node.other.get(name)).holders[0]?.token, token)
-    await client.call('release', { token })
-    const next = await urgent
-    await client.call('release', { token: next })
-    assert.ok((await writing).token > next)
-  })
+  scenario(
+    'enters a read again, is refused a deadlock, and passes waiters with its priority',
+    async (language, name) => {
+      await using client = await ClientDriver.connect(language, node.address)
+      const read = { name, shared: true, owner: 'a', reentrant: true }
+      const token = await client.call('lock', read)
+      const writing = node.other.lock(name)
+      await node.has(name, 1, 1)
+      assert.equal(await client.call('lock', read), token)
+      await assert.rejects(client.call('lock', { name, owner: 'a' }), { kind: 'DEADLOCK' })
+      const urgent = client.call('lock', { name, priority: 9 })
+      await node.has(name, 1, 2)
+      await client.call('release', { token })
+      assert.equal((await node.other.get(name)).holders[0]?.token, token)
+      await client.call('release', { token })
+      const next = await urgent
+      await client.call('release', { token: next })
+      assert.ok((await writing).token > next)
+    },
+  )
 })

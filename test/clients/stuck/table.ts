@@ -2,6 +2,7 @@
  * P13 as a table: a row for each way to be stuck, and for healthy states that look like one. The rows follow the code: the grant rule
  * (suspension, cooldown, holders, the queue), and then `once`, `lead`, barriers and schedules. Each observer has a test file that reads its column.
  */
+import assert from 'node:assert/strict'
 import type { Keeper } from '../../../src/client/index.js'
 import type { ClientDriver } from '../driver.js'
 
@@ -13,23 +14,38 @@ export interface Scene {
   readonly client: ClientDriver
 }
 
+export const GAUGES = {
+  wait: 'longest_lock_wait_seconds',
+  hold: 'longest_blocking_hold_seconds',
+  leaderless: 'leaderless_elections',
+  unknown: 'unknown_keys',
+  suspended: 'suspended_names',
+  cooldown: 'cooldown_names',
+} as const
+export type StuckGauge = keyof typeof GAUGES
+
 export interface StuckRow {
   readonly title: string
   /** Resolves when the situation exists, or will exist without further calls. */
   arrange(scene: Scene): Promise<unknown>
-  /** Matches a line that the affected program logs about the name. A healthy row has none. */
+  /** Matches a line that the affected program logs about the name. There is none in a healthy row, or if the call itself fails. */
   readonly report?: RegExp
   /** The program prints that line even if it has no logger. */
   readonly isAlwaysPrinted?: boolean
+  /** Matches the output of `lockkeeper why`. */
+  readonly why: RegExp
+  /** Exactly these are above 0. */
+  readonly gauges: readonly StuckGauge[]
+  /** Exactly these fire if the state lasts. */
+  readonly alerts: readonly string[]
 }
 
 /** Only the TypeScript client has these primitives. */
-export interface TypeScriptRow extends Omit<StuckRow, 'arrange'> {
+export interface TypeScriptRow extends Pick<StuckRow, 'title' | 'report'> {
   arrange(name: string, keeper: Keeper, other: Keeper): Promise<unknown>
 }
 
 const HOUR_MS = 3_600_000
-const hang = (): Promise<never> => new Promise(() => undefined)
 const ignore = (): void => undefined
 
 /** Starts work that hangs, and resolves when it has begun. */
@@ -46,6 +62,8 @@ async function granted(keeper: Keeper, name: string): Promise<void> {
 }
 
 const HELD = /still waiting for .* after .*: held by other \(session \d+\) for /
+const BLOCKED = { gauges: ['wait', 'hold'], alerts: ['LongWait', 'LongHold'] } as const
+const QUIET = { gauges: [], alerts: [] } as const
 
 export const ROWS: readonly StuckRow[] = [
   {
@@ -55,6 +73,8 @@ export const ROWS: readonly StuckRow[] = [
       void client.call('lock', { name })
     },
     report: HELD,
+    why: /is held by other for /,
+    ...BLOCKED,
   },
   {
     title: 'readers keep a writer out',
@@ -63,6 +83,8 @@ export const ROWS: readonly StuckRow[] = [
       void client.call('lock', { name })
     },
     report: /held by other .* and 2 others/,
+    why: /is held by other for /,
+    ...BLOCKED,
   },
   {
     title: 'a reader waits behind a writer',
@@ -73,6 +95,8 @@ export const ROWS: readonly StuckRow[] = [
       void client.call('lock', { name, shared: true })
     },
     report: /queued behind other \(session \d+\)/,
+    why: /2 requests .* is held by other/s,
+    ...BLOCKED,
   },
   {
     title: 'all permits are taken',
@@ -81,6 +105,8 @@ export const ROWS: readonly StuckRow[] = [
       void client.call('permits', { name, permits: 1, capacity: 2 })
     },
     report: HELD,
+    why: /is held by other for /,
+    ...BLOCKED,
   },
   {
     title: 'one of several names is held',
@@ -89,6 +115,8 @@ export const ROWS: readonly StuckRow[] = [
       void client.call('lock', { name: `${name}/free`, also: [name] })
     },
     report: HELD,
+    why: /is held by other for /,
+    ...BLOCKED,
   },
   {
     title: 'the first waiter waits for another name',
@@ -99,6 +127,8 @@ export const ROWS: readonly StuckRow[] = [
       void client.call('lock', { name })
     },
     report: /queued behind other \(session \d+\)/,
+    why: /The first waiter also needs .*taken", which has been held by other/,
+    ...BLOCKED,
   },
   {
     title: 'the name is in cooldown',
@@ -107,6 +137,9 @@ export const ROWS: readonly StuckRow[] = [
       void client.call('lock', { name })
     },
     report: /in cooldown for another /,
+    why: /in cooldown for .*lock --steal/s,
+    gauges: ['wait', 'cooldown'],
+    alerts: ['LongWait'],
   },
   {
     title: 'the name is suspended',
@@ -115,6 +148,9 @@ export const ROWS: readonly StuckRow[] = [
       void client.call('lock', { name })
     },
     report: /: suspended.*migration/,
+    why: /suspended until it is resumed \(migration\)/,
+    gauges: ['wait', 'suspended'],
+    alerts: ['LongWait', 'LongSuspension'],
   },
   {
     title: 'a program waits for its own lock',
@@ -124,6 +160,8 @@ export const ROWS: readonly StuckRow[] = [
     },
     report: /held by this same program for /,
     isAlwaysPrinted: true,
+    why: /and also waits for it/,
+    ...BLOCKED,
   },
   {
     title: 'a nested read waits behind a writer',
@@ -135,6 +173,8 @@ export const ROWS: readonly StuckRow[] = [
     },
     report: /held by this same program for /,
     isAlwaysPrinted: true,
+    why: /and also waits for it/,
+    ...BLOCKED,
   },
   {
     title: 'the work of once hangs in another program',
@@ -143,6 +183,8 @@ export const ROWS: readonly StuckRow[] = [
       void client.call('once', { name, strict: true })
     },
     report: HELD,
+    why: /is held by other for /,
+    ...BLOCKED,
   },
   {
     title: 'the work of once outlives its claim',
@@ -154,6 +196,9 @@ export const ROWS: readonly StuckRow[] = [
     },
     report: /the work for .* still runs .* after .*force/,
     isAlwaysPrinted: true,
+    why: /an earlier holder may still be at work/,
+    gauges: ['cooldown'],
+    alerts: [],
   },
   {
     title: 'a deposed leader works on',
@@ -164,6 +209,8 @@ export const ROWS: readonly StuckRow[] = [
     },
     report: /the work for .* still runs .* after .*force/,
     isAlwaysPrinted: true,
+    why: /an earlier holder may still be at work/,
+    ...QUIET,
   },
   {
     title: 'nobody leads during a lock delay',
@@ -173,11 +220,40 @@ export const ROWS: readonly StuckRow[] = [
       void client.call('campaign', { name, value: 'b' })
     },
     report: /in cooldown for another /,
+    why: /1 request .* in cooldown for /s,
+    gauges: ['leaderless', 'cooldown'],
+    alerts: ['LeaderlessElection'],
   },
   {
     title: 'a hold reaches its limit',
     arrange: ({ name, client }) => client.call('lock', { name, maxHoldMs: 100 }),
     report: /it was held for longer than its maximum hold of /,
+    why: /in cooldown for /,
+    gauges: ['cooldown'],
+    alerts: [],
+  },
+  {
+    title: 'a hung holder is only tried',
+    async arrange({ name, other, client }) {
+      await other.lock(name)
+      await assert.rejects(client.call('lock', { name, try: true }), { kind: 'timeout' })
+    },
+    why: /is held by other for /,
+    gauges: ['hold'],
+    alerts: ['LongHold'],
+  },
+  {
+    title: 'the outcome of once is unknown',
+    async arrange({ name, other, client }) {
+      await assert.rejects(other.once(name, () => assert.fail(), { ttl: '1h', strict: true }))
+      await assert.rejects(client.call('once', { name, strict: true }), {
+        outcome: 'unknown',
+        message: /settle/,
+      })
+    },
+    why: /The outcome of .* is unknown/,
+    gauges: ['unknown'],
+    alerts: ['UnknownOutcome'],
   },
   {
     title: 'healthy: a standby',
@@ -185,9 +261,21 @@ export const ROWS: readonly StuckRow[] = [
       await other.election(name).campaign('a')
       void client.call('campaign', { name, value: 'b' })
     },
+    why: /whose candidates stand by/,
+    ...QUIET,
   },
-  { title: 'healthy: a member of a group', arrange: ({ name, client }) => client.call('join', { name, value: 'a' }) },
-  { title: 'healthy: a long leadership', arrange: ({ name, client }) => client.call('campaign', { name, value: 'a' }) },
+  {
+    title: 'healthy: a member of a group',
+    arrange: ({ name, client }) => client.call('join', { name, value: 'a' }),
+    why: /It has 1 member/,
+    ...QUIET,
+  },
+  {
+    title: 'healthy: a long leadership',
+    arrange: ({ name, client }) => client.call('campaign', { name, value: 'a' }),
+    why: /^Nobody waits/,
+    ...QUIET,
+  },
   {
     title: 'healthy: short contention',
     async arrange({ name, other, client }) {
@@ -197,6 +285,8 @@ export const ROWS: readonly StuckRow[] = [
       await first.release()
       await client.call('release', { token: await waiting })
     },
+    why: /is not in use/,
+    ...QUIET,
   },
 ]
 
@@ -222,7 +312,8 @@ export const TYPESCRIPT_ROWS: readonly TypeScriptRow[] = [
   },
   {
     title: 'a scheduled run hangs beyond atMost',
-    arrange: (name, keeper) => hung((work) => keeper.schedule(name, { every: '1s', atMost: '1s', onError: ignore }, work)),
+    arrange: (name, keeper) =>
+      hung((work) => keeper.schedule(name, { every: '1s', atMost: '1s', onError: ignore }, work)),
     report: /the run before it still runs here .* stop the work at its signal/,
   },
   {

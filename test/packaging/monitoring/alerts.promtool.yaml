@@ -1,7 +1,7 @@
 # Run by rules.test.ts: promtool test rules. Each alert fires once, and none does in a healthy cluster.
 
 rule_files:
-  - ../../cluster-configs/monitoring/alerts.yaml
+  - ../../../cluster-configs/monitoring/alerts.yaml
 
 evaluation_interval: 15s
 
@@ -37,7 +37,8 @@ tests:
           series: 'lockkeeper_lock_ended_total{cluster="c",node="1",prefix="",state="held",reason="expired"}',
           values: "3x400",
         }
-      - { series: 'lockkeeper_longest_wait_seconds{cluster="c",node="1"}', values: "20x400" }
+      - { series: 'lockkeeper_longest_wait_seconds{cluster="c",node="1"}', values: "2592000x400" }
+      - { series: 'lockkeeper_longest_lock_wait_seconds{cluster="c",node="1"}', values: "20x400" }
     promql_expr_test:
       - { expr: "ALERTS", eval_time: 90m, exp_samples: [] }
 
@@ -69,7 +70,11 @@ tests:
           series: 'lockkeeper_lock_ended_total{cluster="c",node="1",prefix="",state="held",reason="expired"}',
           values: "0+1x400",
         }
-      - { series: 'lockkeeper_longest_wait_seconds{cluster="c",node="1"}', values: "700x400" }
+      - { series: 'lockkeeper_longest_lock_wait_seconds{cluster="c",node="1"}', values: "700x400" }
+      - { series: 'lockkeeper_longest_blocking_hold_seconds{cluster="c",node="1"}', values: "4000x400" }
+      - { series: 'lockkeeper_leaderless_elections{cluster="c",node="1"}', values: "1x400" }
+      - { series: 'lockkeeper_unknown_keys{cluster="c",node="1"}', values: "1x400" }
+      - { series: 'lockkeeper_suspended_names{cluster="c",node="1"}', values: "1x400" }
     promql_expr_test:
       - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
         eval_time: 90m
@@ -90,6 +95,10 @@ tests:
           - { labels: '{alertname="LockkeeperEventLoopBlocked"}', value: 1 }
           - { labels: '{alertname="LockkeeperLocksLost"}', value: 1 }
           - { labels: '{alertname="LockkeeperLongWait"}', value: 1 }
+          - { labels: '{alertname="LockkeeperLongHold"}', value: 1 }
+          - { labels: '{alertname="LockkeeperLeaderlessElection"}', value: 1 }
+          - { labels: '{alertname="LockkeeperUnknownOutcome"}', value: 1 }
+          - { labels: '{alertname="LockkeeperLongSuspension"}', value: 1 }
 
   - name: all pods are gone
     interval: 1m

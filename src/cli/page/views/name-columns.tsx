@@ -4,6 +4,7 @@ import { formatDuration } from '../../printing/durations.js'
 import { conditionOf, kindOf, longestWaitMs, waitToneOf } from '../../printing/kinds.js'
 import { unavailability } from '../../printing/name.js'
 import { TOP } from '../../printing/top.js'
+import { type ExaminedName, hasUnknownMarker } from '../../printing/unknown-keys.js'
 import { Badge, ClientLink, Escaped, KindIcon, NameLink, sentenceCase, WaitMeter } from './marks.js'
 import type { PageColumn } from './table.js'
 
@@ -70,7 +71,10 @@ function HolderCell({ state }: { readonly state: NameInfo }) {
 }
 
 /** Why the name is not granted. */
-function remarkOf(state: NameInfo): { title: string; detail: string } | undefined {
+function remarkOf(state: ExaminedName): { title: string; detail: string } | undefined {
+  if (state.unknownKey !== undefined)
+    return { title: 'The outcome is unknown', detail: 'It needs "lockkeeper settle".' }
+  if (hasUnknownMarker(state)) return { title: 'Settled by an operator', detail: '' }
   const { suspension, storedResult, storedResultLeftMs } = state
   const reason = unavailability({ ...state, suspension: suspension && { ...suspension, note: '' } })
   if (reason !== undefined) return { title: sentenceCase(reason), detail: suspension?.note ?? '' }

@@ -3,6 +3,7 @@ import { formatDuration } from '../../printing/durations.js'
 import { conditionOf, conditionOfWait, kindOf, waitToneOf } from '../../printing/kinds.js'
 import { HOLDERS, INTERVENTIONS, MEMBERS, numbered, unavailability, WAITERS } from '../../printing/name.js'
 import { printable } from '../../printing/table.js'
+import { type ExaminedName, examined, hasUnknownMarker, unknownText } from '../../printing/unknown-keys.js'
 import { queueLines } from '../../printing/why.js'
 import { CALLS } from '../calls.js'
 import { claimHistory } from '../claim-history.js'
@@ -28,7 +29,8 @@ export function Name({ nodes, name }: NameProps) {
   const live = useLive(async () => {
     const names = await namesIn(nodes, '')
     // This is read last, so that the history has nothing newer.
-    const state = toNameInfo((await nodes.call(CALLS.getName, { name })).name!)
+    const read = async (name: string) => toNameInfo((await nodes.call(CALLS.getName, { name })).name!)
+    const state = await examined(await read(name), (other) => read(other).catch(() => undefined))
     const nowMs = Date.now()
     claimHistory.record([state], nowMs)
     return { state, names, nowMs, spans: claimHistory.of(name) }
@@ -95,7 +97,7 @@ function Why({ state, names }: { readonly state: NameInfo; readonly names: reado
   )
 }
 
-function Details({ state }: { readonly state: NameInfo }) {
+function Details({ state }: { readonly state: ExaminedName }) {
   const { holders, waiters, members, interventions, storedResult } = state
   const isExpected = waitToneOf(state) === 'quiet'
   const queue = withViews(WAITERS, {
@@ -105,7 +107,12 @@ function Details({ state }: { readonly state: NameInfo }) {
   })
   return (
     <>
-      {storedResult && (
+      {state.unknownKey !== undefined && (
+        <Panel title="Unknown outcome">
+          <p class="note">{printable(unknownText(state.unknownKey))}</p>
+        </Panel>
+      )}
+      {storedResult && !hasUnknownMarker(state) && (
         <Panel
           title="Stored result"
           aside={

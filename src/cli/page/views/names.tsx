@@ -34,7 +34,10 @@ const ORDERS: readonly { readonly title: string; readonly compare: NameOrder }[]
 const FILTERS: readonly { readonly title: string; readonly has: (state: NameInfo) => boolean }[] = [
   { title: 'All', has: () => true },
   { title: 'Long waits', has: (state) => waitToneOf(state) === 'bad' },
-  { title: 'Not granted', has: (state) => conditionOf(state).tone === 'paused' },
+  {
+    title: 'Not granted',
+    has: (state) => conditionOf(state).tone === 'paused' || conditionOf(state).text === 'unknown',
+  },
   { title: 'Locks', has: (state) => kindOf(state).endsWith('lock') },
   { title: 'Semaphores', has: (state) => kindOf(state) === 'semaphore' },
   { title: 'Elections', has: (state) => kindOf(state) === 'election' },

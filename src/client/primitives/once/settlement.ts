@@ -4,6 +4,7 @@ import {
   ClaimMode,
   type StoredResult,
 } from '../../../protocol/lockkeeper/v1/lockkeeper.js'
+import { KEY_SUFFIXES } from '../../../protocol/once-keys.js'
 import type { ClientContext } from '../../session/context.js'
 import { toAcquireRequest } from '../claim-options.js'
 import { HeldClaim, releaseQuietly } from '../held.js'
@@ -16,12 +17,12 @@ const FINGERPRINT = '(settlement)'
 
 /** Has the result in place of the key: the operator's, or that of the work that has run again. */
 export function settledName(key: string): ResultName {
-  return { names: [`${key}#settled`], fingerprint: FINGERPRINT }
+  return { names: [key + KEY_SUFFIXES.settled], fingerprint: FINGERPRINT }
 }
 
 /** Has a result if the work that has stored `(unknown)` with this token did nothing. */
 export function notDoneName(key: string, token: number): ResultName {
-  return { names: [`${key}#not-done-${token}`], fingerprint: FINGERPRINT }
+  return { names: [key + KEY_SUFFIXES.notDone + token], fingerprint: FINGERPRINT }
 }
 
 /** Needs no permission to read. After a failure it finds nothing, so the outcome stays unknown. */

@@ -1,11 +1,11 @@
 /** The text that the cluster stores for work that is done once: its result as JSON, or a marker in place of one. */
+import { MARKERS } from '../../../protocol/once-keys.js'
 import { shareClass } from '../../copies.js'
 import { LockkeeperError, quote, RefusedError } from '../../errors.js'
 import { type Outcome, withOutcome } from '../../work/outcome.js'
 import type { Jsonified } from './jsonified.js'
 
-/** Markers are not JSON, so that no client mistakes one for a result. The cluster stores `done` itself if a result exceeds its quota. */
-export const MARKERS = { done: '(done)', unknown: '(unknown)' } as const
+export { MARKERS }
 
 export const RESULT_BYTES_MAX = 16 * 1024
 

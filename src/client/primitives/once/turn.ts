@@ -1,3 +1,4 @@
+import { KEY_SUFFIXES } from '../../../protocol/once-keys.js'
 import type { ClientContext } from '../../session/context.js'
 import { abortErrorOf } from '../../work/outcome.js'
 import { heldOf } from '../acquire.js'
@@ -13,7 +14,7 @@ import { MARKERS } from './stored-result.js'
  * that the work was started. The key itself stays free, so the lost holder can still store its result.
  */
 export function runningName(key: string): string {
-  return `${key}#running`
+  return key + KEY_SUFFIXES.running
 }
 
 /** One caller's claims for a key of `once()`: `take` them, and then `store` or `giveUp`. */

@@ -1,0 +1,54 @@
+import type { NameInfo } from '../../client/index.js'
+import { KEY_SUFFIXES, MARKERS, onceKeyOf, unsettledNameOf } from '../../protocol/once-keys.js'
+
+/** The state of a name, with what the names next to it say of it. */
+export interface ExaminedName extends NameInfo {
+  /** This name shows that the outcome of this key of `once` is unknown. */
+  readonly unknownKey?: string
+}
+
+/** Marks the names that show an unknown outcome. `all` must include the names that belong to the same keys. */
+export function withUnknownKeys(names: readonly NameInfo[], all = names): ExaminedName[] {
+  const byName = new Map(all.map((state) => [state.name, state]))
+  const factsOf = (name: string) => {
+    const state = byName.get(name)
+    return state && { storedResult: state.storedResult, isInCooldown: state.cooldownLeftMs > 0 }
+  }
+  return names.map((state) => {
+    const unknownKey = onceKeyOf(state.name)
+    return maybeUnknown(state) && unsettledNameOf(unknownKey, factsOf) === state.name
+      ? { ...state, unknownKey }
+      : state
+  })
+}
+
+/** Does the same for one name, and reads what belongs to it only if it may be unknown. */
+export async function examined(
+  state: NameInfo,
+  get: (name: string) => Promise<NameInfo | undefined>,
+): Promise<ExaminedName> {
+  if (!maybeUnknown(state)) return state
+  const key = onceKeyOf(state.name)
+  const { running, settled, notDone } = KEY_SUFFIXES
+  const names = [
+    key,
+    key + running,
+    key + settled,
+    ...(state.storedResult ? [key + notDone + state.storedResult.token] : []),
+  ]
+  const others = await Promise.all(names.filter((name) => name !== state.name).map(get))
+  return withUnknownKeys([state], [state, ...others.filter((other) => other !== undefined)])[0]!
+}
+
+/** Whether it has the marker of an unknown outcome, which stays after the key has been settled. */
+export function hasUnknownMarker({ storedResult }: NameInfo): boolean {
+  return storedResult?.data === MARKERS.unknown
+}
+
+export function unknownText(key: string): string {
+  return `The outcome of "${key}" is unknown. Find out whether its work took effect, and run "lockkeeper settle".`
+}
+
+function maybeUnknown(state: NameInfo): boolean {
+  return hasUnknownMarker(state) || (state.cooldownLeftMs > 0 && state.name.endsWith(KEY_SUFFIXES.running))
+}

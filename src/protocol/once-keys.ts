@@ -1,0 +1,38 @@
+/** How all clients record work that is done once, and so how a node or an operator finds a key whose outcome is unknown. See docs/reference/writing-a-client.md. */
+
+/** Markers are not JSON, so that no client mistakes one for a result. The cluster stores `done` itself if a result exceeds its quota. */
+export const MARKERS = { done: '(done)', unknown: '(unknown)' } as const
+
+/** These follow the key in the names that belong to it. A token follows `notDone`. */
+export const KEY_SUFFIXES = { running: '#running', settled: '#settled', notDone: '#not-done-' } as const
+
+/** What a name has that matters to the outcome of a key. */
+export interface KeyFacts {
+  readonly storedResult?: { readonly data: string; readonly token: number } | undefined
+  readonly isInCooldown: boolean
+}
+
+const SUFFIX = /#(running|settled|not-done-\d+)$/
+
+/** The key to which the name belongs, or else the name itself. */
+export function onceKeyOf(name: string): string {
+  return name.replace(SUFFIX, '')
+}
+
+/**
+ * If callers of the key get the outcome `unknown` until an operator settles it, returns the name that shows this: the key with its marker,
+ * or the mark that a lost caller has left in cooldown.
+ */
+export function unsettledNameOf(
+  key: string,
+  factsOf: (name: string) => KeyFacts | undefined,
+): string | undefined {
+  const stored = factsOf(key)?.storedResult
+  if (stored !== undefined && stored.data !== MARKERS.unknown) return undefined
+  const mark = key + KEY_SUFFIXES.running
+  const isMarked = factsOf(mark)?.isInCooldown
+  if (!isMarked && (stored === undefined || factsOf(key + KEY_SUFFIXES.notDone + stored.token)?.storedResult))
+    return undefined
+  if (factsOf(key + KEY_SUFFIXES.settled)?.storedResult) return undefined
+  return stored === undefined ? mark : key
+}

@@ -1,0 +1,165 @@
+import assert from 'node:assert/strict'
+import { spawnSync } from 'node:child_process'
+import { writeFileSync } from 'node:fs'
+import { join, resolve } from 'node:path'
+import { after, before, describe, it } from 'node:test'
+import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
+import { whyText } from '../../../src/cli/printing/why.js'
+import { connect, type Keeper, type NameInfo } from '../../../src/client/index.js'
+import { runCli } from '../../support/harness/cli.js'
+import { eventually } from '../../support/harness/eventually.js'
+import { needs } from '../../support/needs.js'
+import { ClientDriver, STEP_MS_MAX } from '../driver.js'
+import { emptyFolder } from '../tools.js'
+import { GAUGES, type StuckGauge, ROWS } from './table.js'
+
+const SILENT = { info() {}, warn() {} }
+
+describe('an operator', () => {
+  let cluster: LocalCluster
+  let operator: Keeper
+  let client: ClientDriver
+  /** What was scraped in each row. */
+  const scrapes = new Map<number, Map<string, number>>()
+  const open = (label: string) =>
+    connect(cluster.addresses, { label, ttlMs: 600_000, connectTimeoutMs: STEP_MS_MAX, logger: SILENT })
+  const cli = (...args: string[]) => runCli(['--connect', cluster.addresses, ...args])
+
+  before(async () => {
+    cluster = await LocalCluster.start({ nodes: 1 })
+    operator = await open('operator')
+    client = await ClientDriver.connect('TypeScript', cluster.addresses, { lazy: true })
+  })
+  after(async () => {
+    await Promise.all([client?.[Symbol.asyncDispose](), operator?.close()])
+    await cluster?.stop()
+  })
+
+  async function names(): Promise<NameInfo[]> {
+    const all: NameInfo[] = []
+    for await (const state of operator.list()) all.push(state)
+    return all
+  }
+
+  async function scrape(): Promise<Map<string, number>> {
+    const text = await (await fetch(`http://${cluster.adminAddresses[0]}/metrics`)).text()
+    const lines = text.matchAll(/^lockkeeper_(longest_\w+|\w+_(?:names|keys|elections))\{.*\} (.*)$/gm)
+    return new Map([...lines].map(([, name, value]) => [name!, Number(value)]))
+  }
+
+  /** Waits until exactly these gauges are above 0. */
+  async function raised(expected: readonly StuckGauge[]): Promise<Map<string, number>> {
+    let values = new Map<string, number>()
+    const isSo = () =>
+      Object.entries(GAUGES).every(
+        ([gauge, name]) => values.get(name)! > 0 === expected.includes(gauge as StuckGauge),
+      )
+    await eventually(`only these are raised: ${expected}`, 20_000, async () => {
+      values = await scrape()
+      return isSo() || undefined
+    }).catch((error) => assert.fail(`${error.message}; ${JSON.stringify([...values])}`))
+    return values
+  }
+
+  /** Does what the manual says, after which no gauge is raised. */
+  async function repair(): Promise<void> {
+    for (const { name, suspension, cooldownLeftMs, storedResult } of await names()) {
+      if (suspension !== undefined) await operator.resume(name)
+      if (cooldownLeftMs > 0) await (await operator.lock(name, { steal: true })).release()
+      if (storedResult !== undefined && (await scrape()).get(GAUGES.unknown))
+        await cli('settle', name, '--not-done', '--note', 'a')
+    }
+    await raised([])
+  }
+
+  for (const [row, { title, arrange, why, gauges }] of ROWS.entries())
+    it(`sees it in why and in the metrics if ${title}`, async (t) => {
+      const [name, other] = [`row/${row}`, await open('other')]
+      t.after(async () => {
+        await Promise.all([other.close(), client.call('close', {})])
+        await repair()
+      })
+      client.events.length = 0
+      await client.call('connect', {
+        addresses: cluster.addresses,
+        ttlMs: 600_000,
+        connectTimeoutMs: STEP_MS_MAX,
+        reports: true,
+      })
+      await arrange({ name, other, client })
+      await eventually(
+        `why says ${why}`,
+        20_000,
+        async () =>
+          why.test(
+            whyText(name, [
+              ...(await names()),
+              ...[await operator.get(name)].filter(({ interventions }) => interventions.length > 0),
+            ]),
+          ) || undefined,
+      )
+      scrapes.set(row, await raised(gauges))
+    })
+
+  it('gets the alerts of each row if it lasts for a month, and none in a healthy one', {
+    skip: needs('promtool'),
+  }, () => {
+    const tests = ROWS.map(({ title, alerts }, row) => ({
+      name: title,
+      interval: '5m',
+      input_series: [
+        { series: 'up{job="lockkeeper"}', values: '1x24' },
+        ...[...scrapes.get(row)!].map(([name, value]) => ({
+          series: `lockkeeper_${name}{cluster="c"}`,
+          values: `${name.endsWith('_seconds') && value > 0 ? 30 * 86_400 : value}x24`,
+        })),
+      ],
+      promql_expr_test: [
+        {
+          expr: 'count by (alertname) (ALERTS{alertstate="firing"})',
+          eval_time: '2h',
+          exp_samples: alerts.map((alert) => ({ labels: `{alertname="Lockkeeper${alert}"}`, value: 1 })),
+        },
+      ],
+    }))
+    const file = join(emptyFolder(), 'rules.yaml')
+    writeFileSync(
+      file,
+      JSON.stringify({ rule_files: [resolve('cluster-configs/monitoring/alerts.yaml')], tests }),
+    )
+    const { status, stdout, stderr } = spawnSync('promtool', ['test', 'rules', file], { encoding: 'utf8' })
+    assert.equal(status, 0, `${stdout}${stderr}`)
+  })
+
+  it('finds every key that needs settling, also after a restart, and is told of a cooldown', async () => {
+    const options = { ttl: '1h', strict: true, lockDelayMs: 0 } as const
+    await operator.once('key/done', () => 1, options)
+    await assert.rejects(operator.once('key/failed', () => assert.fail(), options))
+    const closing = await open('closing')
+    await new Promise((begun) => closing.once('key/lost', () => new Promise(begun), options))
+    await closing.close()
+    await cluster.node(1).stop()
+    await cluster.node(1).start()
+    assert.equal((await raised(['unknown', 'cooldown'])).get(GAUGES.unknown), 2)
+    const outputs = await Promise.all([
+      cli('locks', '--unknown'),
+      cli('locks', 'key/'),
+      cli('top'),
+      cli('why', 'key/lost'),
+      cli('show', 'key/failed'),
+    ])
+    const [unknown, locks, top, why, show] = outputs.map(({ stdout }) => stdout)
+    assert.deepEqual(unknown!.match(/^(key|row)\S*/gm), ['key/failed', 'key/lost'])
+    for (const table of [locks!, top!])
+      assert.deepEqual(table.match(/^key\S*(?=.*unknown$)/gm), ['key/failed', 'key/lost#running'])
+    for (const text of [why!, show!]) assert.match(text, /The outcome of "key\/\w+" is unknown/)
+
+    const { code, stderr } = await cli('force-release', 'key/lost#running')
+    assert.equal(code, 75)
+    assert.match(stderr, /in cooldown for .* lockkeeper lock --steal 'key\/lost#running'/)
+    await cli('settle', 'key/failed', '--done', '--note', 'a')
+    await cli('settle', 'key/lost', '--not-done', '--note', 'a')
+    await raised([])
+    assert.match((await cli('locks', 'key/failed')).stdout, /^key\/failed .*settled$/m)
+  })
+})
