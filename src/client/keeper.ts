@@ -393,7 +393,7 @@ export class Keeper implements AsyncDisposable {
   /** For `releaseOnShutdown`: see `Ports.sendAtExit`. */
   [FREE_AT_EXIT](): (() => boolean) | undefined {
     const last = this.#session?.lastRequests()
-    return last && this.#ports.sendAtExit?.(last)
+    return last === null ? () => false : last && this.#ports.sendAtExit?.(last)
   }
 
   async #close(options: CloseOptions | undefined): Promise<void> {
@@ -430,6 +430,7 @@ export class Keeper implements AsyncDisposable {
       emit: (event) => this.#emit(event),
       get: (name) => this.#reader.get(name),
       report: (report) => this.#report(report),
+      closed: () => this.#context.closed,
       export: (held, request, options) => exportLock(this.#context, held, request, options),
     })
   }

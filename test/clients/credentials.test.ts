@@ -69,9 +69,16 @@ describe('with TLS, every client', { skip: NO_TOOLS }, () => {
   })
 
   scenario('reports a long wait for a name that it may not read', async (language, name) => {
-    const env = { LOCKKEEPER_TLS: onlyAuthority, LOCKKEEPER_AUTH_TOKEN: await tokenUntil(Date.now() + 3_600_000) }
+    const env = {
+      LOCKKEEPER_TLS: onlyAuthority,
+      LOCKKEEPER_AUTH_TOKEN: await tokenUntil(Date.now() + 3_600_000),
+    }
     await using holder = await connect(cluster.addresses, { tls: cluster.tls, ttlMs: 60_000 })
-    await using client = await ClientDriver.connect(language, cluster.addresses, { env, ttlMs: 5_000, reports: true })
+    await using client = await ClientDriver.connect(language, cluster.addresses, {
+      env,
+      ttlMs: 5_000,
+      reports: true,
+    })
     await holder.lock(`blind/${name}`)
     void client.call('lock', { name: `blind/${name}` })
     await client.event(/still waiting for .*: this client may not read the name/)

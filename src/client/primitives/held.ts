@@ -1,6 +1,6 @@
 import { getEventListeners } from 'node:events'
 import type { Linked } from '../../collections/linked-list.js'
-import type { Clock, Timer } from '../../platform/clock.js'
+import type { Clock } from '../../platform/clock.js'
 import {
   type AcquireRequest,
   type AcquireResponse,
@@ -21,6 +21,8 @@ import type { NameInfo } from '../reading/info.js'
 import type { LeaseState } from '../renewal/lease.js'
 import { roughly, type TroubleReport, troubleReport } from '../reports/report.js'
 import { type OnLimit, type ReleaseEffects, UNNUMBERED } from '../session/requests.js'
+import { AnySignal } from '../lifecycle/any-signal.js'
+import { pause } from '../time/pause.js'
 import { assertText, type ScopedRequest } from './claim-options.js'
 import { HoldLimit } from './hold-limit.js'
 import type { ExportedLock, ExportOptions } from './locks/exported-lock.js'
@@ -91,6 +93,8 @@ export interface SessionKeeper {
   /** The listeners are called later, so they can't interfere with what the session does next. */
   emit(event: KeeperEvent): void
   report(report: TroubleReport): void
+  /** Aborted when the keeper is closed. */
+  closed(): AbortSignal
   get(name: string): Promise<NameInfo>
   export(held: HeldClaim, request: AcquireRequest, options: ExportOptions): Promise<ExportedLock>
 }
@@ -123,6 +127,8 @@ export interface HandleSession {
   release(held: HeldClaim, effects?: ReleaseEffects, onOverdue?: () => void): Promise<ReleaseOutcome>
   /** Releases it for a caller that does not wait. Returns false, and does nothing, if the caller has to wait. */
   queueRelease(held: HeldClaim, claim: AcquireRequest): boolean
+  /** All handles of the same claim, which are several if it is reentrant. */
+  handlesOf(held: HeldClaim): readonly HeldClaim[]
   /** Ends every handle of this claim as lost, and frees its names after the margin and the lock delay. */
   endOverdue(held: HeldClaim, owner: string, maxHoldMs: number): void
   /** Resolves with the number of claims concerned. Rejects with a `RefusedError`, or when the session is lost. */
@@ -179,7 +185,7 @@ export class HeldClaim implements Held {
   #isLossKnown = false
   #limit: HoldLimit | undefined
   /** Reports work that has not ended a TTL after its signal was aborted. */
-  #workWatch: Timer | undefined
+  #workWatch: AbortController | undefined
 
   constructor(session: HandleSession, request: AcquireRequest, { token }: AcquireResponse) {
     this.session = session
@@ -314,28 +320,29 @@ export class HeldClaim implements Held {
 
   endWork(): void {
     if (--this.#works > 0) return
-    this.#workWatch?.cancel()
+    this.#workWatch?.abort()
     this.#onUnused?.()
   }
 
-  /** The work was asked to end for this reason. It is reported if it still runs after a TTL. */
-  protected watchWork(reason: string): void {
+  /** The work was asked to end for this reason. It is reported if it still runs after a TTL, unless the keeper is closed by then. */
+  protected async watchWork(reason: string): Promise<void> {
     if (this.#works === 0 || this.#workWatch !== undefined || this.#end?.error?.code === 'CLOSED') return
     const { clock, ttlMs, keeper } = this.session
-    this.#workWatch = clock.after(ttlMs, () => {
-      const [topic, effect] = this.isHeld
-        ? (['stillStopping', 'It keeps others out until it ends'] as const)
-        : (['outlivedLock', 'Another holder may be at work'] as const)
-      const message = `the work for ${quote(this.names)} still runs ${roughly(ttlMs)} after ${reason}. ${effect}; stop the work at its signal`
-      keeper.report(troubleReport(topic, this.names, message))
-      // It may still lose the claim that it has kept.
-      if (this.isHeld) this.#workWatch = undefined
-    })
+    this.#workWatch = new AbortController()
+    using over = new AnySignal(this.#workWatch.signal, keeper.closed())
+    await pause(clock, ttlMs, over.signal)
+    if (over.signal.aborted) return
+    const { isHeld } = this
+    const effect = isHeld ? 'It keeps others out until it ends' : 'Another holder may be at work'
+    const message = `the work for ${quote(this.names)} still runs ${roughly(ttlMs)} after ${reason}. ${effect}; stop the work at its signal`
+    keeper.report(troubleReport(isHeld ? 'stillStopping' : 'outlivedLock', this.names, message))
+    // It may still lose the claim that it has kept.
+    if (isHeld) this.#workWatch = undefined
   }
 
   /** See `reportProgress()`. */
   [REPORT_PROGRESS](): void {
-    this.#limit?.restart()
+    for (const held of this.session.handlesOf(this)) held.#limit?.restart()
   }
 
   /** For the session: the handle is held from now on. */
@@ -388,7 +395,7 @@ export class HeldClaim implements Held {
     this.#onUnused?.()
     if (this.#releasing !== undefined) return this.#releasing
     if (this.state === 'lost') {
-      this.#workWatch?.cancel()
+      this.#workWatch?.abort()
       return Promise.resolve('lost')
     }
     const outcome = this.session.release(this, effects, onOverdue)
@@ -431,10 +438,8 @@ export class HeldClaim implements Held {
     if (this.#end !== undefined) return
     this.#end = { state, error }
     this.#limit?.cancel()
-    // A keeper that is closed has a warning of its own, and must not keep its process running.
-    if (error?.code === 'CLOSED') this.#workWatch?.cancel()
     if (state === 'lost' && error instanceof LockLostError && !this.isMember)
-      this.watchWork(`its lock was lost: ${error.reason}`)
+      void this.watchWork(`its lock was lost: ${error.reason}`)
     if (state === 'lost')
       this.#isLossKnown ||= Boolean(
         this.#stateListeners?.size ||

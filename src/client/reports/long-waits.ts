@@ -104,7 +104,7 @@ export class LongWaits {
     // Tasks that share a semaphore take turns, and an upgrade does not wait for its own hold.
     const mayWaitForOwn =
       claim.mode === ClaimMode.PERMITS ? isKnown && state.holderCount === 1 : claim.upgradeToken === 0
-    const isSelfWait = !isUsual && mayWaitForOwn && ownGrantMs <= wait.sinceMs
+    const isSelfWait = !Number.isFinite(claim.usualHoldMs) && mayWaitForOwn && ownGrantMs <= wait.sinceMs
     const nowMs = clock.nowMs()
     const isToAdd = isSelfWait && !obstacle.startsWith(OWN_HOLD)
     const cause = isToAdd ? `${OWN_HOLD} for ${roughly(nowMs - ownGrantMs)}, and ${obstacle}` : obstacle

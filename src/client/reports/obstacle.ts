@@ -20,7 +20,8 @@ export function obstacleOf(state: NameInfo, claim: ScopedRequest, sessionId: num
       token !== claim.upgradeToken && (mode !== 'shared' || claim.mode !== ClaimMode.SHARED),
   )
   if (holder !== undefined) {
-    if (usualHoldMs !== undefined && holder.elapsedMs <= usualHoldMs) return undefined
+    const isOwnTerm = holder.sessionId === sessionId && usualHoldMs === Number.POSITIVE_INFINITY
+    if (usualHoldMs !== undefined && holder.elapsedMs <= usualHoldMs && !isOwnTerm) return undefined
     const others = holderCount > 1 ? `, and ${holderCount - 1} others` : ''
     return `held by ${whose(holder, sessionId)} for ${roughly(holder.elapsedMs)}${others}`
   }

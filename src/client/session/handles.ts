@@ -71,9 +71,14 @@ export class Handles {
     }
   }
 
+  /** All handles of the same claim. */
+  of(held: HeldClaim): HeldClaim[] {
+    return this.hasSeveralOf(held.token) ? [...this.#stillLive(held.token)] : [held]
+  }
+
   /** This client gives up the claim of this handle. */
   lose(held: HeldClaim, loss: Required<ClaimLoss>): void {
-    const all = this.hasSeveralOf(held.token) ? [...this.#stillLive(held.token)] : [held]
+    const all = this.of(held)
     this.#remember(held.token, loss)
     // The listeners come last, because they may close the session.
     for (const each of all) {

@@ -14,6 +14,7 @@ export class OverdueClaims {
   readonly #freeing = new Set<Promise<unknown>>()
   #ending: AbortController | undefined
   #heldBackCount = 0
+  #keptCount = 0
 
   constructor(clock: Clock, requests: SessionRequests) {
     this.#clock = clock
@@ -28,6 +29,11 @@ export class OverdueClaims {
   /** True while the cluster may count a hold of which this client has no handle. */
   get isUncertain(): boolean {
     return this.#heldBackCount > 0
+  }
+
+  /** True while a claim stays held in place of its cooldown. */
+  get isKeeping(): boolean {
+    return this.#keptCount > 0
   }
 
   /** Releases one hold of the claim. */
@@ -58,7 +64,9 @@ export class OverdueClaims {
     const { signal } = this.#ending
     if ((await this.#release(token, cooldownMs, after))?.code !== 'LIMIT') return
     // The cluster has no room for a cooldown, so the claim itself keeps others out for that long.
+    this.#keptCount++
     await pause(this.#clock, cooldownMs, signal)
+    this.#keptCount--
     if (!signal.aborted) await this.#release(token, 0)
   }
 

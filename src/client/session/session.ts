@@ -211,6 +211,10 @@ export class ClientSession implements HandleSession {
     return this.#releases.queue(held, claim)
   }
 
+  handlesOf(held: HeldClaim): readonly HeldClaim[] {
+    return this.#handles.of(held)
+  }
+
   endOverdue(held: HeldClaim, owner: string, maxHoldMs: number): void {
     if (!this.isOver) this.#releases.endOverdue(held, owner, maxHoldMs, this.#lease!.marginMs)
   }
@@ -236,9 +240,10 @@ export class ClientSession implements HandleSession {
     return this.#aborted
   }
 
-  /** For a process that exits while its keeper is closing. Returns undefined if the session is over. */
-  lastRequests(): LastRequests | undefined {
-    if (this.isOver || this.#id === 0 || this.#releases.overdue.isUncertain) return undefined
+  /** For a process that exits while its keeper is closing. Returns undefined if the session is over, and null if it must expire. */
+  lastRequests(): LastRequests | undefined | null {
+    if (this.isOver || this.#id === 0) return undefined
+    if (this.#releases.overdue.isUncertain || this.#releases.overdue.isKeeping) return null
     // Work is cut off, but a session that is closed leaves no lock delay.
     for (const held of this.#closing === undefined ? this.#aborted : [])
       if (held.entry.lockDelayMs > 0) void held.releaseWith({ cooldownMs: held.entry.lockDelayMs })

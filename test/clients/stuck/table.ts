@@ -225,6 +225,17 @@ export const ROWS: readonly StuckRow[] = [
     alerts: ['LeaderlessElection'],
   },
   {
+    title: 'a leader campaigns again without resigning',
+    async arrange({ name, client }) {
+      await client.call('campaign', { name, value: 'a' })
+      void client.call('campaign', { name, value: 'a' })
+    },
+    report: /held by this same program for /,
+    isAlwaysPrinted: true,
+    why: /and also waits for it/,
+    ...QUIET,
+  },
+  {
     title: 'a hold reaches its limit',
     arrange: ({ name, client }) => client.call('lock', { name, maxHoldMs: 100 }),
     report: /it was held for longer than its maximum hold of /,

@@ -57,6 +57,24 @@ describe('a maximum hold', () => {
     }
   })
 
+  it('restarts for every handle of a reentrant lock, and reports no work after the keeper is closed', async () => {
+    await using t = await testCluster({ nodes: 1 })
+    const keeper = await t.connect(SILENT)
+    const topics: string[] = []
+    keeper.onReport(({ topic }) => topics.push(topic))
+    const options = { owner: 'x', reentrant: true }
+    const outer = await keeper.lock('a', { ...options, maxHoldMs: 1_000 })
+    const inner = await new Promise((begun) =>
+      keeper.withLock('a', options, (lock) => new Promise(() => begun(lock))),
+    )
+    for (const _ of [1, 2, 3]) await t.advance('800ms').then(() => reportProgress(inner))
+    assert.equal(outer.state, 'held')
+    await t.advance('2s')
+    await keeper.close()
+    await t.advance('1m')
+    assert.deepEqual(topics, ['maxHold'])
+  })
+
   it('lets a leader campaign again, follows an upgrade, and must be a duration', async () => {
     await using t = await testCluster({ nodes: 1 })
     const keeper = await t.connect()
