@@ -27,9 +27,7 @@ type handle struct {
 	ctx       context.Context
 	cancel    context.CancelCauseFunc
 	// requested is closed under session.mu.
-	requested chan struct{}
-	// unwatched saves an allocation if no logger would be told that the Lock was dropped.
-	unwatched      Lock
+	requested      chan struct{}
 	isWorking      atomic.Bool // is true while work runs that the client has called
 	hasLentContext atomic.Bool
 

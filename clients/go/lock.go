@@ -27,6 +27,7 @@ const (
 type Lock struct {
 	grant
 	*handle
+	sentinel *sentinel // is nil if no logger would be told that the Lock was dropped
 }
 
 // Names returns the names that are held, sorted.

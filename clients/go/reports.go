@@ -112,11 +112,14 @@ func (l *handle) reportIfStillWorking(reason error) {
 	})
 }
 
-// watched returns a Lock to which the session has no reference, so that the collector can tell when it is dropped.
-func (l *handle) watched() *Lock {
-	lock := &Lock{l.grant, l}
-	runtime.SetFinalizer(lock, func(dropped *Lock) { dropped.session.keeper.guard(dropped.reportDropped) })
-	return lock
+// sentinel is collected after the [Lock] that alone refers to it. An object can have only one finalizer, and
+// that of the Lock belongs to the program.
+type sentinel struct{ *handle }
+
+func newSentinel(l *handle) *sentinel {
+	s := &sentinel{l}
+	runtime.SetFinalizer(s, func(dropped *sentinel) { dropped.session.keeper.guard(dropped.reportDropped) })
+	return s
 }
 
 // reportDropped spares a program that has taken the lock's context, because it may hold the lock through that.

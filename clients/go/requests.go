@@ -191,10 +191,10 @@ func (s *session) granted(r *request, names []string, reply *wire.AcquireRespons
 	if l.cause != nil {
 		return result{err: l.cause}
 	}
+	lock := &Lock{grant: l.grant, handle: l}
 	// A member keeps nobody out, so a program may well join and forget the handle.
 	if s.config.Logger != nil && r.claim.GetMode() != wire.ClaimMode_CLAIM_MODE_MEMBER {
-		return result{lock: l.watched()}
+		lock.sentinel = newSentinel(l)
 	}
-	l.unwatched = Lock{l.grant, l}
-	return result{lock: &l.unwatched}
+	return result{lock: lock}
 }

@@ -217,6 +217,24 @@ func TestADroppedHandleIsReportedAndStaysHeld(t *testing.T) {
 	}
 }
 
+func TestAProgramMaySetItsOwnFinalizerOnALock(t *testing.T) {
+	withoutLogger, err := Connect(context.Background(), Config{ConnectTimeout: 30 * time.Second})
+	f := setUp(t, Config{})
+	f.expect(err, nil)
+	defer withoutLogger.Close()
+	for _, keeper := range []*Keeper{f.Keeper, withoutLogger} {
+		lock, err := keeper.Lock(f.ctx, f.name)
+		f.expect(err, nil)
+		finalized := make(chan struct{}, 1)
+		runtime.SetFinalizer(lock, func(*Lock) { finalized <- struct{}{} })
+		f.expect(lock.Release(), nil)
+		f.until("the finalizer", func() bool {
+			runtime.GC()
+			return len(finalized) == 1
+		})
+	}
+}
+
 func TestALazyKeeperNeedsNoClusterUntilItIsUsed(t *testing.T) {
 	f := setUp(t, Config{Lazy: true})
 	if f.current != nil {
