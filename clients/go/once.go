@@ -38,8 +38,8 @@ type OnceOptions struct {
 	// Strict lets work that has begun run again only if it has returned [DidNothing]. If it fails otherwise, panics
 	// or dies, others get [ErrNoResult] with the outcome [Unknown].
 	Strict bool
-	// MaxHold limits the work as the option [MaxHold] limits a lock. After the limit, no result is stored: a strict
-	// key is unknown, and any other is run again by the next caller.
+	// MaxHold limits the work as the option [MaxHold] limits a lock. At the limit, a strict key becomes unknown, and
+	// any other may be run by the next caller. Work that returns later still stores its result, as after any loss.
 	MaxHold time.Duration
 }
 
@@ -66,7 +66,7 @@ func Once[T any](ctx context.Context, k *Keeper, key string, options OnceOptions
 
 	hasReturned := false
 	defer func() {
-		if !hasReturned && t.endWork() == nil {
+		if !hasReturned {
 			t.fail(ctx, options.AtMostOnce)
 		}
 	}()
@@ -74,24 +74,21 @@ func Once[T any](ctx context.Context, k *Keeper, key string, options OnceOptions
 	defer end()
 	value, err := work(working, t.lock)
 	hasReturned = true
-	switch overrun := errors.Unwrap(t.endWork()); {
-	case overrun != nil && err == nil:
-		return value, failure(Done, "the work for %q is done, but its result is not stored, because %w", key, overrun)
-	case overrun != nil:
-		return none, &Error{Outcome: Unknown, Err: errors.Join(workFailure(ctx, err), overrun), fromWork: !options.AtMostOnce, fromOnce: true}
-	}
+	t.lock.isWorking.Store(false)
 	if err != nil {
 		isInterrupted := working.Err() != nil || t.lock.Err() != nil || mayHaveLostReply(err)
 		return none, t.failWith(ctx, workFailure(ctx, err), isInterrupted)
 	}
 
-	wasLost := t.lock.State() == Lost
+	loss := t.lock.Err()
 	data, err := encodeResult(value)
 	isStored := t.finish(ctx, data)
 	switch {
 	case err != nil:
 		return value, failure(Done, "the work for %q is done, but its result can't be stored: %w", key, err)
-	case wasLost || !isStored:
+	case errors.Is(loss, ErrMaxHold):
+		return value, failure(Done, "the work for %q is done, but %w, so another caller may run it too", key, errors.Unwrap(loss))
+	case errors.Is(loss, ErrLost) || !isStored:
 		return value, failure(Done, "the work for %q is done, but %w, so another caller may run it too", key, ErrLost)
 	}
 	if value, err := decodeResult[T](key, data); err == nil {

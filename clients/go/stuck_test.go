@@ -164,9 +164,9 @@ func TestProgressOfAnyHandleRestartsTheTimer(t *testing.T) {
 	f.expect(err, nil)
 }
 
-func TestOnceStoresNothingAfterItsLimit(t *testing.T) {
-	for strict, want := range map[bool]error{false: nil, true: ErrNoResult} {
-		f := setUp(t, Config{})
+func TestOnceStoresAResultAfterItsLimit(t *testing.T) {
+	for _, strict := range []bool{false, true} {
+		f := setUp(t, Config{TTL: 10 * time.Second})
 		options := OnceOptions{TTL: time.Hour, LockDelay: time.Millisecond, Strict: strict, MaxHold: time.Hour}
 		value, err := Once(f.ctx, f.Keeper, f.name, options, func(_ context.Context, l *Lock) (int, error) {
 			f.current.locked(func() { age(l) })
@@ -176,10 +176,23 @@ func TestOnceStoresNothingAfterItsLimit(t *testing.T) {
 			t.Fatal(value, OutcomeOf(err))
 		}
 		value, err = Once(f.ctx, f.Keeper, f.name, options, func(context.Context, *Lock) (int, error) { return 2, nil })
-		if f.expect(err, want); value == 1 {
-			t.Fatal("the late result was stored")
+		if f.expect(err, nil); value != 1 {
+			t.Fatal("the work ran again")
 		}
 	}
+}
+
+func TestOnceStoresTheMarkerForAnEffectAfterItsLimit(t *testing.T) {
+	f := setUp(t, Config{TTL: 10 * time.Second})
+	options := OnceOptions{TTL: time.Hour, LockDelay: time.Millisecond, MaxHold: time.Hour}
+	effect := failure(Done, "a step is done")
+	_, err := Once(f.ctx, f.Keeper, f.name, options, func(_ context.Context, l *Lock) (int, error) {
+		f.current.locked(func() { age(l) })
+		return 0, effect
+	})
+	f.expect(err, effect)
+	_, err = Once(f.ctx, f.Keeper, f.name, options, func(context.Context, *Lock) (int, error) { return 2, nil })
+	f.expect(err, ErrNoResult)
 }
 
 func TestANestedReadIsGrantedRefusedOrReported(t *testing.T) {

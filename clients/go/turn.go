@@ -62,20 +62,6 @@ func (t *turn) take(ctx context.Context) (*wire.StoredResult, error) {
 	return nil, got.err
 }
 
-// endWork stops the timer of MaxHold. If the limit has passed, it returns the loss: the key and its mark are being
-// released then, and nothing may be stored.
-func (t *turn) endWork() error {
-	t.lock.isWorking.Store(false)
-	if t.lock.hold == nil {
-		return nil
-	}
-	t.keeper.mu.Lock()
-	defer t.keeper.mu.Unlock()
-	t.lock.isLive()
-	t.lock.maxHold = 0
-	return t.lock.hold.overrun
-}
-
 func (t *turn) reserve(ctx context.Context) result {
 	// At feature level 1, only this data reserves the room for a marker.
 	got := t.acquire(ctx, &wire.AcquireRequest{Data: "(running)", LockDelayMs: milliseconds(t.LockDelay)}, t.MaxHold)

@@ -96,16 +96,23 @@ def test_progress_of_any_handle_restarts_the_timer(keeper, name) -> None:
 
 
 @pytest.mark.parametrize("strict", [False, True])
-def test_once_stores_nothing_after_its_limit(keeper, name, strict: bool) -> None:
+def test_once_stores_a_result_after_its_limit(keeper, name, strict: bool) -> None:
     options = {"ttl": HOUR, "lock_delay": 0, "strict": strict, "max_hold": HOUR}
     with lockkeeper.connect(connect_timeout=30) as late, pytest.raises(lockkeeper.MaxHoldError) as raised:
         late.once(name, lambda lock: age(lock) or 1, **options)
     assert (raised.value.outcome, raised.value.result) == ("done", 1)
-    if strict:
-        with pytest.raises(lockkeeper.NoResultError):
-            keeper.once(name, lambda _: 2, **options)
-    else:
-        assert keeper.once(name, lambda _: 2, **options) == 2
+    assert keeper.once(name, lambda _: 2, **options) == 1
+
+
+def test_once_stores_the_marker_for_an_effect_after_its_limit(keeper, name) -> None:
+    def work(lock: lockkeeper.Lock) -> None:
+        age(lock)
+        raise lockkeeper.LockLostError("a step is done", outcome="done")
+
+    with pytest.raises(lockkeeper.LockLostError, match="a step is done"):
+        keeper.once(name, work, ttl=HOUR, lock_delay=0, max_hold=HOUR)
+    with pytest.raises(lockkeeper.NoResultError):
+        keeper.once(name, lambda _: 2, ttl=HOUR)
 
 
 def test_the_limit_cancels_an_async_block(name) -> None:

@@ -77,6 +77,18 @@ describe('with a maximum hold, every client', { skip: NO_TOOLS }, () => {
     },
   )
 
+  scenario('stores the result of work that succeeds after its limit', async (language, name) => {
+    await using client = await ClientDriver.connect(language, node.address, { ttlMs: 20_000 })
+    const options = { strict: true, pauses: true, maxHoldMs: 3_000, lockDelayMs: 1 }
+    const running = client.call('once', { name, result: 'charged', ...options })
+    await client.event(/^working$/)
+    const next = () => node.other.once(name, () => 'charged twice', { ttl: '1h', strict: true })
+    await assert.rejects(next(), { outcome: 'unknown' })
+    await client.call('proceed', {})
+    await assert.rejects(running, { kind: 'lost', outcome: 'done', message: /its maximum hold of/ })
+    assert.equal(await next(), 'charged')
+  })
+
   scenario(
     'keeps the lock delay if the program releases and closes before a node has the release',
     async (language, name) => {

@@ -258,8 +258,8 @@ class Keeper:
             strict: Work that has begun runs again only if it has raised `NotDoneError`. If it fails otherwise, or
                 this caller is lost or closed, others get `NoResultError`.
             codec: Converts a result that JSON does not have, such as a `Decimal`.
-            max_hold: Limits the work as it limits a lock. After the limit, no result is stored: a strict key is
-                unknown, and any other is run again by the next caller.
+            max_hold: Limits the work as it limits a lock. At the limit, a strict key becomes unknown, and any other
+                may be run by the next caller. Work that returns later still stores its result, as after any loss.
         """
         if inspect.iscoroutinefunction(work):
             raise InvalidError(_NEEDS_AIO)

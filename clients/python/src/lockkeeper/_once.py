@@ -80,20 +80,9 @@ class Turn:
         if claim.hold:
             claim.hold.mark = self._running
 
-    def _end_work(self, claim: Claim) -> str:
-        """Stops the timer of `max_hold`. If the limit has passed, this returns why nothing may be stored."""
-        claim.is_working = False
-        if claim.hold is None or claim.is_inherited:
-            return ""
-        claim.hold.is_overrun()
-        claim.max_hold = 0
-        return claim.hold.overrun
-
     def succeed(self, claim: Claim, result: object) -> Job[Callable[[], Any]]:
         """The job returns a function that reports the result, so that the codec runs in the caller's thread."""
-        if overrun := self._end_work(claim):
-            message = f"the work for {self._key!r} is done, but its result is not stored, because {overrun}"
-            raise MaxHoldError(message, outcome="done", result=result)
+        claim.is_working = False
         was_lost, problem = claim.state == "lost", None
         try:
             data = encode(result, self._codec)
@@ -106,6 +95,9 @@ class Turn:
                 raise NoResultError(f"{done}, but its result can't be stored: {problem}", outcome="done", result=result)
             if problem:
                 raise problem
+            if was_lost and claim.hold and claim.hold.overrun:
+                message = f"{done}, but the lock is lost, so another caller may run it too: {claim.hold.overrun}"
+                raise MaxHoldError(message, outcome="done", result=result)
             if was_lost or not is_stored:
                 message = f"{done}, but the lock is lost, so another caller may run it too"
                 raise LockLostError(message, outcome="done", result=result)
@@ -119,8 +111,8 @@ class Turn:
 
     def fail(self, claim: Claim, error: BaseException) -> Job[object]:
         """Lets the next caller run the work, unless it may have taken effect."""
-        is_overrun = bool(self._end_work(claim))
-        is_unknown = self._is_unknown(claim, error) or (is_overrun and self._at_most_once)
+        claim.is_working = False
+        is_unknown = self._is_unknown(claim, error)
         raised_by_work(error)
         if isinstance(error, NotDoneError):
             error._has_left_once = True
@@ -128,8 +120,6 @@ class Turn:
             error.outcome = error._step_outcome = "unknown"
 
         def start() -> Coroutine[Any, Any, object]:
-            if is_overrun:  # The session releases the key and its mark.
-                return asyncio.sleep(0)
             if is_unknown:
                 # After a loss, this can take as long as the outage. The running mark keeps others out meanwhile.
                 timeout = 0 if self._running and claim.state == "lost" else _STORE_TIMEOUT
