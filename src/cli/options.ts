@@ -106,12 +106,17 @@ export function logLevelOption(level: LogLevel): Option {
 export interface HoldFlags extends JobFlags {
   readonly label?: string
   readonly maxHold?: number
+  readonly quiet?: boolean
 }
 
 export function waitOption(): Option {
   const description =
     'give up after this time; 0: do not wait (default: no limit). Without a leader: at least 2s; 5s for 0 and by default'
   return new Option('--wait <duration>', description).argParser(duration(0, LIMITS.waitMsMax))
+}
+
+export function quietOption(): Option {
+  return new Option('--quiet', 'do not say why a wait takes longer than the TTL')
 }
 
 export function ttlOption(): Option {

@@ -9,6 +9,7 @@ import {
   lockDelayOption,
   maxHoldOption,
   priorityOption,
+  quietOption,
   signalAllOption,
   ttlOption,
   waitOption,
@@ -54,6 +55,7 @@ export function addElect(program: Command): void {
     .argument('<value>', 'what others see of the leader, such as its address', validData)
     .argument('[command...]', 'command to run, with its arguments')
     .addOption(waitOption())
+    .addOption(quietOption())
     .addOption(priorityOption())
     .addOption(lockDelayOption())
     .addOption(maxHoldOption())

@@ -17,6 +17,7 @@ import {
   lockDelayOption,
   maxHoldOption,
   priorityOption,
+  quietOption,
   signalAllOption,
   ttlOption,
   waitOption,
@@ -102,6 +103,7 @@ export function addLock(program: Command): void {
     .argument('<name>', 'name of the lock', validName)
     .argument('<command...>', 'command to run, with its arguments')
     .addOption(waitOption())
+    .addOption(quietOption())
     .option('--and <name>', 'also acquire this lock, all or none; repeatable', repeated(validName))
     .addOption(
       new Option('--or <name>', 'acquire the first lock that is free, without waiting; repeatable')

@@ -17,6 +17,7 @@ import {
   labelOption,
   leaveRunningOption,
   maxHoldOption,
+  quietOption,
   signalAllOption,
   ttlOption,
   waitOption,
@@ -96,6 +97,7 @@ export function addOnce(program: Command): void {
         .implies({ strict: true }),
     )
     .addOption(waitOption())
+    .addOption(quietOption())
     .addOption(maxHoldOption())
     .addOption(ttlOption())
     .addOption(labelOption())

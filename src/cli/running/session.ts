@@ -2,7 +2,7 @@ import { hostname, userInfo } from 'node:os'
 import { connect, type Keeper } from '../../client/index.js'
 import { systemClock } from '../../platform/clock.js'
 import { lostMarginMs } from '../jobs/margin.js'
-import { flushMessages } from '../jobs/messages.js'
+import { flushMessages, printInBackground } from '../jobs/messages.js'
 import { type JobFlags, Supervisors } from '../jobs/supervisors.js'
 import { SignalForwarder } from './signals.js'
 
@@ -14,6 +14,7 @@ export interface SessionRequest extends JobFlags {
   readonly waitMs?: number | undefined
   /** What is waited for, in messages. */
   readonly target: string
+  readonly quiet?: boolean
 }
 
 /** A session with the cluster while a command of ours runs. */
@@ -71,13 +72,18 @@ export async function withSession<T>(
 }
 
 /** Rejects as `connect` does. */
-export function openKeeper(
-  { addresses, ttl: ttlMs, waitMs }: SessionRequest,
+export async function openKeeper(
+  { addresses, ttl: ttlMs, waitMs, quiet }: SessionRequest,
   signal: AbortSignal,
 ): Promise<Keeper> {
   const connectTimeoutMs = Math.max(CONNECT_MS_MIN, waitMs || CONNECT_MS)
   const label = sessionLabel()
-  return connect(addresses, { ttlMs, lostMarginMs: lostMarginMs(ttlMs), label, connectTimeoutMs, signal })
+  const options = { ttlMs, lostMarginMs: lostMarginMs(ttlMs), label, connectTimeoutMs, signal }
+  const keeper = await connect(addresses, options)
+  keeper.onReport(({ topic, message }) => {
+    if (topic === 'longWait' && !quiet) printInBackground(message)
+  })
+  return keeper
 }
 
 export function sessionLabel(): string {

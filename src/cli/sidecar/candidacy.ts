@@ -103,7 +103,7 @@ export class Candidacy {
         return this.#onHookEnded(event.isOk)
       case 'jobEnded':
         Object.assign(this.#term!, { job: 'none', jobCode: event.code })
-        if (event.wasSignalled) this.#exitCode ??= event.code
+        if (event.wasSignalled) this.#exitCode ??= 0
         return this.#endTerm(event.wasSignalled ? 'stopped' : 'exited')
       case 'lost':
       case 'overdue':

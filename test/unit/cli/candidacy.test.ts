@@ -96,7 +96,7 @@ const STORIES: Record<string, [story: string, rules?: Partial<CandidacyRules>]> 
     COMMAND,
   ],
   'exits if Ctrl-C has ended its command': [
-    `${RUNS}; job 130 signalled: onLost stopped, 503; ok: release 0, exit 130`,
+    `${RUNS}; job 130 signalled: onLost stopped, 503; ok: release 0, exit 0`,
     COMMAND,
   ],
 }

@@ -1,0 +1,31 @@
+import assert from 'node:assert/strict'
+import { it } from 'node:test'
+import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
+import { connect } from '../../../src/client/index.js'
+import { Cli } from '../../support/harness/cli.js'
+import { eventually } from '../../support/harness/eventually.js'
+
+it('a command that waits long says why, unless it is quiet or a standby', async (t) => {
+  const cluster = await LocalCluster.start({ nodes: 1 })
+  t.after(() => cluster.stop())
+  await using keeper = await connect(cluster.addresses, { label: 'the-holder' })
+  const held = await keeper.election('busy').campaign('first')
+  const waiter = (line: string) =>
+    new Cli([...line.split(' '), '--ttl', '3s', '--connect', cluster.addresses, '--', 'true'])
+  await using quiet = waiter('lock busy --quiet')
+  await using standby = waiter('elect busy second')
+  await eventually('both wait', 30_000, async () => (await keeper.get('busy')).waiters[1])
+  await using loud = waiter('lock busy')
+  const report = /^lockkeeper: still waiting for "busy" after .*: held by .*the-holder/
+  await eventually('it says why', 30_000, () => report.exec(loud.stderr) ?? undefined)
+  await held.release()
+  const ended = await Promise.all([quiet, standby, loud].map((each) => each.ended()))
+  assert.deepEqual(
+    ended.map(({ code, stderr }) => [code, stderr !== '']),
+    [
+      [0, false],
+      [0, false],
+      [0, true],
+    ],
+  )
+})
