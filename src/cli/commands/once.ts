@@ -6,7 +6,7 @@ import { toJson } from '../../client/primitives/once/stored-result.js'
 import { LIMITS } from '../../machine/commands/limits.js'
 import { CliError, EXIT } from '../exit-codes.js'
 import { releaseAfterLoss, runWhileHeld } from '../jobs/held-command.js'
-import { HoldLimit } from '../jobs/hold-limit.js'
+import { JobLimit } from '../jobs/job-limit.js'
 import { OutputCopy } from '../jobs/output.js'
 import { isLoss } from '../jobs/state.js'
 import {
@@ -154,7 +154,7 @@ async function runOnce(
   let hasRun = false
   const work = async (held: Held): Promise<StoredOutput> => {
     hasRun = true
-    using limit = new HoldLimit(flags.maxHold)
+    using limit = new JobLimit(flags.maxHold)
     try {
       return await resultOf(held, command, session, { limit, output })
     } catch (error) {
@@ -206,7 +206,7 @@ async function resultOf(
   held: Held,
   command: readonly string[],
   session: CliSession,
-  controls: { readonly limit: HoldLimit; readonly output: OutputCopy },
+  controls: { readonly limit: JobLimit; readonly output: OutputCopy },
 ): Promise<StoredOutput> {
   const { code, how } = await runWhileHeld(held, command, session, controls)
   if (code !== 0) throw new CommandFailed(code, isLoss(how) || session.signals.hasReceived, isLoss(how))

@@ -8,7 +8,7 @@ import { formatDuration } from '../printing/durations.js'
 import { printError } from '../printing/print.js'
 import type { CliSession } from '../running/session.js'
 import { aborted, onTerminalStop } from '../running/signals.js'
-import { HoldLimit } from './hold-limit.js'
+import { JobLimit } from './job-limit.js'
 import type { JobLocks } from './job-locks.js'
 import { LINGER_MS } from './lifecycle.js'
 import { printInBackground } from './messages.js'
@@ -40,7 +40,7 @@ export async function runAndRelease(
   session: CliSession,
   { maxHoldMs, lockDelayMs = 0, onLoss }: HoldTerms = {},
 ): Promise<number> {
-  using limit = new HoldLimit(maxHoldMs)
+  using limit = new JobLimit(maxHoldMs)
   let cleaning: Promise<unknown> | undefined
   const cleanUp = (kind: LossKind): void => {
     cleaning ??= onLoss?.(kind)
@@ -99,7 +99,7 @@ export async function runWhileHeld(
 function report(
   { how, code, signal, cutOff, survivors, spared = [] }: JobEnding,
   held: JobLocks,
-  limit: HoldLimit,
+  limit: JobLimit,
 ): void {
   // The user's shell would report a crash, but it sees only our exit code.
   const hasCrashed = how === 'killed' || CRASH_SIGNALS.includes(signal ?? '')
@@ -131,7 +131,7 @@ function explainNotFound(code: number, [program = '']: readonly string[]): void 
 async function holdUntilSignal(
   held: JobLocks,
   { signals }: CliSession,
-  limit: HoldLimit,
+  limit: JobLimit,
 ): Promise<Pick<JobEnding, 'code' | 'how'>> {
   printReleaseRequests(held)
   const how = await Promise.race([
@@ -151,7 +151,7 @@ export function printReleaseRequests(held: JobLocks): void {
   })
 }
 
-export function lossText({ names, signal }: JobLocks, kind: LossKind, limit: HoldLimit): string {
+export function lossText({ names, signal }: JobLocks, kind: LossKind, limit: JobLimit): string {
   // The supervisor may notice the deadline before the client does.
   const error: unknown = kind === 'overdue' ? limit.reason : (signal.reason ?? 'it was not renewed in time')
   return `the lock on ${quote(names)} was lost: ${error instanceof LockLostError ? error.reason : messageOf(error)}`

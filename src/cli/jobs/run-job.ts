@@ -3,7 +3,7 @@ import { hostMs, systemClock, type Timer } from '../../platform/clock.js'
 import { EXIT } from '../exit-codes.js'
 import { aborted, type SignalForwarder } from '../running/signals.js'
 import { environmentOfJob } from './environment.js'
-import type { HoldLimit } from './hold-limit.js'
+import type { JobLimit } from './job-limit.js'
 import type { JobLocks } from './job-locks.js'
 import type { OutputCopy } from './output.js'
 import { startJob } from './start.js'
@@ -31,7 +31,7 @@ export interface JobWrapper {
 }
 
 export interface JobControls {
-  readonly limit: HoldLimit
+  readonly limit: JobLimit
   readonly output?: OutputCopy
   /** When it is aborted, the job is asked to stop, and is killed if it does not. */
   readonly dismissal?: AbortSignal

@@ -5,8 +5,8 @@ import { reportError } from '../errors.js'
 import { EXIT } from '../exit-codes.js'
 import { environmentOfJob, environmentOfUser } from '../jobs/environment.js'
 import { type LossKind, lossText, printReleaseRequests, runWhileHeld } from '../jobs/held-command.js'
-import { HoldLimit } from '../jobs/hold-limit.js'
 import { runHook } from '../jobs/hooks.js'
+import { JobLimit } from '../jobs/job-limit.js'
 import { lostMarginMs } from '../jobs/margin.js'
 import { flushMessages, printInBackground } from '../jobs/messages.js'
 import { Supervisors } from '../jobs/supervisors.js'
@@ -28,7 +28,7 @@ const RESIGNATIONS: Partial<Record<TermEnd | 'start', string>> = {
 
 interface SidecarTerm {
   readonly leadership: Leadership
-  readonly limit: HoldLimit
+  readonly limit: JobLimit
   readonly hookKiller: AbortController
   readonly dismissal: AbortController
   /** It is set while the command runs. */
@@ -157,7 +157,7 @@ class Sidecar {
 
   #begin(leadership: Leadership): void {
     const { name, command, maxHold, resignOnRequest } = this.#request
-    const limit = new HoldLimit(maxHold)
+    const limit = new JobLimit(maxHold)
     const term = { leadership, limit, hookKiller: new AbortController(), dismissal: new AbortController() }
     this.#term = term
     void aborted(leadership.signal).then(() => this.#lose(term, 'lost'))

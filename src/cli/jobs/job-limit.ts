@@ -5,7 +5,7 @@ import { formatDuration } from '../printing/durations.js'
 const PROGRESS_SIGNAL = 'SIGURG'
 
 /** The timer of `--max-hold`. It starts when it is created, and again at each report of progress. */
-export class HoldLimit implements Disposable {
+export class JobLimit implements Disposable {
   /** The time of `hostMs` at which the limit is reached. */
   atMs = Infinity
   onMoved: (() => void) | undefined
