@@ -1,4 +1,4 @@
-# Each run draws new seeds for the property tests and the simulation. A failure prints its seed.
+# The full run. It draws new seeds for the property tests and the simulation. A failure prints its seed.
 name: soak
 
 on:
@@ -13,5 +13,5 @@ jobs:
   soak:
     uses: ./.github/workflows/tier.yml
     with:
-      tier: soak
-      minutes: 300
+      tier: all
+      minutes: 350

@@ -32,6 +32,7 @@ jobs:
       - uses: actions/setup-node@v5
         with:
           node-version: ${{ matrix.node }}
+          cache: npm
       - run: test "$(id -u)" != 0
       - run: scripts/quickstart
       - run: scripts/test
@@ -48,7 +49,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        tier: [cluster, checkers, faults, integrations, clients]
+        tier: [cluster, checkers, faults, clients, compatibility, packaging, chaos]
     uses: ./.github/workflows/tier.yml
     with:
       tier: ${{ matrix.tier }}

@@ -30,6 +30,11 @@ jobs:
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
+      # The installers in the checkout notice which of their tools are out of date.
+      - uses: actions/cache@v4
+        with:
+          path: node_modules/.cache
+          key: tools-${{ inputs.tier }}-${{ hashFiles('Dockerfile', 'scripts/tools', 'clients/tools', '**/install', '**/go.sum', '**/requirements.txt', '**/pom.xml') }}
       # GitHub sets the variable CI, so a skipped test is a failure.
       - run: scripts/test "$TIER" --install
         env:

@@ -24,7 +24,7 @@ for (const tier of tiers) {
   const options = ['--enable-source-maps', '--test', '--test-reporter=spec']
   if (files.some(runsAlone)) options.push('--test-concurrency=1')
   const paths = files.map((file) => `${folder}/test/${file}.test.js`)
-  const env = { ...process.env, ...nodeEnvironmentOf(tier), ...(tier === 'soak' && { SOAK: '1' }) }
+  const env = { ...process.env, ...nodeEnvironmentOf(files[0]!), ...(tier === 'soak' && { SOAK: '1' }) }
   if (spawnSync('node', [...options, ...paths], { stdio: 'inherit', env }).status !== 0) process.exitCode = 1
 }
 

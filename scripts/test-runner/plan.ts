@@ -62,6 +62,7 @@ function testJob(file: string): Job {
     name: `test/${file}.test.ts`,
     part: partOf(file),
     command: [...NODE, `dist/test/${file}.test.js`],
+    env: { ...nodeEnvironmentOf(file) },
     isAlone: runsAlone(file),
     count: countTests,
   }
@@ -96,7 +97,7 @@ function seeds(tier: string, from: number, count: number): Job {
 function atFullLength(files: readonly string[]): Job[] {
   return files
     .filter((file) => tierOf(file) !== 'soak' && declares(file, 'soak'))
-    .map((file) => ({ ...repeatedJob('full length', file), env: { ...nodeEnvironmentOf(tierOf(file)) } }))
+    .map((file) => repeatedJob('full length', file))
 }
 
 /** Its name differs from that of the file's usual job, so that it has its own log. */

@@ -5,6 +5,7 @@ import { join, resolve } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import { Program } from '../support/harness/program.js'
 import { needs } from '../support/needs.js'
+import { LEFT_TO_SOAK, soakTest } from '../support/soak.js'
 import { commandsSuite } from '../unit/cli/commands/commands-suite.js'
 import { TABLE } from '../unit/cli/commands/table.js'
 import { run } from './installing.js'
@@ -103,14 +104,18 @@ describe('from a fresh clone', () => {
     assert.ok(mb <= 160, sizes)
   })
 
-  it('the quickstart plays its story with TLS on the Node.js of the image', {
-    skip: needs(`${IMAGE_NODE}/node`),
-  }, async () => {
-    const options = { cwd: clone, env: { ...env, ...WITH_IMAGE_NODE } }
-    const [, major] = /^ARG BASE=node:(\d+)/m.exec(readFileSync('Dockerfile', 'utf8'))!
-    assert.match(await run(['node', '--version'], options), new RegExp(`^v${major}\\.`))
-    assert.match(await run(['scripts/quickstart', '--secure'], options), STORY)
-  })
+  soakTest(
+    'the quickstart plays its story with TLS on the Node.js of the image',
+    {
+      skip: needs(`${IMAGE_NODE}/node`),
+    },
+    async () => {
+      const options = { cwd: clone, env: { ...env, ...WITH_IMAGE_NODE } }
+      const [, major] = /^ARG BASE=node:(\d+)/m.exec(readFileSync('Dockerfile', 'utf8'))!
+      assert.match(await run(['node', '--version'], options), new RegExp(`^v${major}\\.`))
+      assert.match(await run(['scripts/quickstart', '--secure'], options), STORY)
+    },
+  )
 
   describe('the file of "npm pack", installed in an empty folder', () => {
     const application = folder('local')
@@ -119,7 +124,7 @@ describe('from a fresh clone', () => {
 
     it('has a server and a client', () => assertWorks(command, application))
 
-    commandsSuite(command, TABLE, WITH_IMAGE_NODE)
+    describe('every command', { skip: LEFT_TO_SOAK }, () => commandsSuite(command, TABLE, WITH_IMAGE_NODE))
 
     it('has every entry point, for import and for require', async () => {
       const { exports, peerDependencies } = JSON.parse(readFileSync('package.json', 'utf8'))
@@ -146,19 +151,19 @@ describe('from a fresh clone', () => {
     })
   })
 
-  it('the file of "npm pack" installs globally', async () => {
+  soakTest('the file of "npm pack" installs globally', async () => {
     const prefix = folder('global')
     await runIn(root, 'npm', 'install', '--global', '--prefix', prefix, tarball)
     await assertWorks(join(prefix, 'bin/lockkeeper'))
   })
 
-  it('the repository installs as a dependency', async () => {
+  soakTest('the repository installs as a dependency', async () => {
     const application = folder('git')
     await runIn(application, 'npm', 'install', `git+file://${origin}`)
     await assertWorks(join(application, 'node_modules/.bin/lockkeeper'), application)
   })
 
-  it('"npm run pack:client" makes the package lockkeeper-client', async () => {
+  soakTest('"npm run pack:client" makes the package lockkeeper-client', async () => {
     const file = (await runIn(clone, 'npm', 'run', '--silent', 'pack:client')).trim()
     assert.match(file, /^lockkeeper-client-[\d.]+\.tgz$/)
     assert.match(await runIn(clone, 'tar', '-tzf', file), /^package\/esm\/index\.js$/m)

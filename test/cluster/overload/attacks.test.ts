@@ -4,31 +4,22 @@ import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import { ATTACKS } from '../../../scripts/measure/attack/attacks.js'
 import { AttackTarget } from '../../../scripts/measure/attack/target.js'
-import { effort } from '../../support/soak.js'
+import { soakTest } from '../../support/soak.js'
 
-// With TLS, the attacks that make thousands of connections take several times as long.
-const { 'many-connections': many, 'closed-connections': closed, ...others } = ATTACKS
-const CONNECTING = { 'many-connections': many, 'closed-connections': closed }
-const RUNS = effort(
-  [
-    { isSecure: true, attacks: others },
-    { isSecure: false, attacks: CONNECTING },
-  ],
-  [{ isSecure: true, attacks: ATTACKS }],
-)
+/** These stand for greedy calls, large replies, busy streams and large states. */
+const IN_CI = ['flood', 'page-flood', 'update-flood', 'large-sessions']
 
-for (const { isSecure, attacks } of RUNS)
-  describe(`${isSecure ? 'with' : 'without'} TLS, no session of 5 s is lost, no leader is deposed and no process of a node ends`, () => {
-    let target: AttackTarget
-    before(async () => {
-      target = await AttackTarget.start(isSecure)
-    })
-    after(() => target?.[Symbol.asyncDispose]())
-
-    for (const [name, attack] of Object.entries(attacks))
-      it(`${name}: ${attack.summary}`, async (t) => {
-        const { problems, ...figures } = await target.suffer(name, attack)
-        t.diagnostic(JSON.stringify(figures))
-        assert.deepEqual(problems, [])
-      })
+describe('with TLS, no session of 5 s is lost, no leader is deposed and no process of a node ends', () => {
+  let target: AttackTarget
+  before(async () => {
+    target = await AttackTarget.start(true)
   })
+  after(() => target?.[Symbol.asyncDispose]())
+
+  for (const [name, attack] of Object.entries(ATTACKS))
+    (IN_CI.includes(name) ? it : soakTest)(`${name}: ${attack.summary}`, async (t) => {
+      const { problems, ...figures } = await target.suffer(name, attack)
+      t.diagnostic(JSON.stringify(figures))
+      assert.deepEqual(problems, [])
+    })
+})

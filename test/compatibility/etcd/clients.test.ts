@@ -12,6 +12,7 @@ import { eventually } from '../../support/harness/eventually.js'
 import type { Program } from '../../support/harness/program.js'
 import { needs } from '../../support/needs.js'
 import { PageProject } from '../../support/page-project.js'
+import { soakTest } from '../../support/soak.js'
 import {
   buildGo,
   CURRENT_ETCDCTL,
@@ -233,48 +234,55 @@ describe('the clients of etcd', () => {
       assert.ok(earlier.token < token && token < later.token)
     })
 
-  it('Vault, configured as in docs/use/etcd.md, fails over to its standby', {
-    skip: needs('vault'),
-  }, async () => {
-    assert.deepEqual([...project.files.keys()], ['lock.sh', 'lock.go', 'vault.hcl'])
-    const urls = cluster.clientAddresses.map((address) => `http://${address}`).join()
-    project.write('ha.hcl', project.files.get('vault.hcl')!.replace(/"http:.*"/, `"${urls}"`))
-    const [one, two] = (await freeAddresses(2)) as [string, string]
-    const startVault = (address: string, file: string) => {
-      const listener = { tcp: { address, tls_disable: true } }
-      const storage = { file: { path: 'vault-data' } }
-      const config = {
-        listener,
-        storage,
-        api_addr: `http://${address}`,
-        disable_mlock: true,
-        disable_clustering: true,
+  soakTest(
+    'Vault, configured as in docs/use/etcd.md, fails over to its standby',
+    {
+      skip: needs('vault'),
+    },
+    async () => {
+      assert.deepEqual([...project.files.keys()], ['lock.sh', 'lock.go', 'vault.hcl'])
+      const urls = cluster.clientAddresses.map((address) => `http://${address}`).join()
+      project.write('ha.hcl', project.files.get('vault.hcl')!.replace(/"http:.*"/, `"${urls}"`))
+      const [one, two] = (await freeAddresses(2)) as [string, string]
+      const startVault = (address: string, file: string) => {
+        const listener = { tcp: { address, tls_disable: true } }
+        const storage = { file: { path: 'vault-data' } }
+        const config = {
+          listener,
+          storage,
+          api_addr: `http://${address}`,
+          disable_mlock: true,
+          disable_clustering: true,
+        }
+        project.write(file, JSON.stringify(config))
+        return start('vault', 'server', '-config=ha.hcl', `-config=${file}`)
       }
-      project.write(file, JSON.stringify(config))
-      return start('vault', 'server', '-config=ha.hcl', `-config=${file}`)
-    }
-    const call = (address: string, path: string, body?: object) =>
-      eventually(`Vault replies to ${path}`, 90_000, () =>
-        fetch(`http://${address}/v1/sys/${path}`, body && { method: 'PUT', body: JSON.stringify(body) }).then(
-          (response) => (response.ok ? (response.json() as Promise<Record<string, unknown>>) : undefined),
-          () => undefined,
-        ),
-      )
-    const leaderIs = (asked: string, active: string) =>
-      until(
-        `${active} is active`,
-        async () => (await call(asked, 'leader')).leader_address === `http://${active}`,
-      )
-    await using active = startVault(one, 'one.json')
-    const [key] = (await call(one, 'init', { secret_shares: 1, secret_threshold: 1 })).keys as string[]
-    await call(one, 'unseal', { key })
-    await leaderIs(one, one)
-    await using _ = startVault(two, 'two.json')
-    await call(two, 'unseal', { key })
-    await leaderIs(two, one)
-    await untilWaiters('/vault/core/lock', 1)
-    active.signal('SIGKILL')
-    await leaderIs(two, two)
-    assert.equal((await call(two, 'leader')).is_self, true)
-  })
+      const call = (address: string, path: string, body?: object) =>
+        eventually(`Vault replies to ${path}`, 90_000, () =>
+          fetch(
+            `http://${address}/v1/sys/${path}`,
+            body && { method: 'PUT', body: JSON.stringify(body) },
+          ).then(
+            (response) => (response.ok ? (response.json() as Promise<Record<string, unknown>>) : undefined),
+            () => undefined,
+          ),
+        )
+      const leaderIs = (asked: string, active: string) =>
+        until(
+          `${active} is active`,
+          async () => (await call(asked, 'leader')).leader_address === `http://${active}`,
+        )
+      await using active = startVault(one, 'one.json')
+      const [key] = (await call(one, 'init', { secret_shares: 1, secret_threshold: 1 })).keys as string[]
+      await call(one, 'unseal', { key })
+      await leaderIs(one, one)
+      await using _ = startVault(two, 'two.json')
+      await call(two, 'unseal', { key })
+      await leaderIs(two, one)
+      await untilWaiters('/vault/core/lock', 1)
+      active.signal('SIGKILL')
+      await leaderIs(two, two)
+      assert.equal((await call(two, 'leader')).is_self, true)
+    },
+  )
 })

@@ -112,7 +112,7 @@ describe('the test runner', () => {
 
   it('runs a file again in the tier soak if it declares that', () => {
     const names = jobsOf('soak').flatMap(({ name, env }) => (env?.SOAK ? name : []))
-    for (const file of ['cluster/members/members', 'unit/storage/node-disk'])
+    for (const file of ['cluster/overload/attacks', 'unit/storage/node-disk'])
       assert.ok(names.includes(`test/${file}.test.ts (full length)`), file)
   })
 

@@ -1,5 +1,3 @@
-// runner: soak
-
 import assert from 'node:assert/strict'
 import { join, resolve } from 'node:path'
 import { after, before, describe, it } from 'node:test'

@@ -7,9 +7,10 @@ import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { runLocked } from '../../../src/client/index.js'
 import { Program } from '../../support/harness/program.js'
 
-const TOOLS = resolve('test/packaging/tools/node_modules')
+const TOOLS = resolve('test/soak/packaging/tools/node_modules')
 const CLIENT = resolve('dist/packages/client/esm')
-const skip = !existsSync(`${TOOLS}/@deno`) && 'needs "npm install --ignore-scripts" in test/packaging/tools'
+const skip =
+  !existsSync(`${TOOLS}/@deno`) && 'needs "npm install --ignore-scripts" in test/soak/packaging/tools'
 const builtBy = (scope: string): string => join(TOOLS, scope, readdirSync(join(TOOLS, scope))[0]!)
 const RUNTIMES = {
   Bun: () => [`${builtBy('@oven')}/bin/bun`],
