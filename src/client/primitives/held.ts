@@ -16,16 +16,16 @@ import {
 import { type LockkeeperError, LockLostError, quote } from '../errors.js'
 import type { KeeperEvent } from '../events.js'
 import { assertKnown } from '../known-options.js'
+import { AnySignal } from '../lifecycle/any-signal.js'
 import { toWholeMs } from '../options.js'
 import type { NameInfo } from '../reading/info.js'
 import type { LeaseState } from '../renewal/lease.js'
 import { roughly, type TroubleReport, troubleReport } from '../reports/report.js'
 import { type OnLimit, type ReleaseEffects, UNNUMBERED } from '../session/requests.js'
-import { AnySignal } from '../lifecycle/any-signal.js'
 import { pause } from '../time/pause.js'
 import { assertText, type ScopedRequest } from './claim-options.js'
-import { HoldLimit } from './hold-limit.js'
 import type { ExportedLock, ExportOptions } from './locks/exported-lock.js'
+import { MaxHoldTimer } from './max-hold-timer.js'
 
 /**
  * `held`: nobody else can hold it, unless it was taken by force and the notice has yet to arrive. `unsure`: the same, but renewals are not
@@ -183,7 +183,7 @@ export class HeldClaim implements Held {
   #onUnused: (() => void) | undefined
   /** The program has asked for the state after the loss, or had a listener for it. */
   #isLossKnown = false
-  #limit: HoldLimit | undefined
+  #limit: MaxHoldTimer | undefined
   /** Reports work that has not ended a TTL after its signal was aborted. */
   #workWatch: AbortController | undefined
 
@@ -349,7 +349,7 @@ export class HeldClaim implements Held {
   startLimit(): void {
     const { maxHoldMs, owner } = this.request
     if (maxHoldMs === undefined) return
-    this.#limit = new HoldLimit(this.session.clock, maxHoldMs, () => {
+    this.#limit = new MaxHoldTimer(this.session.clock, maxHoldMs, () => {
       if (this.#end === undefined && !this.isReleasing) this.session.endOverdue(this, owner, maxHoldMs)
     })
   }

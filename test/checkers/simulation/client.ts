@@ -14,6 +14,9 @@ import type { History } from './history.js'
 import { KeeperWatcher } from './keeper-watcher.js'
 import type { LogModel } from './log-model.js'
 
+/** Without a logger, some reports would be warnings of the process. */
+const SILENT = { info: () => undefined, warn: () => undefined }
+
 export interface ClientParts {
   readonly process: Process
   readonly random: Random
@@ -161,7 +164,9 @@ export class Client {
 
   #createCompanion({ process, random, addresses, options }: ClientParts): Companion {
     const ttlMs = options.ttlMs! * random.pick([0.75, 1, 1])
-    return new Companion(process.clock, () => connectWith(this.#ports(), addresses(), { ttlMs }))
+    return new Companion(process.clock, () =>
+      connectWith(this.#ports(), addresses(), { ttlMs, logger: SILENT }),
+    )
   }
 
   #connected(): Promise<Keeper | undefined> {
@@ -186,7 +191,7 @@ export class Client {
     const { addresses, options } = this.#parts
     try {
       this.#firstAddresses = addresses()
-      this.#keeper = await connectWith(this.#ports(), this.#firstAddresses, options)
+      this.#keeper = await connectWith(this.#ports(), this.#firstAddresses, { ...options, logger: SILENT })
       this.counts.connected++
       return this.#keeper
     } catch (error) {

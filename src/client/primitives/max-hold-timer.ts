@@ -1,7 +1,7 @@
 import type { Clock, Timer } from '../../platform/clock.js'
 
 /** The maximum hold of one handle. The clock decides, so a late timer changes nothing. */
-export class HoldLimit {
+export class MaxHoldTimer {
   readonly #clock: Clock
   readonly #maxMs: number
   readonly #onReached: () => void
