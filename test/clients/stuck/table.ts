@@ -6,7 +6,7 @@ import assert from 'node:assert/strict'
 import type { Keeper } from '../../../src/client/index.js'
 import type { ClientDriver } from '../driver.js'
 
-export interface Scene {
+interface Scene {
   readonly name: string
   /** A program in TypeScript, with the label `other`. */
   readonly other: Keeper

@@ -88,6 +88,7 @@ describe('the test runner', () => {
   it('finds test files by their source path or their folder', () => {
     assert.deepEqual(filesAt('./test/unit/machine/claims.test.ts'), ['unit/machine/claims'])
     assert.deepEqual(filesAt('test/repository/scripts/'), [
+      'repository/scripts/launcher',
       'repository/scripts/maven-group',
       'repository/scripts/test-runner',
     ])
