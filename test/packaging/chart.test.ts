@@ -93,6 +93,24 @@ describe('the manifests for Kubernetes', () => {
 })
 
 describe('the chart', { skip: needs('helm') }, () => {
+  it('passes helm lint', () => {
+    const { status, stdout, stderr } = spawnSync(
+      'helm',
+      [
+        'lint',
+        '--strict',
+        '--kube-version=1.34.0',
+        '--set',
+        'clusterId=a,tls.secret=a',
+        'cluster-configs/helm',
+      ],
+      {
+        encoding: 'utf8',
+      },
+    )
+    assert.equal(status, 0, `${stdout}${stderr}`)
+  })
+
   it('gives nodes their priorities, and restarts them for a change', () => {
     const { config, template } = render({ leaderPriorities: [2, 0] })
     assert.deepEqual(
