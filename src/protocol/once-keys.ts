@@ -14,9 +14,9 @@ export interface KeyFacts {
 
 const SUFFIX = /#(running|settled|not-done-\d+)$/
 
-/** The key to which the name belongs, or else the name itself. */
-export function onceKeyOf(name: string): string {
-  return name.replace(SUFFIX, '')
+/** The keys to which the name may belong: it may be one itself, even if it ends like the name of another key's mark. */
+export function onceKeysOf(name: string): string[] {
+  return SUFFIX.test(name) ? [name, name.replace(SUFFIX, '')] : [name]
 }
 
 /**

@@ -1,4 +1,5 @@
 import type { ClaimInfo, InterventionInfo, NameInfo } from '../../client/index.js'
+import { KEY_SUFFIXES } from '../../protocol/once-keys.js'
 import { interventionText, modeText, ownerText } from './claims.js'
 import { formatCount } from './count.js'
 import { formatDuration } from './durations.js'
@@ -32,7 +33,11 @@ export function unavailability({ suspension, cooldownLeftMs }: NameInfo): string
 
 /** A cooldown outlasts a release by force, because work that has lost the lock may still run. */
 export function cooldownRemedy(name: string): string {
-  return `The cooldown ends by itself, or with: lockkeeper lock --steal '${name.replaceAll("'", "'\\''")}' -- true`
+  // To end this cooldown would let the next caller repeat the work.
+  if (name.endsWith(KEY_SUFFIXES.running))
+    return 'It marks work of "once" that has begun: find out whether that took effect, and run "lockkeeper settle" for its key'
+  const steal = `lockkeeper lock --steal '${name.replaceAll("'", "'\\''")}' -- true`
+  return `The cooldown ends by itself. If the earlier work has stopped and the next may begin, end it with (${steal}), which also evicts a new holder`
 }
 
 /** Why a claim has to wait for the name, as the rest of a sentence that begins with it; undefined if it does not. */

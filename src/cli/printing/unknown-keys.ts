@@ -1,5 +1,5 @@
 import type { NameInfo } from '../../client/index.js'
-import { KEY_SUFFIXES, MARKERS, onceKeyOf, unsettledNameOf } from '../../protocol/once-keys.js'
+import { KEY_SUFFIXES, MARKERS, onceKeysOf, unsettledNameOf } from '../../protocol/once-keys.js'
 
 /** The state of a name, with what the names next to it say of it. */
 export interface ExaminedName extends NameInfo {
@@ -15,10 +15,9 @@ export function withUnknownKeys(names: readonly NameInfo[], all = names): Examin
     return state && { storedResult: state.storedResult, isInCooldown: state.cooldownLeftMs > 0 }
   }
   return names.map((state) => {
-    const unknownKey = onceKeyOf(state.name)
-    return maybeUnknown(state) && unsettledNameOf(unknownKey, factsOf) === state.name
-      ? { ...state, unknownKey }
-      : state
+    const keys = maybeUnknown(state) ? onceKeysOf(state.name) : []
+    const unknownKey = keys.find((key) => unsettledNameOf(key, factsOf) === state.name)
+    return unknownKey === undefined ? state : { ...state, unknownKey }
   })
 }
 
@@ -28,7 +27,7 @@ export async function examined(
   get: (name: string) => Promise<NameInfo | undefined>,
 ): Promise<ExaminedName> {
   if (!maybeUnknown(state)) return state
-  const key = onceKeyOf(state.name)
+  const key = hasUnknownMarker(state) ? state.name : onceKeysOf(state.name).at(-1)!
   const { running, settled, notDone } = KEY_SUFFIXES
   const names = [
     key,

@@ -1,5 +1,5 @@
 import type { NameInfo } from '../../client/index.js'
-import { onceKeyOf } from '../../protocol/once-keys.js'
+import { onceKeysOf } from '../../protocol/once-keys.js'
 import { ownerText } from './claims.js'
 import { formatCount } from './count.js'
 import { formatDuration } from './durations.js'
@@ -12,13 +12,14 @@ import { type WaitingHolder, waitChain } from './wait-chain.js'
 /** The holders of a name, what they wait for themselves, and so on. `names`: all that are in use, with all waiters. */
 export function whyText(name: string, names: readonly NameInfo[]): string {
   const state = names.find((each) => each.name === name)
-  const isUnknown = withUnknownKeys(names).some(({ unknownKey }) => unknownKey === onceKeyOf(name))
-  const unknown = isUnknown ? [unknownText(onceKeyOf(name))] : []
+  const unknown = withUnknownKeys(names).flatMap(({ unknownKey }) =>
+    unknownKey !== undefined && onceKeysOf(name).includes(unknownKey) ? unknownText(unknownKey) : [],
+  )
   if (state === undefined) return printable(unknown[0] ?? `"${name}" is not in use.`)
   const lines = [
     ...unknown,
     ...queueLines(state),
-    ...(isUnknown ? [] : useLines(state)),
+    ...(unknown.length > 0 ? [] : useLines(state)),
     ...linesOf(name, waitChain(state, names), 0),
     ...obstacleLines(state, names),
   ]
@@ -30,7 +31,7 @@ function useLines(state: NameInfo): string[] {
   const { storedResult, storedResultLeftMs, memberCount, cooldownLeftMs, name } = state
   const forced = state.interventions.filter(({ kind }) => kind === 'forceRelease' || kind === 'steal').at(-1)
   return [
-    cooldownLeftMs > 0 && cooldownRemedy(name),
+    cooldownLeftMs > 0 && `${cooldownRemedy(name)}.`,
     conditionOf(state).text === 'elected' &&
       state.waiterCount > 0 &&
       'It looks like an election, whose candidates stand by.',

@@ -1,7 +1,7 @@
 import { isCampaign } from '../../machine/claims/campaign.js'
 import { type Deadline, Deadlines } from '../../machine/deadlines.js'
 import type { ReadonlyMachine } from '../../machine/readonly-machine.js'
-import { KEY_SUFFIXES, type KeyFacts, onceKeyOf, unsettledNameOf } from '../../protocol/once-keys.js'
+import { KEY_SUFFIXES, type KeyFacts, onceKeysOf, unsettledNameOf } from '../../protocol/once-keys.js'
 import type { AppliedEntry } from '../../replica/applier.js'
 
 /** A hold that has refused a try keeps others out for this long afterwards, although nobody waits. */
@@ -46,7 +46,10 @@ export class StuckNames {
 
   onApplied({ changes, otherNames, refusedNames }: AppliedEntry): void {
     for (const { kind, name, claim } of changes) {
-      if (kind === 'queued' || claim.data !== '' || this.#isKnown(name)) this.#examineQueue(name)
+      // After a cooldown, a name that is granted may have waiters of which no change tells.
+      const mayHaveWaiters =
+        kind === 'queued' || (kind === 'granted' && this.#replica.machine.claims.waits.count > 0)
+      if (mayHaveWaiters || claim.data !== '' || this.#isKnown(name)) this.#examineQueue(name)
       if (kind === 'left' && (claim.isOnce || name.endsWith(KEY_SUFFIXES.running))) this.#examineKey(name)
     }
     for (const name of otherNames) this.#examineKey(name)
@@ -113,8 +116,8 @@ export class StuckNames {
   }
 
   #examineKey(name: string): void {
-    const key = onceKeyOf(name)
-    include(this.unknown, key, unsettledNameOf(key, this.#factsOf) !== undefined)
+    for (const key of onceKeysOf(name))
+      include(this.unknown, key, unsettledNameOf(key, this.#factsOf) !== undefined)
   }
 
   readonly #factsOf = (name: string): KeyFacts | undefined => {

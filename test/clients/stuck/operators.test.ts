@@ -11,9 +11,17 @@ import { eventually } from '../../support/harness/eventually.js'
 import { needs } from '../../support/needs.js'
 import { ClientDriver, STEP_MS_MAX } from '../driver.js'
 import { emptyFolder } from '../tools.js'
-import { GAUGES, type StuckGauge, ROWS } from './table.js'
+import { GAUGES, type StuckGauge, ROWS, TYPESCRIPT_ROWS } from './table.js'
 
 const SILENT = { info() {}, warn() {} }
+
+const OBSERVED = [
+  ...ROWS,
+  ...TYPESCRIPT_ROWS.filter(({ why }) => why !== undefined).map((row) => ({
+    ...row,
+    arrange: ({ name, keeper, other }) => row.arrange(name, keeper, other),
+  })),
+]
 
 describe('an operator', () => {
   let cluster: LocalCluster
@@ -72,11 +80,11 @@ describe('an operator', () => {
     await raised([])
   }
 
-  for (const [row, { title, arrange, why, gauges }] of ROWS.entries())
+  for (const [row, { title, arrange, why, gauges }] of OBSERVED.entries())
     it(`sees it in why and in the metrics if ${title}`, async (t) => {
-      const [name, other] = [`row/${row}`, await open('other')]
+      const [name, other, keeper] = [`row/${row}`, await open('other'), await open('program')]
       t.after(async () => {
-        await Promise.all([other.close(), client.call('close', {})])
+        await Promise.all([other.close(), keeper.close(), client.call('close', {})])
         await repair()
       })
       client.events.length = 0
@@ -86,7 +94,7 @@ describe('an operator', () => {
         connectTimeoutMs: STEP_MS_MAX,
         reports: true,
       })
-      await arrange({ name, other, client })
+      await arrange({ name, other, client, keeper })
       await eventually(
         `why says ${why}`,
         20_000,
@@ -104,7 +112,7 @@ describe('an operator', () => {
   it('gets the alerts of each row if it lasts for a month, and none in a healthy one', {
     skip: needs('promtool'),
   }, () => {
-    const tests = ROWS.map(({ title, alerts }, row) => ({
+    const tests = OBSERVED.map(({ title, alerts }, row) => ({
       name: title,
       interval: '5m',
       input_series: [
@@ -156,7 +164,8 @@ describe('an operator', () => {
 
     const { code, stderr } = await cli('force-release', 'key/lost#running')
     assert.equal(code, 75)
-    assert.match(stderr, /in cooldown for .* lockkeeper lock --steal 'key\/lost#running'/)
+    assert.match(stderr, /in cooldown for .* run "lockkeeper settle"/)
+    assert.doesNotMatch(stderr, /--steal/)
     await cli('settle', 'key/failed', '--done', '--note', 'a')
     await cli('settle', 'key/lost', '--not-done', '--note', 'a')
     await raised([])

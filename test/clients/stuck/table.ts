@@ -41,7 +41,9 @@ export interface StuckRow {
 }
 
 /** Only the TypeScript client has these primitives. */
-export interface TypeScriptRow extends Pick<StuckRow, 'title' | 'report'> {
+export interface TypeScriptRow
+  extends Pick<StuckRow, 'title' | 'report'>,
+    Partial<Pick<StuckRow, 'why' | 'gauges' | 'alerts'>> {
   arrange(name: string, keeper: Keeper, other: Keeper): Promise<unknown>
 }
 
@@ -53,8 +55,8 @@ function hung(start: (work: () => Promise<never>) => unknown): Promise<unknown> 
   return new Promise((begun) => void Promise.resolve(start(() => new Promise(begun))).catch(ignore))
 }
 
-async function queued(keeper: Keeper, name: string): Promise<void> {
-  for await (const _ of keeper.watch(name)) if ((await keeper.get(name)).waiterCount > 0) return
+async function queued(keeper: Keeper, name: string, count = 1): Promise<void> {
+  for await (const _ of keeper.watch(name)) if ((await keeper.get(name)).waiterCount >= count) return
 }
 
 async function granted(keeper: Keeper, name: string): Promise<void> {
@@ -140,6 +142,21 @@ export const ROWS: readonly StuckRow[] = [
     why: /in cooldown for .*lock --steal/s,
     gauges: ['wait', 'cooldown'],
     alerts: ['LongWait'],
+  },
+  {
+    title: 'the holder after a cooldown hangs',
+    async arrange({ name, other, client }) {
+      const first = await other.lock(name)
+      const next = other.lock(name)
+      await queued(other, name)
+      void client.call('lock', { name })
+      await queued(other, name, 2)
+      await first.release({ cooldownMs: 100 })
+      await next
+    },
+    report: HELD,
+    why: /is held by other for /,
+    ...BLOCKED,
   },
   {
     title: 'the name is suspended',
@@ -306,6 +323,8 @@ export const TYPESCRIPT_ROWS: readonly TypeScriptRow[] = [
     title: 'a barrier lacks members',
     arrange: async (name, keeper) => void keeper.barrier(name, 3).enter().catch(ignore),
     report: /still waiting for .*: 1 of 3 members have arrived/,
+    why: /It has 1 member/,
+    ...QUIET,
   },
   {
     title: 'a count-down lacks arrivals',
@@ -320,6 +339,8 @@ export const TYPESCRIPT_ROWS: readonly TypeScriptRow[] = [
       own.upgrade().catch(ignore)
     },
     report: HELD,
+    why: /is held by other for /,
+    ...BLOCKED,
   },
   {
     title: 'a scheduled run hangs beyond atMost',
@@ -331,6 +352,8 @@ export const TYPESCRIPT_ROWS: readonly TypeScriptRow[] = [
     title: 'a scheduled run hangs without atMost',
     arrange: (name, keeper) => hung((work) => keeper.schedule(name, { every: '1s', onError: ignore }, work)),
     report: /the run before it still runs here .* give atMost/,
+    why: /is held by /,
+    ...QUIET,
   },
   ...[{ every: '1s' } as const, { cron: '* * * * * *' }].map((times) => ({
     title: `a run with ${Object.keys(times)} hangs on another host`,
@@ -339,6 +362,8 @@ export const TYPESCRIPT_ROWS: readonly TypeScriptRow[] = [
       keeper.schedule(name, { ...times, whenLate: 'queue', onError: ignore }, ignore)
     },
     report: HELD,
+    why: /is held by other for /,
+    ...BLOCKED,
   })),
   {
     title: 'a leader does not stop when its campaign is stopped',
@@ -349,10 +374,12 @@ export const TYPESCRIPT_ROWS: readonly TypeScriptRow[] = [
     },
     report: /still runs .* after its campaign was stopped/,
   },
-  ...[{ every: '1m' } as const, { cron: '* * * * *' }].map((times) => ({
+  ...[{ every: '1m' } as const, { cron: '*/10 * * * * *' }].map((times) => ({
     title: `healthy: a job with ${Object.keys(times)} that another host has run`,
     async arrange(name: string, keeper: Keeper, other: Keeper) {
       for (const host of [other, keeper]) host.schedule(name, { ...times, onError: ignore }, ignore)
     },
+    // Hosts that take turns with `every` wait in the queue, which a node cannot tell from a stuck wait.
+    ...('cron' in times && { why: /is not in use/, ...QUIET }),
   })),
 ]

@@ -30,7 +30,7 @@ export function Name({ nodes, name }: NameProps) {
     const names = await namesIn(nodes, '')
     // This is read last, so that the history has nothing newer.
     const read = async (name: string) => toNameInfo((await nodes.call(CALLS.getName, { name })).name!)
-    const state = await examined(await read(name), (other) => read(other).catch(() => undefined))
+    const state = await examined(await read(name), (other) => read(other).catch(unlessUnreadable))
     const nowMs = Date.now()
     claimHistory.record([state], nowMs)
     return { state, names, nowMs, spans: claimHistory.of(name) }
@@ -95,6 +95,11 @@ function Why({ state, names }: { readonly state: NameInfo; readonly names: reado
       <Waits state={state} names={names} waiter={state.waiters[0]} />
     </Panel>
   )
+}
+
+/** A name that the user may not read counts as absent, so a key that the page cannot check is shown as unknown. */
+function unlessUnreadable(error: unknown): undefined {
+  if (!/^(permission_denied|invalid_argument)$/.test(String(Object(error).code))) throw error
 }
 
 function Details({ state }: { readonly state: ExaminedName }) {
