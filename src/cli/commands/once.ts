@@ -27,6 +27,7 @@ import { exitCodesOfRunning } from '../printing/help.js'
 import { printError } from '../printing/print.js'
 import { acquire } from '../running/acquire.js'
 import { type CliSession, withSession } from '../running/session.js'
+import { aborted, InterruptedError } from '../running/signals.js'
 
 const DAY_MS = 24 * 60 * 60 * 1000
 /** Of the output as JSON; the rest of what the cluster stores of a result is for what surrounds it. */
@@ -152,6 +153,7 @@ async function runOnce(
   const { keep, fingerprint = digestOf(command), label = command[0]! } = flags
   const { strict = false, atMostOnce = strict, notDoneCode } = flags
   let hasRun = false
+  const abandoned = new AbortController()
   const work = async (held: Held): Promise<StoredOutput> => {
     hasRun = true
     using limit = new JobLimit(flags.maxHold)
@@ -159,8 +161,12 @@ async function runOnce(
       return await resultOf(held, command, session, { limit, output })
     } catch (error) {
       // The lock delay of `once` is the TTL.
-      if (!atMostOnce && error instanceof CommandFailed && error.wasLost)
-        await releaseAfterLoss(held, session, session.ttlMs)
+      const needsDelay = !atMostOnce && error instanceof CommandFailed && error.wasLost
+      if (needsDelay && !(await releaseAfterLoss(held, session, session.ttlMs))) {
+        abandoned.abort(error)
+        // If the work ended, the client would release the key without that delay.
+        await new Promise(() => {})
+      }
       // Closing releases the key, and waits less for an unavailable cluster. With `atMostOnce` it would leave the outcome unknown.
       if (!atMostOnce) await session.close()
       throw didNothing(error, notDoneCode)
@@ -169,9 +175,12 @@ async function runOnce(
     }
   }
   try {
-    const result = await acquire(session, [key], (waiting) =>
+    const running = acquire(session, [key], (waiting) =>
       session.keeper.once(key, work, { ...waiting, ttl: keep, fingerprint, label, atMostOnce, strict }),
     )
+    await Promise.race([running, aborted(abandoned.signal)])
+    abandoned.signal.throwIfAborted()
+    const result = await running
     if (!hasRun) process.stdout.write(outputOf(result))
     if (result?.isCut) printError(`"${key}" has succeeded; its output was too long to be stored`)
     return 0
@@ -180,8 +189,9 @@ async function runOnce(
   }
 }
 
-/** True if the command could not be started, or says so itself. */
+/** True if the command was not started, or says so itself. */
 function didNothing(error: unknown, notDoneCode: number | undefined): boolean {
+  if (error instanceof InterruptedError) return true
   if (error instanceof CommandFailed) return error.exitCode === notDoneCode && !error.wasStopped
   return (
     error instanceof CliError && (error.exitCode === EXIT.notFound || error.exitCode === EXIT.notExecutable)

@@ -159,18 +159,19 @@ export function lossText({ names, signal }: JobLocks, kind: LossKind, limit: Job
 
 /**
  * The cluster may still count the names as held, and it starts no lock delay at a release or a close. So the release carries the delay
- * as a cooldown. If that is not confirmed, the session must expire.
+ * as a cooldown. If that is not confirmed, the session must expire, and this resolves with false.
  */
 export async function releaseAfterLoss(
   held: JobLocks,
   session: CliSession,
   cooldownMs: number,
-): Promise<void> {
-  if (cooldownMs === 0) return
+): Promise<boolean> {
+  if (cooldownMs === 0) return true
   const releasing = held.release({ cooldownMs }).catch(() => undefined)
-  if ((await Promise.race([releasing, setTimeout(RELEASE_MS)])) !== undefined) return
+  if ((await Promise.race([releasing, setTimeout(RELEASE_MS)])) !== undefined) return true
   session.abandon()
   printError(unconfirmedText(held.names, session.ttlMs + cooldownMs))
+  return false
 }
 
 export function unconfirmedText(names: readonly string[], lockedMs: number): string {

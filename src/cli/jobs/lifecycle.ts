@@ -110,7 +110,7 @@ class JobStep {
     }
     if (signal === lastSignal?.signal && sinceMs < DUPLICATE_MS) return
     state.lastSignal = { signal, atMs: nowMs }
-    if (signal !== 'SIGHUP' && this.#isRepeated(state.stop?.atMs)) this.#insist(signal)
+    if (signal !== 'SIGHUP' && this.#isRepeated) this.#insist(this.#reachable, signal)
     else this.#send(state.signalsAll ? this.#reachable : this.#group, signal)
     if (signal !== 'SIGHUP' && state.stop === undefined) {
       state.stop = state.lastSignal
@@ -120,10 +120,10 @@ class JobStep {
   }
 
   /** A shell makes its background processes ignore SIGINT, so they get SIGTERM, unless the command itself has chosen to ignore it. */
-  #insist(signal: NodeJS.Signals): void {
+  #insist(targets: readonly JobProcess[], signal: NodeJS.Signals): void {
     const main = this.#all.find(({ pid }) => pid === this.state.leader?.pid)
     const deaf = this.#reachable.filter(({ ignored }) => ignored.includes(signal))
-    this.#send(this.#reachable, signal)
+    this.#send(targets, signal)
     if (main === undefined || !deaf.includes(main)) this.#send(deaf, 'SIGTERM')
   }
 
@@ -132,9 +132,18 @@ class JobStep {
     this.#record(this.#group, signal)
     state.lastSignal = { signal, atMs: nowMs }
     if (signal === 'SIGHUP' || state.phase !== 'running') return
-    if (state.signalsAll || this.#isRepeated(state.interruptedAtMs))
+    if (state.stop !== undefined) {
+      const others = this.#reachable.filter(({ group }) => group !== state.leader?.pid)
+      if (this.#isRepeated) this.#insist(others, signal)
+      return
+    }
+    if (state.signalsAll || this.#isRepeated)
       for (const each of this.#missedByTerminal) this.#sendOrTerminate(each, signal)
-    state.interruptedAtMs ??= nowMs
+    if (this.#interruptedAtMs !== undefined) return
+    // A process that has made a new session does not expect Ctrl-C.
+    const missed = this.#missedByTerminal.filter(({ hasLeftSession }) => !hasLeftSession)
+    state.interrupt = { atMs: nowMs, missed: missed.map(({ id }) => id) }
+    delete state.missed
   }
 
   #dismiss(): void {
@@ -146,8 +155,17 @@ class JobStep {
     delete state.lastSignal
   }
 
-  #isRepeated(firstAtMs: number | undefined): boolean {
-    return firstAtMs !== undefined && this.nowMs - firstAtMs >= QUIET_MS
+  get #isRepeated(): boolean {
+    const firstAtMs = Math.min(this.state.stop?.atMs ?? Infinity, this.#interruptedAtMs ?? Infinity)
+    return this.nowMs - firstAtMs >= QUIET_MS
+  }
+
+  /** A Ctrl-C that the command has survived is forgotten, unless a process that it has missed still runs. */
+  get #interruptedAtMs(): number | undefined {
+    const { interrupt } = this.state
+    if (interrupt === undefined) return undefined
+    const counts = this.nowMs - interrupt.atMs < REACTION_MS || this.#missedByInterrupt.length > 0
+    return counts ? interrupt.atMs : undefined
   }
 
   #onExit(code: number, signal: NodeJS.Signals | null): void {
@@ -189,13 +207,13 @@ class JobStep {
 
   #noteMissed(): void {
     const { state } = this
-    const askedAtMs = state.stop?.atMs ?? state.interruptedAtMs ?? Infinity
+    const askedAtMs = state.stop?.atMs ?? state.interrupt?.atMs ?? Infinity
     if (state.missed !== undefined || this.nowMs < askedAtMs + MISSED_MS) return
     const { stop, received, leader } = state
     // The main group may have started further processes to clean up.
     const others =
       stop === undefined
-        ? this.#missedByTerminal
+        ? this.#missedByInterrupt
         : this.#reachable.filter(
             ({ group, ignored }) => group !== leader?.pid || ignored.includes(stop.signal),
           )
@@ -301,6 +319,10 @@ class JobStep {
     return this.state.leader === undefined ? [] : missedByTerminal(this.#all, this.state.leader.pid)
   }
 
+  get #missedByInterrupt(): readonly JobProcess[] {
+    return this.#all.filter(({ id }) => this.state.interrupt?.missed.includes(id))
+  }
+
   /** These must end before the lock is released. */
   get #remaining(): readonly JobProcess[] {
     const { how } = this.state
@@ -308,11 +330,10 @@ class JobStep {
     return how === 'stepKilled' ? withoutDaemons(this.#all) : this.#all
   }
 
-  /** A daemon is expected to outlive a command that ends normally, so it is not named then. */
+  /** Work in other groups is expected to outlive a command that ends normally, so it is not named then. */
   get #spared(): readonly JobProcess[] {
     const remaining = this.#remaining
-    const named = this.state.how === 'exited' ? withoutDaemons(this.#all) : this.#all
-    return named.filter((each) => !remaining.includes(each))
+    return this.state.how === 'stepKilled' ? this.#all.filter((each) => !remaining.includes(each)) : []
   }
 }
 

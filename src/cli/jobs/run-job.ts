@@ -1,7 +1,7 @@
 import { setTimeout } from 'node:timers/promises'
 import { hostMs, systemClock, type Timer } from '../../platform/clock.js'
 import { EXIT } from '../exit-codes.js'
-import { aborted, type SignalForwarder } from '../running/signals.js'
+import { aborted, InterruptedError, type SignalForwarder } from '../running/signals.js'
 import { environmentOfJob } from './environment.js'
 import type { JobLimit } from './job-limit.js'
 import type { JobLocks } from './job-locks.js'
@@ -37,7 +37,10 @@ export interface JobControls {
   readonly dismissal?: AbortSignal
 }
 
-/** The wrapper's part: it starts the job, and reports what happens to the supervisor until the job has ended. */
+/**
+ * The wrapper's part: it starts the job, and reports what happens to the supervisor until the job has ended.
+ * Rejects with an `InterruptedError` if a signal to stop arrives before the start.
+ */
 export async function runJob(
   held: JobLocks,
   command: readonly string[],
@@ -45,11 +48,16 @@ export async function runJob(
   { limit, output, dismissal }: JobControls,
   onState: (state: JobState) => void,
 ): Promise<JobEnding> {
-  const early: NodeJS.Signals[] = signals.interrupted.aborted ? ['SIGTERM'] : []
+  signals.interrupted.throwIfAborted()
+  const starting = new AbortController()
+  const early: NodeJS.Signals[] = []
   let forward = (signal: NodeJS.Signals): void => void early.push(signal)
-  signals.to((signal) => forward(signal))
+  signals.to((signal) => {
+    starting.abort(new InterruptedError(signal, 'the supervisor of the command'))
+    forward(signal)
+  })
   sendOtherSignalsTo((signal) => forward(signal))
-  const supervisor = await supervisors.take()
+  const supervisor = await supervisors.take(starting.signal)
   const ended = new Promise<JobState>((resolve) => {
     supervisor.follow((state) => (state.phase === 'ended' ? resolve(state) : onState(state)))
   })
@@ -61,7 +69,10 @@ export async function runJob(
       command,
       env: { ...environmentOfJob(held), ...limit.variables, [supervisor.mark]: '1' },
       output,
-      assertHeld: () => held.assertHeld(),
+      assertHeld: () => {
+        starting.signal.throwIfAborted()
+        held.assertHeld()
+      },
       onTerminalSignal: (signal) => supervisor.notify({ type: 'terminal', signal }),
     })
     supervisor.notify({ type: 'started', leader })

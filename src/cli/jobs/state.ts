@@ -88,8 +88,8 @@ export interface JobState extends JobPlan {
   /** The first request to stop. */
   stop?: TimedSignal
   lastSignal?: TimedSignal
-  /** The time of the first Ctrl-C, which the command may survive. */
-  interruptedAtMs?: number
+  /** A Ctrl-C that the command may survive, and the `id` of each process in the terminal's session that it has missed. */
+  interrupt?: { readonly atMs: number; readonly missed: readonly string[] }
   /** The signal that has asked a process to stop, by the `id` of the process. */
   readonly received: Record<string, NodeJS.Signals>
   /** The processes that the first request to stop has missed, and that still worked some seconds later. */
@@ -100,7 +100,7 @@ export interface JobState extends JobPlan {
   cutOff: string[]
   /** The processes that could not be stopped. */
   survivors: string[]
-  /** The processes that are left alone, and of which the user is warned. */
+  /** The daemons that outlive a killed step, and of which the user is warned. */
   spared?: string[]
 }
 

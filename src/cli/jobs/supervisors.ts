@@ -1,4 +1,5 @@
 import { CliError, EXIT } from '../exit-codes.js'
+import { aborted } from '../running/signals.js'
 import { newMark } from './job-processes.js'
 import { graceMs } from './margin.js'
 import { processStat } from './process-table.js'
@@ -33,13 +34,14 @@ export class Supervisors implements Disposable {
     })
   }
 
-  /** Resolves with a supervisor that runs. Rejects with a `CliError` if none can be started. */
-  async take(): Promise<JobSupervisor> {
+  /** Resolves with a supervisor that runs. Rejects with a `CliError` if none can be started, or with the reason of `signal`. */
+  async take(signal: AbortSignal): Promise<JobSupervisor> {
     if (this.#spare?.failure !== undefined) this.#spare = undefined
     this.prepare()
     const supervisor = this.#spare!
+    await Promise.race([supervisor.settled, aborted(signal)])
+    signal.throwIfAborted()
     this.#spare = undefined
-    await supervisor.settled
     if (supervisor.failure === undefined) return supervisor
     throw new CliError(
       EXIT.notExecutable,

@@ -41,6 +41,16 @@ export function aborted(signal: AbortSignal): Promise<void> {
   })
 }
 
+/** A signal has ended the wait for `target`, before the command was started. */
+export class InterruptedError extends CliError {
+  constructor(signal: EndSignal, target: string) {
+    super(
+      exitCodeOfSignal(signal),
+      `interrupted by ${signal} while waiting for ${target}; nothing was started`,
+    )
+  }
+}
+
 /** Passes signals on to a command; until there is one, a signal ends the waiting for `target`. */
 export class SignalForwarder {
   hasReceived = false
@@ -49,17 +59,14 @@ export class SignalForwarder {
   #forward: (signal: EndSignal) => void
 
   constructor(target: string) {
-    this.#forward = (signal) => {
-      const message = `interrupted by ${signal} while waiting for ${target}; nothing was started`
-      this.#waiting.abort(new CliError(exitCodeOfSignal(signal), message))
-    }
+    this.#forward = (signal) => this.#waiting.abort(new InterruptedError(signal, target))
     this.#close = onEndSignal((signal) => {
       this.hasReceived = true
       this.#forward(signal)
     })
   }
 
-  /** Aborted with a `CliError` by a signal that comes before `to` was called. */
+  /** Aborted with an `InterruptedError` by a signal that comes before `to` was called. */
   get interrupted(): AbortSignal {
     return this.#waiting.signal
   }

@@ -12,7 +12,7 @@ import { flushMessages, printInBackground } from '../jobs/messages.js'
 import { Supervisors } from '../jobs/supervisors.js'
 import { formatDuration } from '../printing/durations.js'
 import { printEscaped } from '../printing/print.js'
-import { aborted, type EndSignal, onEndSignal } from '../running/signals.js'
+import { aborted, type EndSignal, InterruptedError, onEndSignal } from '../running/signals.js'
 import { Campaigner, type ElectRequest } from './campaigner.js'
 import { Candidacy, type CandidacyEffect, type CandidacyEvent, type TermEnd } from './candidacy.js'
 import { keepChecking } from './checks.js'
@@ -211,15 +211,24 @@ class Sidecar {
         term.signalJob = forward
       },
     }
-    const { code, wasSignalled = false } = await runWhileHeld(
+    const {
+      code,
+      how,
+      wasSignalled = false,
+    } = await runWhileHeld(
       leadership,
       this.#request.command,
       { signals, supervisors: this.#supervisors },
       { limit, dismissal: dismissal.signal },
       (kind) => this.#lose(term, kind),
-    ).catch((error: unknown) => ({ code: reportError(error), wasSignalled: false }))
+    ).catch((error: unknown) => ({
+      code: reportError(error),
+      wasSignalled: error instanceof InterruptedError,
+      how: undefined,
+    }))
     term.signalJob = undefined
-    if (code !== 0 && !term.isLost) printInBackground(`the command has exited with ${code}`)
+    if (how !== undefined && code !== 0 && !term.isLost)
+      printInBackground(`the command has exited with ${code}`)
     this.#handle({ type: 'jobEnded', code, wasSignalled })
   }
 

@@ -7,10 +7,18 @@ import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect, type Keeper } from '../../../src/client/index.js'
 import { Cli, runCli } from '../../support/harness/cli.js'
 import { eventually } from '../../support/harness/eventually.js'
+import { Program } from '../../support/harness/program.js'
 import { needsLinux } from '../../support/needs.js'
 import { soakTest } from '../../support/soak.js'
 
 const HANGS = 'trap "" TERM; echo $$; exec sleep 100'
+/** It stands for a cluster that already has its million cooldowns. */
+const REFUSES_COOLDOWNS = `
+import { HeldClaim } from '${import.meta.resolve('../../../src/client/primitives/held.js')}'
+const { releaseWith } = HeldClaim.prototype
+HeldClaim.prototype.releaseWith = function (effects, ...rest) {
+  return effects?.cooldownMs ? Promise.reject(new Error('LIMIT')) : releaseWith.call(this, effects, ...rest)
+}`
 const runs = (pid: string): boolean => processStat(Number(pid))?.isZombie === false
 const job = (wrapper: string, script: string, ...more: string[]): string[] => [
   ...wrapper.split(' '),
@@ -58,6 +66,16 @@ describe('a job with a maximum hold or a hook', { skip: needsLinux('/proc'), con
       assert.equal((await runCli(job(`${wrapper} --max-hold 500ms`, 'sleep 100'))).code, 74)
       await assertInCooldown(name)
     })
+
+  it('leaves the key of once to expire if the cooldown is refused', async () => {
+    await using cli = new Program(process.execPath, [
+      ...['--import', `data:text/javascript,${encodeURIComponent(REFUSES_COOLDOWNS)}`, 'dist/src/cli/run.js'],
+      ...job('once refused --ttl 1h --max-hold 500ms', 'sleep 100'),
+    ])
+    const { code, stderr } = await cli.ended()
+    assert.deepEqual([code, (await keeper.get('refused')).holders.length], [74, 1], stderr)
+    assert.match(stderr, /no node confirmed the release/)
+  })
 
   it('leaves strict work unknown', async () => {
     const args = job('once charge --strict --max-hold 500ms', 'sleep 100')

@@ -9,6 +9,7 @@ import { fileURLToPath } from 'node:url'
 import { processStat } from '../../../src/cli/jobs/process-table.js'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect, type Keeper } from '../../../src/client/index.js'
+import { runningName } from '../../../src/client/primitives/once/turn.js'
 import { runCli } from '../../support/harness/cli.js'
 import { eventually } from '../../support/harness/eventually.js'
 import { Program } from '../../support/harness/program.js'
@@ -190,6 +191,24 @@ describe('a job', { skip: needsLinux('/proc') || needs('script', 'pgrep'), concu
     const { code, stdout, stderr } = await cli.ended()
     assert.deepEqual([code, stdout], [126, ''], stderr)
     assert.match(stderr, /its supervisor cannot run/)
+    assert.equal((await runCli(args)).stdout, 'ran\n')
+  })
+
+  it('does not start after a signal during the start of its supervisor, so that strict work can run later', async () => {
+    const folder = copyOfProduct()
+    const supervisor = join(folder, relative('.', fileURLToPath(import.meta.resolve('#job-supervisor'))))
+    writeFileSync(supervisor, 'process.stdin.resume()')
+    const args = ['once', 'unstarted', '--strict', '--', 'echo', 'ran']
+    await using cli = new Program(process.execPath, [join(folder, 'dist/src/cli/main.js'), ...args])
+    await eventually(
+      'it has its turn',
+      30_000,
+      async () => (await keeper.get(runningName('unstarted'))).holders[0],
+    )
+    cli.signal('SIGTERM')
+    const { code, stdout, stderr } = await cli.ended()
+    assert.deepEqual([code, stdout], [143, ''], stderr)
+    assert.match(stderr, /nothing was started/)
     assert.equal((await runCli(args)).stdout, 'ran\n')
   })
 

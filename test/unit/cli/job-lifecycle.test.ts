@@ -22,7 +22,7 @@ const STORIES: Record<
   [processes: string, events: string, expected: string, plan?: Partial<JobPlan>]
 > = {
   'leaves a daemon after a normal end': ['daemon', '1 exit 1', '1 exited'],
-  'names a task that outlives a normal end': ['task', '1 exit 1', '1 exited spared task'],
+  'leaves a task in silence after a normal end': ['task', '1 exit 0', '1 exited'],
   'ends the task of a killed step, and names a daemon': [
     'task daemon',
     '1 exit 137',
@@ -66,6 +66,41 @@ const STORIES: Record<
     'worker task shell editor',
     '1 terminal SIGINT, 9 terminal SIGINT, 10 ends task, 20 ends worker, 20 ends shell, 20 ends editor, 30 exit 0',
     '9 SIGINT task, 30 exited missed task',
+  ],
+  'takes SIGTERM after Ctrl-C for a second request': [
+    'worker task',
+    '1 terminal SIGINT, 2 signal SIGTERM, 3 ends task, 3 ends worker, 3 exit 143',
+    '2 SIGTERM group, 2 SIGTERM task, 3 stopped',
+  ],
+  'takes Ctrl-C after SIGTERM for a second request': [
+    'task',
+    '1 signal SIGTERM, 30 terminal SIGINT, 31 ends task, 31 exit 143',
+    '1 SIGTERM group, 30 SIGINT task, 31 stopped missed task',
+  ],
+  'forgets each Ctrl-C that a prompt with a daemon has survived': [
+    'daemon',
+    '1 terminal SIGINT, 20 terminal SIGINT, 40 exit 0',
+    '40 exited',
+  ],
+  'takes SIGTERM for a first request when Ctrl-C is forgotten': [
+    'daemon',
+    '1 terminal SIGINT, 20 signal SIGTERM, 21 ends daemon, 21 exit 0',
+    '20 SIGTERM group, 21 stopped',
+  ],
+  'reaches a step in its own session with two Ctrl-C in a row': [
+    'daemon',
+    '1 terminal SIGINT, 20 terminal SIGINT, 22 terminal SIGINT, 23 ends daemon, 23 exit 130',
+    '22 SIGINT daemon, 23 stopped',
+  ],
+  'remembers Ctrl-C while a step that it has missed runs': [
+    'worker task',
+    '1 terminal SIGINT, 50 terminal SIGINT, 51 ends task, 51 ends worker, 51 exit 130',
+    '50 SIGINT task, 51 stopped missed task',
+  ],
+  'forgets Ctrl-C when the step that it has missed has ended': [
+    'worker task daemon',
+    '1 terminal SIGINT, 2 ends task, 20 terminal SIGINT, 30 ends worker, 40 exit 0',
+    '40 exited',
   ],
   'waits for brief work in the background': ['worker', '1 exit 0, 2 ends worker', '2 exited'],
   'ends longer work in the background': [
