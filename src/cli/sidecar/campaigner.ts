@@ -1,6 +1,8 @@
 import { setTimeout } from 'node:timers/promises'
 import { type Keeper, type Leadership, LockkeeperError } from '../../client/index.js'
 import { isOutage } from '../../client/primitives/repeat.js'
+import { processClock } from '../../client/system.js'
+import { pause } from '../../client/time/pause.js'
 import { systemClock } from '../../platform/clock.js'
 import { messageOf } from '../errors.js'
 import { RELEASE_MS, unconfirmedText } from '../jobs/held-command.js'
@@ -78,7 +80,7 @@ export class Campaigner {
     const done = leadership
       .release({ cooldownMs })
       // A full cluster refuses a cooldown, so the name is held for that time instead.
-      .catch(() => setTimeout(cooldownMs).then(() => leadership.release()))
+      .catch(() => pause(processClock, cooldownMs).then(() => leadership.release()))
       .then(
         () => true,
         () => false,
