@@ -5,7 +5,7 @@ import { NO_PGBOUNCER } from '../compatibility/guards/database-server.js'
 import { Relay } from '../compatibility/guards/relay.js'
 import { eventually } from '../support/harness/eventually.js'
 import { CounterDatabase } from './counters.js'
-import { ClientDriver, STEP_MS_MAX, scenario } from './driver.js'
+import { ClientDriver, type ClientLanguage, STEP_MS_MAX, scenario } from './driver.js'
 import { ProxiedNode } from './proxied-node.js'
 import { NO_TOOLS } from './tools.js'
 
@@ -95,13 +95,15 @@ describe('a call that is interrupted at any step', { skip: NO_TOOLS || NO_PGBOUN
       })
     })
 
-  for (const route of ['url', 'poolerUrl'] as const)
-    scenario(`of a guard reports the truth, and the next one commits: ${route}`, async (language, name) => {
+  const guardSweep =
+    (route: 'url' | 'poolerUrl', options = {}) =>
+    async (language: ClientLanguage, name: string) => {
       // Without this option, lib/pq prepares a statement in one transaction of PgBouncer and runs it in another.
       using relay = await Relay.to(counters[route] + (language === 'Go' ? '&binary_parameters=yes' : ''))
       await using client = await ClientDriver.connect(language, node.address)
       const row = {
         ...(await counters.create(name)),
+        ...options,
         url: relay.url,
         token: await client.call('lock', { name }),
       }
@@ -118,5 +120,13 @@ describe('a call that is interrupted at any step', { skip: NO_TOOLS || NO_PGBOUN
         await client.call('increment', row)
         assert.equal(await read(), after + 1, id)
       })
-    })
+    }
+
+  for (const route of ['url', 'poolerUrl'] as const)
+    scenario(`of a guard reports the truth, and the next one commits: ${route}`, guardSweep(route))
+  scenario(
+    'of a fence in the transaction of the caller does the same',
+    guardSweep('url', { ownTransaction: true }),
+    ['Java'],
+  )
 })

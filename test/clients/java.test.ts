@@ -1,13 +1,14 @@
 // runner: soak
+
+import assert from 'node:assert/strict'
+import { join } from 'node:path'
 import { describe, it } from 'node:test'
 import { NO_PGBOUNCER } from '../compatibility/guards/database-server.js'
 import { soakTest } from '../support/soak.js'
 import { CounterDatabase } from './counters.js'
+import { JUNIT, runModule } from './java-stacks.js'
 import { ProxiedNode } from './proxied-node.js'
 import { buildJava, JAVA_OPTIONS, NEWEST_JAVA, NO_TOOLS, pathWithCommand, shell } from './tools.js'
-
-const JUNIT =
-  'org.junit.platform.console.ConsoleLauncher execute --select-package guest --fail-if-no-tests --disable-banner --disable-ansi-colors'
 
 describe('the tests of what is special to Java', { skip: NO_TOOLS || NO_PGBOUNCER }, () => {
   const node = new ProxiedNode()
@@ -16,7 +17,7 @@ describe('the tests of what is special to Java', { skip: NO_TOOLS || NO_PGBOUNCE
     await buildJava()
     const script = `
       lockkeeper user set guest --role admin
-      GUEST_TOKEN=$(lockkeeper token create guest) '${[java, ...JAVA_OPTIONS].join("' '")}' ${JUNIT}`
+      GUEST_TOKEN=$(lockkeeper token create guest) '${[java, ...JAVA_OPTIONS].join("' '")}' ${JUNIT} guest`
     console.log(
       await shell(script, {
         LOCKKEEPER_ADDRESSES: node.address,
@@ -27,6 +28,19 @@ describe('the tests of what is special to Java', { skip: NO_TOOLS || NO_PGBOUNCE
     )
   }
 
+  it('a module takes a lock with the client', async () => {
+    await buildJava()
+    const script = 'java -XX:TieredStopAtLevel=1 --module-path "$modules" --module shop/shop.Ship'
+    assert.equal(await runModule(script, node.address), 'has a token: true\n')
+  })
+  soakTest('a jlink image of the newest Java does so without sun.misc.Unsafe', async () => {
+    await buildJava()
+    const script = `
+      '${join(NEWEST_JAVA, '../jlink')}' --module-path "$modules" --add-modules shop --output image
+      image/bin/java --sun-misc-unsafe-memory-access=deny --module shop/shop.Ship 2>&1
+      '${NEWEST_JAVA}' --sun-misc-unsafe-memory-access=deny --class-path "$modules" shop.Ship 2>&1`
+    assert.equal(await runModule(script, node.address), 'has a token: true\n'.repeat(2))
+  })
   it('pass', () => runJUnit('java'))
   soakTest('pass in the newest Java, with virtual threads', () => runJUnit(NEWEST_JAVA))
 })

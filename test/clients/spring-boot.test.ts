@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, it } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
+import pg from 'pg'
 import { CLIENTS, JAVA_TOOLS } from '../../scripts/cluster/client-tools.js'
 import { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
 import { connect } from '../../src/client/index.js'
@@ -11,6 +12,7 @@ import { eventually } from '../support/harness/eventually.js'
 import { Program } from '../support/harness/program.js'
 import { blocksOf } from '../support/pages.js'
 import { CounterDatabase } from './counters.js'
+import { emptyDatabase, runStackTests } from './java-stacks.js'
 import { buildJava, JAVA_OPTIONS, NO_TOOLS } from './tools.js'
 
 const WITHIN_MS = 180_000
@@ -18,7 +20,9 @@ const EVERY_SECOND = ['--billing.cron=* * * * * *', '--billing.at-least=500ms']
 
 class ShopInstance extends Program {
   constructor(env: NodeJS.ProcessEnv) {
-    super('java', [...JAVA_OPTIONS, '-jar', join(JAVA_TOOLS, 'shop.jar'), ...EVERY_SECOND], { env })
+    super('java', [...JAVA_OPTIONS, '-Xmx128m', '-jar', join(JAVA_TOOLS, 'shop.jar'), ...EVERY_SECOND], {
+      env,
+    })
   }
 
   get output(): string {
@@ -31,24 +35,35 @@ class ShopInstance extends Program {
 }
 
 it('the page on Spring shows the code of the example', () => {
-  const read = (name: string) =>
-    readFileSync(join(CLIENTS, `java/example/src/main/java/shop/${name}.java`), 'utf8')
-  const source = (read('Shop') + read('Billing')).replace(/^ {2}/gm, '')
-  for (const { code } of blocksOf('docs/use/spring.md', { heading: 'Run a scheduled job on one host' }))
-    assert.ok(source.includes(code), code)
+  const source = ['resources/application.properties', 'java/shop/Invoicing.java', 'java/shop/Billing.java']
+    .map((file) => readFileSync(join(CLIENTS, 'java/example/src/main', file), 'utf8'))
+    .join('')
+    .replace(/^ {2}/gm, '')
+  for (const heading of ['Set it up', 'Fence a transaction', 'Run a scheduled job on one host'])
+    for (const { code } of blocksOf('docs/use/spring.md', { heading })) assert.ok(source.includes(code), code)
 })
 
 describe('the example for Spring Boot', { skip: NO_TOOLS || NO_POSTGRES }, () => {
   const database = new CounterDatabase()
 
+  it('passes its tests of fenced transactions and of the auto-configuration', async () => {
+    await buildJava()
+    await runStackTests(
+      database,
+      ['classes', 'test-classes', 'dependency/*'].map((part) => join(JAVA_TOOLS, 'shop', part)),
+    )
+  })
+
   it('runs its job in one of two instances at a time', async (t) => {
     await buildJava()
-    await database.pool.query('create table invoices (id serial primary key, token bigint)')
+    const { jdbcUrl, url } = await emptyDatabase(database)
+    const pool = new pg.Pool({ connectionString: url })
+    t.after(() => pool.end())
     await using cluster = await LocalCluster.start()
     await using keeper = await connect(cluster.addresses, { ttlMs: 60_000, connectTimeoutMs: 60_000 })
     const env = {
       LOCKKEEPER_ADDRESSES: cluster.addresses,
-      SPRING_DATASOURCE_URL: `jdbc:postgresql://${new URL(database.url).host}/postgres?user=postgres`,
+      SPRING_DATASOURCE_URL: jdbcUrl,
     }
     await using first = new ShopInstance(env)
     await using second = new ShopInstance(env)
@@ -63,7 +78,7 @@ describe('the example for Spring Boot', { skip: NO_TOOLS || NO_POSTGRES }, () =>
 
     /** Keeps one run waiting for its table during a fault. No other run may begin until it has ended. */
     async function duringRun(fault: (runner: ShopInstance) => Promise<unknown>): Promise<void> {
-      const blocker = await database.pool.connect()
+      const blocker = await pool.connect()
       let token: number
       try {
         await blocker.query('begin; lock table invoices')
@@ -110,7 +125,7 @@ describe('the example for Spring Boot', { skip: NO_TOOLS || NO_POSTGRES }, () =>
       assert.equal(labels.length, 1, labels.join())
     })
 
-    const { rows } = await database.pool.query('select token from invoices order by id')
+    const { rows } = await pool.query('select token from invoices order by id')
     assert.deepEqual(
       rows.map(({ token }) => Number(token)),
       tokens('billing'),

@@ -42,6 +42,16 @@
           </execution>
         </executions>
       </plugin>
+      <!-- Of the generated classes, javac then compiles only those that the client uses. -->
+      <plugin>
+        <artifactId>maven-compiler-plugin</artifactId>
+        <configuration>
+          <excludes>
+            <exclude>lockkeeper/v1/**</exclude>
+          </excludes>
+          <implicit>class</implicit>
+        </configuration>
+      </plugin>
       <!-- A program may have its own protobuf, and its own copy of the contract. -->
       <plugin>
         <artifactId>maven-shade-plugin</artifactId>

@@ -25,7 +25,10 @@ const COPIES: Readonly<Record<string, Readonly<Record<string, RegExp>>>> = {
   'cluster-configs/kubernetes.yaml': { version: /(?<=image: lockkeeper:).*/g },
   'cluster-configs/sidecar/kubernetes.yaml': { version: /(?<=image: lockkeeper:).*/g },
   'docs/operate/kubernetes-changes.md': { version: /(?<=image\.tag=)[\w.-]+/g },
-  'docs/use/java.md': POM,
+  'docs/use/java.md': {
+    group: new RegExp(`${POM.group.source}|[\\w.-]+(?=:lockkeeper-client:)`, 'g'),
+    version: new RegExp(`${POM.version.source}|(?<=:lockkeeper-client:|/lockkeeper-java-)[\\w.-]+(?=")`, 'g'),
+  },
 }
 
 /** The files that repeat the version or the home of the project, as they should be. */

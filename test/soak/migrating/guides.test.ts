@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict'
-import { join, resolve } from 'node:path'
+import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { ScheduledRun } from '../../../src/client/index.js'
 import { testCluster } from '../../../src/testing/index.js'
+import { buildJava } from '../../clients/tools.js'
 import { NO_POSTGRES, NO_REDIS } from '../../compatibility/guards/database-server.js'
 import { MAIN } from '../../support/harness/cli.js'
 import { DevNode } from '../../support/harness/dev-node.js'
@@ -70,13 +71,10 @@ describe('docs/use/migrating.md', () => {
     for (const [name, text] of Object.entries(WORK)) project.write(name, text)
     const { clients, admin } = await node.ready()
     lockkeeper = { LOCKKEEPER_ADDRESSES: clients, LOCKKEEPER_URLS: `http://${admin}` }
-    const sources = [
-      'Orders.java',
-      'CuratorBefore.java',
-      'JavaAfter.java',
-      resolve('examples/FencedLock.java'),
-    ]
-    if (!NO_JAVA) await project.run('javac', '-proc:none', '-cp', CLASS_PATH, '-d', '.', ...sources)
+    const sources = ['Orders.java', 'CuratorBefore.java', 'JavaAfter.java']
+    if (NO_JAVA) return
+    await buildJava()
+    await project.run('javac', '-proc:none', '-cp', CLASS_PATH, '-d', '.', ...sources)
   })
   after(async () => {
     project[Symbol.dispose]()

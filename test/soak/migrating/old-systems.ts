@@ -1,5 +1,8 @@
 import { existsSync } from 'node:fs'
+import { join } from 'node:path'
+import { JAVA_TOOLS } from '../../../scripts/cluster/client-tools.js'
 import { freeAddresses } from '../../../src/cli/local-cluster/free-ports.js'
+import { version } from '../../../src/platform/version.js'
 import { DatabaseServer } from '../../compatibility/guards/database-server.js'
 import { eventually } from '../../support/harness/eventually.js'
 import { needs } from '../../support/needs.js'
@@ -11,7 +14,7 @@ const JARS = ['zookeeper', 'curator-client', 'curator-framework', 'curator-recip
 )
 const START_MS_MAX = 90_000
 
-export const CLASS_PATH = ['.', ...JARS].join(':')
+export const CLASS_PATH = ['.', join(JAVA_TOOLS, `lib/lockkeeper-client-${version}.jar`), ...JARS].join(':')
 const javaWith = (classPath: string) => ['java', '-XX:TieredStopAtLevel=1', '-cp', classPath]
 export const JAVA = javaWith(CLASS_PATH)
 export const NO_JAVA =

@@ -36,4 +36,5 @@ record Command(
     boolean reentrant,
     int priority,
     boolean lazy,
+    boolean ownTransaction,
     boolean reports) {}

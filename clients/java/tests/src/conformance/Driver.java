@@ -9,6 +9,7 @@ import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
 import java.io.PrintStream;
+import java.sql.SQLException;
 import java.time.Duration;
 import java.util.Deque;
 import java.util.HashMap;
@@ -210,6 +211,10 @@ public final class Driver {
         guards.computeIfAbsent(
             c.url(), url -> new PostgresGuard(Pools.open(url), Duration.ofMinutes(1)));
     guard.install();
+    if (c.ownTransaction()) {
+      incrementInOwnTransaction(guard, c.name(), held);
+      return;
+    }
     guard.transaction(
         held,
         transaction -> {
@@ -221,6 +226,21 @@ public final class Driver {
               "update counters set n = ? where name = ?", row.getInt(1) + 1, c.name());
           return c.sql() != null && transaction.prepare(c.sql()).execute();
         });
+  }
+
+  private static void incrementInOwnTransaction(PostgresGuard guard, String name, Held held) {
+    var outcome = Outcome.NOT_DONE;
+    try (var connection = guard.dataSource().getConnection();
+        var update = connection.prepareStatement("update counters set n = n + 1 where name = ?")) {
+      connection.setAutoCommit(false);
+      guard.fence(held, connection);
+      update.setString(1, name);
+      update.executeUpdate();
+      outcome = Outcome.UNKNOWN;
+      connection.commit();
+    } catch (SQLException error) {
+      throw new LockkeeperException(ErrorCode.DATABASE, outcome, error.getMessage(), error);
+    }
   }
 
   private void work(Command c) throws InterruptedException {

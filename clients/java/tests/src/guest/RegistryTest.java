@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.time.Duration;
 import java.util.Arrays;
 import java.util.concurrent.Callable;
 import java.util.concurrent.FutureTask;
@@ -69,6 +70,18 @@ class RegistryTest {
       assertTrue(new KeeperLockRegistry(closing, prefix).obtain("a").tryLock());
     }
     assertFalse(rival.obtain("a").tryLock());
+  }
+
+  @Test
+  void warnsOfALongWaitForAnotherThreadOfThisProcess() throws Exception {
+    try (var lines = new Lines();
+        var brief = KeeperTest.settings().ttl(Duration.ofSeconds(3)).connect()) {
+      var lock = new KeeperLockRegistry(brief, prefix).obtain("a");
+      assertTrue(lock.tryLock());
+      var waiter = KeeperTest.start(new FutureTask<>(() -> lock.tryLock(1, DAYS)));
+      assertTrue(lines.await(prefix).contains("held by this same program"));
+      waiter.interrupt();
+    }
   }
 
   @Test

@@ -80,7 +80,7 @@ final class AsyncAcquire<T> {
               if (failure != null)
                 result.completeExceptionally(
                     failure instanceof CompletionException ? failure.getCause() : failure);
-              else if (held.grant.revocation != null)
+              else if (held.grant.isRevoked())
                 result.completeExceptionally(held.grant.error(Outcome.UNKNOWN));
               else result.complete(value);
             });

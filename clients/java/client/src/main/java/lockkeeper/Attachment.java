@@ -74,12 +74,12 @@ final class Attachment implements NodeConnection.Listener {
   void renewIfDue(Lease lease, long nowMs) {
     if (renewalSentMs != NEVER || !(lease.needsRenewal(nowMs) || nowMs >= requestSentMs + PROBE_MS))
       return;
-    renewalSentMs = nowMs;
     send(
         NumberedRequest.newBuilder()
             .setSeq(++renewalSeq)
             .setKeepAlive(KeepAliveRequest.getDefaultInstance())
             .build());
+    renewalSentMs = nowMs;
   }
 
   void onRenewalReply(NumberedReply reply, Lease lease) {

@@ -25,6 +25,7 @@ import javax.net.ssl.KeyManager;
 import javax.net.ssl.KeyManagerFactory;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.TrustManagerFactory;
+import lockkeeper.internal.Variables;
 
 /** Reads certificates and tokens from files, as people save them. */
 final class Credentials {
@@ -46,7 +47,7 @@ final class Credentials {
 
   static String authorization(String token) {
     var bare =
-        Settings.unquoted(Arguments.present("the token", token))
+        Variables.unquoted(Arguments.present("the token", token))
             .replaceFirst("(?i)^bearer\\s+", "");
     if (!bare.matches("[!-~]+"))
       throw Arguments.invalid("the token is empty, or has more than one word");

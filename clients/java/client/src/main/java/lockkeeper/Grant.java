@@ -100,14 +100,24 @@ final class Grant {
 
   boolean isRevoked() {
     synchronized (session) {
-      return !isHeld() && revocation != null;
+      return !isHeld() && (revocation != null || !hasEnded);
     }
+  }
+
+  /** While the heap is full, a session may be over before it has ended its grants. */
+  boolean wasLost() {
+    return isLost || !hasEnded;
   }
 
   /** Returns the reply to the release, which may have been sent before. */
   CompletableFuture<NumberedReply> release(long cooldownMs) {
     synchronized (session) {
-      if (isHeld()) return sendRelease(ReleaseRequest.newBuilder().setCooldownMs(cooldownMs));
+      try {
+        if (isHeld()) return sendRelease(ReleaseRequest.newBuilder().setCooldownMs(cooldownMs));
+      } catch (Error error) {
+        // Nobody would release the claim.
+        throw session.fail(error);
+      }
       return released != null ? released : CompletableFuture.completedFuture(null);
     }
   }

@@ -65,7 +65,7 @@ public final class Held implements AutoCloseable {
   /** Returns the state. It reads the clock, so it is right even just after a long pause. */
   public State state() {
     synchronized (session) {
-      if (!grant.isHeld()) return grant.isLost ? State.LOST : State.RELEASED;
+      if (!grant.isHeld()) return grant.wasLost() ? State.LOST : State.RELEASED;
       return session.isUnsure() ? State.UNSURE : State.HELD;
     }
   }
@@ -183,7 +183,7 @@ public final class Held implements AutoCloseable {
   public void close() {
     if (isEndReported) return;
     release();
-    if (grant.revocation != null) throw grant.error(Outcome.UNKNOWN);
+    if (grant.revocation != null || grant.wasLost()) throw grant.error(Outcome.UNKNOWN);
   }
 
   @Override

@@ -57,8 +57,9 @@ final class LongWaits {
           own.getOrDefault(entry.getKey(), List.of()).stream()
               .filter(grant -> grant.grantedMs <= request.sinceMs)
               .toList();
+      Runnable report = () -> report(entry.getKey(), name, request, throughout);
       name.isReading = true;
-      session.threads.inspector.execute(() -> report(entry.getKey(), name, request, throughout));
+      session.threads.inspector.execute(report);
     }
   }
 
@@ -76,12 +77,8 @@ final class LongWaits {
   private void report(String text, Name name, Requests.Request request, List<Grant> own) {
     try {
       if (request.reply.isDone()) return;
-      if (keepOut(own, request.acquire)) {
-        long grantedMs = own.stream().mapToLong(grant -> grant.grantedMs).min().orElseThrow();
-        log(text, request, Obstacles.ownHold(BootClock.nowMs() - grantedMs), true);
-      } else if (!own.isEmpty() || Reports.isInforming()) {
-        inspect(text, name, request, !own.isEmpty());
-      }
+      if (keepOut(own, request.acquire)) log(text, request, describe(own), true);
+      else if (!own.isEmpty() || Reports.isInforming()) inspect(text, name, request, own);
     } catch (InterruptedException interrupt) {
       Thread.currentThread().interrupt();
     } finally {
@@ -89,7 +86,7 @@ final class LongWaits {
     }
   }
 
-  private void inspect(String text, Name name, Requests.Request request, boolean isHolder)
+  private void inspect(String text, Name name, Requests.Request request, List<Grant> own)
       throws InterruptedException {
     try {
       if (!name.isDenied) {
@@ -97,12 +94,14 @@ final class LongWaits {
         if (request.isCampaign && obstacles.isLedByAnother()) return;
         var cause = obstacles.describe().orElse(null);
         if (cause == null && request.lastRefusal != null) cause = NO_REPLY + request.lastRefusal;
-        if (cause != null) log(text, request, cause, isHolder && obstacles.isBehindWriter());
+        boolean isOwn = !own.isEmpty() && obstacles.isBehindWriter();
+        if (isOwn) cause = describe(own) + ", for which an earlier claim waits; " + cause;
+        if (cause != null) log(text, request, cause, isOwn);
         return;
       }
     } catch (RuntimeException error) {
-      if (!(error instanceof LockkeeperException own)
-          || own.code() != ErrorCode.PERMISSION_DENIED) {
+      if (!(error instanceof LockkeeperException refusal)
+          || refusal.code() != ErrorCode.PERMISSION_DENIED) {
         log(text, request, NO_REPLY + error.getMessage() + session.route.describeFailures(), false);
         return;
       }
@@ -110,6 +109,11 @@ final class LongWaits {
     }
     // A candidate is most likely a healthy standby.
     if (!request.isCampaign) log(text, request, "this client may not read the name", false);
+  }
+
+  private static String describe(List<Grant> own) {
+    long grantedMs = own.stream().mapToLong(grant -> grant.grantedMs).min().orElseThrow();
+    return Obstacles.ownHold(BootClock.nowMs() - grantedMs);
   }
 
   private static boolean keepOut(List<Grant> own, AcquireRequest wanted) {

@@ -168,8 +168,10 @@ final class Requests {
   }
 
   private void send(Request request) {
-    request.repeatAtMs = Waits.FOREVER_MS;
+    // If memory runs out here, the next tick repeats the request.
+    request.repeatAtMs = 0;
     request.isHeldBack = false;
     sender.accept(request.message);
+    request.repeatAtMs = Waits.FOREVER_MS;
   }
 }

@@ -108,6 +108,10 @@ final class Session {
       try {
         Threads.pause(pauseMs);
         if (!tick()) return;
+        pauseMs = tickMs;
+      } catch (OutOfMemoryError full) {
+        // Each step of a tick can be repeated, so a heap that is full for a moment costs no lock.
+        pauseMs = Math.min(tickMs, Threads.RETRY_MS);
       } catch (RuntimeException | Error error) {
         if (failure == null) failure = error;
         pauseMs = Math.min(tickMs, Threads.RETRY_MS);

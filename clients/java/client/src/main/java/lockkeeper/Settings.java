@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.function.Supplier;
 import javax.net.ssl.SSLContext;
+import lockkeeper.internal.Variables;
 
 /**
  * Says how to connect. What you leave out comes from the variables {@code LOCKKEEPER_*}, or has a
@@ -34,9 +35,9 @@ public final class Settings {
       Supplier<String> authorization) {}
 
   Settings() {
-    variable("LOCKKEEPER_TLS").map(Settings::path).ifPresent(this::tls);
+    variable("LOCKKEEPER_TLS").map(Variables::path).ifPresent(this::tls);
     variable("LOCKKEEPER_AUTH_TOKEN").ifPresent(text -> token(() -> text));
-    variable("LOCKKEEPER_AUTH_TOKEN_FILE").map(Settings::path).ifPresent(this::tokenFile);
+    variable("LOCKKEEPER_AUTH_TOKEN_FILE").map(Variables::path).ifPresent(this::tokenFile);
     isTokenLocal = token != null;
   }
 
@@ -137,19 +138,7 @@ public final class Settings {
     return new Keeper(chosen);
   }
 
-  static String unquoted(String text) {
-    return text.strip().replaceFirst("^([\"'])(.*)\\1$", "$2");
-  }
-
   private static Optional<String> variable(String name) {
-    return Optional.ofNullable(System.getenv(name))
-        .map(Settings::unquoted)
-        .filter(value -> !value.isEmpty());
-  }
-
-  private static Path path(String text) {
-    return text.startsWith("~/")
-        ? Path.of(System.getProperty("user.home"), text.substring(2))
-        : Path.of(text);
+    return Variables.valueOf(System.getenv(name));
   }
 }

@@ -1,6 +1,5 @@
 package shop;
 
-import lockkeeper.jdbc.PostgresGuard;
 import lockkeeper.spring.KeeperLockProvider;
 import net.javacrumbs.shedlock.spring.annotation.SchedulerLock;
 import org.springframework.scheduling.annotation.Scheduled;
@@ -9,11 +8,11 @@ import org.springframework.stereotype.Component;
 @Component
 public class Billing {
   private final KeeperLockProvider locks;
-  private final PostgresGuard guard;
+  private final Invoicing invoicing;
 
-  Billing(KeeperLockProvider locks, PostgresGuard guard) {
+  Billing(KeeperLockProvider locks, Invoicing invoicing) {
     this.locks = locks;
-    this.guard = guard;
+    this.invoicing = invoicing;
   }
 
   @Scheduled(cron = "${billing.cron:0 * * * * *}")
@@ -21,8 +20,7 @@ public class Billing {
   public void bill() {
     var lock = locks.held("billing");
     System.out.println("billing with token " + lock.token());
-    guard.transaction(
-        lock, tx -> tx.update("insert into invoices (token) values (?)", lock.token()));
+    invoicing.writeNext(lock);
     System.out.println("billed with token " + lock.token());
   }
 }

@@ -3,9 +3,6 @@ package lockkeeper.jdbc;
 import java.sql.Connection;
 import java.sql.SQLException;
 import javax.sql.DataSource;
-import lockkeeper.ErrorCode;
-import lockkeeper.LockkeeperException;
-import lockkeeper.Outcome;
 
 /** A connection that returns to its pool only if it is provably as it was. */
 final class BorrowedConnection implements AutoCloseable {
@@ -14,24 +11,41 @@ final class BorrowedConnection implements AutoCloseable {
   final Connection connection;
   private final boolean hadAutoCommit;
 
-  BorrowedConnection(DataSource source) throws SQLException {
-    connection = source.getConnection();
+  /** A refusal runs no statement, because a pool would then roll back what the connection has. */
+  BorrowedConnection(DataSource source, long ownWaitMs) throws SQLException {
+    connection =
+        SpringTransactions.isOpenInThisThread()
+            ? PoolWait.borrow(source, ownWaitMs)
+            : source.getConnection();
     try {
-      if (!connection.getMetaData().getDatabaseProductName().equals("PostgreSQL"))
-        throw refusal("this guard needs PostgreSQL");
-      // JDBC forbids this call during a transaction, and has no other way to ask for one.
-      connection.setReadOnly(connection.isReadOnly());
+      if (isInTransaction()) {
+        Failure.require(
+            isHikari(source),
+            "the connection is in a transaction; give the guard the pool itself, or join that"
+                + " transaction with fence(lock, connection)");
+        // This pool shares no transaction, but leaves its own choice of the schema uncommitted.
+        connection.commit();
+      }
+      requirePostgres(connection);
       hadAutoCommit = connection.getAutoCommit();
       connection.setAutoCommit(false);
     } catch (SQLException | RuntimeException error) {
       connection.close();
-      if (error instanceof SQLException sql && "25001".equals(sql.getSQLState())) {
-        throw refusal(
-            "the connection is in a transaction, which cannot be guarded; give the guard the pool"
-                + " itself");
-      }
       throw error;
     }
+  }
+
+  static void requirePostgres(Connection connection) throws SQLException {
+    Failure.require(
+        connection.getMetaData().getDatabaseProductName().equals("PostgreSQL"),
+        "this guard needs PostgreSQL");
+  }
+
+  /** With its option autosave, the driver would put a savepoint between BEGIN and a SET. */
+  void beginReadCommitted() throws SQLException {
+    connection.setAutoCommit(true);
+    execute("begin isolation level read committed");
+    connection.setAutoCommit(false);
   }
 
   void execute(String sql) throws SQLException {
@@ -55,7 +69,18 @@ final class BorrowedConnection implements AutoCloseable {
     }
   }
 
-  private static LockkeeperException refusal(String message) {
-    return new LockkeeperException(ErrorCode.INVALID, Outcome.NOT_DONE, message, null);
+  private boolean isInTransaction() throws SQLException {
+    try {
+      // JDBC forbids this call during a transaction, and has no other way to ask for one.
+      connection.setReadOnly(connection.isReadOnly());
+      return false;
+    } catch (SQLException error) {
+      if (Failure.hasState(error, "25001")) return true;
+      throw error;
+    }
+  }
+
+  private static boolean isHikari(DataSource source) {
+    return source.getClass().getName().equals("com.zaxxer.hikari.HikariDataSource");
   }
 }

@@ -17,11 +17,12 @@ final class Fences {
   private static final Pattern NUMBERED = Pattern.compile("#[0-9]+\\z");
   private static final String RAISE =
       """
-      insert into lockkeeper_fences (name, token) select name, ? from unnest(?) as name order by name
+      insert into lockkeeper_fences (name, token) select name, ?::bigint from unnest(?::text[]) as name order by name
       on conflict (name) do update set token = excluded.token where lockkeeper_fences.token < excluded.token\
       """;
   private static final String READ =
-      "select name, token from lockkeeper_fences where name = any(?) order by name for share";
+      "select name, token from lockkeeper_fences where name = any(?::text[]) order by name";
+  private static final String READ_AND_LOCK = READ + " for share";
 
   /**
    * A fence such as pool#1 could belong to a lock or to a permit, so it has three rows. Otherwise
@@ -70,7 +71,15 @@ final class Fences {
 
   /** Throws if the rows have a later token. */
   boolean haveToken() throws SQLException {
-    var tokens = read();
+    return haveToken(read(READ_AND_LOCK));
+  }
+
+  /** Is like {@link #haveToken()}, but locks nothing. */
+  boolean seemToHaveToken() throws SQLException {
+    return haveToken(read(READ));
+  }
+
+  private boolean haveToken(Map<String, Long> tokens) {
     boolean haveToken = true;
     for (var fence : fences) {
       long shared = tokens.getOrDefault(fence.shared(), -1L);
@@ -90,7 +99,7 @@ final class Fences {
   /** The guards of release 0.1 write only the shared row, so such a token counts for both kinds. */
   private void adoptOldTokens() throws SQLException {
     raiseRows(fences.stream().flatMap(Fence::rows), 0);
-    var tokens = read();
+    var tokens = read(READ_AND_LOCK);
     for (var fence : fences) {
       long shared = tokens.getOrDefault(fence.shared(), 0L);
       long newest =
@@ -107,9 +116,9 @@ final class Fences {
     }
   }
 
-  private Map<String, Long> read() throws SQLException {
+  private Map<String, Long> read(String sql) throws SQLException {
     Map<String, Long> tokens = new HashMap<>();
-    try (var statement = connection.prepareStatement(READ)) {
+    try (var statement = connection.prepareStatement(sql)) {
       statement.setArray(
           1, connection.createArrayOf("text", fences.stream().flatMap(Fence::rows).toArray()));
       var rows = statement.executeQuery();

@@ -1,5 +1,8 @@
 package lockkeeper.jdbc;
 
+import static lockkeeper.jdbc.Failure.hasState;
+import static lockkeeper.jdbc.Failure.require;
+
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.time.Duration;
@@ -8,6 +11,8 @@ import lockkeeper.ErrorCode;
 import lockkeeper.Held;
 import lockkeeper.LockkeeperException;
 import lockkeeper.Outcome;
+import lockkeeper.internal.Intervals;
+import lockkeeper.internal.Reports;
 
 /**
  * Commits a transaction only if no later holder of its lock has used the database. All threads can
@@ -36,6 +41,11 @@ public final class PostgresGuard {
   private final DataSource source;
   private final String limitIdleTime;
 
+  /** This outlasts the transaction of a frozen holder, for which a wait is right. */
+  private final long ownWaitMs;
+
+  private final Intervals nestingWarnings = new Intervals(60_000);
+
   /** Creates a guard whose transactions may be idle for 10 s. */
   public PostgresGuard(DataSource source) {
     this(source, Duration.ofSeconds(10));
@@ -52,6 +62,12 @@ public final class PostgresGuard {
         "the idle timeout must be from 1 ms to 23 days");
     this.source = source;
     limitIdleTime = "set local idle_in_transaction_session_timeout = " + idleTimeout.toMillis();
+    ownWaitMs = Math.min(2 * idleTimeout.toMillis(), Integer.MAX_VALUE);
+  }
+
+  /** Returns the data source that this guard was given. */
+  public DataSource dataSource() {
+    return source;
   }
 
   /**
@@ -59,7 +75,7 @@ public final class PostgresGuard {
    * create tables.
    */
   public void install() {
-    try (var borrowed = new BorrowedConnection(source)) {
+    try (var borrowed = borrow()) {
       borrowed.execute(
           """
           do $$ begin
@@ -71,7 +87,41 @@ public final class PostgresGuard {
           """);
       borrowed.connection.commit();
     } catch (SQLException error) {
-      throw failure(Outcome.NOT_DONE, "lockkeeper_fences may be missing", error);
+      throw Failure.of(Outcome.NOT_DONE, "lockkeeper_fences may be missing", error);
+    }
+  }
+
+  /**
+   * Makes the commit of your own transaction on this connection depend on the lock. Call it before
+   * the first read that must be protected. If it throws, the transaction cannot commit. Otherwise
+   * the next holder waits until the transaction has ended, or has been idle for the idle timeout.
+   */
+  public void fence(Held held, Connection connection) {
+    requireExclusive(held, connection);
+    new CallersTransaction(connection, held).fence(limitIdleTime);
+  }
+
+  /**
+   * Throws unless the transaction is still fenced. Call it before the commit if you may have rolled
+   * back to a savepoint from before {@link #fence}.
+   */
+  public void assertFenced(Held held, Connection connection) {
+    requireExclusive(held, connection);
+    new CallersTransaction(connection, held).assertFenced();
+  }
+
+  /**
+   * Commits the token in a short transaction of its own, so that no earlier holder commits any
+   * more. Call it before you begin fenced transactions that run at the same time, or that have an
+   * isolation level above read committed.
+   */
+  public void raise(Held held) {
+    requireExclusive(held, source);
+    held.assertHeld();
+    try (var borrowed = borrow()) {
+      commitToken(borrowed, new Fences(borrowed.connection, held), limits());
+    } catch (SQLException error) {
+      throw Failure.notDone("the token may not be raised", error);
     }
   }
 
@@ -80,52 +130,77 @@ public final class PostgresGuard {
    * committed.
    */
   public <T> T transaction(Held held, Work<T> work) {
-    require(held != null && work != null, "the lock or the work is null");
-    require(
-        !held.isShared(),
-        "a shared claim cannot fence writes; take an exclusive lock, or read without a guard");
+    requireExclusive(held, work);
+    if (SpringTransactions.isOpenInThisThread()) warnOfNesting(held);
     for (int attempt = 1; ; attempt++) {
       held.assertHeld();
       try {
         return attempt(held, work);
       } catch (LockkeeperException error) {
         boolean mayRepeat =
-            error.outcome() == Outcome.NOT_DONE && hasState(error.getCause(), CONFLICTS);
+            error.outcome() == Outcome.NOT_DONE && Failure.isCausedBy(error, CONFLICTS);
         if (!mayRepeat || attempt == ATTEMPTS_MAX) throw error;
       }
     }
   }
 
   private <T> T attempt(Held held, Work<T> work) {
-    try (var borrowed = new BorrowedConnection(source)) {
+    try (var borrowed = borrow()) {
       var fences = new Fences(borrowed.connection, held);
-      commitToken(borrowed, fences);
-      borrowed.execute(limitIdleTime + "; " + FORBID_COMMITS + "; savepoint lockkeeper_guard");
+      commitToken(borrowed, fences, limits());
+      borrowed.execute(limits() + "; " + FORBID_COMMITS);
+      // The driver's option cleanupSavepoints would release one that is part of a longer text.
+      borrowed.execute("savepoint lockkeeper_guard");
       T result = run(work, borrowed);
       borrowed.execute("close lockkeeper_guard");
       fences.check();
       commit(borrowed.connection);
       return result;
     } catch (SQLException error) {
-      if (hasState(error, "34000")) throw failure(Outcome.UNKNOWN, ENDED_BY_WORK, error);
-      throw failure(
-          Outcome.NOT_DONE,
-          hasState(error, "42P01") ? "call install() first" : "nothing was committed",
-          error);
+      if (hasState(error, "34000")) throw Failure.of(Outcome.UNKNOWN, ENDED_BY_WORK, error);
+      throw Failure.notDone("nothing was committed", error);
     }
   }
 
   /** Once the token is committed, no earlier holder can change what the work reads. */
-  private void commitToken(BorrowedConnection borrowed, Fences fences) throws SQLException {
-    var begin = "set transaction isolation level read committed; " + limitIdleTime;
-    borrowed.execute(begin);
-    if (!fences.haveToken()) {
-      // Two transactions that kept their shared locks would deadlock.
-      borrowed.connection.rollback();
-      borrowed.execute(begin);
-      fences.raise();
-    }
+  private static void commitToken(BorrowedConnection borrowed, Fences fences, String limits)
+      throws SQLException {
+    borrowed.beginReadCommitted();
+    borrowed.execute(limits);
+    // Two transactions that first shared the rows and then raised them would deadlock.
+    if (!fences.seemToHaveToken()) fences.raise();
     borrowed.connection.commit();
+  }
+
+  private BorrowedConnection borrow() throws SQLException {
+    return new BorrowedConnection(source, ownWaitMs);
+  }
+
+  /** PostgreSQL sees no deadlock if this thread waits for a row that its own transaction has. */
+  private String limits() {
+    if (!SpringTransactions.isOpenInThisThread()) return limitIdleTime;
+    return limitIdleTime
+        + "; select set_config('lock_timeout', '"
+        + ownWaitMs
+        + "', true) where current_setting('lock_timeout') = '0'";
+  }
+
+  private void warnOfNesting(Held held) {
+    synchronized (nestingWarnings) {
+      if (!nestingWarnings.takeIfDue(System.nanoTime() / 1_000_000)) return;
+    }
+    Reports.warn(
+        "guard.transaction for "
+            + held
+            + " runs inside a Spring transaction, but on a connection of its own, so it does not"
+            + " fence that transaction; call TransactionFence.join(lock) instead");
+  }
+
+  private static void requireExclusive(Held held, Object other) {
+    require(held != null && other != null, "the lock or another argument is null");
+    require(
+        !held.isShared(),
+        "a shared claim cannot fence writes; take an exclusive lock, or read without a guard");
   }
 
   private static <T> T run(Work<T> work, BorrowedConnection borrowed) {
@@ -136,7 +211,7 @@ public final class PostgresGuard {
       return result;
     } catch (Exception error) {
       if (error instanceof InterruptedException) Thread.currentThread().interrupt();
-      if (wasEndedByWork(borrowed)) throw failure(Outcome.UNKNOWN, ENDED_BY_WORK, error);
+      if (wasEndedByWork(borrowed)) throw Failure.of(Outcome.UNKNOWN, ENDED_BY_WORK, error);
       var outcome = Outcome.reportsEffect(error) ? Outcome.UNKNOWN : Outcome.NOT_DONE;
       var code = error instanceof LockkeeperException own ? own.code() : ErrorCode.WORK_FAILED;
       throw new LockkeeperException(
@@ -152,7 +227,19 @@ public final class PostgresGuard {
       borrowed.execute("rollback to lockkeeper_guard");
       return false;
     } catch (SQLException error) {
-      return hasState(error, "3B001|25P01");
+      return hasState(error, "3B001|25P01") && !hasCursor(borrowed);
+    }
+  }
+
+  /**
+   * With autosave, the driver may have released the savepoint, and keeps the transaction usable.
+   */
+  private static boolean hasCursor(BorrowedConnection borrowed) {
+    try {
+      borrowed.execute("close lockkeeper_guard");
+      return true;
+    } catch (SQLException gone) {
+      return false;
     }
   }
 
@@ -161,24 +248,8 @@ public final class PostgresGuard {
       connection.commit();
     } catch (SQLException | RuntimeException error) {
       if (hasState(error, CONFLICTS + "|(22|23|P0)..."))
-        throw failure(Outcome.NOT_DONE, "the commit was refused", error);
-      throw failure(Outcome.UNKNOWN, "the transaction may have been committed", error);
+        throw Failure.of(Outcome.NOT_DONE, "the commit was refused", error);
+      throw Failure.of(Outcome.UNKNOWN, "the transaction may have been committed", error);
     }
-  }
-
-  private static boolean hasState(Throwable error, String pattern) {
-    return error instanceof SQLException sql
-        && sql.getSQLState() != null
-        && sql.getSQLState().matches(pattern);
-  }
-
-  private static LockkeeperException failure(Outcome outcome, String message, Exception cause) {
-    return new LockkeeperException(
-        ErrorCode.DATABASE, outcome, message + ": " + cause.getMessage(), cause);
-  }
-
-  private static void require(boolean condition, String message) {
-    if (!condition)
-      throw new LockkeeperException(ErrorCode.INVALID, Outcome.NOT_DONE, message, null);
   }
 }

@@ -1,5 +1,6 @@
 package lockkeeper.spring;
 
+import java.time.Duration;
 import lockkeeper.ErrorCode;
 import lockkeeper.LockkeeperException;
 import lockkeeper.Outcome;
@@ -10,6 +11,12 @@ final class Errors {
 
   static LockkeeperException refusal(ErrorCode code, String message) {
     return new LockkeeperException(code, Outcome.NOT_DONE, message, null);
+  }
+
+  static Duration duration(String what, Duration time) {
+    if (present(what, time).isNegative() || time.compareTo(Duration.ofDays(31)) > 0)
+      throw refusal(ErrorCode.INVALID, what + " is " + time + "; it must be from 0 to 31 days");
+    return time;
   }
 
   static <T> T present(String what, T value) {

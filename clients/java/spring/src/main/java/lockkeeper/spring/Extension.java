@@ -19,24 +19,15 @@ final class Extension {
 
   Extension(Keeper keeper, String name, Duration firstDelay) {
     this.keeper = keeper;
-    claim = Claim.shared(name + "#extended");
+    claim = Claim.shared(name + "#extended").withSkipReports();
     delay = firstDelay;
   }
 
-  /**
-   * Releases the lock of a new run, unless it is certain that no extension of a lost host is in
-   * force.
-   */
-  boolean admits(Held run) throws InterruptedException {
-    boolean isFree = false;
-    try {
-      var probe = keeper.tryAcquire(claim);
-      probe.ifPresent(Held::release);
-      isFree = probe.isPresent();
-      return isFree;
-    } finally {
-      if (!isFree) run.release();
-    }
+  /** Returns whether it is certain that no extension of a lost host is in force. */
+  boolean admits() throws InterruptedException {
+    var probe = keeper.tryAcquire(claim);
+    probe.ifPresent(Held::release);
+    return probe.isPresent();
   }
 
   /** Returns whether a loss now keeps other runs out for at least this long. */

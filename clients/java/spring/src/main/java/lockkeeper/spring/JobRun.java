@@ -5,6 +5,7 @@ import static java.util.concurrent.TimeUnit.NANOSECONDS;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicReference;
 import lockkeeper.ErrorCode;
 import lockkeeper.Held;
 import lockkeeper.LockkeeperException;
@@ -30,7 +31,11 @@ final class JobRun {
 
   private boolean hasEnded;
 
-  JobRun(Held held, Extension extension, LockConfiguration job) {
+  /** It runs when the lock is released or lost, and is null afterwards. */
+  private final AtomicReference<Runnable> onFreed;
+
+  JobRun(Held held, Extension extension, LockConfiguration job, Runnable onFreed) {
+    this.onFreed = new AtomicReference<>(onFreed);
     this.held = held;
     this.extension = extension;
     atMost = job.getLockAtMostFor();
@@ -47,12 +52,15 @@ final class JobRun {
     held.onLost(
         error -> {
           end();
+          reportFreed();
           warnOfLoss(error.getMessage());
         });
     Runnable watch =
         () -> {
           if (awaitExpiry()) {
             held.release();
+            extension.release();
+            reportFreed();
             warnOfLoss(held + " has reached lockAtMostFor");
           }
           extension.release();
@@ -88,7 +96,14 @@ final class JobRun {
       held.release(timeUntil(atLeast));
     } catch (LockkeeperException error) {
       LOG.log(System.Logger.Level.WARNING, error.getMessage());
+    } finally {
+      reportFreed();
     }
+  }
+
+  private void reportFreed() {
+    var listener = onFreed.getAndSet(null);
+    if (listener != null) listener.run();
   }
 
   private static void warnOfLoss(String reason) {

@@ -11,6 +11,7 @@ import java.util.concurrent.locks.Lock;
 import lockkeeper.Claim;
 import lockkeeper.Held;
 import lockkeeper.Keeper;
+import lockkeeper.internal.Reports;
 
 /**
  * A lock of a {@link KeeperLockRegistry}. As Spring requires, it is reentrant and belongs to a
@@ -28,8 +29,10 @@ public final class KeeperLock implements Lock {
   private final String name;
   private final Claim claim;
   private final LocalLocks locals;
+  private final boolean holdsUntilTransactionEnds;
 
-  KeeperLock(Keeper keeper, String name, LocalLocks locals) {
+  KeeperLock(Keeper keeper, String name, LocalLocks locals, boolean holdsUntilTransactionEnds) {
+    this.holdsUntilTransactionEnds = holdsUntilTransactionEnds;
     this.keeper = keeper;
     this.name = name;
     this.locals = locals;
@@ -65,10 +68,18 @@ public final class KeeperLock implements Lock {
     var local = locals.join(name);
     boolean isLocked = false;
     try {
-      if (!local.lock.tryLock(time, unit)) return false;
+      if (!local.lock.tryLock(0, unit)) {
+        if (time <= 0) return false;
+        locals.watchWait(name, local, keeper.ttl().toMillis());
+        if (!local.lock.tryLock(time, unit)) return false;
+      }
       try {
         if (local.lock.getHoldCount() > 1) local.held.assertHeld();
         else local.held = acquire(endNs).orElse(null);
+        if (local.held != null && local.sinceNs == 0) {
+          local.sinceNs = System.nanoTime();
+          OpenTransaction.watch();
+        }
         isLocked = local.held != null;
         return isLocked;
       } finally {
@@ -81,17 +92,55 @@ public final class KeeperLock implements Lock {
 
   /**
    * Unlocks, also in an interrupted thread. The outermost call then throws {@code LOCK_LOST} if the
-   * lock was lost meanwhile.
+   * lock was lost meanwhile. Inside a Spring transaction, it logs a warning unless the registry is
+   * {@linkplain KeeperLockRegistry#holdingUntilTransactionEnds holding until that ends}.
    */
   @Override
   public void unlock() {
     var local = locals.owned(name);
-    try {
-      if (local.lock.getHoldCount() == 1) local.held.close();
-    } finally {
-      local.lock.unlock();
-      locals.leave(name);
+    if (local.lock.getHoldCount() > 1) {
+      leave(local);
+      return;
     }
+    if (local.isKept) throw new IllegalMonitorStateException("this thread has unlocked " + name);
+    var transaction = OpenTransaction.watch();
+    if (transaction != null && holdsUntilTransactionEnds && local.held.isHeld()) {
+      transaction.keep(local.held, () -> endKept(local));
+      local.isKept = true;
+      return;
+    }
+    try {
+      local.held.close();
+    } finally {
+      local.sinceNs = 0;
+      leave(local);
+    }
+    if (transaction != null && !transaction.isReadOnly && locals.takeWarningIfDue()) {
+      Reports.warn(
+          "the lock \""
+              + name
+              + "\" was released inside a transaction, so the next holder may not see its writes;"
+              + " lock around the transaction, or use holdingUntilTransactionEnds() of the registry"
+              + " (lockkeeper.registry.hold-until-transaction-ends)");
+    }
+  }
+
+  /** The thread may have locked again meanwhile, and then keeps the lock. */
+  private void endKept(LocalLocks.Local local) {
+    local.isKept = false;
+    try {
+      if (local.lock.getHoldCount() == 1) {
+        local.sinceNs = 0;
+        local.held.release();
+      }
+    } finally {
+      leave(local);
+    }
+  }
+
+  private void leave(LocalLocks.Local local) {
+    local.lock.unlock();
+    locals.leave(name);
   }
 
   /** Always throws an {@link UnsupportedOperationException}. */

@@ -1,13 +1,18 @@
 package lockkeeper.spring;
 
+import java.time.Duration;
+import java.util.Collections;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicBoolean;
 import lockkeeper.Claim;
 import lockkeeper.ErrorCode;
 import lockkeeper.Held;
 import lockkeeper.Keeper;
 import lockkeeper.LockkeeperException;
+import lockkeeper.internal.Reports;
 import net.javacrumbs.shedlock.core.AbstractSimpleLock;
 import net.javacrumbs.shedlock.core.ExtensibleLockProvider;
 import net.javacrumbs.shedlock.core.LockConfiguration;
@@ -18,10 +23,17 @@ import net.javacrumbs.shedlock.support.LockException;
  * Gives ShedLock its locks. A job does not stop when its host is cut off, so the lock of a lost
  * host is granted to nobody for {@code lockAtMostFor}.
  */
-public final class KeeperLockProvider implements ExtensibleLockProvider {
+public final class KeeperLockProvider implements ExtensibleLockProvider, AutoCloseable {
+  /** A request may take this long during a failover. */
+  private static final Duration FAILOVER = Duration.ofSeconds(5);
+
   private final Keeper keeper;
   private final String prefix;
   private final Map<String, JobRun> runs = new ConcurrentHashMap<>();
+  private final RunningJobs running = new RunningJobs();
+  private final AtomicBoolean hasWarned = new AtomicBoolean();
+  private final Duration minAtLeast;
+  private final Duration shutdownTimeout;
 
   /** Creates a provider whose locks have the names of their jobs. */
   public KeeperLockProvider(Keeper keeper) {
@@ -30,8 +42,42 @@ public final class KeeperLockProvider implements ExtensibleLockProvider {
 
   /** Creates a provider that puts a prefix, such as {@code jobs/}, before each name. */
   public KeeperLockProvider(Keeper keeper, String prefix) {
+    this(keeper, prefix, Duration.ZERO, Duration.ofSeconds(30));
+  }
+
+  private KeeperLockProvider(
+      Keeper keeper, String prefix, Duration minAtLeast, Duration shutdownTimeout) {
+    this.minAtLeast = Errors.duration("the minimum of lockAtLeastFor", minAtLeast);
+    this.shutdownTimeout = Errors.duration("the shutdown timeout", shutdownTimeout);
     this.keeper = Errors.present("the keeper", keeper);
     this.prefix = Errors.present("the prefix", prefix);
+  }
+
+  /**
+   * Returns a provider that raises a shorter {@code lockAtLeastFor} to this, but not above the
+   * job's {@code lockAtMostFor}.
+   */
+  public KeeperLockProvider withMinLockAtLeastFor(Duration time) {
+    return new KeeperLockProvider(keeper, prefix, time, shutdownTimeout);
+  }
+
+  /** Returns a provider whose {@link #close} waits for this long. The default is 30 s. */
+  public KeeperLockProvider withShutdownTimeout(Duration time) {
+    return new KeeperLockProvider(keeper, prefix, minAtLeast, time);
+  }
+
+  /**
+   * Begins no more runs, and waits for those in progress for at most the shutdown timeout. Spring
+   * calls this before it closes the keeper, so a job that ends in time leaves its lock free.
+   */
+  @Override
+  public void close() {
+    int left = running.close(shutdownTimeout);
+    if (left > 0) {
+      Reports.warn(
+          "%d jobs still run %s after the shutdown began; if the keeper is closed first, all hosts skip them for lockAtMostFor"
+              .formatted(left, Reports.duration(shutdownTimeout.toMillis())));
+    }
   }
 
   /**
@@ -40,18 +86,30 @@ public final class KeeperLockProvider implements ExtensibleLockProvider {
    */
   @Override
   public Optional<SimpleLock> lock(LockConfiguration job) {
+    if (!running.enter())
+      throw new LockException("the job " + job.getName() + " was not run: the provider is closed");
+    boolean hasBegun = false;
+    Optional<Held> held = Optional.empty();
     try {
       var claim =
           Claim.exclusive(prefix + job.getName())
-              .withMinHold(job.getLockAtLeastFor())
+              .withSkipReports()
+              .withMinHold(minHoldOf(job))
               .withLockDelay(JobRun.delayOf(job));
       var extension = new Extension(keeper, prefix + job.getName(), JobRun.delayOf(job));
-      var held = keeper.tryAcquire(claim);
-      if (held.isEmpty() || !extension.admits(held.get())) return Optional.empty();
-      return Optional.of(start(new JobRun(held.get(), extension, job), job));
+      held = keeper.tryAcquire(claim);
+      if (held.isEmpty() || !extension.admits()) return Optional.empty();
+      var lock = start(new JobRun(held.get(), extension, job, running::leave), job);
+      hasBegun = true;
+      return Optional.of(lock);
     } catch (InterruptedException | LockkeeperException error) {
       if (error instanceof InterruptedException) Thread.currentThread().interrupt();
       throw new LockException("the job " + job.getName() + " was not run: " + error, error);
+    } finally {
+      if (!hasBegun) {
+        held.ifPresent(Held::release);
+        running.leave();
+      }
     }
   }
 
@@ -70,6 +128,20 @@ public final class KeeperLockProvider implements ExtensibleLockProvider {
               + "; check the name in @SchedulerLock, and lockAtMostFor");
     run.held.assertHeld();
     return run.held;
+  }
+
+  private Duration minHoldOf(LockConfiguration job) {
+    var raised = Collections.min(List.of(minAtLeast, job.getLockAtMostFor()));
+    var minHold = Collections.max(List.of(raised, job.getLockAtLeastFor()));
+    if (minHold.compareTo(FAILOVER) < 0 && !hasWarned.getAndSet(true)) {
+      Reports.warn(
+          "lockAtLeastFor of the job \""
+              + job.getName()
+              + "\" is below 5 s, so a host that is delayed by a failover may repeat a run; raise"
+              + " it, or set a minimum for all jobs with withMinLockAtLeastFor()"
+              + " (lockkeeper.shedlock.min-lock-at-least-for)");
+    }
+    return minHold;
   }
 
   private SimpleLock start(JobRun run, LockConfiguration job) {

@@ -1,0 +1,46 @@
+package lockkeeper.jdbc;
+
+import java.sql.SQLException;
+import java.util.Collections;
+import java.util.IdentityHashMap;
+import java.util.Set;
+import lockkeeper.ErrorCode;
+import lockkeeper.LockkeeperException;
+import lockkeeper.Outcome;
+
+/** Makes and reads the errors of the guard. */
+final class Failure {
+  private Failure() {}
+
+  static LockkeeperException of(Outcome outcome, String message, Exception cause) {
+    return new LockkeeperException(
+        ErrorCode.DATABASE, outcome, message + ": " + cause.getMessage(), cause);
+  }
+
+  static LockkeeperException notDone(String message, SQLException cause) {
+    return of(Outcome.NOT_DONE, hasState(cause, "42P01") ? "call install() first" : message, cause);
+  }
+
+  static LockkeeperException refusal(String message) {
+    return new LockkeeperException(ErrorCode.INVALID, Outcome.NOT_DONE, message, null);
+  }
+
+  static void require(boolean condition, String message) {
+    if (!condition) throw refusal(message);
+  }
+
+  static boolean hasState(Throwable error, String pattern) {
+    return error instanceof SQLException sql
+        && sql.getSQLState() != null
+        && sql.getSQLState().matches(pattern);
+  }
+
+  /** Libraries and lambdas wrap an {@link SQLException} in an unchecked one. */
+  static boolean isCausedBy(Throwable error, String pattern) {
+    Set<Throwable> seen = Collections.newSetFromMap(new IdentityHashMap<>());
+    for (var cause = error; cause != null && seen.add(cause); cause = cause.getCause()) {
+      if (hasState(cause, pattern)) return true;
+    }
+    return false;
+  }
+}

@@ -1,0 +1,54 @@
+package lockkeeper.jdbc;
+
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
+
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.util.concurrent.CompletableFuture;
+import javax.sql.DataSource;
+
+/**
+ * Limits the wait of a thread that may have the last connection of the pool itself. Some pools wait
+ * for ever, and JDBC has no limit for one call, so this interrupts the thread.
+ */
+final class PoolWait {
+  private final Thread thread = Thread.currentThread();
+  private boolean isOver;
+  private boolean hasInterrupted;
+
+  private PoolWait() {}
+
+  static Connection borrow(DataSource source, long limitMs) throws SQLException {
+    var wait = new PoolWait();
+    var timer = new CompletableFuture<Void>().completeOnTimeout(null, limitMs, MILLISECONDS);
+    var unused = timer.thenRun(wait::interrupt);
+    try {
+      return source.getConnection();
+    } catch (SQLException | RuntimeException error) {
+      if (!wait.end()) throw error;
+      throw new SQLException(
+          "the pool has had no connection for "
+              + limitMs
+              + " ms, and the transaction of this thread has one of them",
+          error);
+    } finally {
+      wait.end();
+      timer.cancel(false);
+    }
+  }
+
+  @SuppressWarnings("Interruption") // The same object takes the interrupt back.
+  private synchronized void interrupt() {
+    if (isOver) return;
+    hasInterrupted = true;
+    thread.interrupt();
+  }
+
+  private synchronized boolean end() {
+    if (hasInterrupted && !isOver) {
+      boolean unused = Thread.interrupted();
+    }
+    isOver = true;
+    return hasInterrupted;
+  }
+}

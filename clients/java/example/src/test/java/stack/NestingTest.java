@@ -1,0 +1,160 @@
+package stack;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+import static stack.Application.bean;
+import static stack.Application.transactions;
+
+import com.zaxxer.hikari.HikariDataSource;
+import java.time.Duration;
+import java.util.function.Supplier;
+import javax.sql.DataSource;
+import lockkeeper.Claim;
+import lockkeeper.ErrorCode;
+import lockkeeper.Keeper;
+import lockkeeper.LockkeeperException;
+import lockkeeper.jdbc.PostgresGuard;
+import lockkeeper.spring.KeeperLockRegistry;
+import lockkeeper.spring.TransactionFence;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.springframework.jdbc.datasource.DataSourceTransactionManager;
+import org.springframework.transaction.support.TransactionSynchronization;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
+import org.springframework.transaction.support.TransactionTemplate;
+
+@Timeout(240)
+class NestingTest {
+  private final long id = Application.newAccount();
+  private final String name = "accounts/" + id;
+  private final Keeper keeper = bean(Keeper.class);
+  private final TransactionFence fence = bean(TransactionFence.class);
+
+  private static LockkeeperException refusal(Runnable call) {
+    return assertThrows(LockkeeperException.class, call::run);
+  }
+
+  private static <T> T inTransaction(Supplier<T> work) {
+    return transactions().execute(transaction -> work.get());
+  }
+
+  private int clear() {
+    return Application.jdbc().update("update accounts set balance = 0 where id = ?", id);
+  }
+
+  private boolean isFree() {
+    var lock = keeper.tryAcquireAsync(Claim.exclusive(name), Duration.ZERO).join();
+    lock.ifPresent(held -> held.release());
+    return lock.isPresent();
+  }
+
+  private void lockAndUnlock(KeeperLockRegistry registry) {
+    assertTrue(registry.obtain(name).tryLock());
+    registry.obtain(name).unlock();
+  }
+
+  @Test
+  void refusesToJoinWithoutATransactionAndToCommitAfterASwallowedRefusal() throws Exception {
+    var lock = keeper.lock(name);
+    assertEquals(ErrorCode.INVALID, refusal(() -> fence.join(lock)).code());
+    lock.release();
+    Supplier<Integer> careless =
+        () -> {
+          refusal(() -> fence.join(lock));
+          return clear();
+        };
+    assertEquals(ErrorCode.LOCK_LOST, refusal(() -> inTransaction(careless)).code());
+    assertEquals(1000, Application.balance(id));
+  }
+
+  @Test
+  void refusesACommitWhoseFenceWasRolledBack() throws Exception {
+    var lock = keeper.lock(name);
+    Supplier<Integer> undone =
+        () -> {
+          Application.jdbc().execute("savepoint early");
+          fence.join(lock);
+          Application.jdbc().execute("rollback to early");
+          return clear();
+        };
+    refusal(() -> inTransaction(undone));
+    assertEquals(1000, Application.balance(id));
+  }
+
+  @Test
+  void fencesOnAPoolOfOneAndLimitsTheWaitOfAGuardForThatConnection() throws Exception {
+    var lock = keeper.lock(name);
+    try (var pool = new HikariDataSource()) {
+      pool.setJdbcUrl(System.getenv("SPRING_DATASOURCE_URL"));
+      pool.setMaximumPoolSize(1);
+      pool.setConnectionTimeout(0);
+      var single = new TransactionTemplate(new DataSourceTransactionManager(pool));
+      single.executeWithoutResult(tx -> new TransactionFence(new PostgresGuard(pool)).join(lock));
+      var guard = new PostgresGuard(pool, Duration.ofMillis(100));
+      var error = single.execute(tx -> refusal(() -> guard.transaction(lock, inner -> 0)));
+      assertTrue(error.getMessage().contains("the pool has had no connection"), error.getMessage());
+      assertFalse(Thread.interrupted());
+      assertEquals(ErrorCode.INVALID, single.execute(tx -> refusal(() -> fence.join(lock))).code());
+    }
+  }
+
+  @Test
+  void warnsOfAGuardInsideATransactionAndLimitsItsWaitForThatOnesRows() throws Exception {
+    var lock = keeper.lock(name);
+    var guard = new PostgresGuard(bean(DataSource.class), Duration.ofSeconds(2));
+    try (var warnings = new Warnings()) {
+      var error =
+          inTransaction(
+              () -> {
+                clear();
+                return refusal(
+                    () ->
+                        guard.transaction(
+                            lock, tx -> tx.update("update accounts set balance = 1")));
+              });
+      assertTrue(error.getMessage().contains("lock timeout"), error.getMessage());
+      assertEquals(1, warnings.count("TransactionFence.join"));
+    }
+  }
+
+  @Test
+  void warnsOfAnUnlockBeforeTheCommitButNotAfterIt() {
+    var registry = new KeeperLockRegistry(keeper);
+    try (var warnings = new Warnings()) {
+      transactions()
+          .executeWithoutResult(
+              tx -> {
+                assertTrue(registry.obtain(name).tryLock());
+                TransactionSynchronizationManager.registerSynchronization(
+                    new TransactionSynchronization() {
+                      @Override
+                      public void afterCommit() {
+                        registry.obtain(name).unlock();
+                      }
+                    });
+              });
+      assertEquals(0, warnings.count("inside a transaction"));
+      transactions().executeWithoutResult(tx -> lockAndUnlock(registry));
+      assertEquals(1, warnings.count("inside a transaction"));
+    }
+  }
+
+  @Test
+  void keepsALockUntilItsTransactionHasEndedIfAsked() {
+    var registry = new KeeperLockRegistry(keeper).holdingUntilTransactionEnds();
+    for (boolean commits : new boolean[] {true, false}) {
+      transactions()
+          .executeWithoutResult(
+              tx -> {
+                lockAndUnlock(registry);
+                lockAndUnlock(registry);
+                assertThrows(IllegalMonitorStateException.class, registry.obtain(name)::unlock);
+                assertFalse(isFree());
+                if (!commits) tx.setRollbackOnly();
+              });
+      assertTrue(isFree());
+    }
+  }
+}

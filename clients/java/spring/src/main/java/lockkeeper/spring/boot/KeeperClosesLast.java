@@ -1,0 +1,28 @@
+package lockkeeper.spring.boot;
+
+import java.util.List;
+import java.util.concurrent.Executor;
+import org.springframework.beans.factory.config.BeanFactoryPostProcessor;
+import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
+import org.springframework.scheduling.TaskScheduler;
+import org.springframework.util.StringUtils;
+
+/** Makes executors and schedulers depend on the keeper, so that Spring ends their tasks first. */
+final class KeeperClosesLast implements BeanFactoryPostProcessor {
+  @Override
+  public void postProcessBeanFactory(ConfigurableListableBeanFactory beans) {
+    // A keeper of the application may itself depend on an executor.
+    if (!beans.containsBeanDefinition(LockkeeperAutoConfiguration.KEEPER)) return;
+    var last =
+        beans.containsBeanDefinition(LockkeeperAutoConfiguration.PROVIDER)
+            ? LockkeeperAutoConfiguration.PROVIDER
+            : LockkeeperAutoConfiguration.KEEPER;
+    for (var type : List.of(Executor.class, TaskScheduler.class)) {
+      for (var name : beans.getBeanNamesForType(type, false, false)) {
+        if (!beans.containsBeanDefinition(name)) continue;
+        var definition = beans.getBeanDefinition(name);
+        definition.setDependsOn(StringUtils.addStringToArray(definition.getDependsOn(), last));
+      }
+    }
+  }
+}
