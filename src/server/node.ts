@@ -32,7 +32,7 @@ import { AppliedLog } from './metrics/applied-log.js'
 import { NodeMetrics } from './metrics/node-metrics.js'
 import type { ClientServing, NodePorts, NodeSettings } from './node-inputs.js'
 import { isFitToLead } from './readiness.js'
-import { watchForStalledDisk } from './stalled-disk.js'
+import { StalledDiskLog } from './stalled-disk.js'
 
 /** Clients move to a new leader within 50 ms, unless they have moved often recently. */
 const DRAIN_MS = 500
@@ -83,7 +83,6 @@ export interface NodeParts extends Consensus, MemberParts {
 /** How a node starts and stops, and which part handles what the replica and the peers report. */
 export class Node {
   readonly #ports: NodePorts
-  #stopDiskWatch = (): void => undefined
   #stopDirectoryCheck: () => void = () => undefined
 
   constructor(
@@ -98,7 +97,6 @@ export class Node {
     const { replica, proposals, attachments, reserves, reconciler, fencing, api } = this.parts
     const { clock, directoryCheck, heap, transport } = this.#ports
     this.#stopDirectoryCheck = directoryCheck.watch(clock, (error) => fail(this.#ports, error))
-    this.#stopDiskWatch = watchForStalledDisk(clock, replica, this.#ports.logger)
     heap.start(
       () => replica.machine.heldBytes + proposals.heldBytes + attachments.heldBytes,
       () => replica.machine.sessions.promisedBytes,
@@ -146,7 +144,6 @@ export class Node {
 
   #stopGauges(): void {
     this.#stopDirectoryCheck()
-    this.#stopDiskWatch()
     this.#ports.heap.stop()
     this.parts.reserves.stop()
   }
@@ -156,6 +153,7 @@ export class Node {
     const { logger, transport } = this.#ports
     const lastIndexAtStart = replica.status.lastIndex
     const appliedLog = new AppliedLog(logger, replica)
+    const stalledDisk = new StalledDiskLog(logger)
     return {
       // Replies come before events: a request whose claim was queued must listen before the claim is decided.
       onApplied: (applied) => {
@@ -190,8 +188,12 @@ export class Node {
         proposals.onRestored()
         reconciler.onApplied()
       },
-      onStepped: (durableIndex) => reconciler.onStepped(durableIndex),
+      onStepped: (durableIndex) => {
+        reconciler.onStepped(durableIndex)
+        stalledDisk.onStepped(replica.writingForMs)
+      },
       onLogWritten: (tookMs) => {
+        stalledDisk.onWritten()
         metrics.onLogWritten(tookMs)
         this.parts.diskSpeed.onWritten(tookMs)
         if (tookMs > SLOW_WRITE_MS) logger.warn({ reason: 'slow disk', tookMs }, SLOW_DISK)

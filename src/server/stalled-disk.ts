@@ -1,28 +1,26 @@
-import type { Clock, Timer } from '../platform/clock.js'
 import type { Logger } from '../platform/log/logger.js'
-import type { Replica } from '../replica/replica.js'
 
-const CHECK_MS = 2_000
+const STALLED_MS = 2_000
 const INTERVAL_MS_MAX = 10 * 60_000
 const STALLED = 'a write to the log has not finished, so this node acknowledges nothing: check the disk'
 
-/** A write is logged as slow when it ends. This logs one that does not end, at growing intervals, until the result is called. */
-export function watchForStalledDisk(
-  clock: Clock,
-  replica: Pick<Replica, 'writingForMs'>,
-  logger: Logger,
-): () => void {
-  let dueMs = CHECK_MS
-  let lastMs = 0
-  const check = (): void => {
-    timer = clock.after(CHECK_MS, check)
-    const stalledMs = Math.round(replica.writingForMs)
-    if (stalledMs < lastMs) dueMs = CHECK_MS
-    lastMs = stalledMs
-    if (stalledMs < dueMs) return
-    dueMs = stalledMs + Math.min(stalledMs, INTERVAL_MS_MAX)
-    logger.warn({ reason: 'stalled disk', stalledMs }, STALLED)
+/** A write is logged as slow when it ends. This logs one that does not end, at growing intervals. */
+export class StalledDiskLog {
+  readonly #logger: Logger
+  #dueMs = STALLED_MS
+
+  constructor(logger: Logger) {
+    this.#logger = logger
   }
-  let timer: Timer = clock.after(CHECK_MS, check)
-  return () => timer.cancel()
+
+  /** Raft goes on ticking while a write is in progress, so this needs no timer. */
+  onStepped(writingForMs: number): void {
+    if (writingForMs < this.#dueMs) return
+    this.#dueMs = writingForMs + Math.min(writingForMs, INTERVAL_MS_MAX)
+    this.#logger.warn({ reason: 'stalled disk', stalledMs: Math.round(writingForMs) }, STALLED)
+  }
+
+  onWritten(): void {
+    this.#dueMs = STALLED_MS
+  }
 }
