@@ -296,7 +296,7 @@ apiVersion: batch/v1
 kind: Job
 metadata:
   # A Job runs once and can't be changed, so each revision has its own.
-  name: lockkeeper-members-64762c2c
+  name: lockkeeper-members-4f321596
   labels:
     app.kubernetes.io/name: lockkeeper-job
     app.kubernetes.io/instance: lockkeeper
@@ -382,7 +382,7 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: lockkeeper-join-df0c2fc6
+  name: lockkeeper-join-0a929828
   labels:
     app.kubernetes.io/name: lockkeeper-job
     app.kubernetes.io/instance: lockkeeper
