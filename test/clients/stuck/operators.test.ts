@@ -11,7 +11,7 @@ import { eventually } from '../../support/harness/eventually.js'
 import { needs } from '../../support/needs.js'
 import { ClientDriver, STEP_MS_MAX } from '../driver.js'
 import { emptyFolder } from '../tools.js'
-import { GAUGES, type StuckGauge, ROWS, TYPESCRIPT_ROWS } from './table.js'
+import { GAUGES, ROWS, type StuckGauge, TYPESCRIPT_ROWS } from './table.js'
 
 const SILENT = { info() {}, warn() {} }
 

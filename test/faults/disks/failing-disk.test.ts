@@ -104,7 +104,11 @@ test('a leader whose disk stalls steps down, another leads, and it follows when 
     cluster.nodes.map(({ id }) => [id === next.id, id === next.id]),
   )
   assert.equal((await cluster.status(next.id))!.term, term)
-  await eventually('it logs the stall', 20_000, () => /a write to the log has not finished/.test(old.output()) || undefined)
+  await eventually(
+    'it logs the stall',
+    20_000,
+    () => /a write to the log has not finished/.test(old.output()) || undefined,
+  )
 
   await disk.recover()
   await agree(cluster)
