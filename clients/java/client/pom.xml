@@ -91,7 +91,8 @@
           </execution>
         </executions>
       </plugin>
-      <!-- The descriptor describes the shaded jar, so javac cannot check it. -->
+      <!-- The descriptor describes the shaded jar, so javac cannot check it. The export of lockkeeper.internal
+           has no qualifier, because the jar for Spring may be on the class path. -->
       <plugin>
         <groupId>org.moditect</groupId>
         <artifactId>moditect-maven-plugin</artifactId>
@@ -107,7 +108,7 @@
                 exports lockkeeper;
                 exports lockkeeper.jdbc;
                 exports lockkeeper.testing;
-                exports lockkeeper.internal to lockkeeper.spring;
+                exports lockkeeper.internal;
               }
             </moduleInfoSource>
           </module>

@@ -8,8 +8,11 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import com.zaxxer.hikari.HikariDataSource;
 import conformance.Pools;
 import java.sql.Connection;
+import java.sql.DriverManager;
 import java.sql.SQLException;
 import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
 import lockkeeper.ErrorCode;
 import lockkeeper.Held;
@@ -21,6 +24,9 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.condition.EnabledOnOs;
+import org.junit.jupiter.api.condition.OS;
+import org.junit.jupiter.api.function.Executable;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.postgresql.ds.PGSimpleDataSource;
@@ -73,6 +79,105 @@ class FenceTest {
       assertEquals("1min", query(connection, IDLE_LIMIT));
       connection.commit();
       assertEquals("0", query(connection, IDLE_LIMIT));
+    }
+  }
+
+  private static Connection begin(HikariDataSource source) throws SQLException {
+    var connection = source.getConnection();
+    connection.setAutoCommit(false);
+    return connection;
+  }
+
+  @Test
+  void refusesALockThatEndsDuringTheWaitForItsRows() throws Exception {
+    guard.install();
+    try (var others = Pools.open(System.getenv("DATABASE_URL"));
+        var blocker = begin(others);
+        var connection = begin(pool)) {
+      guard.fence(lock, blocker);
+      var blocked =
+          "select pg_blocking_pids(" + query(connection, "select pg_backend_pid()") + ") <> '{}'";
+      var refused = CompletableFuture.supplyAsync(() -> refusal(connection));
+      Lines.until(() -> query(blocker, blocked).equals("t"));
+      lock.release();
+      blocker.rollback();
+      assertEquals(ErrorCode.LOCK_LOST, refused.join());
+      assertThrows(SQLException.class, connection::commit);
+    }
+  }
+
+  @Test
+  void refusesTheCommitOfALockThatHasEndedSinceTheFence() throws SQLException {
+    guard.install();
+    try (var connection = begin(pool)) {
+      guard.fence(lock, connection);
+      lock.release();
+      var error =
+          assertThrows(LockkeeperException.class, () -> guard.assertFenced(lock, connection));
+      assertEquals(ErrorCode.LOCK_LOST, error.code());
+      assertThrows(SQLException.class, connection::commit);
+    }
+  }
+
+  @Test
+  void limitsOnlyItsOwnWaitForAnEarlierHolder() throws Exception {
+    guard.install();
+    var impatient = new PostgresGuard(pool, Duration.ofSeconds(1));
+    try (var others = Pools.open(System.getenv("DATABASE_URL"));
+        var old = begin(others)) {
+      guard.fence(lock, old);
+      assertEquals("0", query(old, "show lock_timeout"));
+      query(old, "set local lock_timeout = '7min'");
+      guard.assertFenced(lock, old);
+      assertEquals("7min", query(old, "show lock_timeout"));
+      lock.release();
+      var next = keeper.lock(name);
+      Executable fence =
+          () -> {
+            try (var connection = begin(pool)) {
+              impatient.fence(next, connection);
+            }
+          };
+      for (var call : List.of(fence, () -> impatient.raise(next))) {
+        var error = assertThrows(LockkeeperException.class, call);
+        assertEquals(Outcome.NOT_DONE, error.outcome());
+        assertTrue(error.getMessage().contains("another transaction keeps"), error.getMessage());
+      }
+    }
+  }
+
+  @Test
+  @EnabledOnOs(OS.LINUX)
+  void endsTheTransactionOfAHolderThatDoesNotReadItsResult() throws Exception {
+    guard.install();
+    try (var old = DriverManager.getConnection(pool.getJdbcUrl(), pool.getUsername(), "");
+        var connection = begin(pool)) {
+      old.setAutoCommit(false);
+      new PostgresGuard(pool, Duration.ofSeconds(1)).fence(lock, old);
+      // Only this call of the driver leaves a result unread. Its classes make javac warn.
+      var copies = old.getClass().getMethod("getCopyAPI").invoke(old);
+      var large = "copy (select repeat('x', 10000), generate_series(1, 10000)) to stdout";
+      copies.getClass().getMethod("copyOut", String.class).invoke(copies, large);
+      lock.release();
+      var next = keeper.lock(name);
+      guard.fence(next, connection);
+      assertTrue(guard.isRaised(next, connection));
+    }
+  }
+
+  @Test
+  void setsItsLimitsAgainAfterARollbackToASavepoint() throws SQLException {
+    guard.install();
+    guard.raise(lock);
+    try (var connection = begin(pool)) {
+      var early = connection.setSavepoint();
+      guard.fence(lock, connection);
+      connection.rollback(early);
+      guard.assertFenced(lock, connection);
+      assertEquals("1min", query(connection, IDLE_LIMIT));
+      assertEquals("60000", query(connection, "show tcp_user_timeout"));
+      connection.commit();
+      assertEquals("0", query(connection, "show tcp_user_timeout"));
     }
   }
 

@@ -11,13 +11,16 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.function.Function;
 import lockkeeper.Claim;
 import lockkeeper.ErrorCode;
 import lockkeeper.Held;
 import lockkeeper.Keeper;
 import lockkeeper.LockkeeperException;
+import lockkeeper.Outcome;
 import lockkeeper.testing.TestNode;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -109,6 +112,56 @@ class ScopesTest {
       node.lose("a");
       Lines.until(() -> lock.state() == Held.State.LOST);
       assertThrows(IOException.class, () -> node.lose("a"));
+    }
+  }
+
+  @Test
+  void reportsAnUnknownOutcomeIfAStepOfTheWorkWasNotDone() throws Exception {
+    var brief = claim.withMaxHold(Duration.ofMillis(500));
+    try (var keeper = connect()) {
+      Keeper.Action<Exception> late =
+          lock -> {
+            Lines.until(() -> !lock.isHeld());
+            lock.reportProgress();
+          };
+      var lost = assertThrows(LockkeeperException.class, () -> keeper.runWithLock(brief, late));
+      assertUnknown(ErrorCode.LOCK_LOST, lost);
+      assertTrue(lost.isMaxHoldExceeded());
+      var refused = new LockkeeperException(ErrorCode.LIMIT, Outcome.NOT_DONE, "full", null);
+      Function<Held, CompletableFuture<Void>> throwing =
+          lock -> {
+            throw refused;
+          };
+      Function<Held, CompletableFuture<Void>> failing =
+          lock -> CompletableFuture.failedFuture(refused);
+      for (var work : List.of(throwing, failing)) {
+        var result = keeper.withLockAsync(claim, work);
+        assertUnknown(
+            ErrorCode.LIMIT, assertThrows(CompletionException.class, result::join).getCause());
+      }
+    }
+  }
+
+  private static void assertUnknown(ErrorCode code, Throwable failure) {
+    var error = (LockkeeperException) failure;
+    assertEquals(code, error.code());
+    assertEquals(Outcome.UNKNOWN, error.outcome());
+    assertEquals(Outcome.NOT_DONE, ((LockkeeperException) error.getCause()).outcome());
+  }
+
+  @Test
+  void reportsAnUnknownOutcomeAndKeepsTheFlagIfTheWorkIsInterrupted() throws Exception {
+    try (var keeper = connect()) {
+      Keeper.Action<InterruptedException> work =
+          lock -> {
+            Thread.currentThread().interrupt();
+            Thread.sleep(MINUTE.toMillis());
+          };
+      var error = assertThrows(LockkeeperException.class, () -> keeper.runWithLock(name, work));
+      assertTrue(Thread.interrupted());
+      assertEquals(Outcome.UNKNOWN, error.outcome());
+      assertTrue(error.getCause() instanceof InterruptedException);
+      assertTrue(keeper.tryLock(name).isPresent());
     }
   }
 }

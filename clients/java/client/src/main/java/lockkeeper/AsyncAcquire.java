@@ -67,7 +67,18 @@ final class AsyncAcquire<T> {
   private static <T> CompletionStage<T> begin(
       Held held, Function<Held, ? extends CompletionStage<T>> work) {
     held.assertHeld();
-    return work.apply(held);
+    return CompletableFuture.completedFuture(held)
+        .<T>thenCompose(work)
+        .exceptionallyCompose(
+            failure ->
+                CompletableFuture.failedFuture(
+                    unwrap(failure) instanceof LockkeeperException own
+                        ? own.thrownByWork()
+                        : failure));
+  }
+
+  private static Throwable unwrap(Throwable failure) {
+    return failure instanceof CompletionException ? failure.getCause() : failure;
   }
 
   @SuppressWarnings("FutureReturnValueIgnored") // A release does not fail.
@@ -77,9 +88,7 @@ final class AsyncAcquire<T> {
     held.releaseAsync()
         .thenRun(
             () -> {
-              if (failure != null)
-                result.completeExceptionally(
-                    failure instanceof CompletionException ? failure.getCause() : failure);
+              if (failure != null) result.completeExceptionally(unwrap(failure));
               else if (held.grant.isRevoked())
                 result.completeExceptionally(held.grant.error(Outcome.UNKNOWN));
               else result.complete(value);

@@ -120,8 +120,10 @@ public final class Keeper implements AutoCloseable {
   }
 
   /**
-   * Waits for the claim, runs the work, and releases. What the work throws is thrown as it is.
-   * Otherwise this throws {@link ErrorCode#LOCK_LOST} if the lock was lost during the work.
+   * Waits for the claim, runs the work, and releases. Throws {@link ErrorCode#LOCK_LOST} if the
+   * lock was lost during the work. What the work throws is thrown as it is, unless it would say
+   * that nothing was done: an {@link InterruptedException} or an error with {@link
+   * Outcome#NOT_DONE} becomes the cause of one with {@link Outcome#UNKNOWN}.
    */
   public <T, E extends Exception> T withLock(Claim claim, Work<T, E> work)
       throws E, InterruptedException {
@@ -130,10 +132,23 @@ public final class Keeper implements AutoCloseable {
       held.grant.isWorking = true;
       try {
         held.assertHeld();
-        return work.run(held);
+        return run(work, held);
       } finally {
         held.grant.isWorking = false;
       }
+    }
+  }
+
+  private static <T, E extends Exception> T run(Work<T, E> work, Held held) throws E {
+    try {
+      return work.run(held);
+    } catch (LockkeeperException error) {
+      throw error.thrownByWork();
+    } catch (Exception error) {
+      if (!(error instanceof InterruptedException)) throw error;
+      Thread.currentThread().interrupt();
+      var message = "the work was interrupted, and may have had an effect";
+      throw new LockkeeperException(ErrorCode.WORK_FAILED, Outcome.UNKNOWN, message, error);
     }
   }
 
@@ -172,7 +187,8 @@ public final class Keeper implements AutoCloseable {
 
   /**
    * Holds the claim until the stage that the work returns has completed. Cancelling the result ends
-   * the wait for the claim, but work that has begun keeps it to its end.
+   * the wait for the claim, but work that has begun keeps it to its end. An error of the work with
+   * {@link Outcome#NOT_DONE} becomes the cause of one with {@link Outcome#UNKNOWN}.
    */
   public <T> CompletableFuture<T> withLockAsync(
       Claim claim, Function<Held, ? extends CompletionStage<T>> work) {

@@ -98,6 +98,14 @@ public final class LockkeeperException extends RuntimeException {
     return error;
   }
 
+  /** The step that has failed was not done, but the work may have done others before it. */
+  LockkeeperException thrownByWork() {
+    if (outcome != Outcome.NOT_DONE) return this;
+    var message = "the work has failed, and may have had an effect: " + getMessage();
+    return new LockkeeperException(code, Outcome.UNKNOWN, message, this)
+        .withMaxHoldExceeded(isMaxHoldExceeded);
+  }
+
   boolean is(RefusalCode wanted) {
     return refusal == wanted;
   }

@@ -28,7 +28,9 @@ import net.javacrumbs.shedlock.support.LockException;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.springframework.boot.context.properties.source.ConfigurationPropertySources;
+import org.springframework.context.LifecycleProcessor;
 import org.springframework.context.annotation.AnnotationConfigApplicationContext;
+import org.springframework.context.support.DefaultLifecycleProcessor;
 import org.springframework.core.env.SystemEnvironmentPropertySource;
 import org.springframework.integration.support.locks.LockRegistry;
 import org.springframework.scheduling.concurrent.ThreadPoolTaskScheduler;
@@ -71,6 +73,16 @@ class AutoConfigurationTest {
 
   private static LockConfiguration job(String name) {
     return new LockConfiguration(Instant.now(), name, HOUR, Duration.ZERO);
+  }
+
+  /** The result is the time in nanoseconds. Spring destroys the newest bean first. */
+  private static CompletableFuture<Long> destructionOfFirstBean(
+      AnnotationConfigApplicationContext context) {
+    var destroyed = new CompletableFuture<Long>();
+    context
+        .getDefaultListableBeanFactory()
+        .registerDisposableBean("pool", () -> destroyed.complete(System.nanoTime()));
+    return destroyed;
   }
 
   @Test
@@ -125,7 +137,10 @@ class AutoConfigurationTest {
   void waitsAtShutdownForAJobOfAnyThreadAndLeavesItsLockFree() throws Exception {
     var context = start(Map.of());
     var provider = context.getBean(KeeperLockProvider.class);
+    context.stop();
+    context.start();
     var run = provider.lock(job("export")).orElseThrow();
+    var poolClosed = destructionOfFirstBean(context);
     var closing = CompletableFuture.runAsync(context::close);
     assertThrows(
         LockException.class,
@@ -133,10 +148,40 @@ class AutoConfigurationTest {
           while (true) provider.lock(job("export")).ifPresent(lock -> lock.unlock());
         });
     assertFalse(closing.isDone());
+    assertFalse(poolClosed.isDone());
     assertTrue(provider.held("export").isHeld());
     run.unlock();
     closing.join();
     assertTrue(Application.bean(Keeper.class).tryLock("export").isPresent());
+  }
+
+  @Test
+  void countsTheWaitForASchedulerTowardsTheTimeoutAndLetsAnInterruptedJobUnlock() throws Exception {
+    var timeout = Duration.ofSeconds(3);
+    var lifecycle = new DefaultLifecycleProcessor();
+    lifecycle.setTimeoutPerShutdownPhase(timeout.toMillis());
+    var scheduler = new ThreadPoolTaskScheduler();
+    var context =
+        start(
+            Map.of("LOCKKEEPER_SHEDLOCK_SHUTDOWNTIMEOUT", timeout.toString()),
+            beans -> {
+              beans.registerBean("lifecycleProcessor", LifecycleProcessor.class, () -> lifecycle);
+              beans.registerBean(ThreadPoolTaskScheduler.class, () -> scheduler);
+            });
+    var run = context.getBean(LockProvider.class).lock(job("endless")).orElseThrow();
+    var begun = new CountDownLatch(1);
+    scheduler.execute(
+        () -> {
+          begun.countDown();
+          assertThrows(InterruptedException.class, () -> Thread.sleep(HOUR.toMillis()));
+          run.unlock();
+        });
+    begun.await();
+    var poolClosed = destructionOfFirstBean(context);
+    long startNs = System.nanoTime();
+    context.close();
+    assertTrue(poolClosed.join() - startNs < 2 * timeout.toNanos());
+    assertTrue(Application.bean(Keeper.class).tryLock("endless").isPresent());
   }
 
   @Test

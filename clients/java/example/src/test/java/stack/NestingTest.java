@@ -9,6 +9,8 @@ import static stack.Application.transactions;
 
 import com.zaxxer.hikari.HikariDataSource;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.function.Supplier;
 import javax.sql.DataSource;
 import lockkeeper.Claim;
@@ -20,7 +22,9 @@ import lockkeeper.spring.KeeperLockRegistry;
 import lockkeeper.spring.TransactionFence;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.DataSourceTransactionManager;
+import org.springframework.jdbc.datasource.DriverManagerDataSource;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 import org.springframework.transaction.support.TransactionTemplate;
@@ -81,6 +85,102 @@ class NestingTest {
         };
     refusal(() -> inTransaction(undone));
     assertEquals(1000, Application.balance(id));
+  }
+
+  @Test
+  void refusesTheCommitIfTheLockHasEndedSinceTheJoin() throws Exception {
+    var old = keeper.lock(name);
+    Supplier<Integer> late =
+        () -> {
+          fence.join(old);
+          old.release();
+          return clear();
+        };
+    assertEquals(ErrorCode.LOCK_LOST, refusal(() -> inTransaction(late)).code());
+    assertEquals(1000, Application.balance(id));
+  }
+
+  @Test
+  void refusesAnInnerTransactionThatWouldWaitForTheOuterOne() throws Exception {
+    var lock = keeper.lock(name);
+    var other = keeper.lock(name + "/other");
+    var inner = transactions();
+    inner.setPropagationBehavior(TransactionTemplate.PROPAGATION_REQUIRES_NEW);
+    Supplier<Integer> nested =
+        () -> {
+          fence.join(lock);
+          inner.executeWithoutResult(tx -> fence.join(other));
+          return inner.execute(
+              tx -> {
+                fence.join(lock);
+                return clear();
+              });
+        };
+    var error = refusal(() -> inTransaction(nested));
+    assertTrue(error.getMessage().contains("call guard.raise(lock)"), error.getMessage());
+    assertEquals(1000, Application.balance(id));
+    bean(PostgresGuard.class).raise(lock);
+    assertEquals(1, inTransaction(nested));
+  }
+
+  @Test
+  void refusesAConnectionThatTheTransactionOfAnotherManagerHasOnlyBound() throws Exception {
+    var lock = keeper.lock(name);
+    try (var pool = new HikariDataSource()) {
+      pool.setJdbcUrl(System.getenv("SPRING_DATASOURCE_URL"));
+      pool.setMaximumPoolSize(1);
+      pool.setAutoCommit(false);
+      var foreign = new TransactionFence(new PostgresGuard(pool));
+      var error =
+          inTransaction(
+              () -> {
+                new JdbcTemplate(pool).execute("select 1");
+                return refusal(() -> foreign.join(lock));
+              });
+      assertTrue(error.getMessage().contains("does not use the data source"), error.getMessage());
+    }
+  }
+
+  @Test
+  void neitherWarnsNorLimitsWhereAGuardCannotWaitForTheRowsOfItsThread() throws Exception {
+    var lock = keeper.lock(name);
+    var guard = new PostgresGuard(bean(DataSource.class), Duration.ofMinutes(1));
+    var limits = new ArrayList<String>();
+    Runnable guarded =
+        () ->
+            guard.transaction(
+                lock,
+                tx -> {
+                  var row = tx.prepare("show lock_timeout").executeQuery();
+                  return row.next() && limits.add(row.getString(1));
+                });
+    var afterwards =
+        new TransactionSynchronization() {
+          @Override
+          public void afterCommit() {
+            guarded.run();
+          }
+
+          @Override
+          public void afterCompletion(int status) {
+            guarded.run();
+          }
+        };
+    var readOnly = transactions();
+    readOnly.setReadOnly(true);
+    var elsewhere = new DriverManagerDataSource(System.getenv("SPRING_DATASOURCE_URL"));
+    try (var warnings = new Warnings()) {
+      transactions()
+          .executeWithoutResult(
+              tx -> TransactionSynchronizationManager.registerSynchronization(afterwards));
+      readOnly.executeWithoutResult(tx -> guarded.run());
+      new TransactionTemplate(new DataSourceTransactionManager(elsewhere))
+          .executeWithoutResult(tx -> guarded.run());
+      assertEquals(0, warnings.count("TransactionFence.join"));
+      transactions().executeWithoutResult(tx -> guarded.run());
+      assertEquals(1, warnings.count("TransactionFence.join"));
+      assertEquals(List.of("0", "0", "0", "0", "2min"), limits);
+    }
   }
 
   @Test

@@ -14,7 +14,7 @@ final class BorrowedConnection implements AutoCloseable {
   /** A refusal runs no statement, because a pool would then roll back what the connection has. */
   BorrowedConnection(DataSource source, long ownWaitMs) throws SQLException {
     connection =
-        SpringTransactions.isOpenInThisThread()
+        SpringTransactions.mayWriteTo(source)
             ? PoolWait.borrow(source, ownWaitMs)
             : source.getConnection();
     try {

@@ -8,37 +8,55 @@ import lockkeeper.LockkeeperException;
 /**
  * Fences a transaction that the application has begun and will end.
  *
- * <p>The transaction locks its fence rows at once, and keeps them to its end. So an earlier holder
- * has committed before the reads that follow, or never will. The check cannot be outdated by the
- * time of the commit, whatever is flushed in between, and no second connection is needed.
+ * <p>The transaction locks its fence rows at once, and keeps them to its end. So no earlier holder
+ * commits while it is open, whatever is flushed before its commit, and no second connection is
+ * needed. A rollback takes the token back, and then only its own handle stops an earlier holder.
  */
-record CallersTransaction(Connection connection, Held held) {
-  void fence(String limitIdleTime) {
+record CallersTransaction(Connection connection, Held held, Limits limits) {
+  private interface Step {
+    void run(Fences fences) throws SQLException;
+  }
+
+  void fence() {
+    runOrForbidCommit("the transaction was not fenced", this::lockRows);
+  }
+
+  void assertFenced() {
+    runOrForbidCommit(
+        "the transaction must not commit",
+        fences ->
+            Failure.require(
+                fences.haveToken(),
+                "the transaction is not fenced by "
+                    + held
+                    + "; a rollback to a savepoint may have undone that"));
+  }
+
+  private void runOrForbidCommit(String failure, Step step) {
     try {
       requireTransaction();
       try {
         held.assertHeld();
-        lockRows(limitIdleTime);
+        runWithLimits(step);
+        // During the wait for the rows, a later holder may have come and rolled back.
+        held.assertHeld();
       } catch (SQLException | LockkeeperException error) {
         forbidCommit(error);
         throw error;
       }
     } catch (SQLException error) {
-      throw Failure.notDone("the transaction was not fenced", error);
+      throw Failure.notDone(failure, error);
     }
   }
 
-  void assertFenced() {
-    try {
-      requireTransaction();
-      if (new Fences(connection, held).haveToken()) return;
-    } catch (SQLException error) {
-      throw Failure.notDone("the transaction must not commit", error);
+  /** Each step sets the limits, because a rollback to a savepoint undoes them. */
+  private void runWithLimits(Step step) throws SQLException {
+    try (var statement = connection.createStatement()) {
+      statement.execute(limits.ofIdleTime() + "; " + limits.ofUnreadResults());
+      boolean hadNoLimit = statement.executeQuery(limits.ofLockWaits()).next();
+      step.run(new Fences(connection, held));
+      if (hadNoLimit) statement.execute("set local lock_timeout = 0");
     }
-    throw Failure.refusal(
-        "the transaction is not fenced by "
-            + held
-            + "; a rollback to a savepoint may have undone that");
   }
 
   private void requireTransaction() throws SQLException {
@@ -48,14 +66,7 @@ record CallersTransaction(Connection connection, Held held) {
     BorrowedConnection.requirePostgres(connection);
   }
 
-  private void lockRows(String limitIdleTime) throws SQLException {
-    boolean readsCommitted;
-    try (var statement = connection.createStatement()) {
-      statement.execute(limitIdleTime);
-      var level = statement.executeQuery("show transaction_isolation");
-      readsCommitted = level.next() && level.getString(1).startsWith("read ");
-    }
-    var fences = new Fences(connection, held);
+  private void lockRows(Fences fences) throws SQLException {
     // Two transactions that first shared the rows and then raised them would deadlock.
     if (fences.seemToHaveToken()) {
       fences.check();
@@ -63,9 +74,16 @@ record CallersTransaction(Connection connection, Held held) {
     }
     // An earlier holder could commit after the snapshot of this transaction, and stay unseen.
     Failure.require(
-        readsCommitted,
+        readsCommitted(),
         "above the isolation level read committed, call raise(lock) before the transaction begins");
     fences.raise();
+  }
+
+  private boolean readsCommitted() throws SQLException {
+    try (var statement = connection.createStatement()) {
+      var level = statement.executeQuery("show transaction_isolation");
+      return level.next() && level.getString(1).startsWith("read ");
+    }
   }
 
   /** A caller that swallows the refusal must not be able to commit. */

@@ -18,7 +18,13 @@ final class Failure {
   }
 
   static LockkeeperException notDone(String message, SQLException cause) {
-    return of(Outcome.NOT_DONE, hasState(cause, "42P01") ? "call install() first" : message, cause);
+    if (hasState(cause, "42P01")) return of(Outcome.NOT_DONE, "call install() first", cause);
+    var reason =
+        hasState(cause, "55P03")
+            ? ", because another transaction keeps the rows of this lock in lockkeeper_fences;"
+                + " try again, or find it in pg_stat_activity and end it"
+            : "";
+    return of(Outcome.NOT_DONE, message + reason, cause);
   }
 
   static LockkeeperException refusal(String message) {

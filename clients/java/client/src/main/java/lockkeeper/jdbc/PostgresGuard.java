@@ -39,11 +39,7 @@ public final class PostgresGuard {
   }
 
   private final DataSource source;
-  private final String limitIdleTime;
-
-  /** This outlasts the transaction of a frozen holder, for which a wait is right. */
-  private final long ownWaitMs;
-
+  private final Limits limits;
   private final Intervals nestingWarnings = new Intervals(60_000);
 
   /** Creates a guard whose transactions may be idle for 10 s. */
@@ -61,8 +57,7 @@ public final class PostgresGuard {
         idleTimeout != null && idleTimeout.toDays() < 24 && idleTimeout.toMillis() > 0,
         "the idle timeout must be from 1 ms to 23 days");
     this.source = source;
-    limitIdleTime = "set local idle_in_transaction_session_timeout = " + idleTimeout.toMillis();
-    ownWaitMs = Math.min(2 * idleTimeout.toMillis(), Integer.MAX_VALUE);
+    limits = new Limits(idleTimeout.toMillis());
   }
 
   /** Returns the data source that this guard was given. */
@@ -95,33 +90,50 @@ public final class PostgresGuard {
    * Makes the commit of your own transaction on this connection depend on the lock. Call it before
    * the first read that must be protected. If it throws, the transaction cannot commit. Otherwise
    * the next holder waits until the transaction has ended, or has been idle for the idle timeout.
+   * This call itself waits for at most twice that long. The token counts only once it is committed,
+   * so call {@link #raise} first if the transaction has effects outside the database.
    */
   public void fence(Held held, Connection connection) {
     requireExclusive(held, connection);
-    new CallersTransaction(connection, held).fence(limitIdleTime);
+    new CallersTransaction(connection, held, limits).fence();
   }
 
   /**
-   * Throws unless the transaction is still fenced. Call it before the commit if you may have rolled
-   * back to a savepoint from before {@link #fence}.
+   * Throws unless the lock is still held and the transaction is still fenced. Call it before the
+   * commit. If it throws, the transaction cannot commit.
    */
   public void assertFenced(Held held, Connection connection) {
     requireExclusive(held, connection);
-    new CallersTransaction(connection, held).assertFenced();
+    new CallersTransaction(connection, held, limits).assertFenced();
   }
 
   /**
    * Commits the token in a short transaction of its own, so that no earlier holder commits any
-   * more. Call it before you begin fenced transactions that run at the same time, or that have an
-   * isolation level above read committed.
+   * more. Call it before you begin fenced transactions that have effects outside the database, that
+   * run at the same time, or that have an isolation level above read committed. It waits for at
+   * most twice the idle timeout.
    */
   public void raise(Held held) {
     requireExclusive(held, source);
     held.assertHeld();
     try (var borrowed = borrow()) {
-      commitToken(borrowed, new Fences(borrowed.connection, held), limits());
+      commitToken(borrowed, new Fences(borrowed.connection, held), limitsFor(true));
     } catch (SQLException error) {
       throw Failure.notDone("the token may not be raised", error);
+    }
+    held.assertHeld();
+  }
+
+  /**
+   * Returns whether this connection sees the token in the database. It locks no row, and throws
+   * {@link ErrorCode#LOCK_LOST} if it sees a later token.
+   */
+  public boolean isRaised(Held held, Connection connection) {
+    requireExclusive(held, connection);
+    try {
+      return new Fences(connection, held).seemToHaveToken();
+    } catch (SQLException error) {
+      throw Failure.notDone("the token could not be read", error);
     }
   }
 
@@ -131,11 +143,12 @@ public final class PostgresGuard {
    */
   public <T> T transaction(Held held, Work<T> work) {
     requireExclusive(held, work);
-    if (SpringTransactions.isOpenInThisThread()) warnOfNesting(held);
+    boolean isNested = SpringTransactions.mayWriteTo(source);
+    if (isNested) warnOfNesting(held);
     for (int attempt = 1; ; attempt++) {
       held.assertHeld();
       try {
-        return attempt(held, work);
+        return attempt(held, work, limitsFor(isNested));
       } catch (LockkeeperException error) {
         boolean mayRepeat =
             error.outcome() == Outcome.NOT_DONE && Failure.isCausedBy(error, CONFLICTS);
@@ -144,11 +157,11 @@ public final class PostgresGuard {
     }
   }
 
-  private <T> T attempt(Held held, Work<T> work) {
+  private <T> T attempt(Held held, Work<T> work, String setLimits) {
     try (var borrowed = borrow()) {
       var fences = new Fences(borrowed.connection, held);
-      commitToken(borrowed, fences, limits());
-      borrowed.execute(limits() + "; " + FORBID_COMMITS);
+      commitToken(borrowed, fences, setLimits);
+      borrowed.execute(setLimits + "; " + FORBID_COMMITS);
       // The driver's option cleanupSavepoints would release one that is part of a longer text.
       borrowed.execute("savepoint lockkeeper_guard");
       T result = run(work, borrowed);
@@ -163,26 +176,22 @@ public final class PostgresGuard {
   }
 
   /** Once the token is committed, no earlier holder can change what the work reads. */
-  private static void commitToken(BorrowedConnection borrowed, Fences fences, String limits)
+  private static void commitToken(BorrowedConnection borrowed, Fences fences, String setLimits)
       throws SQLException {
     borrowed.beginReadCommitted();
-    borrowed.execute(limits);
+    borrowed.execute(setLimits);
     // Two transactions that first shared the rows and then raised them would deadlock.
     if (!fences.seemToHaveToken()) fences.raise();
     borrowed.connection.commit();
   }
 
   private BorrowedConnection borrow() throws SQLException {
-    return new BorrowedConnection(source, ownWaitMs);
+    return new BorrowedConnection(source, limits.waitMs());
   }
 
   /** PostgreSQL sees no deadlock if this thread waits for a row that its own transaction has. */
-  private String limits() {
-    if (!SpringTransactions.isOpenInThisThread()) return limitIdleTime;
-    return limitIdleTime
-        + "; select set_config('lock_timeout', '"
-        + ownWaitMs
-        + "', true) where current_setting('lock_timeout') = '0'";
+  private String limitsFor(boolean hasWaitLimit) {
+    return limits.ofIdleTime() + (hasWaitLimit ? "; " + limits.ofLockWaits() : "");
   }
 
   private void warnOfNesting(Held held) {

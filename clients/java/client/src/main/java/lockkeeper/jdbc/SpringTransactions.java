@@ -1,28 +1,45 @@
 package lockkeeper.jdbc;
 
-import java.lang.reflect.Method;
 import java.util.Optional;
+import javax.sql.DataSource;
 
 /** Notices the transactions of Spring, on which this jar does not depend. */
 final class SpringTransactions {
-  private static final Optional<Method> IS_ACTIVE = find();
+  private static final String PACKAGE = "org.springframework.transaction.";
+  private static final Optional<Class<?>> MANAGER = find();
 
   private SpringTransactions() {}
 
-  static boolean isOpenInThisThread() {
+  /** Returns true if this thread has an open transaction that may write to the data source. */
+  static boolean mayWriteTo(DataSource source) {
     try {
-      return IS_ACTIVE.isPresent() && (Boolean) IS_ACTIVE.get().invoke(null);
+      return MANAGER.isPresent()
+          && ask("isActualTransactionActive")
+          && ask("isSynchronizationActive")
+          && !ask("isCurrentTransactionReadOnly")
+          && (Boolean) MANAGER.get().getMethod("hasResource", Object.class).invoke(null, source)
+          && !isInAfterCommit();
     } catch (ReflectiveOperationException inaccessible) {
       return false;
     }
   }
 
-  private static Optional<Method> find() {
+  private static boolean ask(String method) throws ReflectiveOperationException {
+    return (Boolean) MANAGER.get().getMethod(method).invoke(null);
+  }
+
+  /** During these callbacks, all of Spring's state still describes the committed transaction. */
+  private static boolean isInAfterCommit() {
+    return StackWalker.getInstance()
+        .walk(frames -> frames.filter(each -> each.getClassName().startsWith(PACKAGE)).findFirst())
+        .filter(nearest -> nearest.getMethodName().equals("invokeAfterCommit"))
+        .isPresent();
+  }
+
+  private static Optional<Class<?>> find() {
     try {
-      return Optional.of(
-          Class.forName("org.springframework.transaction.support.TransactionSynchronizationManager")
-              .getMethod("isActualTransactionActive"));
-    } catch (ReflectiveOperationException | LinkageError noSpring) {
+      return Optional.of(Class.forName(PACKAGE + "support.TransactionSynchronizationManager"));
+    } catch (ClassNotFoundException | LinkageError noSpring) {
       return Optional.empty();
     }
   }

@@ -66,9 +66,15 @@ public final class KeeperLockProvider implements ExtensibleLockProvider, AutoClo
     return new KeeperLockProvider(keeper, prefix, minAtLeast, time);
   }
 
+  /** Starts the shutdown timeout now, so that {@link #close} waits only for the rest of it. */
+  public void startShutdownTimeout() {
+    running.setDeadline(shutdownTimeout);
+  }
+
   /**
    * Begins no more runs, and waits for those in progress for at most the shutdown timeout. Spring
-   * calls this before it closes the keeper, so a job that ends in time leaves its lock free.
+   * calls this before it closes the keeper, so a job that ends in time leaves its lock free. A
+   * second call waits for up to 2 s more.
    */
   @Override
   public void close() {

@@ -6,8 +6,12 @@ import java.time.Duration;
 
 /** Counts the runs that have a lock or ask for one, so that a shutdown can wait for them. */
 final class RunningJobs {
+  /** Spring interrupts its tasks between two closes, and such a job needs a moment to unlock. */
+  private static final Duration LAST_WAIT = Duration.ofSeconds(2);
+
   private int count;
   private boolean isClosed;
+  private Long endNs;
 
   /** Returns false after the close. */
   synchronized boolean enter() {
@@ -20,10 +24,17 @@ final class RunningJobs {
     notifyAll();
   }
 
+  /** Only the first call counts. */
+  synchronized void setDeadline(Duration limit) {
+    if (endNs == null) endNs = System.nanoTime() + limit.toNanos();
+  }
+
   /** Returns how many runs are left. An interrupt ends the wait, and is kept. */
   synchronized int close(Duration limit) {
+    setDeadline(limit);
+    if (isClosed && endNs - System.nanoTime() < LAST_WAIT.toNanos())
+      endNs = System.nanoTime() + LAST_WAIT.toNanos();
     isClosed = true;
-    long endNs = System.nanoTime() + limit.toNanos();
     try {
       while (count > 0 && endNs - System.nanoTime() > 0)
         NANOSECONDS.timedWait(this, endNs - System.nanoTime());

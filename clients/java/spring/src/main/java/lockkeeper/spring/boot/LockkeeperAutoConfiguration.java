@@ -19,6 +19,7 @@ import org.springframework.boot.context.properties.EnableConfigurationProperties
 import org.springframework.boot.health.contributor.Health;
 import org.springframework.boot.health.contributor.HealthIndicator;
 import org.springframework.boot.sql.init.dependency.DependsOnDatabaseInitialization;
+import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.context.annotation.Lazy;
@@ -96,6 +97,11 @@ public final class LockkeeperAutoConfiguration {
   @Configuration(proxyBeanMethods = false)
   @ConditionalOnClass(name = "net.javacrumbs.shedlock.core.LockProvider")
   static class Jobs {
+    @Bean
+    JobsEndFirst lockkeeperJobsEndFirst(ConfigurableApplicationContext context) {
+      return new JobsEndFirst(context);
+    }
+
     @Bean(PROVIDER)
     @ConditionalOnMissingBean(LockProvider.class)
     KeeperLockProvider provider(Keeper keeper, LockkeeperProperties properties) {

@@ -1,0 +1,62 @@
+package lockkeeper.spring.boot;
+
+import java.util.List;
+import java.util.stream.Stream;
+import lockkeeper.spring.KeeperLockProvider;
+import org.springframework.context.ApplicationListener;
+import org.springframework.context.ConfigurableApplicationContext;
+import org.springframework.context.SmartLifecycle;
+import org.springframework.context.event.ContextClosedEvent;
+
+/**
+ * Waits for running jobs before Spring destroys any bean, such as their pool. The timeout starts
+ * with the shutdown, so Spring's own wait for a scheduler counts towards it.
+ */
+final class JobsEndFirst implements SmartLifecycle, ApplicationListener<ContextClosedEvent> {
+  /** Spring's executors and schedulers stop in the phase before this one. */
+  private static final int PHASE = Integer.MAX_VALUE / 2 - 1;
+
+  private final ConfigurableApplicationContext context;
+  private volatile boolean isRunning;
+
+  /** It is empty until the close, because a context that is only stopped may start again. */
+  private volatile List<KeeperLockProvider> closing = List.of();
+
+  JobsEndFirst(ConfigurableApplicationContext context) {
+    this.context = context;
+  }
+
+  @Override
+  public void onApplicationEvent(ContextClosedEvent event) {
+    if (!event.getApplicationContext().equals(context)) return;
+    var beans = context.getBeanFactory();
+    closing =
+        Stream.of(beans.getSingletonNames())
+            .map(beans::getSingleton)
+            .filter(KeeperLockProvider.class::isInstance)
+            .map(KeeperLockProvider.class::cast)
+            .toList();
+    closing.forEach(KeeperLockProvider::startShutdownTimeout);
+  }
+
+  @Override
+  public void start() {
+    isRunning = true;
+  }
+
+  @Override
+  public void stop() {
+    closing.forEach(KeeperLockProvider::close);
+    isRunning = false;
+  }
+
+  @Override
+  public boolean isRunning() {
+    return isRunning;
+  }
+
+  @Override
+  public int getPhase() {
+    return PHASE;
+  }
+}
