@@ -4,9 +4,13 @@ import type { AcceptedConnection } from '../platform/net/accepted-connection.js'
 import { Listener } from '../platform/net/listener.js'
 import { NATIVE_ALPN, PREFACE } from '../protocol/frames.js'
 import { NODE_LIMITS } from '../protocol/node-limits.js'
+import { RefusalError } from '../protocol/refusal.js'
+import { MEMORY_IS_FULL } from './admission/connection-memory.js'
 import { clientLimits, type GatewayParts } from './gateway-parts.js'
 import type { GrpcServer } from './grpc/grpc-server.js'
-import { NativeConnection } from './native/native-connection.js'
+import { NativeConnection, refusalOfConnection } from './native/native-connection.js'
+
+const NATIVE_REFUSAL = refusalOfConnection(new RefusalError('BUSY', MEMORY_IS_FULL))
 
 /** The port for clients. The first byte of a connection shows whether it speaks the native protocol or gRPC. */
 export class ClientPort {
@@ -17,12 +21,17 @@ export class ClientPort {
   #isServing = false
 
   constructor(parts: GatewayParts) {
-    const { credentials: files, logger } = parts
+    const { credentials: files, memory, logger } = parts
     this.#parts = parts
     this.listener = new Listener({
       listensFor: 'clients',
       limits: clientLimits(parts),
-      tls: files && { files, protocols: [NATIVE_ALPN, 'h2'], isCertificateOptional: true },
+      tls: files && {
+        files,
+        protocols: [NATIVE_ALPN, 'h2'],
+        isCertificateOptional: true,
+        admitsHandshake: memory.admitsHandshake,
+      },
       clock: systemClock,
       logger,
       onConnection: (accepted) => accepted.socket.once('data', (first) => this.#serve(accepted, first)),
@@ -32,7 +41,15 @@ export class ClientPort {
   get figures(): PortFigures {
     const { calls, callsMax, callsRefused } = this.#parts.relay
     const callsPerConnectionMax = NODE_LIMITS.grpcCallsMax
-    return { ...this.listener.figures, calls, callsMax, callsPerConnectionMax, callsRefused }
+    const connectionsRefusedForMemory = this.#parts.memory.refused
+    return {
+      ...this.listener.figures,
+      calls,
+      callsMax,
+      callsPerConnectionMax,
+      callsRefused,
+      connectionsRefusedForMemory,
+    }
   }
 
   /** For the health service of gRPC. */
@@ -43,9 +60,13 @@ export class ClientPort {
   }
 
   #serve(accepted: AcceptedConnection, first: Buffer): void {
-    const { relay, logger, load } = this.#parts
+    const { relay, memory, logger, load } = this.#parts
+    const isNative = first[0] === PREFACE.charCodeAt(0)
+    // gRPC gets no reply. After the settings of HTTP/2, its libraries would take the node for usable, and not try the next one.
+    if (!(isNative ? memory.admits(accepted, 'native', NATIVE_REFUSAL) : memory.admits(accepted, 'grpc')))
+      return
     accepted.socket.pause().unshift(first)
-    if (first[0] === PREFACE.charCodeAt(0)) return void new NativeConnection(relay, accepted)
+    if (isNative) return void new NativeConnection(relay, accepted)
     this.#grpc ??= load(async () => {
       const { GrpcServer } = await import('./grpc/grpc-server.js')
       const server = new GrpcServer(relay, logger)

@@ -7,6 +7,7 @@ import type { ConnectionLimits } from '../platform/net/accepted-connection.js'
 import { type ConnectionsByPort, connectionLimits, descriptorsMax } from '../platform/net/descriptors.js'
 import type { CredentialFiles } from '../platform/tls/credential-files.js'
 import { connectionsMaxOf, type GatewayLimits, gatewayLimitsOf } from '../protocol/node-limits.js'
+import { ConnectionMemory } from './admission/connection-memory.js'
 import type { CoreLink } from './admission/core-link.js'
 import { CallRelay } from './admission/relay.js'
 import { credentialReader } from './credentials.js'
@@ -21,6 +22,8 @@ export interface GatewayParts {
   readonly credentials: CredentialFiles | undefined
   readonly jwt: JwtVerifier | undefined
   readonly connectionsMax: ConnectionsByPort
+  /** The ports for clients share it. The admin port stays open when it is full. */
+  readonly memory: ConnectionMemory
   readonly limits: GatewayLimits
   readonly logger: LineLogger
   /** Runs a dynamic import. Meanwhile, the core does not take a silent gateway for hung. */
@@ -46,6 +49,7 @@ export async function gatewayParts(
     relay: new CallRelay(link, credentialReader(jwt, logger), limits),
     credentials,
     connectionsMax: connectionLimits(descriptorsMax(), clientsMax),
+    memory: new ConnectionMemory(memoryBytesMax),
     limits,
     logger,
     load,

@@ -38,6 +38,8 @@ export interface PortFigures extends ConnectionFigures {
   readonly callsMax: number
   readonly callsPerConnectionMax: number
   readonly callsRefused: number
+  /** A part of `connectionsRefused` on the port for clients. Only the metrics show it. */
+  readonly connectionsRefusedForMemory?: number
 }
 
 export type GatewayMessage =

@@ -122,6 +122,24 @@ export function connectionsMaxOf(ceilingBytes: number, hasTls: boolean): number 
   return Math.max(CONNECTIONS.min, Math.min(CONNECTIONS.max, fitting))
 }
 
+/** When connections fill the memory of a gateway: see `ConnectionMemory`. */
+export const CONNECTION_MEMORY = {
+  /** The weight of a connection is about the resident memory that it takes with one session. */
+  protocolBytes: { native: 16 * KIB, redis: 16 * KIB, grpc: 72 * KIB },
+  tlsBytes: 48 * KIB,
+  /** Above this part of the ceiling, the memory is full. The rest is for the work of the open connections. */
+  fullPart: 15 / 16,
+  /** On a full gateway, one address may keep this part of the weight of all connections. */
+  addressPart: 3 / 4,
+  /** TLS handshakes at a time that a full gateway completes only to give its reason. */
+  spareHandshakes: 16,
+} as const
+
+/** Connections that weigh less than this together are not what fills a gateway. */
+export function connectionBytesMinOf(ceilingBytes: number): number {
+  return (ceilingBytes - IDLE_BYTES) / 2
+}
+
 export type GatewayLimits = ReturnType<typeof gatewayLimitsOf>
 
 /** The heap that a stream takes, and the part of the heap that all of them may take. */

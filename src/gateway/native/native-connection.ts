@@ -185,6 +185,15 @@ export class NativeConnection {
   }
 }
 
+/** All that a node sends on a connection that it does not serve: the preface, and the end of call 0. */
+export function refusalOfConnection(refusal: RefusalError): Buffer {
+  const pieces: Uint8Array[] = [Buffer.from(PREFACE)]
+  const writer = new CallFrameWriter(systemClock, (bytes) => pieces.push(bytes))
+  writer.add(FRAME.end, 0, Refusal.encode(toRefusal(refusal)).finish())
+  writer.flush()
+  return Buffer.concat(pieces)
+}
+
 function startIn(payload: Buffer): CallStart | undefined {
   try {
     return CallStart.decode(payload)

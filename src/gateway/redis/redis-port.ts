@@ -7,6 +7,7 @@ import { systemClock } from '../../platform/clock.js'
 import type { AcceptedConnection } from '../../platform/net/accepted-connection.js'
 import { Listener } from '../../platform/net/listener.js'
 import { ClientConnection } from '../admission/client-connection.js'
+import { MEMORY_IS_FULL } from '../admission/connection-memory.js'
 import { clientLimits, type GatewayParts } from '../gateway-parts.js'
 import type { ServingHealth } from '../node-health.js'
 import { redisCallsOf } from './core-calls.js'
@@ -16,9 +17,12 @@ import { NodeMonitor } from './node-monitor.js'
 import { RedisConnection } from './redis-connection.js'
 import { ScriptCache } from './script-cache.js'
 
+/** Libraries know the first words from Redis. */
+const REFUSAL = Buffer.from(`-ERR max number of clients reached: ${MEMORY_IS_FULL}\r\n`)
+
 /** @param own the address at which clients reach this port */
 export function redisListener(parts: GatewayParts, own: string, health: ServingHealth): Listener {
-  const { config, relay, credentials: files, logger } = parts
+  const { config, relay, credentials: files, memory, logger } = parts
   const others = config.nodes.flatMap(({ id, redis }) => (id === config.id ? [] : (redis ?? [])))
   const monitor = new NodeMonitor(others, files)
   const shared = {
@@ -32,6 +36,7 @@ export function redisListener(parts: GatewayParts, own: string, health: ServingH
   }
 
   function onConnection(accepted: AcceptedConnection): void {
+    if (!memory.admits(accepted, 'redis', REFUSAL)) return
     // The pipeline bounds the calls and their bytes, so the connection never has to be paused for the core.
     const client = new ClientConnection(relay, accepted, {
       flow: { id: accepted.key, protocol: 'redis' },
@@ -57,7 +62,7 @@ export function redisListener(parts: GatewayParts, own: string, health: ServingH
       silentMsMax: never,
       idleMsMax: never,
     },
-    tls: files && { files, isCertificateOptional: true },
+    tls: files && { files, isCertificateOptional: true, admitsHandshake: memory.admitsHandshake },
     clock: systemClock,
     logger,
     onConnection,

@@ -39,6 +39,8 @@ export class AcceptedConnection {
   onDrain: () => void = () => void this.socket.destroy()
   /** Closes the connection, counts that, and logs the reason. */
   readonly cut: (reason: string) => void
+  /** Like `cut`, for a connection that is not served yet. The other end gets a moment to read `lastBytes`. */
+  readonly refuse: (reason: string, lastBytes?: Uint8Array) => void
   /** To be called after a write that may be large. Then the limits on buffers are checked in time, however fast they grow. */
   readonly onBuffered: (moreBytes: number) => void
   readonly #clock: Pick<Clock, 'nowMs'>
@@ -53,13 +55,13 @@ export class AcceptedConnection {
   constructor(
     socket: Socket,
     clock: Pick<Clock, 'nowMs'>,
-    cut: (reason: string) => void,
-    onBuffered: (moreBytes: number) => void,
+    { cut, refuse, onBuffered }: Pick<AcceptedConnection, 'cut' | 'refuse' | 'onBuffered'>,
   ) {
     this.socket = socket
     this.address = socket.remoteAddress ?? ''
     this.key = `${this.address}:${socket.remotePort}`
     this.cut = cut
+    this.refuse = refuse
     this.onBuffered = onBuffered
     this.#clock = clock
     this.unusedSinceMs = clock.nowMs()

@@ -27,6 +27,8 @@ export interface ListenerTls {
   /** For ALPN, the preferred one first. */
   readonly protocols?: readonly string[]
   readonly isCertificateOptional: boolean
+  /** Called just before a handshake. If it returns false, it must have refused the connection. */
+  readonly admitsHandshake?: (connection: AcceptedConnection) => boolean
 }
 
 export interface ListenerOptions {
@@ -44,6 +46,8 @@ const SWEEP_MS = 1_000
 /** Buffers can fill the memory between two sweeps. So the next one comes at once when this part of their limit was added. */
 const SWEEP_PART = 1 / 16
 const HANDSHAKE_MS = 10_000
+/** For the other end to read why it is refused. */
+const LINGER_MS = 1_000
 
 /** A TCP or TLS port with limits. When it is full, a new connection replaces the one that has been unused for longest. */
 export class Listener {
@@ -131,12 +135,11 @@ export class Listener {
     socket.on('error', () => undefined)
     // A socket without an address is closed already.
     if (socket.remoteAddress === undefined) return void socket.destroy()
-    const connection: AcceptedConnection = new AcceptedConnection(
-      socket,
-      clock,
-      (reason) => this.#cut(connection, reason),
-      this.#onBuffered,
-    )
+    const connection: AcceptedConnection = new AcceptedConnection(socket, clock, {
+      cut: (reason) => this.#cut(connection, reason),
+      refuse: (reason, lastBytes) => this.#refuse(connection, reason, lastBytes),
+      onBuffered: this.#onBuffered,
+    })
     const { key, address } = connection
     this.#sweep ??= this.#sweepAfter(SWEEP_MS)
     // A host name may have several addresses of this machine, to which a client can connect from the same port.
@@ -148,10 +151,11 @@ export class Listener {
     this.#countByAddress.set(address, (this.#countByAddress.get(address) ?? 0) + 1)
     socket.once('close', () => this.#remove(connection))
     if (tls === undefined) onConnection(connection)
-    else this.#queueHandshake(socket, tls)
+    else this.#queueHandshake(connection, tls)
   }
 
-  #queueHandshake(socket: Socket, tls: ListenerTls): void {
+  #queueHandshake(connection: AcceptedConnection, tls: ListenerTls): void {
+    const { socket } = connection
     const giveUp = (): void => {
       this.#count('TLS: ERR_TLS_HANDSHAKE_TIMEOUT')
       socket.destroy()
@@ -159,7 +163,7 @@ export class Listener {
     socket.setTimeout(HANDSHAKE_MS, giveUp)
     this.#handshakes.add(socket, () => {
       socket.setTimeout(0).off('timeout', giveUp)
-      this.#tlsServer(tls).emit('connection', socket)
+      if (tls.admitsHandshake?.(connection) ?? true) this.#tlsServer(tls).emit('connection', socket)
     })
   }
 
@@ -236,6 +240,16 @@ export class Listener {
     this.#closed++
     this.#count(reason)
     connection.socket.destroy()
+  }
+
+  #refuse({ socket }: AcceptedConnection, reason: string, lastBytes: Uint8Array | undefined): void {
+    this.#refused++
+    this.#count(reason)
+    if (lastBytes === undefined) return void socket.destroy()
+    // It goes on reading: unread data would make the close a reset, which loses the last bytes.
+    socket.end(lastBytes).resume()
+    const timer = this.#options.clock.after(LINGER_MS, () => socket.destroy())
+    socket.once('close', () => timer.cancel())
   }
 
   #count(reason: string): void {

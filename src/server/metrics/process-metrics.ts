@@ -100,7 +100,7 @@ function portMetrics(figures: () => ProcessFigures): readonly MetricSpec[] {
     read: () => {
       const { clientPort, peerPort } = figures()
       const ports = Object.entries({ clients: clientPort, peers: peerPort })
-      return ports.flatMap(([port, of]) => (of === undefined ? [] : [[{ port }, of[key]] as const]))
+      return ports.flatMap(([port, of]) => (of === undefined ? [] : [[{ port }, of[key] ?? 0] as const]))
     },
   }))
 }
@@ -116,6 +116,11 @@ function otherMetrics(figures: () => ProcessFigures): readonly MetricSpec[] {
       name: 'lockkeeper_gateway_restarts_total',
       help: 'Restarts of the gateway, because it ended, hung, or took too much memory.',
       read: () => figures().gateway.restarts,
+    },
+    {
+      name: 'lockkeeper_gateway_connections_refused_total',
+      help: 'Connections of clients that were refused, because connections fill the memory of the gateway.',
+      read: () => figures().clientPort?.connectionsRefusedForMemory ?? 0,
     },
     {
       name: 'lockkeeper_stderr_dropped_lines_total',

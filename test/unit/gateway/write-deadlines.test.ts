@@ -55,7 +55,13 @@ describe('the deadline of a write', () => {
     const call = t.mock.method(ClientConnection.prototype, 'call', () => Promise.reject(LATE_WRITE))
     const grpc = new GrpcServer(relay, console)
     const server = createServer((socket) =>
-      grpc.serve(new AcceptedConnection(socket, systemClock, assert.fail, () => undefined)),
+      grpc.serve(
+        new AcceptedConnection(socket, systemClock, {
+          cut: assert.fail,
+          refuse: assert.fail,
+          onBuffered: () => undefined,
+        }),
+      ),
     )
     await once(server.listen(0, '127.0.0.1'), 'listening')
     const client = connect(`http://127.0.0.1:${server.address().port}`)
