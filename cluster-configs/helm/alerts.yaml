@@ -124,6 +124,13 @@ groups:
         annotations:
           summary: "A certificate of node {{ $labels.node }} of cluster {{ $labels.cluster }} expires in {{ $value | humanizeDuration }}."
           runbook: docs/operate/troubleshooting.md#lockkeepercertificateexpires
+      - alert: LockkeeperRefusesConnections
+        expr: increase(lockkeeper_gateway_connections_refused_total[10m]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "Node {{ $labels.node }} of cluster {{ $labels.cluster }} has no memory for further connections."
+          runbook: docs/operate/troubleshooting.md#lockkeeperrefusesconnections
       - alert: LockkeeperEventLoopBlocked
         expr: nodejs_eventloop_lag_p99_seconds{job="lockkeeper"} > 0.2
         for: 5m

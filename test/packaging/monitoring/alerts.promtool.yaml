@@ -70,6 +70,7 @@ tests:
           series: 'lockkeeper_lock_ended_total{cluster="c",node="1",prefix="",state="held",reason="expired"}',
           values: "0+1x400",
         }
+      - { series: 'lockkeeper_gateway_connections_refused_total{cluster="c",node="1"}', values: "0+1x400" }
       - { series: 'lockkeeper_longest_lock_wait_seconds{cluster="c",node="1"}', values: "700x400" }
       - { series: 'lockkeeper_longest_blocking_hold_seconds{cluster="c",node="1"}', values: "4000x400" }
       - { series: 'lockkeeper_leaderless_elections{cluster="c",node="1"}', values: "1x400" }
@@ -92,6 +93,7 @@ tests:
           - { labels: '{alertname="LockkeeperWouldCreateCluster"}', value: 1 }
           - { labels: '{alertname="LockkeeperBehind"}', value: 1 }
           - { labels: '{alertname="LockkeeperCertificateExpires"}', value: 1 }
+          - { labels: '{alertname="LockkeeperRefusesConnections"}', value: 1 }
           - { labels: '{alertname="LockkeeperEventLoopBlocked"}', value: 1 }
           - { labels: '{alertname="LockkeeperLocksLost"}', value: 1 }
           - { labels: '{alertname="LockkeeperLongWait"}', value: 1 }
