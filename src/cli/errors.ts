@@ -1,6 +1,6 @@
 import { inspect } from 'node:util'
 import { CommanderError } from 'commander'
-import { LockkeeperError } from '../client/index.js'
+import { LockkeeperError } from '../client/errors.js'
 import { DamagedBackupError } from '../cluster/recovery/backup/format.js'
 import { SameClusterError } from '../cluster/recovery/backup/same-cluster-error.js'
 import { FeatureLevelError } from '../machine/cluster/feature-level.js'

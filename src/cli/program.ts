@@ -1,5 +1,4 @@
-import { Command } from 'commander'
-import { version } from '../platform/version.js'
+import type { Command } from 'commander'
 import { addAudit } from './commands/audit.js'
 import { addAuth } from './commands/auth.js'
 import { addBackup } from './commands/backup.js'
@@ -42,9 +41,7 @@ import { addVerify } from './commands/verify.js'
 import { addWatch } from './commands/watch.js'
 import { addWhy } from './commands/why.js'
 import { addDeprecated } from './deprecated.js'
-import { guardJobOptions } from './job-options.js'
-import { defaultConnectOption, tlsOption, tokenFileOption } from './options.js'
-import { shareInput } from './shared-input.js'
+import { programWith } from './root-command.js'
 
 /**
  * In the order of the help. Each adds itself, with its options, its help and what it does. What it needs beyond the client,
@@ -78,54 +75,15 @@ const COMMANDS: Readonly<Record<string, readonly ((program: Command) => void)[]>
   'Help:': [addHelp, addCompletion],
 }
 
-const HELP = `
-Examples:
-  lockkeeper dev                               start a cluster for development
-  lockkeeper lock backup -- ./backup.sh        run a command under a lock
-  lockkeeper locks                             see who holds which lock
-
-Options, examples and exit codes of a command: lockkeeper help <command>`
-
-/**
- * The command line. `parseAsync` sets `process.exitCode`, and rejects as the command does or with a `CommanderError`, whose
- * message has been printed.
- *
- * @param args what will be parsed
- */
+/** The command line with all of its commands: see `programWith`. */
 export function createProgram(args: readonly string[]): Command {
-  const program = new Command('lockkeeper')
-    .description('Locks, leader elections and groups for distributed programs.')
-    .version(version, '-V, --version', 'print the version')
-    .helpOption('-h, --help', 'print help')
-    .helpCommand(false)
-    .usage('[options] <command>')
-    .configureHelp({ subcommandTerm: (command) => command.name() })
-    .addOption(defaultConnectOption())
-    .addOption(tlsOption())
-    .addOption(tokenFileOption())
-    .addHelpText('after', HELP)
-    .enablePositionalOptions()
-    .showHelpAfterError('(add --help for help)')
-    .exitOverride()
-    .hook('preAction', (_, command) => assertSeparator(command, args))
+  return programWith(addCommands, args)
+}
+
+function addCommands(program: Command): void {
   for (const [heading, commands] of Object.entries(COMMANDS)) {
     program.commandsGroup(heading)
     for (const add of commands) add(program)
   }
   addDeprecated(program)
-  shareInput(program)
-  guardJobOptions(program)
-  return program
-}
-
-/** What follows `--` is the command to run, whole: otherwise its first word could be taken for a name. */
-function assertSeparator(command: Command, args: readonly string[]): void {
-  const { registeredArguments } = command
-  const separator = args.indexOf('--')
-  if (separator < 0 || !registeredArguments.some(({ variadic }) => variadic)) return
-  const names = registeredArguments.filter(({ variadic }) => !variadic)
-  const given = command.args.length - (args.length - separator - 1)
-  if (given === names.length) return
-  const wanted = names.map((argument) => `<${argument.name()}>`).join(' ')
-  command.error(`error: write ${wanted} before "--", and the command to run after it`)
 }

@@ -24,6 +24,7 @@ import type { NodePorts, NodeSettings } from './node-inputs.js'
 import { freeBytes } from './process/free-bytes.js'
 import { releaseWithHashFix } from './process/hash-flooding.js'
 import { Heap } from './process/heap.js'
+import type { HeapRoom } from './process/heap-growth.js'
 
 const BYTES_PER_MIB = 1024 * 1024
 
@@ -43,6 +44,7 @@ export interface RunningNode {
   /** Whether a committed configuration has had it. */
   readonly wasMember: () => boolean
   readonly clientAddress: string
+  readonly heap: HeapRoom
   /** A peer has reported that this node has lost acknowledged data, but not enough peers to consider its disk lost. */
   readonly isFencedOff: () => boolean
   /** To be called when the node is fenced off and the other nodes have a leader. */
@@ -83,6 +85,7 @@ export async function startNode(config: NodeConfig, processPorts: ProcessPorts):
       votes: disk.identity.votes ?? true,
       wasMember: () => ports.identity.facts.wasMember,
       clientAddress: config.client,
+      heap: ports.heap,
       isFencedOff: () => fencing.isFencedOff,
       othersLead: () => fencing.othersLead(),
       stop: async () => {

@@ -5,6 +5,7 @@ import { nodeStderr, nodeStdout } from '../../platform/log/log-output.js'
 import { createLogger, type Logger, type LogLevel } from '../../platform/log/logger.js'
 import { incarnationOf } from '../../platform/member-id.js'
 import { GatewayProcess } from '../../server/gateway-process.js'
+import { collectRarely } from '../../server/process/heap-growth.js'
 import { type RunningNode, startNode } from '../../server/start-node.js'
 import { exitCodeOf, messageOf } from '../errors.js'
 import { CliError, EXIT, exitCodeOfSignal } from '../exit-codes.js'
@@ -98,6 +99,7 @@ async function runUntil(
   const over = new AbortController()
   try {
     const node = await Promise.race([starting, fatal])
+    collectRarely(node.heap, over.signal)
     // In a line of its own, because scripts take the rest of the ready line for the data directory.
     const redisLine = config.redis === undefined ? '' : `lockkeeper: Redis clients at ${config.redis}\n`
     nodeStdout.write(`${readyLine(config, node.clientAddress)}\n${redisLine}`)
