@@ -2,6 +2,7 @@ import type { IgnoredRequest, LeaderRequest } from '../../raft/index.js'
 import type { ReadonlyMachine } from '../machine/readonly-machine.js'
 import { RESERVED_SESSIONS } from '../machine/sessions/session-uses.js'
 import type { Clock } from '../platform/clock.js'
+import { waitOf } from './batch-wait.js'
 import { ClusterClock, TURN_MS_MAX } from './cluster-clock.js'
 import { Inbox } from './inbox.js'
 import { encodePayload } from './payload.js'
@@ -20,6 +21,8 @@ export interface ProposerParts {
 const COMMIT_MS = 50
 /** The writes of Redis and etcd clients count their deadlines from the last time in the log, so it stays this recent for them. */
 const ADAPTERS_UNLOGGED_MS = 200
+/** The estimate of a commit's time follows a slow one at once, and keeps this part of itself at each faster one. */
+const COMMIT_DECAY = 0.9
 
 /** What the machine needs of the log, until it applies another entry. */
 interface MachineNeeds {
@@ -51,14 +54,25 @@ export class Proposer {
   #stampedAt = 0
   /** The cluster time of the last turn. */
   #at = 0
+  /** From then on, the batches in the inbox need an entry of their own. Before, they only join one that is written anyway. */
+  #inboxDueMs = Number.POSITIVE_INFINITY
+  /** How long recent entries took from their proposal until they were applied. */
+  #commitMs = 0
 
   constructor(parts: ProposerParts) {
     this.#parts = parts
   }
 
-  /** False if the batch was dropped. */
+  /** Returns whether `next` must be called soon. It need not if the batch was dropped, or waits longer than another one. */
   add(batch: ProposalBatch): boolean {
-    return this.#inbox.push(batch)
+    if (!this.#inbox.push(batch)) return false
+    const waitMs = waitOf(batch)
+    const { clock, tickMs } = this.#parts
+    // A leader that sleeps wakes up at a tick.
+    const dueMs = waitMs === 0 ? 0 : clock.nowMs() + waitMs - this.#commitMs - tickMs
+    if (dueMs > this.#inboxDueMs) return false
+    this.#inboxDueMs = dueMs
+    return true
   }
 
   /**
@@ -76,9 +90,14 @@ export class Proposer {
     if (!mayPropose) return NONE
     const gathered = this.#ignored
     this.#ignored = []
+    const isDue =
+      gathered.length > 0 || nowMs >= this.#inboxDueMs || (!isMachineBehind && this.#timeDue(at, needs))
+    if (!isDue) return NONE
     if (!this.#inbox.isEmpty) gathered.push(...this.#inbox.takeEntries())
-    if (gathered.length > 0) return gathered.map((batches) => this.#proposal(at, batches))
-    return !isMachineBehind && this.#timeDue(at, needs) ? [this.#proposal(at, [])] : NONE
+    this.#inboxDueMs = this.#inbox.isEmpty ? Number.POSITIVE_INFINITY : 0
+    return gathered.length > 0
+      ? gathered.map((batches) => this.#proposal(at, batches))
+      : [this.#proposal(at, [])]
   }
 
   /**
@@ -88,14 +107,18 @@ export class Proposer {
   get quietTicks(): number {
     if (this.#clusterClock === undefined) return 1
     const needs = this.#needs ?? this.#readNeeds()
-    if (needs.hasWorkLeft || this.#ignored.length > 0 || !this.#inbox.isEmpty) return 1
+    if (needs.hasWorkLeft || this.#ignored.length > 0) return 1
+    const { clock, tickMs } = this.#parts
+    const inboxTicks = Math.ceil((this.#inboxDueMs - clock.nowMs()) / tickMs)
     const untilAt = Math.min(needs.deadline - TURN_MS_MAX - 1, this.#unloggedUntil(needs))
-    return Math.max(1, Math.floor((untilAt - this.#at) / this.#parts.tickMs))
+    return Math.max(1, Math.min(inboxTicks, Math.floor((untilAt - this.#at) / tickMs)))
   }
 
   /** The machine has applied an entry. */
   onApplied(): void {
     this.#needs = undefined
+    if (this.#clusterClock === undefined) return
+    this.#commitMs = Math.max(this.#at - this.#parts.machine().at, this.#commitMs * COMMIT_DECAY)
   }
 
   /** The next turn comes within this time. */
@@ -119,6 +142,7 @@ export class Proposer {
     this.#stampedAt = 0
     this.#ignored = []
     this.#inbox.clear()
+    this.#inboxDueMs = Number.POSITIVE_INFINITY
   }
 
   /**

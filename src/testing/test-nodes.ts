@@ -24,7 +24,7 @@ const TUNING: NodeTuning = {
   raft: { ...RAFT_DEFAULTS, heartbeatTicks: 5, electionTicks: 12, disconnectTicks: 2 },
   checkpointBytes: 2 * 1024 ** 2,
   applyBudget: APPLY_BUDGET,
-  proposalLimits: proposalLimits(HEAP_BYTES),
+  proposalLimits: { ...proposalLimits(HEAP_BYTES), renewalWaitMsMax: 0 },
   heapBytes: HEAP_BYTES,
 }
 const LATENCY_MS = 0.1

@@ -8,7 +8,7 @@ import type { ServiceContext } from '../service-context.js'
 
 /**
  * Proposes a command, or returns a refusal if there is no room. That is always `BUSY`, which invites a retry: the command
- * may be a copy of one in the log, and only the state machine knows the reply to that.
+ * may be a copy of one in the log, and only the state machine knows the reply to that. A renewal may wait up to `waitMsMax` for another entry.
  */
 export function submit(
   {
@@ -24,6 +24,7 @@ export function submit(
   >,
   command: Command,
   client: ReplyListener,
+  waitMsMax = 0,
 ): RefusalError | undefined {
   const traits = traitsOf(command)
   const { machine } = replica
@@ -33,7 +34,7 @@ export function submit(
   const listener = machine.level < machine.levelMax ? explainingLevel(client, levelProblem) : client
   const reservation = sessionBudget.reserve(command, listener)
   if (reservation instanceof RefusalError) return reservation
-  if (proposals.submit(command, reservation ?? listener)) return undefined
+  if (proposals.submit(command, reservation ?? listener, waitMsMax)) return undefined
   reservation?.release()
   return tooManyInProgress()
 }

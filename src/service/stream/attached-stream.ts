@@ -207,7 +207,8 @@ export class AttachedStream implements RequestSource, GreetedStream, SendingStre
     const problem = validateCommand(command)
     if (problem !== undefined) return this.#refuse(request, problem)
     const refusal =
-      this.#parts.rates.refusalOf(operation.$case, this.principal) ?? submit(this.#context, command, request)
+      this.#parts.rates.refusalOf(operation.$case, this.principal) ??
+      submit(this.#context, command, request, Number.POSITIVE_INFINITY)
     if (refusal !== undefined) return this.#refuse(request, refusal)
     request.charge = charge.hold()
     this.#pending.add(request)

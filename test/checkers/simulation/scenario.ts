@@ -49,7 +49,7 @@ interface Workload {
 }
 
 /** So small that a few clients fill them, or the real ones. */
-const SMALL_LIMITS: ProposalLimits = { heldBytesMax: 64 * 1024, windowBytes: 1024 }
+const SMALL_LIMITS: ProposalLimits = { ...PROPOSAL_LIMITS, heldBytesMax: 64 * 1024, windowBytes: 1024 }
 
 /** Many clients at once fill more than half of it; what is left when they have ended takes far less. */
 const SMALL_HEAP_BYTES = 120_000

@@ -90,6 +90,7 @@ export class HandDrivenNode {
   /** The peers whose own connections this node does not accept. */
   readonly refused = new Set<number>()
   readonly sent: { readonly to: NodeId; readonly item: PeerItem }[] = []
+  readonly roundTripsMs = new Map<NodeId, number>()
   readonly statuses: Status[] = []
   readonly fatal: unknown[] = []
   /** Peers whose streams it has ended. */
@@ -438,7 +439,7 @@ export class HandDrivenNode {
       closeInbound: (peer, reason) => this.closed.push({ peer, reason }),
       connected: () =>
         network?.reachable(this.id) ?? new Set([...this.reached].filter((id) => !this.refused.has(id))),
-      roundTripsMs: () => new Map(),
+      roundTripsMs: () => this.roundTripsMs,
       levels: () =>
         new Map(
           [...peers, ...this.reached].filter((id) => !this.refused.has(id)).map((id) => [id, FEATURE_LEVEL]),
