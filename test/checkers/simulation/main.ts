@@ -12,6 +12,8 @@ interface Arguments {
   readonly trace: boolean
 }
 
+const PROGRESS_SEEDS = 50
+
 const program = new Command('simulate')
   .description(
     'Runs whole clusters with their clients over a simulated clock, network and disk, one per seed; as many at a time as\n' +
@@ -34,8 +36,10 @@ async function simulate({ seeds, from, seconds, trace }: Arguments): Promise<voi
   const startedMs = performance.now()
   const all = Array.from({ length: seeds }, (_, k) => from + k)
   const threads = trace ? 1 : Math.min(availableParallelism(), seeds)
+  let done = 0
   const results = await runAll(all, threads, { troubleMs: seconds * 1_000, trace }, (result) => {
     if (result.breach !== undefined) report(result, seconds)
+    if (++done % PROGRESS_SEEDS === 0) process.stderr.write(`${done} of ${seeds} seeds have run\n`)
   })
   const wallMs = performance.now() - startedMs
   const combined = createHash('sha256')
