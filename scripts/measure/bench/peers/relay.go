@@ -22,6 +22,8 @@ func forward(from, to net.Conn, delay time.Duration) {
 		for buffer := make([]byte, 64<<10); ; {
 			count, err := from.Read(buffer)
 			if err != nil {
+				// The end of a connection is delayed too, because a node takes it as a sign that the leader has crashed.
+				pieces <- piece{nil, time.Now().Add(delay)}
 				return
 			}
 			pieces <- piece{append([]byte(nil), buffer[:count]...), time.Now().Add(delay)}

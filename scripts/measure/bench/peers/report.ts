@@ -48,7 +48,8 @@ const TABLES: readonly ReportTable[] = [
     legend: 'CPU: ms per 1,000 cycles of leader / follower / client.',
   },
   {
-    shows: ({ newNodesAfter, workers }) => newNodesAfter !== undefined && workers === 1,
+    shows: ({ newNodesAfter, workers, roundTripMs }) =>
+      newNodesAfter !== undefined && workers === 1 && !roundTripMs,
     columns: { p50: medianOf('firstP50Ms'), range: rangeOf('firstP50Ms'), ratio: ratioOf('firstP50Ms') },
     legend: `Of the first ${format(FIRST_CYCLES)} cycles of a round.`,
   },
@@ -58,8 +59,10 @@ const TABLES: readonly ReportTable[] = [
       'loss %': medianOf('lossPercent'),
       ...TIMES_AT_RATE,
       'p99 range': rangeOf('p99Ms'),
+      'p99 ratio': ratioOf('p99Ms'),
       'client %': medianOf('clientShare'),
       ...USAGE,
+      'MiB ratio': ratioOf('leaderMiB'),
     },
     legend: `${LOSS_LEGEND} ${USAGE_LEGEND}\nclient %: its share of the CPU time of the client and all servers.`,
   },
@@ -75,7 +78,13 @@ const TABLES: readonly ReportTable[] = [
   },
   {
     shows: ({ workers }) => workers === 0,
-    columns: { live, ...USAGE, 'CPU ratio': ratioOf('leaderCpu'), 'GB/day': medianOf('gigabytesPerDay') },
+    columns: {
+      live,
+      ...USAGE,
+      'CPU ratio': ratioOf('leaderCpu'),
+      'follower ratio': ratioOf('followerCpu'),
+      'GB/day': medianOf('gigabytesPerDay'),
+    },
     legend: `live: sessions at the end. ${USAGE_LEGEND} GB/day: written to the disk, for each node.`,
   },
   {

@@ -58,6 +58,12 @@ const IDLE = {
 } as const
 /** All services reach this rate. It has enough workers that a slow cycle does not delay the next. */
 const FIXED_RATE = { cycle: 'own', workers: 256, clients: 1, rate: 500 } as const
+const FAILOVER = { ...FIXED_RATE, clients: 64, killsLeader: true, measuredMsMin: 10_000 } as const
+/**
+ * All services keep their default timing: etcd's manual asks for an election timeout of ten round trips, and so does ours. A warm-up
+ * would take many minutes at this distance, and gain little.
+ */
+const DATA_CENTRES = { roundTripMs: 50, newNodesAfter: 0 } as const
 
 export const WORKLOADS: Readonly<Record<string, Workload>> = {
   '1': { title: '1 worker', ...ONE_WORKER },
@@ -70,6 +76,12 @@ export const WORKLOADS: Readonly<Record<string, Workload>> = {
   '256x256': { title: '256 workers, 256 clients', cycle: 'own', workers: 256, clients: 256 },
   hot: { title: 'one lock, 16 clients', cycle: 'hot', workers: 16, clients: 16 },
   '1-distant': { title: '1 worker, 1 ms between nodes', ...ONE_WORKER, roundTripMs: 1 },
+  '1-data-centres': {
+    title: '1 worker, 50 ms between nodes',
+    ...ONE_WORKER,
+    ...DATA_CENTRES,
+    newNodesAfter: 5,
+  },
   handover: { title: 'handover to one waiter', cycle: 'handover', workers: 2, clients: 2 },
   'read-write': { title: '14 readers, 2 writers', cycle: 'read-write', workers: 16, clients: 16 },
   semaphore: { title: '4 permits, 16 clients', cycle: 'semaphore', workers: 16, clients: 16 },
@@ -85,8 +97,20 @@ export const WORKLOADS: Readonly<Record<string, Workload>> = {
     idleSessions: 50,
     spreadMs: RENEWAL_MS,
   },
+  'idle-independent-1000': {
+    title: 'idle, 1,000 independent sessions',
+    ...IDLE,
+    idleSessions: 1_000,
+    spreadMs: RENEWAL_MS,
+  },
   sessions: { title: 'sessions', ...FIXED_RATE, steps: 'sessions' },
-  failover: { title: 'leader killed', ...FIXED_RATE, clients: 64, killsLeader: true, measuredMsMin: 10_000 },
+  failover: { title: 'leader killed', ...FAILOVER },
+  'failover-data-centres': {
+    title: 'leader killed, 50 ms between nodes',
+    ...FAILOVER,
+    ...DATA_CENTRES,
+    rate: 100,
+  },
 }
 
 export function stepsOf(workload: Workload, steps: WorkloadSteps): Workload[] {
