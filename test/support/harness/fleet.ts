@@ -19,7 +19,7 @@ export function smallNode(statement = ''): NodeJS.ProcessEnv {
 
 export const MEMORY_IS_FULL = /connections fill the memory of this node/
 
-export type FleetProtocol = 'native' | 'grpc' | 'redis'
+type FleetProtocol = 'native' | 'grpc' | 'redis'
 const ALPN = { native: [NATIVE_ALPN], grpc: ['h2'], redis: [] }
 const AT_ONCE = 8
 /** A node accepts no more than this in any case. */
