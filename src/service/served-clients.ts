@@ -6,6 +6,7 @@ import { type ClientIdentity, revocationOf } from './access/client-identity.js'
 import { NodeBuffer } from './admission/buffered-bytes.js'
 import { LeaderOutlook } from './admission/leader-outlook.js'
 import { OpenCalls } from './admission/open-calls.js'
+import { RenewalPatience } from './admission/renewal-patience.js'
 import { RequestRates } from './admission/request-rates.js'
 import type { ServiceContext } from './service-context.js'
 import { AttachedStream, type StreamParts } from './stream/attached-stream.js'
@@ -37,6 +38,7 @@ export interface OpenCall {
  */
 export class ServedClients {
   readonly rates: RequestRates
+  readonly patience: RenewalPatience
   /** Watches that the quota of a user did not allow. */
   refusedWatches = 0
   readonly #streamParts: StreamParts
@@ -53,6 +55,7 @@ export class ServedClients {
     this.#calls = new OpenCalls(context.replyQueue)
     this.#topologyUpdates = new TopologyUpdates(this.#streams, context.replyQueue)
     this.rates = new RequestRates(context)
+    this.patience = new RenewalPatience(context.clock)
     const sessionStreams = new SessionStreams(context.replica.machine.hashSeed)
     context.attachments.onEachSessionEvent((event) => sessionStreams.onEvent(event))
     this.#streamParts = {

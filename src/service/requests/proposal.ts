@@ -12,8 +12,6 @@ import { TimedCall } from './timed-call.js'
 
 /** How long a call without a deadline waits for a leader. */
 const LEADER_TIMEOUT_MS = 10_000
-/** A renewal spends at most this part of its caller's time on waiting for another entry. */
-const WAIT_SHARE = 1 / 10
 /** Copies of an acquire that may wait on one node, with the first. A grant notifies all of them at once, but counts as the work of one. */
 export const REQUESTS_PER_CLAIM_MAX = 4
 const TOO_MANY_COPIES: Refused = refuse(
@@ -60,6 +58,7 @@ export function propose(
       onReply: (_, reply) => {
         // A snapshot may have skipped the first copy, and this may be the refusal of a later one.
         if (context.replica.machine !== machine) return call.refuse(UNKNOWN_OUTCOME)
+        if (reply.kind === 'renewed' || reply.kind === 'renewedEach') servedClients.patience.onRenewed(caller)
         call.removeTimeout()
         call.respond(context.replyQueue, () => resolve(reply))
       },
@@ -68,7 +67,7 @@ export function propose(
       request.leave()
       reject(isProposed && wasNotDone(error) ? UNKNOWN_OUTCOME : error)
     })
-    const refusal = submit(context, command, request, caller.remainingMs * WAIT_SHARE)
+    const refusal = submit(context, command, request, servedClients.patience.waitMsMax(caller))
     if (refusal !== undefined) return call.refuse(refusal)
     isProposed = true
     onProposed()

@@ -121,6 +121,20 @@ describe('a renewal', () => {
     assertBetween(clock.nowMs() - fromMs, 80, served.clientOf('ann').remainingMs / 10)
   })
 
+  it('waits only once if a program renews its sessions one after the other', async () => {
+    const served = await ServedNode.start(QUIET)
+    const { clock } = served.node
+    const opened = []
+    for (let key = 1; key <= 20; key++)
+      opened.push(await served.call('openSession', { key, ttlMs: 10_000, label: '' }))
+    for (let pass = 0; pass < 2; pass++) {
+      await clock.pass(1_000)
+      const fromMs = clock.nowMs()
+      for (const { session } of opened) await served.call('keepAlive', { session })
+      assertBetween(clock.nowMs() - fromMs, 80, 100)
+    }
+  })
+
   it('does not wait in the test kit', async () => {
     await using cluster = await testCluster()
     const keeper = await cluster.connect({ ttlMs: 9_000 })
