@@ -129,15 +129,18 @@ export const CONNECTION_MEMORY = {
   tlsBytes: 48 * KIB,
   /** Above this part of the ceiling, the memory is full. The rest is for the work of the open connections. */
   fullPart: 15 / 16,
-  /** On a full gateway, one address may keep this part of the weight of all connections. */
-  addressPart: 3 / 4,
+  /** On a full gateway, one address may keep this part of the weight of all connections. Above a half, two can't take turns at evicting each other. */
+  addressPart: 0.55,
   /** TLS handshakes at a time that a full gateway completes only to give its reason. */
   spareHandshakes: 16,
 } as const
 
-/** Connections that weigh less than this together are not what fills a gateway. */
-export function connectionBytesMinOf(ceilingBytes: number): number {
-  return (ceilingBytes - IDLE_BYTES) / 2
+/**
+ * Connections that weigh less than `min` together are not what fills a gateway. More than `max` fit only if they are lighter than their
+ * weights, so the resident memory must show that each time.
+ */
+export function grantedBytesOf(ceilingBytes: number): { readonly min: number; readonly max: number } {
+  return { min: (ceilingBytes - IDLE_BYTES) / 2, max: ceilingBytes * CONNECTION_MEMORY.fullPart - IDLE_BYTES }
 }
 
 export type GatewayLimits = ReturnType<typeof gatewayLimitsOf>

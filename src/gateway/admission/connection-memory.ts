@@ -1,5 +1,5 @@
 import type { AcceptedConnection } from '../../platform/net/accepted-connection.js'
-import { CONNECTION_MEMORY, connectionBytesMinOf } from '../../protocol/node-limits.js'
+import { CONNECTION_MEMORY, grantedBytesOf } from '../../protocol/node-limits.js'
 
 export const MEMORY_IS_FULL = 'connections fill the memory of this node; connect to another node'
 
@@ -18,19 +18,30 @@ export class ConnectionMemory {
   #bytes = 0
   /** Connections may always weigh this much. It rises to their peak, because the memory of closed ones stays resident, and is reused. */
   #grantedBytes: number
-  #spareHandshakes = 0
+  readonly #grantedBytesMax: number
+  /** TLS handshakes that go on without room. */
+  readonly #spares = new Set<AcceptedConnection>()
 
   constructor(ceilingBytes: number, residentBytes: () => number = process.memoryUsage.rss) {
     this.#isNearCeiling = () => residentBytes() > ceilingBytes * CONNECTION_MEMORY.fullPart
-    this.#grantedBytes = connectionBytesMinOf(ceilingBytes)
+    const { min, max } = grantedBytesOf(ceilingBytes)
+    this.#grantedBytes = min
+    this.#grantedBytesMax = max
   }
 
-  /** Returns false if it has refused the connection. Without room, a few handshakes continue, so that their clients learn the reason. */
+  /**
+   * Returns false if it has refused the connection. Without room, a few handshakes continue, so that their clients learn the reason or
+   * get the room of a greedy address. That address has as many of its own. Nothing is closed for a client that has not shown itself yet.
+   */
   readonly admitsHandshake = (connection: AcceptedConnection): boolean => {
-    if (this.#charge(connection, CONNECTION_MEMORY.tlsBytes)) return true
-    if (this.#spareHandshakes >= CONNECTION_MEMORY.spareHandshakes) return this.#refuse(connection)
-    this.#spareHandshakes++
-    connection.socket.once('close', () => this.#spareHandshakes--)
+    if (this.#hasRoom(CONNECTION_MEMORY.tlsBytes)) return this.#charge(connection, CONNECTION_MEMORY.tlsBytes)
+    const greedy = this.#greedyAddress()
+    const alike = [...this.#spares].filter(
+      ({ address }) => (address === greedy) === (connection.address === greedy),
+    )
+    if (alike.length >= CONNECTION_MEMORY.spareHandshakes) return this.#refuse(connection)
+    this.#spares.add(connection)
+    connection.socket.once('close', () => this.#spares.delete(connection))
     return true
   }
 
@@ -38,7 +49,14 @@ export class ConnectionMemory {
   admits(connection: AcceptedConnection, protocol: Protocol, lastBytes?: Uint8Array): boolean {
     const { protocolBytes, tlsBytes } = CONNECTION_MEMORY
     const bytes = protocolBytes[protocol] + (connection.isEncrypted ? tlsBytes : 0)
-    return this.#charge(connection, bytes) || this.#refuse(connection, lastBytes)
+    this.#release(connection)
+    while (!this.#hasRoom(bytes)) if (!this.#evictFor(connection)) return this.#refuse(connection, lastBytes)
+    this.#spares.delete(connection)
+    return this.#charge(connection, bytes)
+  }
+
+  #hasRoom(bytes: number): boolean {
+    return this.#bytes + bytes <= this.#grantedBytes || !this.#isNearCeiling()
   }
 
   #refuse(connection: AcceptedConnection, lastBytes?: Uint8Array): false {
@@ -47,26 +65,28 @@ export class ConnectionMemory {
     return false
   }
 
-  #charge(connection: AcceptedConnection, bytes: number): boolean {
-    this.#release(connection)
-    while (this.#bytes + bytes > this.#grantedBytes && this.#isNearCeiling())
-      if (!this.#evictFor(connection)) return false
+  #charge(connection: AcceptedConnection, bytes: number): true {
     this.#weights.set(connection, bytes)
     this.#count(connection, bytes)
-    this.#grantedBytes = Math.max(this.#grantedBytes, this.#bytes)
+    this.#grantedBytes = Math.min(this.#grantedBytesMax, Math.max(this.#grantedBytes, this.#bytes))
     connection.socket.once('close', () => this.#release(connection))
     return true
   }
 
   /** One address may fill the memory while nobody else needs it. Then it gives up its newest connections, down to its share. */
   #evictFor({ address }: AcceptedConnection): boolean {
-    const shareBytes = this.#bytes * CONNECTION_MEMORY.addressPart
-    const greedy = [...this.#bytesByAddress].find(([, bytes]) => bytes > shareBytes)?.[0]
+    const greedy = this.#greedyAddress()
     if (greedy === undefined || greedy === address) return false
     const newest = [...this.#weights.keys()].reverse().find((each) => each.address === greedy)!
     this.#release(newest)
     newest.cut('the connections of one address fill the memory of this node')
     return true
+  }
+
+  #greedyAddress(): string | undefined {
+    const shareBytes = this.#bytes * CONNECTION_MEMORY.addressPart
+    for (const [address, bytes] of this.#bytesByAddress) if (bytes > shareBytes) return address
+    return undefined
   }
 
   #release(connection: AcceptedConnection): void {

@@ -81,6 +81,16 @@ describe('a gateway and a large fleet', { timeout: 1_200_000 }, () => {
     assert.ok(greedy.size < size && greedy.size >= size * 0.75, `${greedy.size} of ${size}`)
   })
 
+  it('takes connections from a greedy address that came after many others', async () => {
+    await using cluster = await LocalCluster.create({ nodes: 1, isSecure: true })
+    await cluster.node(1).start(NEAR_CEILING)
+    using greedy = new Fleet(cluster)
+    using others = new Fleet(cluster)
+    assert.equal(await others.grow('grpc', 160), undefined)
+    assert.notEqual(await greedy.grow('grpc', undefined, '127.0.0.99'), undefined)
+    assert.equal(await others.grow('grpc', 40), undefined)
+  })
+
   it('leaves the clients that it refuses their sessions, also after a failover', {
     skip: NO_TOOLS,
   }, async () => {
