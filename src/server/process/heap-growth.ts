@@ -3,11 +3,12 @@ import { setFlagsFromString } from 'node:v8'
 import type { Heap } from './heap.js'
 
 /** A small heap may grow by this much between two full collections. */
-const GROWTH_PERCENT = 200
+const GROWTH_PERCENT = 120
 /** With 0, V8 chooses the growth itself. */
 const CHOSEN_BY_V8 = 0
 /** This is twice the heap of a node without state. */
 const SMALL_BYTES_MAX = 64 * 1024 * 1024
+const SMALL_SHARE_MAX = 1 / 6
 
 export type HeapRoom = Pick<Heap, 'limitBytes' | 'freeBytes'>
 
@@ -37,6 +38,5 @@ export function collectRarely(heap: HeapRoom, signal: AbortSignal): void {
 /** The garbage must fit below the memory reserve, which is half of the heap, and which relies on full collections. */
 export function growthPercentOf({ limitBytes, freeBytes }: HeapRoom): number {
   const liveBytes = limitBytes - freeBytes
-  const grownBytes = liveBytes * (1 + GROWTH_PERCENT / 100)
-  return liveBytes <= SMALL_BYTES_MAX && grownBytes <= limitBytes / 2 ? GROWTH_PERCENT : CHOSEN_BY_V8
+  return liveBytes <= Math.min(SMALL_BYTES_MAX, limitBytes * SMALL_SHARE_MAX) ? GROWTH_PERCENT : CHOSEN_BY_V8
 }

@@ -52,7 +52,7 @@ async function makeGarbage(locks: number, ...flags: string[]): Promise<GarbageRe
 }
 
 it(
-  'collects a small heap at most half as often as V8 would, unless the operator sets the flag',
+  'collects a small heap about half as often as V8 would, unless the operator sets the flag',
   TIMEOUT,
   async (t) => {
     const [ours, operators] = await Promise.all([makeGarbage(0), makeGarbage(0, '--heap-growing-percent=0')])
@@ -60,7 +60,7 @@ it(
       `${ours.collections} full collections instead of ${operators.collections}; growth ${ours.growth.toFixed(2)}`,
     )
     assert.ok(ours.collections > 0)
-    assert.ok(ours.collections <= operators.collections / 2)
+    assert.ok(ours.collections <= (operators.collections * 2) / 3)
   },
 )
 
@@ -74,7 +74,7 @@ it('leaves the growth to V8 if the garbage would reach the memory reserve', () =
   const percentWith = (liveMib: number, limitMib: number): number =>
     growthPercentOf({ limitBytes: limitMib * MIB, freeBytes: (limitMib - liveMib) * MIB })
   assert.equal(percentWith(32, 160), 0)
-  assert.equal(percentWith(40, 256), 200)
+  assert.equal(percentWith(40, 256), 120)
   assert.equal(percentWith(45, 256), 0)
 })
 
