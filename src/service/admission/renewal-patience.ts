@@ -9,8 +9,8 @@ const IN_A_ROW_MS = 100
 /** How long a renewal that is a call may wait. A program may renew many sessions one after the other, and their waits would add up. */
 export class RenewalPatience {
   readonly #clock: Pick<Clock, 'nowMs'>
-  /** When a renewal was last answered on each connection, oldest first. */
-  readonly #repliedMs = new Map<unknown, number>()
+  /** When a renewal was last answered on each connection. */
+  readonly #repliedMs = new WeakMap<object, number>()
 
   constructor(clock: Pick<Clock, 'nowMs'>) {
     this.#clock = clock
@@ -22,12 +22,6 @@ export class RenewalPatience {
   }
 
   onRenewed({ connection }: ConnectedClient): void {
-    const nowMs = this.#clock.nowMs()
-    this.#repliedMs.delete(connection)
-    this.#repliedMs.set(connection, nowMs)
-    for (const [oldest, repliedMs] of this.#repliedMs) {
-      if (nowMs - repliedMs < IN_A_ROW_MS) return
-      this.#repliedMs.delete(oldest)
-    }
+    this.#repliedMs.set(connection, this.#clock.nowMs())
   }
 }

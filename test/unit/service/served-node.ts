@@ -16,6 +16,7 @@ export class ServedNode {
   /** The lines of its audit log. */
   readonly audited: Record<string, unknown>[] = []
   readonly #audit: Audit
+  readonly #connections = new Map<string, object>()
 
   constructor(readonly node: HandDrivenNode) {
     let key = 1_000
@@ -35,7 +36,9 @@ export class ServedNode {
   clientOf(name: string, roles: readonly string[] = []): ConnectedClient {
     const principal = { name, roles, tokenHash: '' }
     const audit = this.#audit.of(principal, 'host:1')
-    return { connection: name, principal, audit, remainingMs: 1_000, onGone: () => undefined }
+    const connection = this.#connections.get(name) ?? {}
+    this.#connections.set(name, connection)
+    return { connection, principal, audit, remainingMs: 1_000, onGone: () => undefined }
   }
 
   /** Lets time pass until the call has ended, and no more than that. */
