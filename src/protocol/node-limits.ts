@@ -133,6 +133,8 @@ export const CONNECTION_MEMORY = {
   addressPart: 0.55,
   /** TLS handshakes at a time that a full gateway completes only to give its reason. */
   spareHandshakes: 16,
+  /** The next ones come this much later. Otherwise the garbage of refused clients that keep trying would reach the ceiling. */
+  spareMs: 10_000,
 } as const
 
 /**

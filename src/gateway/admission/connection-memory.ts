@@ -19,8 +19,8 @@ export class ConnectionMemory {
   /** Connections may always weigh this much. It rises to their peak, because the memory of closed ones stays resident, and is reused. */
   #grantedBytes: number
   readonly #grantedBytesMax: number
-  /** TLS handshakes that go on without room. */
-  readonly #spares = new Set<AcceptedConnection>()
+  /** TLS handshakes that went on without room. One that was refused counts until this time, because its memory is freed late. */
+  readonly #spares = new Map<{ readonly address: string }, number>()
 
   constructor(ceilingBytes: number, residentBytes: () => number = process.memoryUsage.rss) {
     this.#isNearCeiling = () => residentBytes() > ceilingBytes * CONNECTION_MEMORY.fullPart
@@ -35,13 +35,17 @@ export class ConnectionMemory {
    */
   readonly admitsHandshake = (connection: AcceptedConnection): boolean => {
     if (this.#hasRoom(CONNECTION_MEMORY.tlsBytes)) return this.#charge(connection, CONNECTION_MEMORY.tlsBytes)
+    for (const [spare, untilMs] of this.#spares) if (untilMs <= performance.now()) this.#spares.delete(spare)
     const greedy = this.#greedyAddress()
-    const alike = [...this.#spares].filter(
+    const alike = [...this.#spares.keys()].filter(
       ({ address }) => (address === greedy) === (connection.address === greedy),
     )
     if (alike.length >= CONNECTION_MEMORY.spareHandshakes) return this.#refuse(connection)
-    this.#spares.add(connection)
-    connection.socket.once('close', () => this.#spares.delete(connection))
+    this.#spares.set(connection, Number.POSITIVE_INFINITY)
+    connection.socket.once('close', () => {
+      if (this.#spares.delete(connection))
+        this.#spares.set({ address: connection.address }, performance.now() + CONNECTION_MEMORY.spareMs)
+    })
     return true
   }
 

@@ -45,6 +45,19 @@ describe('a gateway that connections have filled', () => {
     )
   })
 
+  it('completes only a few handshakes for a client that keeps trying', () => {
+    const { memory, connect, fill } = smallGateway()
+    fill('fleet')
+    let handshakes = 0
+    while (handshakes < 100) {
+      const again = connect('fleet')
+      if (!memory.admitsHandshake(again)) break
+      handshakes++
+      if (handshakes > 2) again.socket.emit('close')
+    }
+    assert.equal(handshakes, 2 + CONNECTION_MEMORY.spareHandshakes)
+  })
+
   it('frees a spare handshake when it accepts that connection', () => {
     const { memory, connect, fill } = smallGateway()
     fill('greedy')
