@@ -127,8 +127,8 @@ export const CONNECTION_MEMORY = {
   /** The weight of a connection is about the resident memory that it takes with one session. */
   protocolBytes: { native: 16 * KIB, redis: 16 * KIB, grpc: 72 * KIB },
   tlsBytes: 48 * KIB,
-  /** Above this part of the ceiling, the memory is full. The rest is for the work of the open connections. */
-  fullPart: 15 / 16,
+  /** Above this part of the ceiling, the memory is full. The rest is for the open connections, which grow for a minute, and for their work. */
+  fullPart: 29 / 32,
   /** On a full gateway, one address may keep this part of the weight of all connections. Above a half, two can't take turns at evicting each other. */
   addressPart: 0.55,
   /** TLS handshakes at a time that a full gateway completes only to give its reason. */

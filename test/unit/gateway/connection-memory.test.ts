@@ -73,6 +73,6 @@ describe('a gateway that connections have filled', () => {
     for (const { socket } of fill('light')) socket.emit('close')
     state.residentBytes = CEILING_BYTES.min
     const { length } = fill('heavy')
-    assert(length > 800 && length < 900, `${length} were accepted`)
+    assert(length > 750 && length < 900, `${length} were accepted`)
   })
 })
