@@ -5,7 +5,7 @@ import type { Permission } from './permissions.js'
 /** The client of one call, as its connection knows it. */
 export interface ConnectedClient {
   /** Callers on the same connection share its turns of the work queues. See also `UserConnection`. */
-  readonly connection: object
+  readonly connection: unknown
   readonly principal: ClientIdentity
   /** Undefined: this node has no audit log. */
   readonly audit?: BeginAudit | undefined

@@ -17,11 +17,11 @@ export class RenewalPatience {
   }
 
   waitMsMax({ connection, remainingMs }: ConnectedClient): number {
-    const repliedMs = this.#repliedMs.get(connection) ?? Number.NEGATIVE_INFINITY
+    const repliedMs = this.#repliedMs.get(Object(connection)) ?? Number.NEGATIVE_INFINITY
     return this.#clock.nowMs() - repliedMs < IN_A_ROW_MS ? 0 : remainingMs * WAIT_SHARE
   }
 
   onRenewed({ connection }: ConnectedClient): void {
-    this.#repliedMs.set(connection, this.#clock.nowMs())
+    this.#repliedMs.set(Object(connection), this.#clock.nowMs())
   }
 }
