@@ -31,7 +31,7 @@ export class ConnectionMemory {
 
   /**
    * Returns false if it has refused the connection. Without room, a few handshakes continue, so that their clients learn the reason or
-   * get the room of a greedy address. That address has as many of its own. Nothing is closed for a client that has not shown itself yet.
+   * get the room of a greedy address. The handshakes of that address are counted apart. No connection is closed before a handshake is done.
    */
   readonly admitsHandshake = (connection: AcceptedConnection): boolean => {
     if (this.#hasRoom(CONNECTION_MEMORY.tlsBytes)) return this.#charge(connection, CONNECTION_MEMORY.tlsBytes)
