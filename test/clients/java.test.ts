@@ -1,7 +1,6 @@
 // runner: soak
 
 import assert from 'node:assert/strict'
-import { join } from 'node:path'
 import { describe, it } from 'node:test'
 import { NO_PGBOUNCER } from '../compatibility/guards/database-server.js'
 import { soakTest } from '../support/soak.js'
@@ -33,11 +32,18 @@ describe('the tests of what is special to Java', { skip: NO_TOOLS || NO_PGBOUNCE
     const script = 'java -XX:TieredStopAtLevel=1 --module-path "$modules" --module shop/shop.Ship'
     assert.equal(await runModule(script, node.address), 'has a token: true\n')
   })
-  soakTest('a jlink image of the newest Java does so without sun.misc.Unsafe', async () => {
+  // The newest Java is conda-forge's, which lacks the files that jlink needs.
+  soakTest('a jlink image does so', async () => {
     await buildJava()
     const script = `
-      '${join(NEWEST_JAVA, '../jlink')}' --module-path "$modules" --add-modules shop --output image
-      image/bin/java --sun-misc-unsafe-memory-access=deny --module shop/shop.Ship 2>&1
+      jlink --module-path "$modules" --add-modules shop --output image
+      image/bin/java --module shop/shop.Ship 2>&1`
+    assert.equal(await runModule(script, node.address), 'has a token: true\n')
+  })
+  soakTest('the newest Java does so without sun.misc.Unsafe', async () => {
+    await buildJava()
+    const script = `
+      '${NEWEST_JAVA}' --sun-misc-unsafe-memory-access=deny --module-path "$modules" --limit-modules shop --module shop/shop.Ship 2>&1
       '${NEWEST_JAVA}' --sun-misc-unsafe-memory-access=deny --class-path "$modules" shop.Ship 2>&1`
     assert.equal(await runModule(script, node.address), 'has a token: true\n'.repeat(2))
   })
