@@ -7,10 +7,13 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"os"
 	"strings"
 )
 
 const preface = "LOCKKEEPER/1\r\n\r\n"
+
+const mayBeFull = "a node also closes new connections when it is full"
 
 var errNotNative = errors.New("it does not speak the native protocol, so it may be an HTTP/2 proxy, a node of " +
 	"release 0.1, or not the port for clients; connect directly or through a TCP proxy, to release 0.2 or later")
@@ -68,10 +71,18 @@ func dialFirst(ctx context.Context, endpoints []string) (socket net.Conn, err er
 	return socket, err
 }
 
+func isClosedByPeer(err error) bool {
+	var ofSocket *os.SyscallError
+	return errors.Is(err, io.EOF) || errors.As(err, &ofSocket)
+}
+
 func handshake(stream net.Conn) error {
 	hint := "if the node uses TLS, set Config.TLS or LOCKKEEPER_TLS"
 	if secure, ok := stream.(*tls.Conn); ok {
 		if err := secure.Handshake(); err != nil {
+			if isClosedByPeer(err) {
+				return fmt.Errorf("TLS failed (%w); check that the port uses TLS; %s", err, mayBeFull)
+			}
 			return fmt.Errorf("TLS failed (%w); check that the port uses TLS, and that ca.crt has its authority", err)
 		}
 		if secure.ConnectionState().NegotiatedProtocol == "h2" {
@@ -80,7 +91,7 @@ func handshake(stream net.Conn) error {
 		hint = "the node may have refused the certificate of this client"
 	}
 	if _, err := io.WriteString(stream, preface); err != nil {
-		return fmt.Errorf("%w; %s", err, hint)
+		return fmt.Errorf("%w; %s; %s", err, hint, mayBeFull)
 	}
 	const tlsAlert = "\x15\x03"
 	reply := make([]byte, len(preface))
@@ -89,7 +100,7 @@ func handshake(stream net.Conn) error {
 	case string(reply) == preface:
 		return nil
 	case n == 0 || strings.HasPrefix(string(reply), tlsAlert):
-		return fmt.Errorf("the new connection was closed; %s. Otherwise %w", hint, errNotNative)
+		return fmt.Errorf("the new connection was closed; %s; %s. Otherwise %w", hint, mayBeFull, errNotNative)
 	}
 	return errNotNative
 }

@@ -57,6 +57,9 @@ export class DeadlockError extends RefusedError {
 }
 shareClass(DeadlockError, 'DeadlockError')
 
+/** A full node can give no reason to gRPC, or before the TLS handshake, so the client has to name this cause. */
+export const MAY_BE_FULL = 'a node also closes new connections when it is full'
+
 /** One node did not reply: no connection, a broken one, or no reply in time. */
 export class UnreachableError extends LockkeeperError {
   override readonly name = 'UnreachableError'

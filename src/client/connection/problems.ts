@@ -1,4 +1,5 @@
 import { oneLine, trustProblem } from '../../platform/tls/certificate-chain.js'
+import { MAY_BE_FULL } from '../errors.js'
 import type { Destination } from './transport.js'
 
 type OwnCredentials = Destination['credentials']
@@ -11,6 +12,7 @@ const GIVE_TLS = 'give the directory of the certificates (the option tls, --tls 
 const ENDED = /Bandwidth exhausted or memory limit exceeded/
 /** A node refuses a certificate after the client's side of the handshake is done, and without an alert. */
 const CLOSED_EARLY = new RegExp(`${CLOSED_AT_ONCE}|Failed to connect|(read|write) (ECONNRESET|EPIPE)`)
+const CLOSED_BEFORE_TLS = /disconnected before secure TLS connection/
 /** OpenSSL's reasons for not trusting a node. */
 const UNTRUSTED = /self.signed certificate|certificate signature failure|unable to (get|verify)/
 const NOT_TLS = /wrong version number|packet length too long/
@@ -26,12 +28,15 @@ export function explained(details: string, credentials: OwnCredentials): string 
     return `that port serves neither gRPC nor the native protocol; ${NOT_FOR_CLIENTS}`
   if (ENDED.test(details))
     return expiryOf(credentials) ?? 'the node has ended the connection; its log says why'
+  if (CLOSED_BEFORE_TLS.test(details)) return `${details}; ${MAY_BE_FULL}`
   if (!CLOSED_EARLY.test(details)) return details
-  if (credentials === undefined) return `${details}; if the node uses TLS, ${GIVE_TLS}`
+  if (credentials === undefined) return `${details}; if the node uses TLS, ${GIVE_TLS}; ${MAY_BE_FULL}`
   const { chain } = credentials
-  if (chain === undefined) return details
+  if (chain === undefined) return `${details}; ${MAY_BE_FULL}`
   const issuer = oneLine(chain.certificates[0]!.issuer)
-  const cause = trustProblem(chain) ?? `see the log of the node, and check that "${issuer}" is in its ca.crt`
+  const cause =
+    trustProblem(chain) ??
+    `see the log of the node, and check that "${issuer}" is in its ca.crt; ${MAY_BE_FULL}`
   return (
     expiryOf(credentials) ?? `${details}; the node may have refused the certificate of this client: ${cause}`
   )

@@ -25,6 +25,7 @@ _HEADER = struct.Struct(">IBI")
 _PAYLOAD_BYTES_MAX = 64 << 20
 _PREFACE = b"LOCKKEEPER/1\r\n\r\n"
 _TLS_ALERT = b"\x15\x03"
+_MAY_BE_FULL = "a node also closes new connections when it is full"
 _NOT_NATIVE = (
     "it does not speak the native protocol, so it may be an HTTP/2 proxy, a node of release 0.1, or not the port "
     "for clients; connect directly or through a TCP proxy, to release 0.2 or later"
@@ -45,6 +46,8 @@ async def dial(settings: Settings, address: str) -> Connection:
             _, connection = await asyncio.get_running_loop().create_connection(
                 lambda: Connection(authorization), host, port, ssl=tls, server_hostname=name if tls else None
             )
+        except (ConnectionResetError, BrokenPipeError, ssl.SSLEOFError) as error:
+            problem = f"the new connection was closed ({error!r}); check that the port uses TLS; {_MAY_BE_FULL}"
         except ssl.SSLError as error:
             problem = f"TLS failed ({error}); check that the port uses TLS, and that ca.crt has its authority"
         except (OSError, ValueError) as error:
@@ -79,7 +82,9 @@ class Connection(asyncio.Protocol):
                 hint = "if the node uses TLS, give the argument tls or set LOCKKEEPER_TLS"
                 if self._tls:
                     hint = "the node may have refused the certificate of this client"
-                raise UnavailableError(f"the new connection was closed; {hint}. Otherwise {_NOT_NATIVE}")
+                raise UnavailableError(
+                    f"the new connection was closed; {hint}; {_MAY_BE_FULL}. Otherwise {_NOT_NATIVE}"
+                )
             if reply != _PREFACE:
                 raise UnavailableError(_NOT_NATIVE)
         except BaseException:

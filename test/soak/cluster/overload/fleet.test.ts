@@ -66,6 +66,7 @@ describe('a gateway and a large fleet', { timeout: 1_200_000 }, () => {
       /^-ERR max number of clients reached: connections fill the memory.*\r\n$/,
     )
     await assert.rejects(connect(cluster.addresses), MEMORY_IS_FULL)
+    await assert.rejects(connect(cluster.addresses, { protocol: 'grpc' }), /when it is full/)
   })
 
   it('makes room for others when the connections of one address fill it', async () => {

@@ -8,6 +8,7 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.Proxy;
 import java.net.Socket;
+import java.net.SocketException;
 import java.net.SocketTimeoutException;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -26,6 +27,7 @@ final class Dialer {
   private static final String OTHER_PROTOCOL =
       "it does not speak the native protocol; it may be an HTTP/2 proxy, a node of release 0.1, or"
           + " a node that needs TLS with a certificate or a token (see LOCKKEEPER_TLS)";
+  private static final String MAY_BE_FULL = "a node also closes new connections when it is full";
 
   private Socket plain;
   private boolean isClosed;
@@ -38,8 +40,8 @@ final class Dialer {
     socket.setTcpNoDelay(true);
     socket.setSoTimeout(limitMs);
     if (context != null) socket = secure(socket, address, context);
-    socket.getOutputStream().write(PREFACE);
     try {
+      socket.getOutputStream().write(PREFACE);
       var input = socket.getInputStream();
       for (byte expected : PREFACE) {
         if (input.read() != expected) throw new EOFException("no preface");
@@ -47,7 +49,7 @@ final class Dialer {
     } catch (SocketTimeoutException silence) {
       throw new IOException("no reply within " + limitMs + " ms", silence);
     } catch (IOException error) {
-      throw new IOException(error.getMessage() + ": " + OTHER_PROTOCOL, error);
+      throw new IOException(error.getMessage() + ": " + OTHER_PROTOCOL + "; " + MAY_BE_FULL, error);
     }
     socket.setSoTimeout(0);
     return socket;
@@ -95,15 +97,20 @@ final class Dialer {
     socket.setSSLParameters(parameters);
     try {
       socket.startHandshake();
-    } catch (SSLException error) {
+    } catch (SSLException | SocketException error) {
+      var problem = "TLS has failed (" + error.getMessage() + "); check that the node uses TLS";
+      if (isClosedByPeer(error)) throw new IOException(problem + "; " + MAY_BE_FULL, error);
       throw new IOException(
-          "TLS has failed ("
-              + error.getMessage()
-              + "); check that the node uses TLS, "
-              + "that its authority is trusted here, and that its certificate names "
+          problem
+              + ", that its authority is trusted here, and that its certificate names "
               + address.host(),
           error);
     }
     return socket;
+  }
+
+  private static boolean isClosedByPeer(IOException error) {
+    var cause = error.getCause() == null ? error : error.getCause();
+    return cause instanceof SocketException || cause instanceof EOFException;
   }
 }
