@@ -47,7 +47,7 @@ async def dial(settings: Settings, address: str) -> Connection:
                 lambda: Connection(authorization), host, port, ssl=tls, server_hostname=name if tls else None
             )
         except (ConnectionResetError, BrokenPipeError, ssl.SSLEOFError) as error:
-            problem = f"the new connection was closed ({error!r}); check that the port uses TLS; {_MAY_BE_FULL}"
+            problem = f"the new connection was closed ({error!r}); {_MAY_BE_FULL}"
         except ssl.SSLError as error:
             problem = f"TLS failed ({error}); check that the port uses TLS, and that ca.crt has its authority"
         except (OSError, ValueError) as error:
