@@ -16,14 +16,19 @@ const LATE_MS_MAX = 250
 const LATE_SHARE_MAX = 0.01
 /** What a busy machine may add to our measurements. */
 const NOISE_MS = 250
+const WARM_UP_TTL_MS = 60_000
+/** Sessions open one after the other, so that none spends its TTL behind the calls of the others. */
+const OPEN_EVERY_MS = 50
 
 test('a session never expires early, and hardly late', { timeout: 60_000 }, async (t) => {
   await using cluster = await LocalCluster.start()
   await using waiter = await connect(cluster.addresses, { label: 'waiter' })
+  const sessions = await warmConnections(t, [cluster.clientAddress(1)])
   const expiries = await Promise.all(
-    Array.from({ length: SESSIONS }, (_, k) =>
-      expire(cluster.clientAddress(1), waiter, `calm/${k}`, TTLS_MS[k % TTLS_MS.length]!),
-    ),
+    sessions.map(async (session, k) => {
+      await sleep(k * OPEN_EVERY_MS)
+      return expire(session, waiter, `calm/${k}`, TTLS_MS[k % TTLS_MS.length]!)
+    }),
   )
   assertHonest(t, expiries, 0)
 })
@@ -33,8 +38,9 @@ test('a change of leader neither shortens a TTL nor restarts it', { timeout: 60_
   await using waiter = await connect(cluster.addresses, { label: 'waiter' })
   const leader = await cluster.leader()
   const followers = cluster.others(leader.id).map(({ id }) => cluster.clientAddress(id))
-  const expiring = Array.from({ length: SESSIONS }, (_, k) =>
-    expire(followers[k % 2]!, waiter, `change/${k}`, TTLS_ACROSS_MS[k % TTLS_ACROSS_MS.length]!),
+  const sessions = await warmConnections(t, followers)
+  const expiring = sessions.map((session, k) =>
+    expire(session, waiter, `change/${k}`, TTLS_ACROSS_MS[k % TTLS_ACROSS_MS.length]!),
   )
   await sleep(KILL_AFTER_MS)
   const killedMs = performance.now()
@@ -52,19 +58,42 @@ interface Expiry {
   readonly afterAnsweredMs: number
 }
 
+/**
+ * Makes each call once on each connection. The handshakes and the first calls of a new gateway can take longer than the shortest TTL, so
+ * a session that opened among them would rightly expire before its renewal.
+ */
+function warmConnections(t: TestContext, addresses: readonly string[]): Promise<UnarySession[]> {
+  return Promise.all(
+    Array.from({ length: SESSIONS }, async (_, k) => {
+      const session = new UnarySession(addresses[k % addresses.length]!)
+      t.after(() => session[Symbol.dispose]())
+      await session.open(WARM_UP_TTL_MS)
+      await session.acquire(`warm/${k}`, 0)
+      await session.keepAlive()
+      await session.close()
+      return session
+    }),
+  )
+}
+
 /** Opens a session, acquires the lock, renews the session once, and sends nothing more while the waiter waits for the lock. */
-async function expire(address: string, waiter: Keeper, name: string, ttlMs: number): Promise<Expiry> {
-  using session = new UnarySession(address)
+async function expire(session: UnarySession, waiter: Keeper, name: string, ttlMs: number): Promise<Expiry> {
   await session.open(ttlMs)
   await session.acquire(name, 0)
   const next = waiter.lock(name).then((lock) => ({ lock, atMs: performance.now() }))
-  await sleep(ttlMs / 4)
-  const sentMs = performance.now()
-  await session.keepAlive()
-  const answeredMs = performance.now()
-  const { lock, atMs } = await within(`${name} is granted to the waiter`, 20_000, next)
+  const [{ lock, atMs }, { sentMs, answeredMs }] = await Promise.all([
+    within(`${name} is granted to the waiter`, 20_000, next),
+    renewAfter(session, ttlMs / 4),
+  ])
   await lock.release()
   return { ttlMs, afterSentMs: atMs - sentMs, afterAnsweredMs: atMs - answeredMs }
+}
+
+async function renewAfter(session: UnarySession, delayMs: number) {
+  await sleep(delayMs)
+  const sentMs = performance.now()
+  await session.keepAlive()
+  return { sentMs, answeredMs: performance.now() }
 }
 
 function assertHonest(t: TestContext, expiries: readonly Expiry[], leaderlessMs: number): void {

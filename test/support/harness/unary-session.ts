@@ -48,6 +48,7 @@ export class UnarySession implements Disposable {
     const call = this.#client.openSession.bind(this.#client)
     const { session } = await ask(call, { ttlMs, label: 'unary', key: 0 }, DEADLINE_MS)
     this.#session = session
+    this.#seq = 0
   }
 
   /** The same session at another node. */
