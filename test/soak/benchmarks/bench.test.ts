@@ -10,7 +10,7 @@ import { sweepChart } from '../../../scripts/measure/bench/peers/chart.js'
 import { compare, isWithinCapacity, SERVICES } from '../../../scripts/measure/bench/peers/compare.js'
 import { type CycleTimes, isSustained, summarize } from '../../../scripts/measure/bench/peers/figures.js'
 import { RunningDriver } from '../../../scripts/measure/bench/peers/measure.js'
-import { comparisonReport } from '../../../scripts/measure/bench/peers/report.js'
+import { comparisonReport, median } from '../../../scripts/measure/bench/peers/report.js'
 import { PINNED_PEERS } from '../../../scripts/measure/bench/peers/systems/pinned.js'
 import { WORKLOADS } from '../../../scripts/measure/bench/peers/workloads.js'
 import { measureTwoBuilds } from '../../../scripts/measure/bench/two-builds.js'
@@ -164,6 +164,11 @@ test("a time leaves out the slack of the driver's timer, but not the delay of a 
     comparisonReport([{ workload: { ...WORKLOADS.sweep!, rate: 1 }, service: '', rounds: rounds.slice(2) }]),
     /lateness.*client %.*\| 40 \/ 40 .*\| 25 /s,
   )
+})
+
+test('the median of an even number of rounds lies between the two in the middle', () => {
+  const rounds = [[3, 1, 2], [1.5, 1], [4, Number.NaN, 2], [1, Number.POSITIVE_INFINITY], []]
+  assert.deepEqual(rounds.map(median), [2, 1.25, 3, Number.POSITIVE_INFINITY, Number.NaN])
 })
 
 test('a capacity allows one slow round of three, but no lost session', () => {

@@ -1,4 +1,3 @@
-import { quantile } from '../quantile.js'
 import { type ComparisonRow, isWithinCapacity } from './compare.js'
 import {
   FIRST_CYCLES,
@@ -154,7 +153,9 @@ export function format(value: number): string {
 /** Of the values that were measured. */
 export function median(values: readonly number[]): number {
   const ascending = values.filter((value) => !Number.isNaN(value)).sort((a, b) => a - b)
-  return ascending.length > 0 ? quantile(ascending, 0.5) : Number.NaN
+  if (ascending.length === 0) return Number.NaN
+  const middle = (ascending.length - 1) / 2
+  return (ascending[Math.floor(middle)]! + ascending[Math.ceil(middle)]!) / 2
 }
 
 function capacities(rows: readonly ComparisonRow[], kind: Workload['steps']): string[] {
