@@ -126,7 +126,8 @@ export class GatewayProcess {
   }
 
   #spawn(): void {
-    const { flags, env } = memorySettingsOf(this.#setup.memoryBytesMax)
+    const { memoryBytesMax, config } = this.#setup
+    const { flags, env } = memorySettingsOf(memoryBytesMax, config.tls !== undefined)
     this.#spawnedAtMs = performance.now()
     this.#reportsLeft = STARTING_REPORTS_MAX
     this.#killReason = undefined

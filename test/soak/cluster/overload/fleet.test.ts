@@ -36,6 +36,14 @@ describe('a gateway and a large fleet', { timeout: 1_200_000 }, () => {
       assert.ok(fleet.size >= count)
     })
 
+  it('accepts 1,400 TLS connections of gRPC with the ceiling of a node with 1 GiB', async () => {
+    await using cluster = await LocalCluster.create({ nodes: 1, isSecure: true })
+    await cluster.node(1).start({ NODE_OPTIONS: '--max-old-space-size=512' })
+    using fleet = new Fleet(cluster)
+    assert.equal(await fleet.grow('grpc', 1_400), undefined)
+    assert.equal(await fleet.metric(RESTARTS), 0)
+  })
+
   it('accepts as many connections again after a fleet has left, although their memory stays resident', async () => {
     await using cluster = await LocalCluster.create({ nodes: 1 })
     const nearCeilingLater = `let[rss]=[1];process.memoryUsage.rss=()=>rss;process.on('SIGUSR2',()=>rss=${CEILING_BYTES.min - 1})`
