@@ -121,7 +121,7 @@ final class AsyncAcquire<T> {
   private void deliver() {
     try {
       if (session.isOver()) throw session.ended.join().forCaller();
-      var held = Grants.resultOf(request).held();
+      var held = Holds.onAcquiredAsync(Grants.resultOf(request).held());
       if (!result.complete(toResult.apply(held)) && held != null) {
         var unused = held.grant.release(0);
       }

@@ -5,6 +5,7 @@ import static java.util.concurrent.TimeUnit.MILLISECONDS;
 import java.lang.ref.WeakReference;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.locks.LockSupport;
+import lockkeeper.internal.Hold;
 import lockkeeper.internal.Reports;
 import lockkeeper.v1.AcquireRequest;
 import lockkeeper.v1.AcquireResponse;
@@ -29,6 +30,9 @@ final class Grant {
 
   /** A reentrant claim has several grants with one token. This is the one before, or null. */
   Grant older;
+
+  /** The grants of one token share this. It is set before the handle exists. */
+  Hold hold;
 
   /** The mark of {@link Once} ends with the maximum hold of its key. */
   Grant mark;

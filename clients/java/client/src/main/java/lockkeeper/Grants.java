@@ -112,6 +112,7 @@ final class Grants {
       if (response.hasStoredResult()) return new Reply(null, response.getStoredResult());
       var grant = new Grant(session, wanted, response, options.maxHoldMs());
       grant.older = byToken.put(grant.token(), grant);
+      grant.hold = grant.older == null ? Holds.create(session, grant.token()) : grant.older.hold;
       if (grant.older != null) {
         grant.lockDelayMs = Math.max(grant.lockDelayMs, grant.older.lockDelayMs);
         grant.cooldownMs = grant.older.cooldownMs;

@@ -122,6 +122,7 @@ public final class Held implements AutoCloseable {
    */
   public State release() {
     isEndReported = true;
+    Holds.onReleasing(this);
     return releaseWithCooldown(0);
   }
 
@@ -133,6 +134,7 @@ public final class Held implements AutoCloseable {
   public State release(Duration cooldown) {
     long cooldownMs = cooldownMs(cooldown);
     if (cooldownMs == 0 || !isHeld()) return release();
+    Holds.onReleasing(this);
     CompletableFuture<NumberedReply> reply;
     synchronized (session) {
       reply = grant.sendRelease(ReleaseRequest.newBuilder().setCooldownMs(cooldownMs));
@@ -157,6 +159,7 @@ public final class Held implements AutoCloseable {
   /** Is like {@link #release()}, but returns at once. */
   public CompletableFuture<State> releaseAsync() {
     isEndReported = true;
+    Holds.onReleasing(this);
     return grant
         .release(0)
         .handle((reply, failure) -> true)

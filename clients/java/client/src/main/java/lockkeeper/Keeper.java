@@ -5,6 +5,8 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
+import lockkeeper.internal.Access;
+import lockkeeper.internal.HoldObserver;
 import lockkeeper.v1.AcquireRequest;
 import lockkeeper.v1.ClaimMode;
 import lockkeeper.v1.RefusalCode;
@@ -32,6 +34,11 @@ public final class Keeper implements AutoCloseable {
     void run(Held lock) throws E;
   }
 
+  static {
+    Access.set(new Holds());
+  }
+
+  final HoldObserver observer = HoldObserver.load();
   final Settings.Chosen settings;
   final Threads threads = new Threads();
   private final Object monitor = new Object();
@@ -95,7 +102,8 @@ public final class Keeper implements AutoCloseable {
    * first.
    */
   public Held acquire(Claim claim) throws InterruptedException {
-    return send(Arguments.present("the claim", claim).request, claim.options).held();
+    return Holds.onAcquired(
+        send(Arguments.present("the claim", claim).request, claim.options).held());
   }
 
   /** Takes the claim if it can be granted now. */
@@ -110,7 +118,7 @@ public final class Keeper implements AutoCloseable {
   public Optional<Held> tryAcquire(Claim claim, Duration wait) throws InterruptedException {
     var held = send(limited(claim, wait), claim.options).held();
     if (held == null && claim.options.reportsSkips()) skips.onSkipped(session(), claim.request);
-    return Optional.ofNullable(held);
+    return Optional.ofNullable(Holds.onAcquired(held));
   }
 
   /** Runs the work under an exclusive lock: see {@link #withLock(Claim, Work)}. */
@@ -251,7 +259,7 @@ public final class Keeper implements AutoCloseable {
     threads.awaitEnd("", settings.connectTimeoutMs());
   }
 
-  private static AcquireRequest limited(Claim claim, Duration wait) {
+  static AcquireRequest limited(Claim claim, Duration wait) {
     long waitMs = Arguments.millis("the wait", wait, 0, Arguments.DAY_MS);
     return Arguments.present("the claim", claim).request.toBuilder()
         .setWaitMs(waitMs)
@@ -286,7 +294,7 @@ public final class Keeper implements AutoCloseable {
     synchronized (monitor) {
       if (isClosed) throw LockkeeperException.closed();
       if (session == null || session.isOver()) {
-        var next = new Session(settings, route, threads);
+        var next = new Session(settings, route, threads, observer);
         next.start();
         session = next;
       }

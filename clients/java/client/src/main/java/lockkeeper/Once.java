@@ -136,8 +136,8 @@ public final class Once {
     Optional<Held> mark = Optional.empty();
     boolean begins = false;
     try {
-      mark =
-          keeper.tryAcquire(Claim.exclusive(key + MARK).withLockDelay(Duration.ofMillis(keepMs)));
+      var claim = Claim.exclusive(key + MARK).withLockDelay(Duration.ofMillis(keepMs));
+      mark = Optional.ofNullable(keeper.send(Keeper.limited(claim, Duration.ZERO)).held());
       if (mark.isEmpty()) return mark;
       if (markerToken != 0
           && lookUp(key, fingerprint)

@@ -8,6 +8,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Future;
 import java.util.concurrent.locks.LockSupport;
+import lockkeeper.internal.HoldObserver;
 import lockkeeper.v1.AttachResponse;
 import lockkeeper.v1.ClientHello;
 import lockkeeper.v1.CloseSessionRequest;
@@ -41,6 +42,7 @@ final class Session {
   final Settings.Chosen settings;
   final Threads threads;
   final Route route;
+  final HoldObserver observer;
   final Requests requests = new Requests(this::send);
   final Wakeups wakeups = new Wakeups(this);
   final Grants grants = new Grants(this);
@@ -66,10 +68,11 @@ final class Session {
   private volatile Throwable failure;
   private boolean isCleanedUp;
 
-  Session(Settings.Chosen settings, Route route, Threads threads) {
+  Session(Settings.Chosen settings, Route route, Threads threads, HoldObserver observer) {
     this.settings = settings;
     this.route = route;
     this.threads = threads;
+    this.observer = observer;
     longWaits = new LongWaits(this, settings.ttlMs());
     var credentials =
         SessionCredentials.newBuilder().setKey(new SecureRandom().nextLong(1, 1L << 53));

@@ -1,0 +1,22 @@
+package lockkeeper.internal;
+
+import lockkeeper.Held;
+import lockkeeper.Keeper;
+
+/** Gives the other packages of the library what must not become a part of the public API. */
+public abstract class Access {
+  private static volatile Access instance;
+
+  /** The class {@link Keeper} calls this, so it precedes every keeper and every handle. */
+  public static void set(Access access) {
+    instance = access;
+  }
+
+  static Access get() {
+    return instance;
+  }
+
+  protected abstract Hold holdOf(Held handle);
+
+  protected abstract HoldObserver observerOf(Keeper keeper);
+}
