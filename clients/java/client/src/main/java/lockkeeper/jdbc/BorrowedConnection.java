@@ -7,11 +7,17 @@ import javax.sql.DataSource;
 /** A connection that returns to its pool only if it is provably as it was. */
 final class BorrowedConnection implements AutoCloseable {
   private static final System.Logger LOG = System.getLogger("lockkeeper");
+  private static final String HIKARI = "com.zaxxer.hikari.HikariDataSource";
+  private static final String SHARING_PROXY =
+      "org.springframework.jdbc.datasource.TransactionAwareDataSourceProxy";
+  private static final String OWN_LOCKS =
+      "select from pg_locks where pid = pg_backend_pid() and locktype <> 'virtualxid'"
+          + " and relation is distinct from 'pg_locks'::regclass";
 
   final Connection connection;
   private final boolean hadAutoCommit;
 
-  /** A refusal runs no statement, because a pool would then roll back what the connection has. */
+  /** An unknown pool is refused without a statement, after which it would roll back its set-up. */
   BorrowedConnection(DataSource source, long ownWaitMs) throws SQLException {
     connection =
         SpringTransactions.mayWriteTo(source)
@@ -20,7 +26,7 @@ final class BorrowedConnection implements AutoCloseable {
     try {
       if (isInTransaction()) {
         Failure.require(
-            isHikari(source),
+            isSetUpOfHikari(source),
             "the connection is in a transaction; give the guard the pool itself, or join that"
                 + " transaction with fence(lock, connection)");
         // This pool shares no transaction, but leaves its own choice of the schema uncommitted.
@@ -80,7 +86,22 @@ final class BorrowedConnection implements AutoCloseable {
     }
   }
 
-  private static boolean isHikari(DataSource source) {
-    return source.getClass().getName().equals("com.zaxxer.hikari.HikariDataSource");
+  /** A wrapper may hand out the caller's own transaction, which the guard must never commit. */
+  private boolean isSetUpOfHikari(DataSource source) throws SQLException {
+    if (source.getClass().getName().equals(HIKARI)) return true;
+    if (!wraps(source, HIKARI)) return false;
+    if (wraps(source, SHARING_PROXY) && SpringTransactions.sharesConnections()) return false;
+    try (var statement = connection.createStatement()) {
+      return !statement.executeQuery(OWN_LOCKS).next();
+    }
+  }
+
+  private static boolean wraps(DataSource source, String className) {
+    try {
+      var type = Class.forName(className, false, source.getClass().getClassLoader());
+      return source.isWrapperFor(type);
+    } catch (ClassNotFoundException | SQLException | UnsupportedOperationException unknown) {
+      return false;
+    }
   }
 }

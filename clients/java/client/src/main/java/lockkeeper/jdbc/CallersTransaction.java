@@ -4,6 +4,7 @@ import java.sql.Connection;
 import java.sql.SQLException;
 import lockkeeper.Held;
 import lockkeeper.LockkeeperException;
+import lockkeeper.internal.Hold;
 
 /**
  * Fences a transaction that the application has begun and will end.
@@ -18,12 +19,13 @@ record CallersTransaction(Connection connection, Held held, Limits limits) {
   }
 
   void fence() {
-    runOrForbidCommit("the transaction was not fenced", this::lockRows);
+    runOrForbidCommit("the transaction was not fenced", held::assertHeld, this::lockRows);
   }
 
   void assertFenced() {
     runOrForbidCommit(
         "the transaction must not commit",
+        this::assertTokenHeld,
         fences ->
             Failure.require(
                 fences.haveToken(),
@@ -32,14 +34,19 @@ record CallersTransaction(Connection connection, Held held, Limits limits) {
                     + "; a rollback to a savepoint may have undone that"));
   }
 
-  private void runOrForbidCommit(String failure, Step step) {
+  /** The inner handle of a reentrant claim may end before the commit. */
+  private void assertTokenHeld() {
+    if (!Hold.of(held).isHeld()) held.assertHeld();
+  }
+
+  private void runOrForbidCommit(String failure, Runnable assertHeld, Step step) {
     try {
       requireTransaction();
       try {
-        held.assertHeld();
+        assertHeld.run();
         runWithLimits(step);
         // During the wait for the rows, a later holder may have come and rolled back.
-        held.assertHeld();
+        assertHeld.run();
       } catch (SQLException | LockkeeperException error) {
         forbidCommit(error);
         throw error;
@@ -92,7 +99,7 @@ record CallersTransaction(Connection connection, Held held, Limits limits) {
       statement.execute(
           "declare lockkeeper_refusal cursor with hold for select"
               + " current_setting('lockkeeper.the_fence_has_refused_this_transaction')");
-    } catch (SQLException aborted) {
+    } catch (SQLException | RuntimeException aborted) {
       refusal.addSuppressed(aborted);
     }
   }

@@ -99,7 +99,7 @@ public final class PostgresGuard {
   }
 
   /**
-   * Throws unless the lock is still held and the transaction is still fenced. Call it before the
+   * Throws unless the token is still held and the transaction is still fenced. Call it before the
    * commit. If it throws, the transaction cannot commit.
    */
   public void assertFenced(Held held, Connection connection) {

@@ -24,6 +24,15 @@ final class SpringTransactions {
     }
   }
 
+  /** Returns true if Spring may give all code of this thread the same connection. */
+  static boolean sharesConnections() {
+    try {
+      return MANAGER.isEmpty() || ask("isSynchronizationActive");
+    } catch (ReflectiveOperationException inaccessible) {
+      return true;
+    }
+  }
+
   private static boolean ask(String method) throws ReflectiveOperationException {
     return (Boolean) MANAGER.get().getMethod(method).invoke(null);
   }
