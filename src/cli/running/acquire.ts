@@ -11,13 +11,20 @@ export async function acquire<T>(
   names: readonly string[],
   request: (waiting: CliSession['waiting']) => Promise<T>,
 ): Promise<T> {
+  let lastReport = ''
+  const unsubscribe = keeper.onReport(({ topic, message }) => {
+    if (topic === 'longWait') lastReport = `It was ${message}`
+  })
   try {
     return await request(waiting)
   } catch (error) {
     if (!(error instanceof LockTimeoutError)) throw error
     const reasons = await Promise.all(names.map((name) => reasonFor(keeper, name)))
+    if (reasons.join('') === '') reasons.push(lastReport)
     const message = [timeoutText(names, waiting.waitMs ?? 0), ...reasons.filter((reason) => reason !== '')]
     throw new CliError(EXIT.tempFail, message.join('. '))
+  } finally {
+    unsubscribe()
   }
 }
 

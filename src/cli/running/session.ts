@@ -1,4 +1,5 @@
 import { hostname, userInfo } from 'node:os'
+import { isatty } from 'node:tty'
 import { connect, type Keeper } from '../../client/index.js'
 import { systemClock } from '../../platform/clock.js'
 import { lostMarginMs } from '../jobs/margin.js'
@@ -80,8 +81,10 @@ export async function openKeeper(
   const label = sessionLabel()
   const options = { ttlMs, lostMarginMs: lostMarginMs(ttlMs), label, connectTimeoutMs, signal }
   const keeper = await connect(addresses, options)
+  // The user expects a wait within the limit, and cron sends a mail for any output.
+  const isSilent = quiet || (waitMs !== undefined && !isatty(process.stderr.fd))
   keeper.onReport(({ topic, message }) => {
-    if (topic === 'longWait' && !quiet) printInBackground(message)
+    if (topic === 'longWait' && !isSilent) printInBackground(message)
   })
   return keeper
 }

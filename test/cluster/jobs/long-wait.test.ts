@@ -5,7 +5,7 @@ import { connect } from '../../../src/client/index.js'
 import { Cli } from '../../support/harness/cli.js'
 import { eventually } from '../../support/harness/eventually.js'
 
-it('a command that waits long says why, unless it is quiet or a standby', async (t) => {
+it('a command that waits long says why, unless it is quiet, a standby or within its --wait', async (t) => {
   const cluster = await LocalCluster.start({ nodes: 1 })
   t.after(() => cluster.stop())
   await using keeper = await connect(cluster.addresses, { label: 'the-holder' })
@@ -14,15 +14,21 @@ it('a command that waits long says why, unless it is quiet or a standby', async 
     new Cli([...line.split(' '), '--ttl', '3s', '--connect', cluster.addresses, '--', 'true'])
   await using quiet = waiter('lock busy --quiet')
   await using standby = waiter('elect busy second')
-  await eventually('both wait', 30_000, async () => (await keeper.get('busy')).waiters[1])
+  await using limited = waiter('lock busy --wait 10m')
+  await eventually('all wait', 30_000, async () => (await keeper.get('busy')).waiters[2])
   await using loud = waiter('lock busy')
+  await using tooShort = waiter('lock busy --wait 5s')
   const report = /^lockkeeper: still waiting for "busy" after .*: held by .*the-holder/
   await eventually('it says why', 30_000, () => report.exec(loud.stderr) ?? undefined)
+  const { code, stderr } = await tooShort.ended()
+  assert.equal(code, 75)
+  assert.match(stderr, /^lockkeeper: "busy" was not granted within .* held by .*the-holder.*\n$/)
   await held.release()
-  const ended = await Promise.all([quiet, standby, loud].map((each) => each.ended()))
+  const ended = await Promise.all([quiet, standby, limited, loud].map((each) => each.ended()))
   assert.deepEqual(
     ended.map(({ code, stderr }) => [code, stderr !== '']),
     [
+      [0, false],
       [0, false],
       [0, false],
       [0, true],
