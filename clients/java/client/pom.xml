@@ -109,6 +109,7 @@
                 exports lockkeeper.jdbc;
                 exports lockkeeper.testing;
                 exports lockkeeper.internal;
+                uses lockkeeper.internal.HoldObserver;
               }
             </moduleInfoSource>
           </module>
