@@ -89,7 +89,7 @@ describe('a job with a maximum hold or a hook', { skip: needsLinux('/proc'), con
     assert.deepEqual([code, stdout, (await keeper.get('batch')).holders], [74, 'worked\n', []])
   })
 
-  soakTest('is ended at the limit while its wrapper is frozen', async () => {
+  it('is ended at the limit while its wrapper is frozen', async () => {
     await using cli = new Cli(job('lock frozen --max-hold 3s --ttl 1h', 'echo $$; exec sleep 100'))
     const { text: pid } = await cli.line(/^\d+$/)
     cli.signal('SIGSTOP')
