@@ -3,10 +3,11 @@ import { quote } from '../../client/errors.js'
 import type { Held, Permits } from '../../client/index.js'
 import { LIMITS } from '../../machine/commands/limits.js'
 import { CliError, EXIT } from '../exit-codes.js'
-import { environmentOfJob } from '../jobs/environment.js'
-import { type LossKind, runAndRelease } from '../jobs/held-command.js'
-import { hookTimeoutOption, runHook, shellLine } from '../jobs/hooks.js'
+import { Demotion } from '../jobs/demotion.js'
+import { runAndRelease } from '../jobs/held-command.js'
+import { hookTimeoutOption, shellLine } from '../jobs/hook-options.js'
 import { heldTogether, type JobLocks } from '../jobs/job-locks.js'
+import { demotionKey, EarlierDemotions } from '../jobs/late-demotion.js'
 import {
   addressesOf,
   connectOption,
@@ -90,7 +91,6 @@ interface LockFlags extends HoldFlags {
   readonly steal?: boolean
   readonly minHold: number
   readonly lockDelay: number
-  readonly onLost?: string
   readonly hookTimeout: number
 }
 
@@ -171,12 +171,11 @@ async function lockAndRun(name: string, command: string[], options: LockFlags, s
   process.exitCode = await withSession(request, async (session) => {
     const take = options.or === undefined ? acquireLock : acquireFree
     const held = await take(session, names, { ...options, label: options.label ?? command[0]! })
-    const { maxHold: maxHoldMs, lockDelay: lockDelayMs, onLost, hookTimeout: timeoutMs } = options
-    const onLoss = async (kind: LossKind): Promise<void> => {
-      const env = { ...environmentOfJob(held), LOCKKEEPER_REASON: kind }
-      if (onLost !== undefined) await runHook('--on-lost', onLost, { env, timeoutMs })
-    }
-    return await runAndRelease(held, command, session, { maxHoldMs, lockDelayMs, onLoss })
+    const { maxHold: maxHoldMs, lockDelay: lockDelayMs, onLost, hookTimeout } = options
+    const key = demotionKey(held.names, '')
+    if (onLost !== undefined) await new EarlierDemotions(key, hookTimeout).ended(session.signals.interrupted)
+    const demotion = new Demotion(session.supervisors, { ...options, key })
+    return await runAndRelease(held, command, session, { maxHoldMs, lockDelayMs, demotion })
   })
 }
 

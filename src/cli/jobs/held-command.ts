@@ -8,6 +8,8 @@ import { formatDuration } from '../printing/durations.js'
 import { printError } from '../printing/print.js'
 import type { CliSession } from '../running/session.js'
 import { aborted, onTerminalStop } from '../running/signals.js'
+import type { Demotion } from './demotion.js'
+import { environmentOfJob } from './environment.js'
 import { JobLimit } from './job-limit.js'
 import type { JobLocks } from './job-locks.js'
 import { LINGER_MS } from './lifecycle.js'
@@ -26,8 +28,8 @@ export type LossKind = 'lost' | 'overdue'
 interface HoldTerms {
   readonly maxHoldMs?: number | undefined
   readonly lockDelayMs?: number
-  /** It is called at most once, while the job is being ended. The names are freed only when it has resolved. */
-  readonly onLoss?: ((kind: LossKind) => Promise<unknown>) | undefined
+  /** It runs once after a loss, while the job is being ended. The names are freed only when it has ended. */
+  readonly demotion?: Demotion
 }
 
 /**
@@ -38,18 +40,22 @@ export async function runAndRelease(
   held: JobLocks,
   command: readonly string[],
   session: CliSession,
-  { maxHoldMs, lockDelayMs = 0, onLoss }: HoldTerms = {},
+  { maxHoldMs, lockDelayMs = 0, demotion }: HoldTerms = {},
 ): Promise<number> {
   using limit = new JobLimit(maxHoldMs)
+  await demotion?.owe(environmentOfJob(held), { held, limit })
   let cleaning: Promise<unknown> | undefined
   const cleanUp = (kind: LossKind): void => {
-    cleaning ??= onLoss?.(kind)
+    cleaning ??= demotion?.run(kind)
   }
   const running =
     command.length === 0
       ? holdUntilSignal(held, session, limit)
       : runWhileHeld(held, command, session, { limit }, cleanUp)
-  const { code, how } = await running.finally(() => cleaning)
+  const { code, how } = await running.finally(async () => {
+    await cleaning
+    await demotion?.cancel()
+  })
   if (isLoss(how)) await releaseAfterLoss(held, session, lockDelayMs)
   else await release(held, session)
   return code

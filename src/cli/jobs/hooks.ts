@@ -1,93 +1,114 @@
 /** Hooks and checks are shell lines of the user. They run next to a job, and are not a part of it. */
-import { spawn, spawnSync } from 'node:child_process'
-import { InvalidArgumentError, Option } from 'commander'
-import { LIMITS } from '../../machine/commands/limits.js'
-import { messageOf } from '../errors.js'
-import { duration } from '../parsers.js'
+import { type ChildProcess, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { setImmediate, setTimeout } from 'node:timers/promises'
+import { pause } from '../../client/time/pause.js'
+import { systemClock } from '../../platform/clock.js'
+import { exitCodeOfSignal } from '../exit-codes.js'
 import { formatDuration } from '../printing/durations.js'
 import { JobProcesses, newMark, sendSignal } from './job-processes.js'
 import { printInBackground } from './messages.js'
 import { processStat } from './process-table.js'
 
-const SHELL = '/bin/sh'
-/** Matches the program at the start of a line, if the shell would not expand its name. */
-const PROGRAM = /^\s*(?:'([^']+)'|"([^"$`\\]+)"|([\w./+-]+))(?=$|[;|&]|\s(?!\s*\())/
-const IS_RUNNABLE = 'case $0 in */*) [ -f "$0" ] && [ -x "$0" ] ;; *) command -v -- "$0" ;; esac'
+export const SHELL = '/bin/sh'
+/** A process that outlives SIGKILL for this long belongs to another user, or hangs in the kernel. A demotion may be waiting. */
+const KILL_MS = 300
+const POLL_MS = 20
+const NO_OUTPUT = ['ignore', 'ignore'] as const
 
-/** Parses an option. A hook may first be needed in a failure months later, so what can be checked is checked now. */
-export function shellLine(line: string): string {
-  if (line.trim() === '') throw new InvalidArgumentError('It is empty.')
-  const { status, stderr } = spawnSync(SHELL, ['-n', '-c', '--', line], { encoding: 'utf8' })
-  if (status !== 0) throw new InvalidArgumentError(`${SHELL} does not accept it: ${stderr?.trim()}`)
-  const program = PROGRAM.exec(line)?.slice(1).join('')
-  if (program !== undefined && spawnSync(SHELL, ['-c', IS_RUNNABLE, program]).status !== 0)
-    throw new InvalidArgumentError(`"${program}" was not found, or is not executable.`)
-  return line
+export interface ShellLine {
+  /** The option that has given it. */
+  readonly flag: '--on-elected' | '--on-lost' | '--check'
+  readonly line: string
+  readonly env: NodeJS.ProcessEnv
+  readonly timeoutMs: number
 }
 
-export function hookTimeoutOption(): Option {
-  return new Option('--hook-timeout <duration>', 'kill a hook that runs for longer, and count it as failed')
-    .argParser(duration(1, LIMITS.waitMsMax))
-    .default(30_000, '30s')
+/** With this, any process can find a line that runs, and its descendants. */
+export interface LineProcesses {
+  readonly mark: string
+  /** It is unknown until the shell has started. */
+  readonly pid?: number | undefined
 }
 
 interface ShellRun {
-  readonly env: NodeJS.ProcessEnv
-  readonly timeoutMs: number
+  /** Its stdout and stderr. */
+  readonly output: readonly (number | 'ignore' | 'pipe')[]
+  readonly mark?: string
   /** It kills the line. */
-  readonly signal?: AbortSignal
+  readonly signal?: AbortSignal | undefined
+  onSpawn?(child: ChildProcess): void
 }
 
 /** Resolves with true if the hook has succeeded, and otherwise prints why it has not. */
-export async function runHook(flag: string, line: string, run: ShellRun): Promise<boolean> {
-  const problem = await runShellLine(line, run, 'inherit')
-  if (problem !== undefined) printInBackground(`${flag} has failed: ${problem}`)
-  return problem === undefined
+export async function runHook(hook: ShellLine, run: ShellRun): Promise<boolean> {
+  let shell: ChildProcess | undefined
+  const onSpawn = (child: ChildProcess): void => {
+    shell = child
+    run.onSpawn?.(child)
+  }
+  const problem = await runShellLine(hook, { ...run, onSpawn })
+  if (problem === undefined) return true
+  printInBackground(`${hook.flag} has failed: ${problem}`)
+  // Only a write shows that the reader of a pipe has left, and an `echo` must not prevent a demotion.
+  const hasLostReader = shell?.signalCode === 'SIGPIPE' || shell?.exitCode === exitCodeOfSignal('SIGPIPE')
+  if (hook.flag !== '--on-lost' || !hasLostReader || run.output === NO_OUTPUT) return false
+  printInBackground('running --on-lost again without its output')
+  return await runHook(hook, { ...run, output: NO_OUTPUT })
 }
 
 /** Resolves with the reason if the line fails. A line that is killed takes its descendants with it, and one that exits leaves them. */
 export async function runShellLine(
-  line: string,
-  { env, timeoutMs, signal }: ShellRun,
-  output: 'inherit' | 'ignore',
+  { flag, line, env, timeoutMs }: ShellLine,
+  { output, mark = newMark(), signal, onSpawn }: ShellRun,
 ): Promise<string | undefined> {
-  const mark = newMark()
-  let timer: NodeJS.Timeout | undefined
-  let onAbort = (): void => {}
+  const over = new AbortController()
+  const cutShort = (): void => over.abort()
+  signal?.addEventListener('abort', cutShort)
   try {
     const child = spawn(SHELL, ['-c', '--', line], {
       detached: true,
-      stdio: ['ignore', output, output],
+      stdio: ['ignore', ...output],
       env: { ...env, [mark]: '1' },
     })
-    return await new Promise((resolve, reject) => {
-      // This does not wait for the exit, because a process that hangs on a dead disk outlives SIGKILL.
-      const kill = (reason: string): void => {
-        if (child.pid !== undefined) killFamily(child.pid, mark)
-        resolve(reason)
-      }
-      timer = setTimeout(kill, timeoutMs, `it did not end within ${formatDuration(timeoutMs)}`)
-      onAbort = () => kill('it was killed')
-      signal?.addEventListener('abort', onAbort)
-      child.on('error', reject).on('exit', (code, endedBy) => {
-        if (code === 0) resolve(undefined)
-        else resolve(code === null ? `it was ended by ${endedBy}` : `its exit code is ${code}`)
-      })
-    })
+    onSpawn?.(child)
+    // After a freeze of this process, an exit that has happened meanwhile comes first.
+    const due = pause(systemClock, timeoutMs, over.signal).then(() => setImmediate())
+    await Promise.race([once(child, 'exit'), due])
+    if (child.exitCode === 0) return undefined
+    if (child.exitCode !== null) return `its exit code is ${child.exitCode}`
+    if (child.signalCode !== null) return `it was ended by ${child.signalCode}`
+    await killLine(flag, { mark, pid: child.pid })
+    return signal?.aborted ? 'it was killed' : `it did not end within ${formatDuration(timeoutMs)}`
   } catch (error) {
-    return `it could not be started: ${messageOf(error)}`
+    return `it could not be started: ${(error as Error).message}`
   } finally {
-    clearTimeout(timer)
-    signal?.removeEventListener('abort', onAbort)
+    signal?.removeEventListener('abort', cutShort)
+    over.abort()
   }
 }
 
-function killFamily(pid: number, mark: string): void {
-  const family = new JobProcesses({ mark, startedAt: processStat('self')?.startedAt ?? 0 })
-  // The first search still sees who descends from whom, and the second finds what was started meanwhile.
-  for (const _ of [1, 2]) {
-    const found = family.list({ pid })
-    sendSignal(-pid, 'SIGKILL')
-    for (const each of found) sendSignal(each.pid, 'SIGKILL')
+/** Kills a line with its descendants, and names those that survive. */
+export async function killLine(flag: ShellLine['flag'], { mark, pid }: LineProcesses): Promise<void> {
+  const family = new JobProcesses({ mark, startedAt: 0 })
+  const list = () => family.list(pid === undefined ? undefined : { pid })
+  // The first search still sees who descends from whom, and the others find what was started meanwhile.
+  let left = list()
+  const untilMs = systemClock.nowMs() + KILL_MS
+  while (left.length > 0 && systemClock.nowMs() < untilMs) {
+    if (left.some(({ group }) => group === pid)) sendSignal(-pid!, 'SIGKILL')
+    for (const each of left) sendSignal(each.pid, 'SIGKILL')
+    await setTimeout(POLL_MS)
+    left = list()
   }
+  if (left.length > 0)
+    printInBackground(
+      `could not stop ${left.map(({ label }) => label).join(', ')} of ${flag}. That goes on, so stop it yourself, and check this host`,
+    )
+}
+
+/** Returns true while the shell of a line runs. If its pid is unknown, any process of the line counts. */
+export function isLineRunning({ mark, pid }: LineProcesses): boolean {
+  if (pid === undefined) return new JobProcesses({ mark, startedAt: 0 }).list(undefined).length > 0
+  return sendSignal(pid, 0) && !processStat(pid)?.isZombie
 }

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { environmentOfProcess, type ListedProcess, listProcesses } from './process-table.js'
 import type { JobLeader, JobPlan, JobProcess } from './state.js'
 
-/** The value of a job's mark in the environment of its supervisor. */
+/** A supervisor has this value in the mark that it shares with its jobs. */
 export const SUPERVISOR = 'supervisor'
 const SUPERVISED_MARK = new RegExp(`LOCKKEEPER_JOB_\\w+(?==${SUPERVISOR})`)
 

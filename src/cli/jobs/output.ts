@@ -42,7 +42,7 @@ export class OutputCopy {
 
   /** Resolves with the job's stdout, as `spawn` takes it. */
   async open(): Promise<number | 'pipe'> {
-    this.#pipe = process.platform === 'linux' ? await openPipe().catch(() => undefined) : undefined
+    this.#pipe = await openPipe()
     return this.#pipe?.writer ?? 'pipe'
   }
 
@@ -100,8 +100,13 @@ interface PipeEnds {
   readonly writer: number
 }
 
+/** Resolves with undefined where `spawn` must make the pipe. */
+export async function openPipe(): Promise<PipeEnds | undefined> {
+  return process.platform === 'linux' ? await openPipeOfShell().catch(() => undefined) : undefined
+}
+
 /** What Node.js calls a pipe is a socket, which Linux can't open as /dev/stdout. So a shell makes a real one, and we open its ends. */
-async function openPipe(): Promise<PipeEnds> {
+async function openPipeOfShell(): Promise<PipeEnds> {
   const script =
     'exec 3<&0; : | { read -r pid rest </proc/self/stat && echo "$pid" && read -r end <&3; } 4<&0'
   const shell = spawn('/bin/sh', ['-c', script], { stdio: ['pipe', 'pipe', 'ignore'], env: {} })

@@ -67,7 +67,7 @@ export async function runJob(
   try {
     const { leader, exited } = await startJob({
       command,
-      env: { ...environmentOfJob(held), ...limit.variables, [supervisor.mark]: '1' },
+      env: { ...environmentOfJob(held), ...limit.variables, ...supervisor.marks },
       output,
       assertHeld: () => {
         starting.signal.throwIfAborted()

@@ -1,23 +1,47 @@
-/** The program that supervisor.ts starts. It takes the first state as its argument, reads events, and writes each new state. */
-import { createInterface } from 'node:readline'
+/** The program that supervisor-process.ts starts. It reads orders, and writes a report after each change. */
+import { LateDemotion } from './late-demotion.js'
+import { detachOutput } from './messages.js'
+import type { JobEvent } from './state.js'
 import { supervise } from './supervise.js'
+import {
+  readJsonLines,
+  SUPERVISOR_TITLE,
+  type SupervisorOrder,
+  type SupervisorReport,
+  WITH_OUTPUT,
+} from './supervisor-protocol.js'
 
-// With this name, it outlives `killall node` and `pkill lockkeeper`.
-process.title = 'job-supervisor'
+process.title = SUPERVISOR_TITLE
 for (const signal of ['SIGHUP', 'SIGINT', 'SIGQUIT', 'SIGTERM', 'SIGUSR1', 'SIGUSR2'])
   process.on(signal, () => {})
 process.stdout.on('error', () => {})
+if (process.argv.includes(WITH_OUTPUT)) detachOutput(3, 4)
 
-let handled = 0
-let lastReport = ''
-const handle = supervise(JSON.parse(process.argv[2]!), (state, event) => {
-  if (event.type !== 'tick') handled++
-  const report = `${JSON.stringify({ state, handled })}\n`
-  if (report !== lastReport) process.stdout.write(report)
-  lastReport = report
-  if (state.phase === 'ended') process.stdin.destroy()
+const status: SupervisorReport = { handled: 0 }
+let lastLine = ''
+let notifyJob: ((event: JobEvent) => void) | undefined
+const demotion = new LateDemotion((taken) => {
+  report({ demotion: taken })
+  if (taken.isOk === undefined && status.job?.how !== 'overdue') notifyJob?.({ type: 'lost' })
 })
-createInterface(process.stdin)
-  .on('line', (line) => handle(JSON.parse(line)))
-  .on('error', () => handle({ type: 'abandoned' }))
-  .on('close', () => handle({ type: 'abandoned' }))
+
+function report(change: Partial<SupervisorReport> = {}): void {
+  const line = `${JSON.stringify(Object.assign(status, change))}\n`
+  if (line !== lastLine) process.stdout.write(line)
+  lastLine = line
+}
+
+readJsonLines(process.stdin, (order: SupervisorOrder) => {
+  status.handled++
+  if (order.type === 'job') notifyJob = supervise(order.state, (job) => report({ job }))
+  else if (order.type === 'demotion') demotion.update(order.owed)
+  else notifyJob?.(order)
+  report()
+})
+process.stdin
+  .on('error', () => {})
+  .on('close', () => {
+    notifyJob?.({ type: 'abandoned' })
+    demotion.takeOver('has ended')
+  })
+report()

@@ -1,61 +1,24 @@
-import { type ChildProcess, spawn } from 'node:child_process'
-import { fileURLToPath } from 'node:url'
-import { SUPERVISOR } from './job-processes.js'
 import { initialJobState, type JobEvent, type JobPlan, type JobState } from './state.js'
 import { supervise } from './supervise.js'
+import type { SupervisorProcess } from './supervisor-process.js'
+import type { SupervisorOrder, SupervisorReport } from './supervisor-protocol.js'
 
-const PROGRAM = fileURLToPath(import.meta.resolve('#job-supervisor'))
-const START_MS_MAX = 30_000
-
-/**
- * The owner of a job: a process in a session of its own that knows the deadline of the lock. So the job ends in time also if the
- * wrapper is killed or frozen. The wrapper takes over only if that process is dead, so there are never two owners.
- */
+/** The supervisor's process owns a job. The wrapper takes over only if that process is dead, so there are never two owners. */
 export class JobSupervisor {
-  readonly mark: string
-  /** Resolves when the process has sent its first report, or has failed. */
-  readonly settled: Promise<void>
-  /** Says why the process does not run. */
-  failure: string | undefined
-  readonly #child: ChildProcess
-  #onState: ((state: JobState) => void) | undefined
-  /** The events that `#state` does not reflect yet. */
-  readonly #pending: JobEvent[] = []
-  #handled = 0
+  /** The job is found by these variables. */
+  readonly marks: NodeJS.ProcessEnv
+  readonly #process: SupervisorProcess
   #state: JobState
-  #handleHere: ((event: JobEvent) => void) | undefined
+  #onState: (state: JobState) => void = () => {}
+  #handle: ((event: JobEvent) => unknown) | undefined
 
-  constructor(plan: JobPlan) {
-    const state = initialJobState(plan, Number.MAX_SAFE_INTEGER)
-    this.#state = state
-    this.mark = plan.mark
-    const variables = Object.entries(process.env).filter(([name]) => !name.startsWith('NODE_'))
-    this.#child = spawn(process.execPath, [PROGRAM, JSON.stringify(state)], {
-      detached: true,
-      stdio: ['pipe', 'pipe', 'ignore'],
-      env: { ...Object.fromEntries(variables), [state.mark]: SUPERVISOR },
-    })
-    this.#child
-      .on('error', ({ message }) => {
-        this.failure ??= message
-      })
-      .on('close', (code, signal) => {
-        this.failure ??= `it has ended with ${signal ?? `exit code ${code}`}`
-        this.#takeOver()
-      })
-    this.settled = new Promise((resolve) => {
-      const timer = setTimeout(() => this.dismiss(), START_MS_MAX)
-      const settle = (): void => resolve(clearTimeout(timer))
-      this.#child.on('error', settle).on('close', settle).stdout?.once('data', settle)
-    })
-    this.#child.stdin?.on('error', () => {})
-    // Unlike readline, this drops a last line that the death of the process has cut off.
-    let rest = ''
-    this.#child.stdout?.setEncoding('utf8').on('data', (text: string) => {
-      const lines = (rest + text).split('\n')
-      rest = lines.pop()!
-      for (const line of lines) this.#onReport(JSON.parse(line))
-    })
+  constructor(process: SupervisorProcess, plan: JobPlan) {
+    this.marks = { [process.mark]: '1', [plan.mark]: '1' }
+    this.#process = process
+    this.#state = initialJobState(plan, Number.MAX_SAFE_INTEGER)
+    this.#handle = (event) => process.send(event)
+    process.listeners.add(this)
+    void process.send({ type: 'job', state: this.#state })
   }
 
   /** Call this before the job starts. */
@@ -63,32 +26,28 @@ export class JobSupervisor {
     this.#onState = onState
   }
 
-  /** Ends a supervisor that has no job. */
-  dismiss(): void {
-    this.#onState = undefined
-    if (this.#child.pid !== undefined) this.#child.kill('SIGKILL')
-  }
-
   notify(event: JobEvent): void {
-    if (this.#handleHere !== undefined) this.#handleHere(event)
-    else {
-      this.#pending.push(event)
-      this.#child.stdin?.write(`${JSON.stringify(event)}\n`)
-      // Somebody may have frozen both processes, and continued only this one.
-      if (this.#child.pid !== undefined) this.#child.kill('SIGCONT')
-    }
+    this.#handle?.(event)
   }
 
-  #onReport({ state, handled }: { state: JobState; handled: number }): void {
-    this.#pending.splice(0, handled - this.#handled)
-    this.#handled = handled
-    this.#state = state
-    this.#onState?.(state)
+  /** Call this when the job has ended, or has not started. Later events do not reach the next job. */
+  dismiss(): void {
+    this.#onState = () => {}
+    this.notify({ type: 'abandoned' })
+    this.#handle = undefined
+    this.#process.listeners.delete(this)
   }
 
-  #takeOver(): void {
-    if (this.#onState === undefined) return
-    this.#handleHere = supervise(this.#state, this.#onState)
-    for (const event of this.#pending) this.#handleHere(event)
+  onReport({ job }: SupervisorReport): void {
+    if (job?.mark !== this.#state.mark) return
+    this.#state = job
+    this.#onState(job)
+  }
+
+  onEnded(unhandled: readonly SupervisorOrder[]): void {
+    this.#handle = supervise(this.#state, (state) => this.#onState(state))
+    const ownFrom = unhandled.map(({ type }) => type).lastIndexOf('job') + 1
+    for (const order of unhandled.slice(ownFrom))
+      if (order.type !== 'job' && order.type !== 'demotion') this.notify(order)
   }
 }

@@ -4,6 +4,7 @@ import { newMark } from './job-processes.js'
 import { graceMs } from './margin.js'
 import { processStat } from './process-table.js'
 import { JobSupervisor } from './supervisor.js'
+import { SupervisorProcess } from './supervisor-process.js'
 
 /** The options that say how a job is stopped. */
 export interface JobFlags {
@@ -11,20 +12,44 @@ export interface JobFlags {
   readonly leaveRunning?: boolean
   readonly killAfter?: number
   readonly signalAll?: boolean
+  readonly onLost?: string
 }
 
-/** Keeps a supervisor ready for the next job. It is started before the wait for the lock, during which an upgrade may remove its files. */
+export class NoSupervisorError extends CliError {
+  constructor(failure: string) {
+    super(
+      EXIT.notExecutable,
+      `the command was not started, because its supervisor cannot run (${failure}). If Lockkeeper or Node.js was upgraded or removed, start lockkeeper again`,
+    )
+  }
+}
+
+/** Keeps one supervisor for all jobs and hooks of a wrapper. It is started before the wait for the lock, during which an upgrade may remove its files. */
 export class Supervisors implements Disposable {
+  /** While this is true, the supervisor outlives even an orderly exit. */
+  isDemotionOwed = false
   readonly #flags: JobFlags
-  #spare: JobSupervisor | undefined
+  #process: SupervisorProcess | undefined
 
   constructor(flags: JobFlags) {
     this.#flags = flags
   }
 
-  prepare(): void {
+  /** Starts the process, unless it runs. */
+  prepare(): SupervisorProcess {
+    if (this.#process === undefined || this.#process.failure !== undefined)
+      this.#process = new SupervisorProcess(this.#flags.onLost !== undefined)
+    return this.#process
+  }
+
+  /** Resolves with the owner of the next job. Rejects with a `NoSupervisorError`, or with the reason of `signal`. */
+  async take(signal: AbortSignal): Promise<JobSupervisor> {
+    const process = this.prepare()
+    await Promise.race([process.settled, aborted(signal)])
+    signal.throwIfAborted()
+    if (process.failure !== undefined) throw new NoSupervisorError(process.failure)
     const { ttl, leaveRunning = false, killAfter, signalAll = false } = this.#flags
-    this.#spare ??= new JobSupervisor({
+    return new JobSupervisor(process, {
       mark: newMark(),
       startedAt: processStat('self')?.startedAt ?? 0,
       graceMs: graceMs(ttl),
@@ -34,22 +59,7 @@ export class Supervisors implements Disposable {
     })
   }
 
-  /** Resolves with a supervisor that runs. Rejects with a `CliError` if none can be started, or with the reason of `signal`. */
-  async take(signal: AbortSignal): Promise<JobSupervisor> {
-    if (this.#spare?.failure !== undefined) this.#spare = undefined
-    this.prepare()
-    const supervisor = this.#spare!
-    await Promise.race([supervisor.settled, aborted(signal)])
-    signal.throwIfAborted()
-    this.#spare = undefined
-    if (supervisor.failure === undefined) return supervisor
-    throw new CliError(
-      EXIT.notExecutable,
-      `the command was not started, because its supervisor cannot run (${supervisor.failure}). If Lockkeeper or Node.js was upgraded or removed, start lockkeeper again`,
-    )
-  }
-
   [Symbol.dispose](): void {
-    this.#spare?.dismiss()
+    if (!this.isDemotionOwed) this.#process?.kill()
   }
 }

@@ -1,8 +1,15 @@
 import { printable } from './table.js'
 
+type PrintTargets = Readonly<Record<'stdout' | 'stderr', { write(text: string): unknown }>>
+let targets: PrintTargets = process
+
+export function redirectPrinting(to: PrintTargets): void {
+  targets = to
+}
+
 /** Writes a line to stdout. */
 export function print(line: string): void {
-  process.stdout.write(`${line}\n`)
+  targets.stdout.write(`${line}\n`)
 }
 
 /** Writes a line for people to stdout, which may contain names or other text of clients. */
@@ -12,7 +19,7 @@ export function printEscaped(line: string): void {
 
 /** Writes a message for the user to stderr. It may have several lines. */
 export function printError(message: string): void {
-  process.stderr.write(errorText(message))
+  targets.stderr.write(errorText(message))
 }
 
 export function errorText(message: string): string {

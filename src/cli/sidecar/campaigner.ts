@@ -1,6 +1,7 @@
 import { setTimeout } from 'node:timers/promises'
 import { type Keeper, type Leadership, LockkeeperError } from '../../client/index.js'
 import { isOutage } from '../../client/primitives/repeat.js'
+import { nextIntervalMs } from '../../client/reports/report.js'
 import { processClock } from '../../client/system.js'
 import { pause } from '../../client/time/pause.js'
 import { systemClock } from '../../platform/clock.js'
@@ -14,8 +15,9 @@ import type { ElectFlags } from './options.js'
 /** A failed connection has taken its time, and the sidecar should be back as soon as the cluster is. */
 const OUTAGE_PAUSE_MS = 250
 const REFUSAL_PAUSE_MS = 5_000
-/** The interval between two reports of a failing campaign doubles from the first value up to the second. */
-const REPORT_MS = [10_000, 3_600_000] as const
+/** Each refusal is a line in the audit log, and a role may lack `watch` on purpose. */
+const DENIED_PAUSE_MS_MAX = 30_000
+const REPORT_FIRST_MS = 10_000
 /** If the first reply of the cluster is one of these, the command line is wrong. */
 const MISTAKES: readonly string[] = ['INVALID', 'CONFLICT', 'UNAUTHENTICATED', 'PERMISSION_DENIED']
 
@@ -54,11 +56,10 @@ export class Campaigner {
   /** Rejects when the signal is aborted, or the campaign cannot go on. */
   async campaign(signal: AbortSignal): Promise<Leadership> {
     let reportAtMs = 0
-    let intervalMs: number = REPORT_MS[0]
+    let intervalMs = REPORT_FIRST_MS
     for (;;) {
       try {
         const leadership = await this.#campaignOnce(signal)
-        this.#hasStood = true
         this.#ownToken = leadership.token
         // This process may have been frozen since the grant.
         leadership.assertHeld()
@@ -68,7 +69,7 @@ export class Campaigner {
         if (systemClock.nowMs() >= reportAtMs) {
           printInBackground(`the campaign for "${this.#request.name}" keeps failing: ${messageOf(error)}`)
           reportAtMs = systemClock.nowMs() + intervalMs
-          intervalMs = Math.min(intervalMs * 2, REPORT_MS[1])
+          intervalMs = nextIntervalMs(intervalMs)
         }
         await setTimeout(isOutage(error) ? OUTAGE_PAUSE_MS : REFUSAL_PAUSE_MS, undefined, { signal })
       }
@@ -88,8 +89,9 @@ export class Campaigner {
     this.#release = { done, cooldownMs }
   }
 
-  /** Follows the leader until `close`, or until the cluster says that this client may not. */
+  /** Follows the leader until `close`. */
   async observe(): Promise<void> {
+    let denials = 0
     while (!this.#closed.signal.aborted) {
       const outage = new AbortController()
       try {
@@ -97,13 +99,16 @@ export class Campaigner {
         for await (const { leader } of election.observe({
           signal: outage.signal,
           onOutage: () => outage.abort(),
-        }))
+        })) {
           this.#observed = leader
+          denials = 0
+        }
       } catch (error) {
         this.#observed = undefined
-        if (error instanceof LockkeeperError && error.code === 'PERMISSION_DENIED')
-          return printInBackground(`/leader cannot name other leaders: ${error.message}`)
-        await setTimeout(outage.signal.aborted || isOutage(error) ? OUTAGE_PAUSE_MS : REFUSAL_PAUSE_MS)
+        if (error instanceof LockkeeperError && error.code === 'PERMISSION_DENIED') {
+          if (denials++ === 0) printInBackground(`/leader cannot name other leaders: ${error.message}`)
+          await setTimeout(Math.min(denials * REFUSAL_PAUSE_MS, DENIED_PAUSE_MS_MAX))
+        } else await setTimeout(outage.signal.aborted || isOutage(error) ? OUTAGE_PAUSE_MS : REFUSAL_PAUSE_MS)
       }
     }
   }
@@ -124,8 +129,16 @@ export class Campaigner {
     const { name, value, label, priority, lockDelay: lockDelayMs, wait } = this.#request
     const keeper = await this.#connected()
     const waiting = wait === undefined ? { signal } : { signal, waitMs: this.waitMs }
+    const election = keeper.election(name)
+    const options = { ...waiting, label, priority, lockDelayMs }
+    if (this.#request.forever && !this.#hasStood) {
+      // A claim that queues gets no reply, so one that does not wait shows whether the cluster accepts it.
+      const leadership = await election.campaign(value, { ...options, ifAvailable: true })
+      this.#hasStood = true
+      if (leadership !== null) return leadership
+    }
     return await acquire({ keeper, waiting }, [name], () =>
-      keeper.election(name).campaign(value, { ...waiting, label, priority, lockDelayMs, ifAvailable: false }),
+      election.campaign(value, { ...options, ifAvailable: false }),
     )
   }
 

@@ -1,6 +1,20 @@
-import { setTimeout } from 'node:timers/promises'
+import { Socket } from 'node:net'
+import type { Readable } from 'node:stream'
+import { setImmediate } from 'node:timers/promises'
+import { pause } from '../../client/time/pause.js'
+import { systemClock } from '../../platform/clock.js'
 import { runShellLine } from '../jobs/hooks.js'
+import { openPipe } from '../jobs/output.js'
 import { formatDuration } from '../printing/durations.js'
+
+const STDERR_LENGTH_MAX = 500
+
+export interface CheckResult {
+  /** It is undefined if the check has passed. */
+  readonly problem: string | undefined
+  /** The end of what a shell line has written there. */
+  readonly stderr: string
+}
 
 interface CheckPlan {
   readonly check: string | URL
@@ -10,16 +24,41 @@ interface CheckPlan {
   readonly signal: AbortSignal
 }
 
-/** Runs one check at a time until the signal is aborted. `onResult` gets the reason for which it has failed, or undefined. */
-export async function keepChecking(
-  plan: CheckPlan,
-  onResult: (problem: string | undefined) => void,
-): Promise<void> {
+/** Runs one check at a time. Resolves when the signal is aborted, and no shell line runs. */
+export async function keepChecking(plan: CheckPlan, onResult: (result: CheckResult) => void): Promise<void> {
   const { check, intervalMs, signal } = plan
+  const run =
+    typeof check === 'string'
+      ? await shellCheck(check, plan)
+      : async () => ({ problem: await ask(check, plan), stderr: '' })
   while (!signal.aborted) {
-    const problem = await (typeof check === 'string' ? runShellLine(check, plan, 'ignore') : ask(check, plan))
-    if (!signal.aborted) onResult(problem)
-    await setTimeout(intervalMs)
+    const result = await run()
+    if (!signal.aborted) onResult(result)
+    await pause(systemClock, intervalMs, signal)
+  }
+}
+
+/** All runs share one pipe, which stays open for what they leave running. */
+async function shellCheck(
+  line: string,
+  { env, timeoutMs, signal }: CheckPlan,
+): Promise<() => Promise<CheckResult>> {
+  let stderr = ''
+  const read = (source: Readable | null): unknown =>
+    source?.setEncoding('utf8').on('data', (text: string) => {
+      stderr = (stderr + text).slice(-STDERR_LENGTH_MAX)
+    })
+  const pipe = await openPipe()
+  if (pipe !== undefined) read(new Socket({ fd: pipe.reader, readable: true, writable: false }))
+  return async () => {
+    stderr = ''
+    const problem = await runShellLine(
+      { flag: '--check', line, env, timeoutMs },
+      { output: ['ignore', pipe?.writer ?? 'pipe'], signal, onSpawn: (child) => read(child.stderr) },
+    )
+    // The exit may be noticed a turn before the last output.
+    for (const _ of [1, 2]) await setImmediate()
+    return { problem, stderr: stderr.trim() }
   }
 }
 

@@ -1,6 +1,8 @@
 import { createServer, type IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
+import type { Registry } from 'prom-client'
 import { systemClock } from '../../platform/clock.js'
+import { RepeatedWarnings } from '../../platform/log/repeated-warnings.js'
 import type { AcceptedConnection, ConnectionLimits } from '../../platform/net/accepted-connection.js'
 import { Listener } from '../../platform/net/listener.js'
 import { printInBackground } from '../jobs/messages.js'
@@ -16,7 +18,6 @@ const LIMITS: ConnectionLimits = {
 }
 /** HAProxy checks with OPTIONS by default. */
 const METHODS = ['GET', 'HEAD', 'OPTIONS']
-const WARNING_PAUSE_MS = 60_000
 
 /** The body of /leader. */
 export interface LeaderStatus {
@@ -29,11 +30,15 @@ export interface LeaderStatus {
 }
 
 /** Serves until the result is closed. Rejects with a `ListenError`. */
-export async function serveLeader(address: string, status: () => LeaderStatus): Promise<Listener> {
+export async function serveLeader(
+  address: string,
+  status: () => LeaderStatus,
+  metrics: Registry,
+): Promise<Listener> {
   const connections = new WeakMap<Socket, AcceptedConnection>()
   // It never listens: connections are passed to it.
-  const server = createServer({ requireHostHeader: false }, (request, response) => {
-    const [code, type, body] = replyTo(request, status)
+  const server = createServer({ requireHostHeader: false }, async (request, response) => {
+    const [code, type, body] = await replyTo(request, status, metrics)
     const connection = connections.get(request.socket)!
     // The idle time of the connection begins now.
     connection.retain()
@@ -48,11 +53,9 @@ export async function serveLeader(address: string, status: () => LeaderStatus): 
     response.end(body)
     connection.onBuffered(body.length)
   })
-  let quietUntilMs = 0
+  const warnings = new RepeatedWarnings(() => systemClock.nowMs())
   const warn = (fields: object, text: string): void => {
-    if (systemClock.nowMs() < quietUntilMs) return
-    quietUntilMs = systemClock.nowMs() + WARNING_PAUSE_MS
-    printInBackground(`${text}: ${JSON.stringify(fields)}`)
+    if (warnings.next(text) !== undefined) printInBackground(`${text}: ${JSON.stringify(fields)}`)
   }
   const listener = new Listener({
     listensFor: '--http',
@@ -69,14 +72,16 @@ export async function serveLeader(address: string, status: () => LeaderStatus): 
   return listener
 }
 
-function replyTo(
+async function replyTo(
   { method = '', url = '' }: IncomingMessage,
   status: () => LeaderStatus,
-): [code: number, type: string, body: string] {
+  metrics: Registry,
+): Promise<[code: number, type: string, body: string]> {
   const [path] = url.split('?', 1)
   if (!METHODS.includes(method)) return [405, 'text/plain', 'only GET is allowed here\n']
   if (path === '/healthz') return [200, 'text/plain', 'ok\n']
-  if (path !== '/leader') return [404, 'text/plain', 'this port has /leader and /healthz\n']
+  if (path === '/metrics') return [200, metrics.contentType, await metrics.metrics()]
+  if (path !== '/leader') return [404, 'text/plain', 'this port has /leader, /healthz and /metrics\n']
   const body = status()
   return [body.isLeader ? 200 : 503, 'application/json', `${JSON.stringify(body)}\n`]
 }

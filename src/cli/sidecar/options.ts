@@ -1,7 +1,7 @@
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { LIMITS } from '../../machine/commands/limits.js'
 import { CliError, EXIT } from '../exit-codes.js'
-import { hookTimeoutOption, shellLine } from '../jobs/hooks.js'
+import { hookTimeoutOption, shellLine } from '../jobs/hook-options.js'
 import type { HoldFlags } from '../options.js'
 import { address, duration, wholeNumber } from '../parsers.js'
 
@@ -16,7 +16,7 @@ export interface ElectFlags extends HoldFlags {
   readonly checkTimeout: number
   readonly checkFailures: number
   readonly onElected?: string
-  readonly onLost?: string
+  readonly onLostOnce?: boolean
   readonly onLostAtStart?: boolean
   readonly hookTimeout: number
   readonly resignOnRequest?: boolean
@@ -29,6 +29,7 @@ const NEEDS: Readonly<Record<string, readonly string[]>> = {
   '--check-timeout': ['--check'],
   '--check-failures': ['--check'],
   '--on-lost-at-start': ['--on-lost'],
+  '--on-lost-once': ['--on-lost'],
   '--hook-timeout': ['--on-elected', '--on-lost'],
 }
 
@@ -39,7 +40,7 @@ export function addSidecarOptions(command: Command): void {
     .addOption(
       new Option('--forever', 'stand again after each term, and through any outage').conflicts('wait'),
     )
-    .option('--http <address>', 'serve /leader and /healthz at this host:port', address)
+    .option('--http <address>', 'serve /leader, /healthz and /metrics at this host:port', address)
     .option('--check <line>', 'stand only while this shell line or HTTP URL succeeds', check)
     .addOption(timeOption('--check-interval <duration>', 'pause between two checks'))
     .addOption(timeOption('--check-timeout <duration>', 'a check that takes longer has failed'))
@@ -47,6 +48,7 @@ export function addSidecarOptions(command: Command): void {
     .option('--on-elected <line>', 'shell line to run when a term begins', shellLine)
     .option('--on-lost <line>', 'shell line to run when a term ends, for any reason', shellLine)
     .option('--on-lost-at-start', 'also run --on-lost at the start, to clean up this host')
+    .option('--on-lost-once', 'with --forever: do not repeat an --on-lost that has failed')
     .addOption(hookTimeoutOption())
     .option('--resign-on-request', 'resign after "lockkeeper request-release"')
 }

@@ -1,23 +1,29 @@
 import type { Leadership } from '../../client/index.js'
 import { processClock } from '../../client/system.js'
-import { systemClock } from '../../platform/clock.js'
+import { systemClock, type Timer } from '../../platform/clock.js'
+import type { Listener } from '../../platform/net/listener.js'
 import { reportError } from '../errors.js'
 import { EXIT } from '../exit-codes.js'
+import { Demotion } from '../jobs/demotion.js'
 import { environmentOfJob, environmentOfUser } from '../jobs/environment.js'
 import { type LossKind, lossText, printReleaseRequests, runWhileHeld } from '../jobs/held-command.js'
-import { runHook } from '../jobs/hooks.js'
 import { JobLimit } from '../jobs/job-limit.js'
+import { demotionKey, EarlierDemotions } from '../jobs/late-demotion.js'
 import { lostMarginMs } from '../jobs/margin.js'
-import { flushMessages, printInBackground } from '../jobs/messages.js'
-import { Supervisors } from '../jobs/supervisors.js'
+import { detachOutput, flushMessages, printInBackground } from '../jobs/messages.js'
+import { NoSupervisorError, Supervisors } from '../jobs/supervisors.js'
 import { formatDuration } from '../printing/durations.js'
 import { printEscaped } from '../printing/print.js'
 import { aborted, type EndSignal, InterruptedError, onEndSignal } from '../running/signals.js'
+import { hasLostTerminal } from '../running/terminal.js'
 import { Campaigner, type ElectRequest } from './campaigner.js'
 import { Candidacy, type CandidacyEffect, type CandidacyEvent, type TermEnd } from './candidacy.js'
-import { keepChecking } from './checks.js'
+import { type CheckResult, keepChecking } from './checks.js'
 import { type LeaderStatus, serveLeader } from './leader-port.js'
+import { sidecarMetrics } from './metrics.js'
 
+/** A shell may pass SIGHUP on just before its terminal is closed. */
+const HANGUP_MS = 1_000
 const RESIGNATIONS: Partial<Record<TermEnd | 'start', string>> = {
   unhealthy: 'the check keeps failing',
   failed: '--on-elected has failed',
@@ -33,6 +39,8 @@ interface SidecarTerm {
   readonly dismissal: AbortController
   /** It is set while the command runs. */
   signalJob?: ((signal: EndSignal) => void) | undefined
+  /** The demotion that is owed is that of this term. */
+  isOwed?: true
   isLost?: true
 }
 
@@ -48,21 +56,30 @@ class Sidecar {
   readonly #supervisors: Supervisors
   readonly #candidacy: Candidacy
   readonly #campaigner: Campaigner
+  readonly #demotion: Demotion
+  readonly #earlierDemotions: EarlierDemotions
+  readonly #repeatsDemotion: boolean
   readonly #ended = new AbortController()
   #campaign = new AbortController()
   #term: SidecarTerm | undefined
-  #checkProblem: string | undefined
+  #lastCheck: CheckResult | undefined
+  #repeat: Timer | undefined
   #exitCode = 0
 
   constructor(request: ElectRequest, supervisors: Supervisors) {
     this.#request = request
     this.#supervisors = supervisors
     this.#campaigner = new Campaigner(request)
+    const key = demotionKey([request.name], request.value)
+    this.#demotion = new Demotion(supervisors, { ...request, key })
+    this.#earlierDemotions = new EarlierDemotions(key, request.hookTimeout)
+    this.#repeatsDemotion = request.forever === true && !request.onLostOnce
     this.#candidacy = new Candidacy({
       isForever: request.forever === true,
       hasCommand: request.command.length > 0,
       checkFailures: request.check === undefined ? undefined : request.checkFailures,
       cleansAtStart: request.onLostAtStart === true,
+      repeatsDemotion: this.#repeatsDemotion,
       lockDelayMs: request.lockDelay,
     })
   }
@@ -70,19 +87,55 @@ class Sidecar {
   async run(): Promise<number> {
     const { http, check, checkInterval: intervalMs, checkTimeout: timeoutMs } = this.#request
     const { signal } = this.#ended
-    const port = http === undefined ? undefined : await serveLeader(http, () => this.#status())
-    onEndSignal((signal) => this.#handle({ type: 'signal', signal }))
+    const port = http === undefined ? undefined : await this.#serve(http)
+    detachOutput()
+    this.#listenForSignals()
+    this.#demotion.prepare()
+    this.#demotion.onTakenOver = () => this.#onTakenOver()
     this.#handle({ type: 'start' })
     if (port !== undefined) void this.#campaigner.observe()
-    if (check !== undefined)
-      void keepChecking({ check, env: this.#environment(), intervalMs, timeoutMs, signal }, (problem) =>
-        this.#onChecked(problem),
+    const checking =
+      check &&
+      keepChecking({ check, env: this.#environment(), intervalMs, timeoutMs, signal }, (result) =>
+        this.#onChecked(result),
       )
     await aborted(signal)
-    await this.#campaigner.close()
+    if (this.#candidacy.hasFailedDemotion)
+      printInBackground('exiting although --on-lost has not succeeded, so check this host')
+    // A shell line must have been killed before the exit.
+    await Promise.all([
+      this.#demotion.cancel(),
+      this.#campaigner.close(),
+      typeof check === 'string' && checking,
+    ])
     port?.close()
     await flushMessages()
     return this.#exitCode
+  }
+
+  #serve(address: string): Promise<Listener> {
+    const { name, check } = this.#request
+    const metrics = sidecarMetrics(name, () => ({
+      is_leader: this.#status().isLeader,
+      check_passes:
+        this.#lastCheck === undefined ? check === undefined : this.#lastCheck.problem === undefined,
+      demotion_failed: this.#candidacy.hasFailedDemotion,
+    }))
+    return serveLeader(address, () => this.#status(), metrics)
+  }
+
+  #listenForSignals(): void {
+    const { forever, command } = this.#request
+    if (forever && command.length > 0) process.on('SIGUSR2', () => {})
+    const checkTerminal = (): void => {
+      if (hasLostTerminal()) this.#handle({ type: 'hungUp' })
+    }
+    onEndSignal((signal) => {
+      this.#handle({ type: 'signal', signal })
+      if (signal !== 'SIGHUP') return
+      checkTerminal()
+      systemClock.after(HANGUP_MS, checkTerminal)
+    })
   }
 
   #status(): LeaderStatus {
@@ -124,16 +177,26 @@ class Sidecar {
       case 'pause':
         printInBackground(`standing again in ${formatDuration(effect.ms)}`)
         return void processClock.after(effect.ms, () => this.#handle({ type: 'paused' }))
+      case 'repeatAfter':
+        printInBackground(
+          `running --on-lost again in ${formatDuration(effect.ms)}, unless this host leads by then`,
+        )
+        this.#repeat = processClock.after(effect.ms, () => this.#handle({ type: 'repeatDue' }))
+        return
       case 'exit':
         this.#exitCode = effect.code
         this.#ended.abort()
     }
   }
 
-  #onChecked(problem: string | undefined): void {
-    if (problem !== this.#checkProblem)
-      printInBackground(problem === undefined ? 'the check passes again' : `the check fails: ${problem}`)
-    this.#checkProblem = problem
+  #onChecked(result: CheckResult): void {
+    const { problem, stderr } = result
+    const detail = stderr && `. Its stderr ends with: ${stderr}`
+    if (problem !== this.#lastCheck?.problem)
+      printInBackground(
+        problem === undefined ? 'the check passes again' : `the check fails: ${problem}${detail}`,
+      )
+    this.#lastCheck = result
     this.#handle({ type: 'checked', isOk: problem === undefined })
     if (!this.#candidacy.isUnfit || this.#campaigner.waitMs > 0) return
     printInBackground('the check has not passed within the time of --wait; nothing was started')
@@ -146,6 +209,8 @@ class Sidecar {
     if (this.#request.command.length > 0) this.#supervisors.prepare()
     let leadership: Leadership
     try {
+      await this.#earlierDemotions.ended(signal)
+      signal.throwIfAborted()
       leadership = await this.#campaigner.campaign(signal)
     } catch (error) {
       if (!signal.aborted) this.#handle({ type: 'gaveUp', code: reportError(error) })
@@ -180,23 +245,48 @@ class Sidecar {
     this.#handle({ type: kind })
   }
 
+  #onTakenOver(): void {
+    const term = this.#term
+    if (term?.isOwed) {
+      this.#lose(term, 'lost')
+      // The supervisor has not ended a command that started after it took over.
+      term.dismissal.abort()
+    } else this.#handle({ type: 'repeatDue' })
+  }
+
   async #promote(term: SidecarTerm): Promise<void> {
-    const { onElected, hookTimeout: timeoutMs } = this.#request
-    const run = { env: this.#environment(), timeoutMs, signal: term.hookKiller.signal }
-    const isOk = await (onElected === undefined || runHook('--on-elected', onElected, run))
-    // If this process was frozen, its timers may not have run yet.
-    if (!term.leadership.isLeader) this.#lose(term, 'lost')
-    this.#handle({ type: 'hookEnded', isOk })
+    const { onElected, onLost, command } = this.#request
+    const { leadership: held, limit, hookKiller } = term
+    await this.#earlierDemotions.ended()
+    this.#demotion.prepare()
+    if (onLost !== undefined || command.length > 0) await this.#supervisors.prepare().settled
+    await this.#demotion.owe(this.#environment(), { held, limit })
+    term.isOwed = true
+    const stillLeads = (): boolean => {
+      // If this process was frozen, its timers may not have run yet.
+      if (!held.isLeader) this.#lose(term, 'lost')
+      return this.#candidacy.isPromoting
+    }
+    const isOk =
+      onElected === undefined || (await this.#demotion.promote(onElected, stillLeads, hookKiller.signal))
+    this.#handle({ type: 'hookEnded', isOk: stillLeads() && isOk })
   }
 
   async #demote(reason: TermEnd | 'start'): Promise<void> {
-    const { name, onLost, hookTimeout: timeoutMs, ttl, lockDelay } = this.#request
+    const { name, ttl, lockDelay } = this.#request
+    const isFirst = !this.#candidacy.hasFailedDemotion
+    this.#repeat?.cancel()
+    if (isFirst && reason === 'start') {
+      await this.#earlierDemotions.ended()
+      await this.#demotion.owe(this.#environment())
+    }
     if (this.#term !== undefined && !this.#term.isLost)
       printInBackground(`resigning as the leader of "${name}": ${RESIGNATIONS[reason]}`)
-    const env = { ...this.#environment(), LOCKKEEPER_REASON: reason }
     const [beganMs, safeMs] = [systemClock.nowMs(), lostMarginMs(ttl) + lockDelay]
-    const isOk = await (onLost === undefined || runHook('--on-lost', onLost, { env, timeoutMs }))
-    if (reason === 'lost' && systemClock.nowMs() - beganMs > safeMs)
+    const isOk = await this.#demotion.run(reason)
+    if (!this.#repeatsDemotion) await this.#demotion.cancel()
+    if (isOk && !isFirst) printInBackground('--on-lost has succeeded')
+    if (isFirst && reason === 'lost' && systemClock.nowMs() - beganMs > safeMs)
       printInBackground(
         `--on-lost took longer than ${formatDuration(safeMs)}, so another candidate may have led meanwhile. Raise --lock-delay`,
       )
@@ -221,11 +311,12 @@ class Sidecar {
       { signals, supervisors: this.#supervisors },
       { limit, dismissal: dismissal.signal },
       (kind) => this.#lose(term, kind),
-    ).catch((error: unknown) => ({
-      code: reportError(error),
-      wasSignalled: error instanceof InterruptedError,
-      how: undefined,
-    }))
+    ).catch((error: unknown) => {
+      const code = reportError(error)
+      // The files of this version may be gone, and only a restart finds those of the next.
+      if (error instanceof NoSupervisorError) this.#handle({ type: 'gaveUp', code })
+      return { code, wasSignalled: error instanceof InterruptedError, how: undefined }
+    })
     term.signalJob = undefined
     if (how !== undefined && code !== 0 && !term.isLost)
       printInBackground(`the command has exited with ${code}`)

@@ -84,6 +84,7 @@ describe('a sidecar', { skip: needsLinux('/proc'), concurrency: 2 }, () => {
       ['--check', 'tcp://localhost:80'],
       ['--check-interval', '1s'],
       ['--on-lost-at-start'],
+      ['--on-lost-once'],
       ['--on-elected', 'echo "'],
       ['--on-elected', '/etc/passwd'],
       ['--on-elected', ' '],
@@ -91,7 +92,7 @@ describe('a sidecar', { skip: needsLinux('/proc'), concurrency: 2 }, () => {
       assert.equal((await runCli(['elect', 'wrong', 'me', ...args])).code, 64, args.join(' '))
   })
 
-  soakTest('kills --on-elected with its descendants at a loss, and then runs --on-lost', async () => {
+  it('kills --on-elected with its descendants at a loss, and then runs --on-lost', async () => {
     const hooks = [
       '--on-elected',
       `timeout 100 sh -c 'echo $$; exec sleep 100'; :`,

@@ -4,9 +4,10 @@ import { Candidacy, type CandidacyEvent, type CandidacyRules } from '../../../sr
 
 const COMMAND = { hasCommand: true }
 const CHECK = { checkFailures: 2 }
-const ONE_TERM = { isForever: false }
+const ONE_TERM = { isForever: false, repeatsDemotion: false }
 const LEADS = 'start: campaign; elected: onElected; ok: 200'
 const RUNS = 'start: campaign; elected: onElected; ok: startJob, 200'
+const OWES = `${LEADS}; lost: onLost lost, 503; failed: repeatAfter 1000, release 5000, campaign`
 const FAILS = 'elected: onElected; ok: startJob, 200; job 1: onLost exited, 503; ok: release 0'
 
 /** Each step of a story has an event, and after the colon its effects and each change of /leader. The lock delay is 5 s. */
@@ -31,7 +32,7 @@ const STORIES: Record<string, [story: string, rules?: Partial<CandidacyRules>]> 
     `${LEADS}; requested: onLost requested, 503; ok: release 0, pause 1000; SIGTERM: exit 0`,
   ],
   'cleans up before it stands, also if that fails': [
-    'start: onLost start; failed: campaign',
+    'start: onLost start; failed: repeatAfter 1000, campaign; repeatDue: onLost start; ok; repeatDue',
     { cleansAtStart: true },
   ],
   'finishes cleaning up before it exits': [
@@ -43,7 +44,28 @@ const STORIES: Record<string, [story: string, rules?: Partial<CandidacyRules>]> 
     COMMAND,
   ],
   'applies the lock delay if --on-lost fails, and stands only after it': [
-    `${LEADS}; requested: onLost requested, 503; failed: release 5000, pause 6000`,
+    `${LEADS}; requested: onLost requested, 503; failed: repeatAfter 1000, release 5000, pause 6000`,
+  ],
+  'repeats a failed --on-lost at growing pauses, until it succeeds': [
+    `${OWES}; ${[2, 4, 8, 16, 30, 30].map((s) => `repeatDue: onLost lost; failed: repeatAfter ${s}000`).join('; ')}; repeatDue: onLost lost; ok; SIGTERM: withdraw, exit 0`,
+  ],
+  'repeats it when the check passes again, also if that happens during a run': [
+    'start: onLost start; sick; failed: repeatAfter 1000; healthy: onLost start, campaign; sick; healthy; failed: onLost start; failed: repeatAfter 4000; healthy',
+    { ...CHECK, cleansAtStart: true },
+  ],
+  'repeats it once more at a stop': [
+    `${OWES}; repeatDue: onLost lost; SIGTERM: withdraw; failed: onLost lost; SIGTERM; failed: exit 0`,
+  ],
+  'lets a repeat finish before a new term, and starts no other': [
+    `${OWES}; repeatDue: onLost lost; elected; failed: onElected; ok: 200; repeatDue`,
+  ],
+  'does not repeat it with --on-lost-once': [
+    `${LEADS}; lost: onLost lost, 503; failed: release 5000, campaign; repeatDue; SIGTERM: withdraw, exit 0`,
+    { repeatsDemotion: false },
+  ],
+  'ignores a reload while its command does not run, but not the end of its terminal': [
+    'start: campaign; SIGHUP; elected: onElected; SIGHUP; failed: onLost failed; SIGHUP; ok: release 0, pause 1000; SIGHUP; hungUp: exit 0',
+    COMMAND,
   ],
   'kills --on-elected at a loss, and then runs --on-lost': [
     'start: campaign; elected: onElected; lost: killHook; lost; failed: onLost lost; ok: release 5000, campaign',
@@ -113,7 +135,7 @@ function eventOf(text: string): CandidacyEvent {
 
 function play(story: string, rules: Partial<CandidacyRules> = {}): string {
   const defaults = { isForever: true, hasCommand: false, checkFailures: undefined, cleansAtStart: false }
-  const candidacy = new Candidacy({ ...defaults, lockDelayMs: 5_000, ...rules })
+  const candidacy = new Candidacy({ ...defaults, repeatsDemotion: true, lockDelayMs: 5_000, ...rules })
   let nowMs = 0
   const steps = story.split('; ').map((step) => {
     const [event = ''] = step.split(':')
