@@ -119,18 +119,28 @@ export function quietOption(): Option {
   return new Option('--quiet', 'do not say why a wait takes longer than the TTL')
 }
 
-export function ttlOption(): Option {
+/** Every command that runs a job has these. */
+export function addJobOptions(command: Command): Command {
+  return command
+    .addOption(ttlOption())
+    .addOption(labelOption())
+    .addOption(leaveRunningOption())
+    .addOption(killAfterOption())
+    .addOption(signalAllOption())
+}
+
+function ttlOption(): Option {
   const description = 'if this machine fails, the lock is free after this time'
   return new Option('--ttl <duration>', description)
     .argParser(duration(TTL_MS_MIN, LIMITS.ttlMsMax))
     .default(10_000, '10s')
 }
 
-export function leaveRunningOption(): Option {
+function leaveRunningOption(): Option {
   return new Option('--leave-running', 'when the command ends by itself, let its background processes go on')
 }
 
-export function killAfterOption(): Option {
+function killAfterOption(): Option {
   const description = 'kill the command and its workers this long after a signal to stop (default: no limit)'
   return new Option('--kill-after <duration>', description).argParser(duration(1, LIMITS.waitMsMax))
 }
@@ -153,14 +163,14 @@ export function lockDelayOption(): Option {
     .default(0, '0s')
 }
 
-export function signalAllOption(): Option {
+function signalAllOption(): Option {
   return new Option(
     '--signal-all',
     'send the first signal to stop to every process of the job, not only to its group',
   )
 }
 
-export function labelOption(): Option {
+function labelOption(): Option {
   return new Option('--label <text>', 'shown by "lockkeeper locks" (default: the command)').argParser(
     validLabel,
   )

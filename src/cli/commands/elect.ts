@@ -1,17 +1,13 @@
 import type { Command } from 'commander'
 import { runAndRelease } from '../jobs/held-command.js'
 import {
+  addJobOptions,
   addressesOf,
   connectOption,
-  killAfterOption,
-  labelOption,
-  leaveRunningOption,
   lockDelayOption,
   maxHoldOption,
   priorityOption,
   quietOption,
-  signalAllOption,
-  ttlOption,
   waitOption,
 } from '../options.js'
 import { validData, validName } from '../parsers.js'
@@ -59,11 +55,7 @@ export function addElect(program: Command): void {
     .addOption(priorityOption())
     .addOption(lockDelayOption())
     .addOption(maxHoldOption())
-    .addOption(ttlOption())
-    .addOption(labelOption())
-    .addOption(leaveRunningOption())
-    .addOption(killAfterOption())
-    .addOption(signalAllOption())
+  addJobOptions(elect)
   addSidecarOptions(elect)
   elect.addOption(connectOption()).addHelpText('after', HELP).action(electAndRun)
 }

@@ -1,15 +1,6 @@
 import type { Command } from 'commander'
 import { runAndRelease } from '../jobs/held-command.js'
-import {
-  addressesOf,
-  connectOption,
-  type HoldFlags,
-  killAfterOption,
-  labelOption,
-  leaveRunningOption,
-  signalAllOption,
-  ttlOption,
-} from '../options.js'
+import { addJobOptions, addressesOf, connectOption, type HoldFlags } from '../options.js'
 import { validData, validName } from '../parsers.js'
 import { formatCount } from '../printing/count.js'
 import { exitCodesOfRunning } from '../printing/help.js'
@@ -30,7 +21,7 @@ interface JoinFlags extends HoldFlags {
 }
 
 export function addGroupJoin(parent: Command): void {
-  parent
+  const join = parent
     .command('join')
     .summary('join while a command runs')
     .description(
@@ -40,11 +31,7 @@ export function addGroupJoin(parent: Command): void {
     .argument('<name>', 'name of the group', validName)
     .argument('[command...]', 'command to run, with its arguments')
     .option('--data <text>', 'what others see of this member', validData)
-    .addOption(ttlOption())
-    .addOption(labelOption())
-    .addOption(leaveRunningOption())
-    .addOption(killAfterOption())
-    .addOption(signalAllOption())
+  addJobOptions(join)
     .addOption(connectOption())
     .addHelpText('after', HELP)
     .action(async (name: string, command: string[], options: JoinFlags, self: Command) => {

@@ -9,18 +9,14 @@ import { hookTimeoutOption, shellLine } from '../jobs/hook-options.js'
 import { heldTogether, type JobLocks } from '../jobs/job-locks.js'
 import { demotionKey, EarlierDemotions } from '../jobs/late-demotion.js'
 import {
+  addJobOptions,
   addressesOf,
   connectOption,
   type HoldFlags,
-  killAfterOption,
-  labelOption,
-  leaveRunningOption,
   lockDelayOption,
   maxHoldOption,
   priorityOption,
   quietOption,
-  signalAllOption,
-  ttlOption,
   waitOption,
 } from '../options.js'
 import { duration, repeated, validName, wholeNumber } from '../parsers.js'
@@ -95,7 +91,7 @@ interface LockFlags extends HoldFlags {
 }
 
 export function addLock(program: Command): void {
-  program
+  const lock = program
     .command('lock')
     .summary('run a command while holding a lock')
     .description('Acquires a lock, runs a command, and releases the lock when the command exits.')
@@ -140,14 +136,7 @@ export function addLock(program: Command): void {
     .option('--on-lost <line>', 'shell line to run if the lock is lost while it is held', shellLine)
     .addOption(hookTimeoutOption())
     .addOption(maxHoldOption())
-    .addOption(ttlOption())
-    .addOption(labelOption())
-    .addOption(leaveRunningOption())
-    .addOption(killAfterOption())
-    .addOption(signalAllOption())
-    .addOption(connectOption())
-    .addHelpText('after', HELP)
-    .action(lockAndRun)
+  addJobOptions(lock).addOption(connectOption()).addHelpText('after', HELP).action(lockAndRun)
 }
 
 async function lockAndRun(name: string, command: string[], options: LockFlags, self: Command): Promise<void> {

@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto'
 import { type Command, Option } from 'commander'
 import { type Held, LockLostError, NoResultError, NotDoneError, RefusedError } from '../../client/index.js'
 import { toJson } from '../../client/primitives/once/stored-result.js'
+import { untilAborted } from '../../client/time/pause.js'
 import { LIMITS } from '../../machine/commands/limits.js'
 import { CliError, EXIT } from '../exit-codes.js'
 import { releaseAfterLoss, runWhileHeld } from '../jobs/held-command.js'
@@ -10,16 +11,12 @@ import { JobLimit } from '../jobs/job-limit.js'
 import { OutputCopy } from '../jobs/output.js'
 import { isLoss } from '../jobs/state.js'
 import {
+  addJobOptions,
   addressesOf,
   connectOption,
   type HoldFlags,
-  killAfterOption,
-  labelOption,
-  leaveRunningOption,
   maxHoldOption,
   quietOption,
-  signalAllOption,
-  ttlOption,
   waitOption,
 } from '../options.js'
 import { duration, validLabel, validName, wholeNumber } from '../parsers.js'
@@ -27,7 +24,7 @@ import { exitCodesOfRunning } from '../printing/help.js'
 import { printError } from '../printing/print.js'
 import { acquire } from '../running/acquire.js'
 import { type CliSession, withSession } from '../running/session.js'
-import { aborted, InterruptedError } from '../running/signals.js'
+import { InterruptedError } from '../running/signals.js'
 
 const DAY_MS = 24 * 60 * 60 * 1000
 /** Of the output as JSON; the rest of what the cluster stores of a result is for what surrounds it. */
@@ -68,7 +65,7 @@ interface OnceFlags extends HoldFlags {
 }
 
 export function addOnce(program: Command): void {
-  program
+  const once = program
     .command('once')
     .summary('run a command unless it has succeeded before')
     .description(
@@ -100,11 +97,7 @@ export function addOnce(program: Command): void {
     .addOption(waitOption())
     .addOption(quietOption())
     .addOption(maxHoldOption())
-    .addOption(ttlOption())
-    .addOption(labelOption())
-    .addOption(leaveRunningOption())
-    .addOption(killAfterOption())
-    .addOption(signalAllOption())
+  addJobOptions(once)
     .addOption(connectOption())
     .addHelpText('after', HELP)
     .action(async (key: string, command: string[], options: OnceFlags, self: Command) => {
@@ -178,7 +171,7 @@ async function runOnce(
     const running = acquire(session, [key], (waiting) =>
       session.keeper.once(key, work, { ...waiting, ttl: keep, fingerprint, label, atMostOnce, strict }),
     )
-    await Promise.race([running, aborted(abandoned.signal)])
+    await Promise.race([running, untilAborted(abandoned.signal)])
     abandoned.signal.throwIfAborted()
     const result = await running
     if (!hasRun) process.stdout.write(outputOf(result))

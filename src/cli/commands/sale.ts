@@ -1,10 +1,11 @@
 import { type Command, Option } from 'commander'
+import { untilAborted } from '../../client/time/pause.js'
 import type { LocalCluster } from '../local-cluster/local-cluster.js'
 import { duration, wholeNumber } from '../parsers.js'
 import { exitCodes } from '../printing/help.js'
 import { print } from '../printing/print.js'
 import { conclusionOf, saleText } from '../printing/sale.js'
-import { aborted, onEndSignal } from '../running/signals.js'
+import { onEndSignal } from '../running/signals.js'
 import type { SaleOptions } from '../sale/sale.js'
 import { SALE_LIMITS } from '../sale/sale-limits.js'
 
@@ -82,5 +83,5 @@ async function showPage(cluster: LocalCluster, options: SaleOptions, signal: Abo
   const { SalePage } = await import('../sale/sale-page.js')
   await using page = new SalePage(cluster, options)
   print(`Open ${await page.open()} in a browser. Ctrl-C ends it.`)
-  await aborted(signal)
+  await untilAborted(signal)
 }

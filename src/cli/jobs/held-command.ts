@@ -1,13 +1,14 @@
 import { setTimeout } from 'node:timers/promises'
 import { quote } from '../../client/errors.js'
 import { LockkeeperError, LockLostError } from '../../client/index.js'
+import { untilAborted } from '../../client/time/pause.js'
 import { messageOf } from '../errors.js'
 import { CliError, EXIT } from '../exit-codes.js'
 import { SHELL_HINT } from '../job-options.js'
 import { formatDuration } from '../printing/durations.js'
 import { printError } from '../printing/print.js'
 import type { CliSession } from '../running/session.js'
-import { aborted, onTerminalStop } from '../running/signals.js'
+import { onTerminalStop } from '../running/signals.js'
 import type { Demotion } from './demotion.js'
 import { environmentOfJob } from './environment.js'
 import { JobLimit } from './job-limit.js'
@@ -141,8 +142,8 @@ async function holdUntilSignal(
 ): Promise<Pick<JobEnding, 'code' | 'how'>> {
   printReleaseRequests(held)
   const how = await Promise.race([
-    aborted(held.signal).then(() => 'lost' as const),
-    aborted(limit.signal).then(() => 'overdue' as const),
+    untilAborted(held.signal).then(() => 'lost' as const),
+    untilAborted(limit.signal).then(() => 'overdue' as const),
     new Promise<'stopped'>((resolve) => signals.to(() => resolve('stopped'))),
   ])
   if (how === 'stopped') return { how, code: 0 }

@@ -1,7 +1,8 @@
 import { setTimeout } from 'node:timers/promises'
+import { untilAborted } from '../../client/time/pause.js'
 import { hostMs, systemClock, type Timer } from '../../platform/clock.js'
 import { EXIT } from '../exit-codes.js'
-import { aborted, InterruptedError, type SignalForwarder } from '../running/signals.js'
+import { InterruptedError, type SignalForwarder } from '../running/signals.js'
 import { environmentOfJob } from './environment.js'
 import type { JobLimit } from './job-limit.js'
 import type { JobLocks } from './job-locks.js'
@@ -78,7 +79,8 @@ export async function runJob(
     supervisor.notify({ type: 'started', leader })
     forward = (signal) => supervisor.notify({ type: 'signal', signal })
     for (const signal of early) forward(signal)
-    if (dismissal !== undefined) void aborted(dismissal).then(() => supervisor.notify({ type: 'dismissed' }))
+    if (dismissal !== undefined)
+      void untilAborted(dismissal).then(() => supervisor.notify({ type: 'dismissed' }))
     void exited.then((exit) => {
       if (held.remainingMs === 0) supervisor.notify({ type: 'lost' })
       supervisor.notify({ type: 'exited', ...exit })

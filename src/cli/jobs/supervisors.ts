@@ -1,5 +1,5 @@
+import { untilAborted } from '../../client/time/pause.js'
 import { CliError, EXIT } from '../exit-codes.js'
-import { aborted } from '../running/signals.js'
 import { newMark } from './job-processes.js'
 import { graceMs } from './margin.js'
 import { processStat } from './process-table.js'
@@ -45,7 +45,7 @@ export class Supervisors implements Disposable {
   /** Resolves with the owner of the next job. Rejects with a `NoSupervisorError`, or with the reason of `signal`. */
   async take(signal: AbortSignal): Promise<JobSupervisor> {
     const process = this.prepare()
-    await Promise.race([process.settled, aborted(signal)])
+    await Promise.race([process.settled, untilAborted(signal)])
     signal.throwIfAborted()
     if (process.failure !== undefined) throw new NoSupervisorError(process.failure)
     const { ttl, leaveRunning = false, killAfter, signalAll = false } = this.#flags

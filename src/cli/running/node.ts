@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
+import { untilAborted } from '../../client/time/pause.js'
 import { isIdentityLost, mustJoin, rejoin, repair, watchFencedOff } from '../../cluster/recovery/index.js'
 import type { NodeConfig } from '../../platform/config/config.js'
 import { nodeStderr, nodeStdout } from '../../platform/log/log-output.js'
@@ -10,7 +11,7 @@ import { type RunningNode, startNode } from '../../server/start-node.js'
 import { exitCodeOf, messageOf } from '../errors.js'
 import { CliError, EXIT, exitCodeOfSignal } from '../exit-codes.js'
 import { warnOfLoopbackNames } from './loopback-names.js'
-import { aborted, onEndSignal } from './signals.js'
+import { onEndSignal } from './signals.js'
 import { reportToSystemd } from './systemd.js'
 import { writesToTerminal } from './terminal.js'
 
@@ -79,7 +80,7 @@ async function repairUntil(
   const repaired = repair(config, loss, logger, stop).catch((error: unknown) => {
     if (!stop.aborted) throw error
   })
-  await Promise.race([repaired, aborted(stop)])
+  await Promise.race([repaired, untilAborted(stop)])
   // Until it has ended, there are temporary files of it.
   if (stop.aborted) await Promise.race([repaired, sleep(CLOSE_MS, undefined, { ref: false })])
 }
@@ -104,7 +105,7 @@ async function runUntil(
     const redisLine = config.redis === undefined ? '' : `lockkeeper: Redis clients at ${config.redis}\n`
     nodeStdout.write(`${readyLine(config, node.clientAddress)}\n${redisLine}`)
     onReady()
-    const stopped = aborted(stop)
+    const stopped = untilAborted(stop)
     const ends = [stopped, fatal, watchFencedOff(config, node, logger, over.signal).then(() => stopped)]
     if (incarnationOf(node.member) > 0)
       ends.push(rejoin(config, node, logger, over.signal).then(() => stopped))

@@ -33,14 +33,6 @@ export function onTerminalStop(handle: () => void): () => void {
   }
 }
 
-/** Resolves when `signal` is aborted. */
-export function aborted(signal: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    if (signal.aborted) resolve()
-    else signal.addEventListener('abort', () => resolve(), { once: true })
-  })
-}
-
 /** A signal has ended the wait for `target`, before the command was started. */
 export class InterruptedError extends CliError {
   constructor(signal: EndSignal, target: string) {

@@ -1,5 +1,6 @@
 import type { Leadership } from '../../client/index.js'
 import { processClock } from '../../client/system.js'
+import { untilAborted } from '../../client/time/pause.js'
 import { systemClock, type Timer } from '../../platform/clock.js'
 import type { Listener } from '../../platform/net/listener.js'
 import { reportError } from '../errors.js'
@@ -14,7 +15,7 @@ import { detachOutput, flushMessages, printInBackground } from '../jobs/messages
 import { NoSupervisorError, Supervisors } from '../jobs/supervisors.js'
 import { formatDuration } from '../printing/durations.js'
 import { printEscaped } from '../printing/print.js'
-import { aborted, type EndSignal, InterruptedError, onEndSignal } from '../running/signals.js'
+import { type EndSignal, InterruptedError, onEndSignal } from '../running/signals.js'
 import { hasLostTerminal } from '../running/terminal.js'
 import { Campaigner, type ElectRequest } from './campaigner.js'
 import { Candidacy, type CandidacyEffect, type CandidacyEvent, type TermEnd } from './candidacy.js'
@@ -99,7 +100,7 @@ class Sidecar {
       keepChecking({ check, env: this.#environment(), intervalMs, timeoutMs, signal }, (result) =>
         this.#onChecked(result),
       )
-    await aborted(signal)
+    await untilAborted(signal)
     if (this.#candidacy.hasFailedDemotion)
       printInBackground('exiting although --on-lost has not succeeded, so check this host')
     // A shell line must have been killed before the exit.
@@ -225,8 +226,8 @@ class Sidecar {
     const limit = new JobLimit(maxHold)
     const term = { leadership, limit, hookKiller: new AbortController(), dismissal: new AbortController() }
     this.#term = term
-    void aborted(leadership.signal).then(() => this.#lose(term, 'lost'))
-    void aborted(limit.signal).then(() => this.#lose(term, 'overdue'))
+    void untilAborted(leadership.signal).then(() => this.#lose(term, 'lost'))
+    void untilAborted(limit.signal).then(() => this.#lose(term, 'overdue'))
     leadership.onReleaseRequested(() => {
       if (resignOnRequest && this.#term === term) this.#handle({ type: 'requested' })
     })
