@@ -1,7 +1,6 @@
 package lockkeeper
 
 import (
-	"errors"
 	"fmt"
 	"log/slog"
 	"math"
@@ -24,10 +23,11 @@ type hold struct {
 	unanswered int
 	// overrun is the cause of the loss once a limit has passed. From then on, owed counts the releases that are
 	// yet to be sent, and freed is closed when all are answered.
-	overrun    error
-	owed       int
-	freed      chan struct{}
-	wasRefused bool
+	overrun error
+	owed    int
+	freed   chan struct{}
+	// keptUntil is set if the cluster has refused the cooldown. The claim itself keeps others out until then.
+	keptUntil time.Duration
 }
 
 // ReportProgress restarts the timer of [MaxHold], so that work keeps its lock for as long as it makes progress.
@@ -116,9 +116,12 @@ func (h *hold) await(r *request) {
 // starts a cooldown, so these wait for each request that has none and could be performed after them.
 func (s *session) advance(h *hold) {
 	switch {
-	case h.unanswered > 0:
+	case h.unanswered > 0 || now() < h.keptUntil:
 	case h.owed > 0:
-		cooldown := milliseconds(min(s.lease.margin()+h.lockDelay, keptMax))
+		cooldown := milliseconds(s.cooldownOf(h))
+		if h.keptUntil != 0 {
+			cooldown = 0
+		}
 		for ; h.owed > 0; h.owed-- {
 			h.await(s.submit(releaseOf(&wire.ReleaseRequest{Token: h.token, CooldownMs: cooldown})))
 		}
@@ -131,17 +134,17 @@ func (s *session) advance(h *hold) {
 	}
 }
 
-// answered counts the reply to a request of the hold. If the cluster has no room for a cooldown, the claim is still
-// held, and the next tick releases it again.
+func (s *session) cooldownOf(h *hold) time.Duration {
+	return min(s.lease.margin()+h.lockDelay, keptMax)
+}
+
+// answered counts the reply to a request of the hold. After a refused cooldown, the release is still owed.
 func (s *session) answered(h *hold, r *request, refusal error) {
 	h.unanswered--
-	if h.overrun == nil || r.message.GetRelease().GetCooldownMs() == 0 || !errors.Is(refusal, ErrLimit) {
-		s.advance(h)
-		return
+	isStillHeld := refusal != nil && codeOf(refusal) != "NOT_HELD"
+	if isStillHeld && h.overrun != nil && r.message.GetRelease().GetCooldownMs() > 0 {
+		h.owed++
+		h.keptUntil = now() + s.cooldownOf(h)
 	}
-	h.owed++
-	if !h.wasRefused {
-		h.wasRefused = true
-		s.keeper.reports.add(slog.LevelWarn, fmt.Sprintf("%s stays taken until the cluster accepts its release: %v", quoted(h.names), refusal))
-	}
+	s.advance(h)
 }

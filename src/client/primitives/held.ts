@@ -347,11 +347,19 @@ export class HeldClaim implements Held {
 
   /** For the session: the handle is held from now on. */
   startLimit(): void {
-    const { maxHoldMs, owner } = this.request
+    const { maxHoldMs } = this.request
     if (maxHoldMs === undefined) return
-    this.#limit = new MaxHoldTimer(this.session.clock, maxHoldMs, () => {
-      if (this.#end === undefined && !this.isReleasing) this.session.endOverdue(this, owner, maxHoldMs)
-    })
+    this.#limit = new MaxHoldTimer(this.session.clock, maxHoldMs, () => this.endOverdue(maxHoldMs))
+  }
+
+  get hasLimit(): boolean {
+    return this.#limit !== undefined
+  }
+
+  /** Its own maximum hold has passed, or that of the claim to which it belongs. */
+  endOverdue(maxHoldMs: number): void {
+    if (this.#end === undefined && !this.isReleasing)
+      this.session.endOverdue(this, this.request.owner, maxHoldMs)
   }
 
   checkLimit(): void {

@@ -1,7 +1,9 @@
 import type { Clock } from '../../platform/clock.js'
 import type { Operation } from '../../protocol/operations.js'
 import type { LockkeeperError } from '../errors.js'
+import { releaseWithCooldown } from '../primitives/cooldown.js'
 import { pause } from '../time/pause.js'
+import { isClaimGone } from './refusals.js'
 import { releaseOf, type SessionRequests } from './requests.js'
 
 /**
@@ -23,7 +25,7 @@ export class OverdueClaims {
 
   /** Resolves when all are freed, or the session is over. Is undefined if there are none. */
   get freed(): Promise<unknown> | undefined {
-    return this.#freeing.size === 0 ? undefined : Promise.all(this.#freeing)
+    return this.#freeing.size === 0 ? undefined : Promise.allSettled(this.#freeing)
   }
 
   /** True while the cluster may count a hold of which this client has no handle. */
@@ -36,8 +38,8 @@ export class OverdueClaims {
     return this.#keptCount > 0
   }
 
-  /** Releases one hold of the claim. */
-  free(token: number, owner: string, names: readonly string[], cooldownMs: number): void {
+  /** Returns a function that releases one hold of the claim. */
+  releaser(token: number, owner: string, names: readonly string[], cooldownMs: number): () => void {
     const changesHoldCount = ({ $case, value }: Operation): boolean =>
       $case === 'release'
         ? value.token === token && value.cooldownMs < cooldownMs
@@ -45,13 +47,22 @@ export class OverdueClaims {
           value.reentrant &&
           value.owner === owner &&
           value.names.every((name) => names.includes(name))
-    const after = owner === '' ? undefined : this.#requests.answered(changesHoldCount)
-    if (after !== undefined) this.#heldBackCount++
-    void after?.then(() => this.#heldBackCount--)
-    const freeing: Promise<unknown> = this.#free(token, cooldownMs, after).then(() =>
-      this.#freeing.delete(freeing),
-    )
-    this.#freeing.add(freeing)
+    // The holds share one wait, so that an owner who keeps entering the claim does not prolong it.
+    let kept: Promise<void> | undefined
+    this.#ending ??= new AbortController()
+    return () => {
+      const after = owner === '' ? undefined : this.#requests.answered(changesHoldCount)
+      if (after !== undefined) this.#heldBackCount++
+      void after?.then(() => this.#heldBackCount--)
+      const freeing = releaseWithCooldown(
+        cooldownMs,
+        (ms) => this.#release(token, ms, after),
+        () => (kept ??= this.#keep(cooldownMs)),
+      )
+      const forget = (): boolean => this.#freeing.delete(freeing)
+      this.#freeing.add(freeing)
+      freeing.then(forget, forget)
+    }
   }
 
   /** The session is over. */
@@ -59,24 +70,17 @@ export class OverdueClaims {
     this.#ending?.abort()
   }
 
-  async #free(token: number, cooldownMs: number, after: Promise<unknown> | undefined): Promise<void> {
-    this.#ending ??= new AbortController()
-    const { signal } = this.#ending
-    if ((await this.#release(token, cooldownMs, after))?.code !== 'LIMIT') return
-    // The cluster has no room for a cooldown, so the claim itself keeps others out for that long.
+  async #keep(cooldownMs: number): Promise<void> {
     this.#keptCount++
-    await pause(this.#clock, cooldownMs, signal)
+    await pause(this.#clock, cooldownMs, this.#ending?.signal)
     this.#keptCount--
-    if (!signal.aborted) await this.#release(token, 0)
   }
 
-  #release(
-    token: number,
-    cooldownMs: number,
-    after?: Promise<unknown>,
-  ): Promise<LockkeeperError | undefined> {
-    return new Promise((resolve) => {
-      const handlers = { onResult: () => resolve(undefined), onFailed: resolve }
+  #release(token: number, cooldownMs: number, after: Promise<unknown> | undefined): Promise<void> {
+    return new Promise((resolve, reject) => {
+      if (this.#ending?.signal.aborted) return resolve()
+      const onFailed = (error: LockkeeperError): void => (isClaimGone(error) ? resolve() : reject(error))
+      const handlers = { onResult: () => resolve(), onFailed }
       this.#requests.submit(releaseOf(token, { cooldownMs }), handlers, undefined, undefined, after)
     })
   }

@@ -21,3 +21,8 @@ export function isSessionOver({ code }: RefusedError): boolean {
 export function isTransient({ code }: RefusedError): boolean {
   return code === 'NO_LEADER' || code === 'STOPPING' || code === 'BUSY'
 }
+
+/** True if this error of a release means that the session does not hold the claim any more. */
+export function isClaimGone({ code }: { readonly code: string }): boolean {
+  return code === 'NOT_HELD' || code === 'SESSION_LOST' || code === 'CLOSED'
+}

@@ -7,10 +7,8 @@ import type { Handles } from './handles.js'
 import { assertFits } from './outbox.js'
 import { OverdueClaims } from './overdue-claims.js'
 import { QueuedReleases } from './queued-releases.js'
+import { isClaimGone } from './refusals.js'
 import { type ReleaseEffects, releaseOf, type SessionRequests } from './requests.js'
-
-/** Errors of a release which mean that this session does not hold the claim any more. */
-const GONE: ReadonlySet<string> = new Set(['NOT_HELD', 'SESSION_LOST', 'CLOSED'])
 
 /** The three ways in which an open session gives up a claim: its program waits for that, has gone on, or has held it for too long. */
 export class SessionReleases {
@@ -37,7 +35,7 @@ export class SessionReleases {
         resolve(outcome)
       }
       const onFailed = (error: LockkeeperError): void => {
-        if (GONE.has(error.code)) over('lost')
+        if (isClaimGone(error)) over('lost')
         else reject(error)
       }
       const operation = releaseOf(held.token, effects)
@@ -68,12 +66,13 @@ export class SessionReleases {
   /** See `HandleSession.endOverdue`. The cooldown begins after the handles are lost, so their work has the margin to stop (P6). */
   endOverdue(held: HeldClaim, owner: string, maxHoldMs: number, marginMs: number): void {
     const cooldownMs = Math.min(Math.ceil(marginMs) + held.entry.lockDelayMs, KEPT_MS_MAX)
-    this.#session.keeper.report(
-      troubleReport('maxHold', held.names, LockLostError.overdue(held, maxHoldMs).message),
-    )
+    if (held.hasLimit)
+      this.#session.keeper.report(
+        troubleReport('maxHold', held.names, LockLostError.overdue(held, maxHoldMs).message),
+      )
     this.#handles.lose(held, {
       errorOf: (each) => LockLostError.overdue(each, maxHoldMs),
-      free: () => this.overdue.free(held.token, owner, held.names, cooldownMs),
+      free: this.overdue.releaser(held.token, owner, held.names, cooldownMs),
     })
   }
 }

@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import itertools
 import math
-from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
 from . import _wire_pb2 as wire
@@ -13,7 +12,7 @@ from ._background import call_soon
 from ._errors import LockkeeperError, MaxHoldError
 from ._input import KEPT_MAX
 from ._lease import now
-from ._reports import Cadence, duration, quoted, report
+from ._reports import duration, quoted, report
 from ._requests import Request
 from ._waiting import backoff, spawn
 
@@ -86,7 +85,7 @@ class Claims:
         return claim.hold
 
     def remove(self, claim: Claim) -> bool:
-        """Returns False if the claim needs no release, or no longer."""
+        """Returns True if the caller must release the claim, and False if it was released or lost before."""
         hold = claim.hold
         if hold is None:
             return self._plain.pop(claim.token, None) is not None
@@ -150,25 +149,20 @@ class Claims:
                     loss = MaxHoldError(f"{quoted(*hold.names)} is no longer held: {hold.overrun}")
                     session.requests.withdraw(request, loss)
             await asyncio.sleep(backoff(next(rounds)))
-        with suppress(LockkeeperError):  # The claim is no longer held, or the session is over.
-            await self._release(hold)
-            while hold.owner:  # It may be held several times.
-                await self._release(hold)
+        cooldown_ms = min(math.ceil(session.lease.margin * 1000) + hold.lock_delay_ms, KEPT_MAX * 1000)
+        if not await self._release(hold, cooldown_ms):
+            await asyncio.sleep(cooldown_ms / 1000)  # The claim itself keeps others out in place of the cooldown.
+            await self._release(hold, 0)
         del self.freeing[hold]
         session.close_if_drained()
 
-    async def _release(self, hold: Hold) -> None:
-        """Keeps trying while the cluster has no room for a cooldown."""
-        session = self._session
-        cooldown_ms = min(math.ceil(session.lease.margin * 1000) + hold.lock_delay_ms, KEPT_MAX * 1000)
-        release, cadence = wire.ReleaseRequest(token=hold.token, cooldown_ms=cooldown_ms), Cadence(session.settings.ttl)
-        for failures in itertools.count():
-            try:
-                await session.requests.submit(wire.NumberedRequest(release=release)).reply()
-                return
-            except LockkeeperError as error:
-                if error.code != "LIMIT" or session.is_over():
-                    raise
-                if cadence.is_due():
-                    report(f"{quoted(*hold.names)} stays taken until the cluster accepts its release: {error}")
-            await asyncio.sleep(backoff(failures))
+    async def _release(self, hold: Hold, cooldown_ms: int) -> bool:
+        """Returns False if the cluster has refused, so that the claim is still held."""
+        release = wire.ReleaseRequest(token=hold.token, cooldown_ms=cooldown_ms)
+        try:
+            while True:
+                await self._session.requests.submit(wire.NumberedRequest(release=release)).reply()
+                if not hold.owner:  # Only an owner can hold it several times.
+                    return True
+        except LockkeeperError as error:
+            return error.code == "NOT_HELD" or self._session.is_over()

@@ -57,10 +57,10 @@ export class OnceTurn {
         if (waiting.signal?.aborted) throw abortErrorOf(waiting.signal)
         // The work may hang for ever, and the mark must not wait for it.
         if (first.maxHoldMs !== undefined)
-          held.signal.addEventListener(
-            'abort',
-            () => held.signal.reason.maxHoldMs !== undefined && this.#leaveMark(),
-          )
+          held.signal.addEventListener('abort', () => {
+            const { maxHoldMs } = held.signal.reason
+            if (maxHoldMs !== undefined) this.#running?.endOverdue(maxHoldMs)
+          })
         return held
       }
     } catch (error) {

@@ -8,6 +8,7 @@ import { pause, untilAborted } from '../../time/pause.js'
 import { type CurrentLock, runInLockContext, toCurrentLock } from '../../work/lock-context.js'
 import { mayHaveTakenEffect, outcomeOf, thrownByWork, withOutcome } from '../../work/outcome.js'
 import { heldOf } from '../acquire.js'
+import { releaseWithCooldown } from '../cooldown.js'
 import { HeldClaim } from '../held.js'
 import { isAbort } from '../repeat.js'
 
@@ -95,12 +96,11 @@ export class ScheduledJob {
 
   /** Resolves with false if the lock was lost. */
   async release(held: HeldClaim, cooldownMs: number): Promise<boolean> {
-    const outcome = await held.release({ cooldownMs }).catch(async (error: unknown) => {
-      // Without a cooldown, the name is held until the period is over, so that nobody runs earlier.
-      this.settings.report(error)
-      await pause(this.context.clock, cooldownMs, this.settings.over)
-      return await held.release()
-    })
+    const keep = (refusal: unknown): Promise<void> => {
+      this.settings.report(refusal)
+      return pause(this.context.clock, cooldownMs, this.settings.over)
+    }
+    const outcome = await releaseWithCooldown(cooldownMs, (ms) => held.release({ cooldownMs: ms }), keep)
     return outcome === 'released'
   }
 
