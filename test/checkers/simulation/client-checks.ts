@@ -21,12 +21,14 @@ interface ShownName {
 
 /** Compares what clients were sent, and what they assume, with the log at that moment: P5, P6, P8, P9. */
 export class ClientChecks {
-  readonly counts = { renewedInBatch: 0 }
+  readonly counts = { renewedInBatch: 0, overdue: 0 }
   readonly #world: SimulatedWorld
   readonly #log: LogModel
   readonly #history: History
   /** Handles that have not reported their end. */
   readonly #handles = new Set<Handle>()
+  /** The true time until which each name must stay ungranted, because its holder has reached a maximum hold. */
+  readonly #delayedUntilMs = new Map<string, number>()
   readonly #hellos = new WeakMap<object, number>()
   readonly #renewals = new WeakMap<object, Map<number, number>>()
   readonly #sessionOf = new WeakMap<object, number>()
@@ -63,8 +65,25 @@ export class ClientChecks {
     for (const name of lock.names) this.#checkAlone(handle, name)
   }
 
+  /** This lock has a maximum hold, after which its work has the lock delay to end. */
+  limited(lock: Lock, lockDelayMs: number): void {
+    lock.signal.addEventListener('abort', () => {
+      if (lock.signal.reason.maxHoldMs === undefined) return
+      this.counts.overdue++
+      this.#delayedUntilMs.set(lock.name, this.#world.nowMs + lockDelayMs)
+    })
+  }
+
   /** The log has just granted this claim, on the first node that has applied the entry. */
   passedOn(claim: LoggedClaim): void {
+    for (const name of claim.names) {
+      const earlyMs = (this.#delayedUntilMs.get(name) ?? 0) - this.#world.nowMs
+      if (earlyMs > 0)
+        this.#history.broken('P6 the holder knows first: a maximum hold keeps its lock delay', {
+          earlyMs,
+          claim,
+        })
+    }
     for (const handle of this.#handles) {
       if (handle.lock.token === claim.token || !handle.owner.awake) continue
       for (const name of handle.lock.names) if (claim.names.includes(name)) this.#tooLate(handle, name, claim)

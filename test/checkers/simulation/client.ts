@@ -4,6 +4,8 @@ import type { Keeper } from '../../../src/client/keeper.js'
 import type { ConnectOptions } from '../../../src/client/options.js'
 import type { Connector, Ports } from '../../../src/client/ports.js'
 import type { Lock, LockOptions } from '../../../src/client/primitives/locks/lock.js'
+import { untilAborted } from '../../../src/client/time/pause.js'
+import { reportProgress } from '../../../src/client/work/lock-context.js'
 import { backgroundRenewerIn } from '../../../src/testing/simulated/background-renewer.js'
 import type { ClientNetwork } from '../../../src/testing/simulated/client-network.js'
 import type { Process } from '../../../src/testing/simulated/process.js'
@@ -222,7 +224,8 @@ export class Client {
     const long = random.chance(0.1)
     const hold = (): Promise<void> => this.#pause(long ? LONG_HOLD_MS : random.exponential(holdMs))
     const dice = random.next()
-    if (dice < 0.3) await this.#holdAndRelease(keeper, name, {}, hold)
+    if (dice < 0.06) await this.#hang(keeper, name)
+    else if (dice < 0.3) await this.#holdAndRelease(keeper, name, {}, hold)
     else if (dice < 0.42)
       await this.#holdAndRelease(keeper, name, { waitMs: random.exponential(holdMs * 2) }, hold)
     else if (dice < 0.52) await this.#holdAndRelease(keeper, name, { ifAvailable: true }, hold)
@@ -259,6 +262,25 @@ export class Client {
       this.#failed(label, error)
     }
     this.ended.push(label)
+  }
+
+  /** Makes some progress and then hangs, so that only the maximum hold frees the name. */
+  async #hang(keeper: Keeper, name: string): Promise<void> {
+    const { random, holdMs, checks } = this.#parts
+    const limits = {
+      maxHoldMs: 1 + Math.round(2 * holdMs * random.next()),
+      lockDelayMs: random.pick([0, 200]),
+    }
+    const lock = await this.#lock(keeper, name, limits)
+    if (lock === null) return
+    checks.limited(lock, limits.lockDelayMs)
+    while (lock.remainingMs > 0 && random.chance(0.5)) {
+      reportProgress(lock)
+      await this.#pause(random.exponential(limits.maxHoldMs / 2))
+    }
+    await untilAborted(lock.signal)
+    if (random.chance(0.5)) await this.#release(lock)
+    else this.ended.push(this.#labels.get(lock)!)
   }
 
   /** Two releases, neither awaited before the other. */

@@ -24,6 +24,7 @@ const WAYS_TO_COORDINATE = [
   'reentrant',
   'successor',
   'cooldown',
+  'overdue',
   'stolen',
   'noticed lost',
   'noticed releaseRequested',
