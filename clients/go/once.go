@@ -75,17 +75,19 @@ func Once[T any](ctx context.Context, k *Keeper, key string, options OnceOptions
 	value, err := work(working, t.lock)
 	hasReturned = true
 	t.lock.isWorking.Store(false)
+	loss := t.lock.Err()
 	if err != nil {
-		isInterrupted := working.Err() != nil || t.lock.Err() != nil || mayHaveLostReply(err)
-		return none, t.failWith(ctx, workFailure(ctx, err), isInterrupted)
+		isInterrupted := working.Err() != nil || loss != nil || mayHaveLostReply(err)
+		failed := t.failWith(ctx, workFailure(ctx, err), isInterrupted)
+		failed.Err = withMaxHold(failed.Err, loss)
+		return none, failed
 	}
 
-	loss := t.lock.Err()
 	data, err := encodeResult(value)
 	isStored := t.finish(ctx, data)
 	switch {
 	case err != nil:
-		return value, failure(Done, "the work for %q is done, but its result can't be stored: %w", key, err)
+		return value, failure(Done, "the work for %q is done, but its result can't be stored: %w", key, withMaxHold(err, loss))
 	case errors.Is(loss, ErrMaxHold):
 		return value, failure(Done, "the work for %q is done, but %w, so another caller may run it too", key, errors.Unwrap(loss))
 	case errors.Is(loss, ErrLost) || !isStored:
@@ -95,6 +97,14 @@ func Once[T any](ctx context.Context, k *Keeper, key string, options OnceOptions
 		return value, nil
 	}
 	return value, failure(Done, "the work for %q is done, but JSON can't be decoded into its result type", key)
+}
+
+// withMaxHold adds a passed limit to err, because work often returns only the error of its context.
+func withMaxHold(err, loss error) error {
+	if !errors.Is(loss, ErrMaxHold) || errors.Is(err, ErrMaxHold) {
+		return err
+	}
+	return fmt.Errorf("%w; %w", err, errors.Unwrap(loss))
 }
 
 // encodeResult returns a marker along with an error.

@@ -361,3 +361,28 @@ func TestALoggerThatPanicsOrBlocksStopsNothing(t *testing.T) {
 	f.until("the second line", func() bool { return len(logger.calls) == 2 })
 	f.expect(kept.Release(), nil)
 }
+
+func TestOnceMatchesErrMaxHoldHoweverItsWorkEnds(t *testing.T) {
+	for _, end := range []struct {
+		value   any
+		err     error
+		outcome Outcome
+	}{
+		{nil, context.Canceled, Unknown},
+		{nil, DidNothing(context.Canceled), NotDone},
+		{"charged", nil, Done},
+		{make(chan int), nil, Done},
+	} {
+		f := setUp(t, Config{})
+		options := OnceOptions{TTL: time.Hour, Strict: true, MaxHold: time.Hour, LockDelay: time.Millisecond}
+		_, err := Once(f.ctx, f.Keeper, f.name, options, func(ctx context.Context, l *Lock) (any, error) {
+			l.session.locked(func() { age(l) })
+			<-ctx.Done()
+			return end.value, end.err
+		})
+		f.expect(err, ErrMaxHold)
+		if OutcomeOf(err) != end.outcome || (end.err != nil && !errors.Is(err, end.err)) {
+			t.Errorf("got %v with the outcome %q, want %v", err, OutcomeOf(err), end)
+		}
+	}
+}

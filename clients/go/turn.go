@@ -111,7 +111,7 @@ func (t *turn) unmark() {
 }
 
 // failWith ends the turn of work that has returned err, and returns the error for its caller.
-func (t *turn) failWith(ctx context.Context, err error, isInterrupted bool) error {
+func (t *turn) failWith(ctx context.Context, err error, isInterrupted bool) *Error {
 	hasEffect := mayHaveTakenEffect(err)
 	if !hasEffect && declaresNothingDone(err) {
 		t.fail(ctx, false)
