@@ -11,6 +11,8 @@ import { LentLock } from './lent-lock.js'
 
 const CHECK_MS_MAX = 250
 const LONG_WAIT_MS = 3_000
+/** Has the options of each method whose ignored limit was reported. */
+const warned = new WeakSet<WaitingLockOptions>()
 
 /** One call of a `@Lock` method. */
 export interface LockedCall {
@@ -58,6 +60,7 @@ async function awaitingOrigin({ keeper, names }: LockedCall): Promise<LentLock |
 
 async function runBorrowed({ keeper, lock, isShared }: LentLock, call: LockedCall): Promise<unknown> {
   lock.assertHeld()
+  warnOfIgnoredLimit(call, lock.names)
   const names = call.names.filter((name) => !lock.names.includes(name))
   const work = names.length === 0 ? call.work : () => borrowOrLock({ ...call, names })
   try {
@@ -65,6 +68,14 @@ async function runBorrowed({ keeper, lock, isShared }: LentLock, call: LockedCal
   } catch (error) {
     throw thrownByWork(error)
   }
+}
+
+function warnOfIgnoredLimit({ where, options }: LockedCall, borrowed: readonly string[]): void {
+  if (options.maxHoldMs === undefined || warned.has(options)) return
+  warned.add(options)
+  new Logger('Lockkeeper').warn(
+    `${where} borrows ${quote(borrowed)} from its caller, so its maxHoldMs does not apply to that lock; limit the caller instead`,
+  )
 }
 
 /** Resolves with the lock. A caller may start a call and await it later: the call then leaves the queue, and this resolves with undefined. */

@@ -9,6 +9,11 @@ import { Lock, withKeeper } from '../../../src/client/nestjs/index.js'
 import { Served } from '../../unit/client/served.js'
 
 class Accounts {
+  @Lock((name: string) => name, { maxHoldMs: 60_000 })
+  async limited(name) {
+    return assertHeld(name).token
+  }
+
   @Lock((name: string) => name, { waitMs: 30_000 })
   async locked(_name, work) {
     return await work()
@@ -116,5 +121,17 @@ describe('a @Lock method that another one of the same name has started', () => {
       assert.equal(borrowed.token, assertHeld().token)
     })
     await queued
+  })
+
+  it('warns once that a borrowed lock ignores its maximum hold', async (t) => {
+    const { accounts, name } = await setUp('limited')
+    const { mock } = t.mock.method(Logger.prototype, 'warn', () => undefined)
+    await accounts.limited(name)
+    assert.equal(mock.callCount(), 0)
+    await accounts.locked(name, async () => {
+      for (const _ of [1, 2]) assert.equal(await accounts.limited(name), assertHeld().token)
+    })
+    assert.equal(mock.callCount(), 1)
+    assert.match(mock.calls[0].arguments[0], /Accounts.limited\(\) borrows "limited" .* maxHoldMs/)
   })
 })
