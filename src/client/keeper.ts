@@ -3,7 +3,12 @@ import { KeeperClosedError, type LockkeeperError, RefusedError } from './errors.
 import { type KeeperEvent, logEvent } from './events.js'
 import { assertKnown } from './known-options.js'
 import { CloseSignals } from './lifecycle/close-signals.js'
-import { type CloseOptions, FREE_AT_EXIT, waitForWork } from './lifecycle/running-work.js'
+import {
+  type CloseOptions,
+  FREE_AT_EXIT,
+  type ShutdownOptions,
+  waitForWork,
+} from './lifecycle/running-work.js'
 import { assertFunction, type ConnectSettings } from './options.js'
 import type { Ports } from './ports.js'
 import { acquire, awaitGrant, heldOf, type SendClaim } from './primitives/acquire.js'
@@ -390,13 +395,17 @@ export class Keeper implements AsyncDisposable {
     return this.close()
   }
 
-  /** For `releaseOnShutdown`: see `Ports.sendAtExit`. */
-  [FREE_AT_EXIT](): (() => boolean) | undefined {
-    const last = this.#session?.lastRequests()
-    return last === null ? () => false : last && this.#ports.sendAtExit?.(last)
+  // It implements `FreedAtExit`.
+  static {
+    Object.defineProperty(Keeper.prototype, FREE_AT_EXIT, {
+      value(this: Keeper) {
+        const last = this.#session?.lastRequests()
+        return last === null ? () => false : last && this.#ports.sendAtExit?.(last)
+      },
+    })
   }
 
-  async #close(options: CloseOptions | undefined): Promise<void> {
+  async #close(options: ShutdownOptions | undefined): Promise<void> {
     this.#reader.close()
     this.#context.onClosing()
     const closed = new KeeperClosedError()
@@ -410,6 +419,7 @@ export class Keeper implements AsyncDisposable {
     this.#context.onClosed(closed)
     await closing
     this.#ports.connector.close()
+    await options?.beforeClosed?.()
     this.#emit({ kind: 'closed' })
   }
 

@@ -23,6 +23,7 @@ async function work() {
   return 'token ' + lock.token.toFixed()
 }
 `
+const STUBBED = ['Keeper', 'Lock', 'Permits', 'Leadership', 'Election', 'Semaphore', 'Schedule']
 const PRINT = 'work().then(console.log)'
 const TEST = "test('takes a lock', async () => expect(await work()).toMatch(/^token/))"
 
@@ -135,10 +136,22 @@ function toolTests(app: Application): void {
     await app.run(`${TOOLS}/.bin/jest`, '--cacheDirectory=../cache', TIMEOUT, file)
   })
 
-  it('has types for ES modules and CommonJS that need only those of Node.js', async () => {
-    const source = `${app.source}export * from '${app.packageName}/testing'`
+  it('has types for ES modules and CommonJS that need only those of Node.js, and that a program can stub', async () => {
+    const source = `${app.source}export * from '${app.packageName}/testing'
+      import type * as all from '${app.packageName}'
+      ${STUBBED.map((type) => `export const stub${type} = (parts: Partial<all.${type}>) => ({ ...parts })`).join('\n')}`
     const files = ['typed.mts', 'typed.cts'].map((name) => app.write(name, source))
-    const options = ['--noEmit', '--strict', '--module', 'nodenext', '--target', 'es2022', '--types', 'node']
+    const options = [
+      '--noEmit',
+      '--declaration',
+      '--strict',
+      '--module',
+      'nodenext',
+      '--target',
+      'es2022',
+      '--types',
+      'node',
+    ]
     await app.run(
       resolve('node_modules/.bin/tsc'),
       ...options,

@@ -5,6 +5,12 @@ import { pause } from '../time/pause.js'
 /** Names a method of a keeper. It is registered, because the keeper may be of another copy of the client. */
 export const FREE_AT_EXIT: unique symbol = Symbol.for('lockkeeper.freeAtExit')
 
+/** The type `Keeper` omits this method, because the declarations of a program that stubs a keeper could not name it. */
+export interface FreedAtExit {
+  /** See `Ports.sendAtExit`. */
+  [FREE_AT_EXIT]?(): (() => boolean) | undefined
+}
+
 export interface CloseOptions {
   /** How long the locks are kept for work that still runs after its signal was aborted, in ms. */
   readonly waitMs?: number
@@ -13,6 +19,12 @@ export interface CloseOptions {
    * waits until the program has released every handle, as it does with `try` and `finally`.
    */
   readonly waitFor?: 'work' | 'release'
+}
+
+/** How `releaseOnShutdown` closes a keeper. */
+export interface ShutdownOptions extends CloseOptions {
+  /** Runs after the session has ended, and before the program learns of that. */
+  readonly beforeClosed?: () => Promise<void>
 }
 
 /** Resolves when the work under these handles has ended, or after `waitMs`. */

@@ -1,11 +1,10 @@
-import { constants } from 'node:os'
 import { RefusedError } from '../errors.js'
 import type { Keeper } from '../keeper.js'
 import { assertKnown } from '../known-options.js'
 import { toWholeMs } from '../options.js'
-import { type CloseOptions, FREE_AT_EXIT } from './running-work.js'
+import { ExitWatch, endBy, SIGNALS } from './exit-watch.js'
+import { type CloseOptions, FREE_AT_EXIT, type FreedAtExit, type ShutdownOptions } from './running-work.js'
 
-const SIGNALS = ['SIGINT', 'SIGTERM'] as const
 /** With the closing itself, this stays below the ten seconds after which Docker kills a process. */
 const WAIT_MS = 5_000
 const NOT_FREED =
@@ -44,39 +43,20 @@ async function shutDown(signal: NodeJS.Signals): Promise<void> {
   const isHandled = process.listenerCount(signal) > 1
   const open = [...keepers]
   for (const [keeper] of open) forget(keeper)
-  const stopWatching = freeIfCutOff(open.map(([keeper]) => keeper))
-  await Promise.all(open.map(([keeper, options]) => keeper.close(options)))
-  stopWatching()
+  const watch = new ExitWatch(() => freeAtExit(open.map(([keeper]) => keeper)))
+  let openCount = open.length
+  // When the program sees its last keeper closed, none of our listeners is left.
+  const beforeClosed = async (): Promise<void> => {
+    if (--openCount === 0) await watch.stop()
+  }
+  await Promise.all(
+    open.map(([keeper, options]) => keeper.close({ ...options, beforeClosed } as ShutdownOptions)),
+  )
+  await watch.stop()
   if (!isHandled) endBy(signal)
 }
 
-/** Frees the names of these keepers if the process exits while they are closing. Returns a function that ends this. */
-function freeIfCutOff(closing: readonly Keeper[]): () => void {
-  const free = (): void => {
-    stopWatching()
-    const sending = closing.map((keeper) => keeper[FREE_AT_EXIT]?.())
-    if (sending.filter((wait) => wait?.() === false).length > 0) console.error(NOT_FREED)
-  }
-  // A second signal does not wait for the work.
-  const onSignal = (signal: NodeJS.Signals): void => {
-    if (process.listenerCount(signal) > 1) return
-    free()
-    endBy(signal)
-  }
-  const stopWatching = (): void => {
-    process.off('exit', free)
-    for (const signal of SIGNALS) process.off(signal, onSignal)
-  }
-  process.on('exit', free)
-  // The other listeners of the first signal may count who listens, and end the process if they are alone.
-  queueMicrotask(() => {
-    for (const signal of SIGNALS) process.prependListener(signal, onSignal)
-  })
-  return stopWatching
-}
-
-function endBy(signal: NodeJS.Signals): void {
-  process.kill(process.pid, signal)
-  // The first process of a container ignores signals that it does not handle.
-  process.exit(128 + constants.signals[signal])
+function freeAtExit(closing: readonly (Keeper & FreedAtExit)[]): void {
+  const sending = closing.map((keeper) => keeper[FREE_AT_EXIT]?.())
+  if (sending.filter((wait) => wait?.() === false).length > 0) console.error(NOT_FREED)
 }

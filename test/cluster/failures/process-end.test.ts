@@ -84,6 +84,35 @@ describe('a program that ends', () => {
       await assert.rejects(again, { outcome: 'unknown' })
     })
 
+  for (const [when, setUp, step] of [
+    ['after the close', '', 'await keeper.close(); if (process.listenerCount(signal) > 0) return'],
+    ['after the first of two keepers', 'releaseOnShutdown(await connect(addresses))', 'await keeper.close()'],
+    [
+      'after its own earlier close',
+      `process.prependOnceListener('SIGTERM', () => keeper.close())`,
+      'await keeper.close()',
+    ],
+    ['when the session ends', '', `while (keeper.session.state !== 'lost') await new Promise(setImmediate)`],
+    [
+      'during the wait, next to a library that counts listeners',
+      `await new Promise((begun) => keeper.withLock('hung', () => new Promise(begun)))
+      process.on('SIGTERM', function ifAlone(signal) {
+        if (process.listenerCount(signal) === 1) process.off(signal, ifAlone).kill(process.pid, signal)
+      })`,
+      'await new Promise(setImmediate)',
+    ],
+  ] as const)
+    it(`frees its names and ends if it raises its signal again ${when}`, async () => {
+      await using program = await holding(
+        when,
+        `releaseOnShutdown(keeper, { waitMs: 600_000 }); setInterval(() => {}, 1_000); ${setUp}
+        process.once('SIGTERM', async (signal) => { ${step}; process.kill(process.pid, signal) })`,
+      )
+      program.signal('SIGTERM')
+      assert.deepEqual(await program.ended(), { code: null, stdout: 'holding\naborted\n', stderr: '' })
+      assert.ok(await (await served.connect()).tryLock(when))
+    })
+
   it('says so if it cannot free its names at exit, and still exits', async (t) => {
     const node = await OneNode.start()
     t.after(() => node.stop())
