@@ -31,6 +31,27 @@ def test_eventlet_may_patch_before_or_after_the_import(name):
             each.kill()
 
 
+def test_under_gevent_a_greenlet_of_the_application_logs_the_reports(program) -> None:
+    script = """
+        import gevent, gevent.queue, logging
+        hubs = gevent.queue.Queue()
+        class Handler(logging.Handler):
+            def emit(self, record):
+                time.sleep(0.01)
+                hubs.put(gevent.get_hub())
+        logging.getLogger().addHandler(Handler())
+        def check():
+            lock = keeper.lock(f"{name}/{os.getpid()}", max_hold=0.5)
+            print(hubs.get(timeout=60) is gevent.get_hub())
+        check()
+        if child := os.fork():
+            os.waitpid(child, 0)
+        else:
+            check()
+    """
+    assert program(script, gevent=True).communicate() == ("True\nTrue\n", "")
+
+
 def test_renewals_go_on_during_and_after_frozen_time(program):
     script = """
         from freezegun import freeze_time

@@ -19,9 +19,9 @@ from typing import TYPE_CHECKING, Any, Generic, NoReturn, TypeVar
 from ._errors import UnavailableError
 from ._gil import RenewalPriority
 from ._lease import now
-from ._reports import report_always
+from ._reports import report_always, write_soon
 from ._selector import Selector
-from ._threads import AsyncWakeup, Wakeup, start_native_thread, thread_id, unpatched
+from ._threads import AsyncWakeup, Wakeup, note_main_hub, start_native_thread, thread_id, unpatched
 from ._waiting import spawn
 
 if TYPE_CHECKING:
@@ -91,7 +91,7 @@ class Worker:
             self._failure = error
             loop.stop()
         else:
-            loop.default_exception_handler(context)
+            write_soon(lambda: loop.default_exception_handler(context))
 
     def _recover(self) -> None:
         """Ends all sessions, because the step that has failed may have been a renewal, a grant or a release.
@@ -211,6 +211,7 @@ class Job(Generic[T]):
         """Starts the job, and yields how long to wait for `notify` until there is a result or a problem."""
         try:
             self._worker = thread = worker()
+            note_main_hub()
             failures = thread.failures
             thread.call_soon(lambda: self._begin(notify))
             if thread.thread_id == thread_id():

@@ -13,6 +13,7 @@ from ._exit import unclosed
 from ._route import Route
 from ._session import Session
 from ._settings import Settings
+from ._threads import note_main_hub
 from ._waiting import spawn
 
 
@@ -20,6 +21,7 @@ class Core:
     """A keeper without its blocking or asyncio interface. Any thread may call a method that returns a `Job`."""
 
     def __init__(self, settings: Settings) -> None:
+        note_main_hub()
         self.settings = settings
         self.route = Route(settings)
         self.is_closed = False

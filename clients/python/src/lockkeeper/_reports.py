@@ -1,4 +1,4 @@
-"""Writes to the logger in a thread of its own, because the application's handlers take mutexes and may block."""
+"""Writes to the logger in a thread or greenlet of its own, because the application's handlers may block."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from contextlib import suppress
 
 from ._errors import log
 from ._lease import now
-from ._threads import start_or_run
+from ._threads import start_in_application
 
 _LINES_MAX = 4096
 _INTERVAL_MAX = 3600
@@ -24,12 +24,13 @@ class _Writer:
     def __init__(self) -> None:
         self._lines: deque[Callable[[], object]] = deque(maxlen=_LINES_MAX)
         self._turn = [True]
+        self._pid = os.getpid()
 
     def add(self, write: Callable[[], object]) -> None:
         self._lines.append(write)
         if self._take_turn():
             try:
-                start_or_run(self._drain)
+                start_in_application(self._drain)
             except BaseException:
                 self._turn[:] = [True]
                 raise
@@ -41,12 +42,12 @@ class _Writer:
 
     def _drain(self) -> None:
         try:
-            while self._lines:
+            while self._lines and self._pid == os.getpid():  # A greenlet survives a fork.
                 with suppress(Exception):  # A broken handler has nowhere to report to.
                     self._lines.popleft()()
         finally:
             self._turn[:] = [True]
-        if self._lines:  # One has come just now.
+        if self._lines and self._pid == os.getpid():  # One has come just now.
             self.add(lambda: None)
 
 
@@ -54,7 +55,7 @@ class _Writer:
 _writers: dict[int, _Writer] = {}
 
 
-def _write_soon(write: Callable[[], object]) -> None:
+def write_soon(write: Callable[[], object]) -> None:
     with suppress(MemoryError):
         (_writers.get(os.getpid()) or _writers.setdefault(os.getpid(), _Writer())).add(write)
 
@@ -62,7 +63,7 @@ def _write_soon(write: Callable[[], object]) -> None:
 def log_soon(level: int, message: str, *args: object) -> None:
     """Python prints a warning even if the program has configured no logging."""
     if level >= log.getEffectiveLevel():
-        _write_soon(lambda: log.log(level, message, *args))
+        write_soon(lambda: log.log(level, message, *args))
 
 
 def is_heard() -> bool:
@@ -84,7 +85,7 @@ def report_leak(text: str) -> None:
     if log.hasHandlers():
         report(text)
     else:
-        _write_soon(lambda: warnings.warn(text, ResourceWarning, stacklevel=1))
+        write_soon(lambda: warnings.warn(text, ResourceWarning, stacklevel=1))
 
 
 class Cadence:

@@ -11,6 +11,8 @@ from contextlib import suppress
 from importlib import import_module
 from typing import Any
 
+_main_hub: Any = None
+
 
 def _gevent() -> Any:
     """Returns gevent if it has turned threads into greenlets. It may do that at any time after our import."""
@@ -52,6 +54,21 @@ def start_or_run(work: Callable[[], object]) -> None:
         start_native_thread(work)
     except RuntimeError:  # The interpreter is shutting down.
         work()
+
+
+def start_in_application(work: Callable[[], object]) -> None:
+    """Under gevent, starts a greenlet of the main thread: the application's mutexes and sockets work only there."""
+    if _main_hub is not None and (loop := _main_hub.loop):
+        loop.run_callback_threadsafe(sys.modules["gevent"].spawn, work)
+    else:
+        start_or_run(work)
+
+
+def note_main_hub() -> None:
+    """Each call of the application does this, because gevent gives a thread only its own hub."""
+    global _main_hub
+    if (gevent := _gevent()) and (hub := gevent.get_hub()).main_hub:
+        _main_hub = hub
 
 
 class Wakeup:
