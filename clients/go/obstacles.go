@@ -35,7 +35,7 @@ func obstacle(wanted *wire.AcquireRequest, state *wire.NameState, session uint64
 
 // waitForOneself returns a cause if the session's own handles alone keep the claim out. The state may be nil.
 func waitForOneself(wanted *wire.AcquireRequest, own []*handle, state *wire.NameState, session uint64) string {
-	if len(own) == 0 {
+	if len(own) == 0 || wanted.Mode == wire.ClaimMode_CLAIM_MODE_PERMITS { // Tasks that share a semaphore take turns.
 		return ""
 	}
 	ours := &wire.NameState{HolderCount: uint32(len(own))}

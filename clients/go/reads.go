@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"time"
 
 	"lockkeeper/internal/wire"
 )
@@ -19,8 +21,22 @@ func holderOf(claim *wire.ClaimState) *Holder {
 	return &Holder{claim.Data, claim.Token, cmp.Or(claim.Label, claim.SessionLabel)}
 }
 
+// watchOutage reports that an observer has had no response for ConnectTimeout, which a failover does not take.
+type watchOutage struct {
+	cadence
+	name  string
+	since time.Duration // is 0 while the watch works
+}
+
+func (o *watchOutage) report(k *Keeper, err error) {
+	o.since = cmp.Or(o.since, now())
+	if now()-o.since >= k.config.ConnectTimeout && o.isDue(k.config.TTL) {
+		k.reports.always(fmt.Sprintf("the watch of %q keeps failing: %v", o.name, err))
+	}
+}
+
 // read repeats attempt through outages, until it succeeds, is refused for good, or ctx ends.
-func (k *Keeper) read(ctx context.Context, attempt func(*connection) error) error {
+func (k *Keeper) read(ctx context.Context, outage *watchOutage, attempt func(*connection) error) error {
 	for failures := 0; ; failures++ {
 		c, err := k.connection(ctx)
 		if err == nil {
@@ -37,6 +53,7 @@ func (k *Keeper) read(ctx context.Context, attempt func(*connection) error) erro
 		if !sleep(ctx, backoff(failures)) {
 			return failure(NotDone, "%w (%v)", ended(ctx), err)
 		}
+		outage.report(k, err)
 	}
 }
 
@@ -51,7 +68,7 @@ func (k *Keeper) list(ctx context.Context, name string, role wire.ClaimRole) ([]
 	request := &wire.ListClaimsRequest{Name: name, Role: role, PageSize: 1000}
 	for restarts := 0; ; {
 		var page wire.ListClaimsResponse
-		err := k.read(ctx, func(c *connection) error { return c.unary(ctx, "ListClaims", request, &page) })
+		err := k.read(ctx, &watchOutage{name: name}, func(c *connection) error { return c.unary(ctx, "ListClaims", request, &page) })
 		if codeOf(err) == "NOT_HELD" { // The last claim of the page before has left.
 			holders, request.After = nil, 0
 			if restarts++; !sleep(ctx, backoff(restarts)) {
@@ -75,7 +92,8 @@ func (k *Keeper) list(ctx context.Context, name string, role wire.ClaimRole) ([]
 func (k *Keeper) watch(ctx context.Context, name string, handle func(*wire.WatchResponse) bool) error {
 	request := &wire.WatchRequest{Name: name}
 	var history uint64
-	return k.read(ctx, func(c *connection) error {
+	outage := watchOutage{name: name, since: now()}
+	return k.read(ctx, &outage, func(c *connection) error {
 		if c.history != history { // A cluster that has replaced the old one would accept its revision.
 			history, request.AfterRevision = c.history, nil
 		}
@@ -89,6 +107,7 @@ func (k *Keeper) watch(ctx context.Context, name string, handle func(*wire.Watch
 			if err := stream.receive(ctx, &response); err != nil || !handle(&response) {
 				return err
 			}
+			outage = watchOutage{name: name}
 			request.AfterRevision = &response.Revision
 			stream.send(frameResume, nil)
 		}

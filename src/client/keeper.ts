@@ -49,6 +49,7 @@ import type { ClaimInfo, NameInfo, NodeInfo } from './reading/info.js'
 import { type ClaimList, Reader } from './reading/reads.js'
 import type { WatchEvent, WatchOptions } from './reading/watch.js'
 import { Watcher } from './reading/watcher.js'
+import { RepeatedFailure } from './reports/repeated-failure.js'
 import { type TroubleReport, WARNING_CODES } from './reports/report.js'
 import type { ClientContext } from './session/context.js'
 import { Escrow } from './session/escrow.js'
@@ -136,15 +137,23 @@ export class Keeper implements AsyncDisposable {
       get: (name) => this.#reader.get(name),
       claims: (name, list) => this.#reader.claims(name, list),
       watch: (name, options) =>
-        new Watcher(ports, this.#route, connectTimeoutMs, address, signals.closed).watch(name, options),
+        new Watcher(ports, this.#route, connectTimeoutMs, address, signals.closed).watch(
+          name,
+          options,
+          new RepeatedFailure(this.#context, 'failingWatch', name),
+        ),
     }
     this.#context = Object.assign(signals, services)
     if (!settings.lazy) this.#session = this.#openSession()
   }
 
-  /** Resolves when the session is open. Rejects with a `ConnectError`, or the cluster's refusal. */
+  /**
+   * Resolves when the session is open. Rejects with a `ConnectError`, or the cluster's refusal. With `lazy`, it opens a session if there is
+   * none, also after a failure or a loss.
+   */
   async opened(): Promise<void> {
-    await (this.#session ?? this.#currentSession()).opened
+    const mayOpen = this.#settings.lazy && this.#closing === undefined
+    await (mayOpen || this.#session === undefined ? this.#currentSession() : this.#session).opened
   }
 
   get session(): SessionInfo {

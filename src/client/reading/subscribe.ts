@@ -12,7 +12,7 @@ export interface Subscriber<T> {
 export function subscribe<T>(
   iterate: (signal: AbortSignal) => AsyncIterable<T>,
   { onNext, onError }: Subscriber<T>,
-  onOutage: ((error: ConnectError) => void) | undefined,
+  onOutage: (error: ConnectError) => void,
 ): () => void {
   const stopping = new AbortController()
   const run = async (): Promise<void> => {
@@ -24,7 +24,7 @@ export function subscribe<T>(
   const onFailed = (error: unknown): void => {
     if (stopping.signal.aborted || error instanceof KeeperClosedError) return
     if (!(error instanceof ConnectError)) return callSafely(() => onError(error))
-    callSafely(() => onOutage?.(error))
+    callSafely(() => onOutage(error))
     run().catch(onFailed)
   }
   run().catch(onFailed)

@@ -12,7 +12,7 @@ export interface WatchOptions {
   readonly afterRevision?: number
   /** Ends the watch: the iterator then throws the signal's reason. */
   readonly signal?: AbortSignal
-  /** Called each time no node could be used for `connectTimeoutMs`: the last event may be out of date. The watch keeps trying. */
+  /** Called each time no node could be used for `connectTimeoutMs`: the last event may be out of date. The watch keeps trying. The default is a warning. */
   readonly onOutage?: (error: ConnectError) => void
 }
 

@@ -3,6 +3,7 @@ import { assertKnown } from '../known-options.js'
 import { AnySignal } from '../lifecycle/any-signal.js'
 import type { ReaderPorts } from '../ports.js'
 import { callSafely } from '../primitives/held.js'
+import type { RepeatedFailure } from '../reports/repeated-failure.js'
 import { backoffMs } from '../session/backoff.js'
 import { Failures } from '../session/failures.js'
 import type { Route } from '../session/route.js'
@@ -47,8 +48,14 @@ export class Watcher {
   /**
    * Ends only with an error: a refusal that is final; a `ConnectError` if it could not begin in time; the reason of the signal, or
    * of `closed`. Once it has begun, it outlasts every outage.
+   *
+   * @param failing reports the outages of a watch without `onOutage`
    */
-  async *watch(name: string, options: WatchOptions): AsyncGenerator<WatchEvent, void, undefined> {
+  async *watch(
+    name: string,
+    options: WatchOptions,
+    failing?: RepeatedFailure,
+  ): AsyncGenerator<WatchEvent, void, undefined> {
     assertKnown(options, { afterRevision: true, signal: true, onOutage: true })
     const { clock, random } = this.#ports
     using ending = new AnySignal(this.#closed, options.signal)
@@ -74,6 +81,7 @@ export class Watcher {
           over,
         )) {
           failures.clear()
+          failing?.reset()
           hasBegun = true
           yield* eventsIn(response, isReplaced ? Number.NaN : revision)
           isReplaced = false
@@ -88,7 +96,7 @@ export class Watcher {
         const outage = new ConnectError(this.#timeoutMs, failures.tried)
         if (!hasBegun) throw outage
         failures.sinceMs = clock.nowMs()
-        callSafely(() => options.onOutage?.(outage))
+        callSafely(() => (options.onOutage ? options.onOutage(outage) : failing?.report(outage)))
       }
       if (failures.count > 0)
         await pause(clock, backoffMs(failures.count - 1, RETRY_FIRST_MS, RETRY_MAX_MS, random), over)

@@ -5,16 +5,15 @@ import type { HandleSession } from '../primitives/held.js'
 import type { NameInfo } from '../reading/info.js'
 import type { Handles } from '../session/handles.js'
 import type { QueuedClaim } from '../session/requests.js'
+import { Cadence } from './cadence.js'
 import { obstacleOf } from './obstacle.js'
-import { nextIntervalMs, roughly, troubleReport } from './report.js'
+import { roughly, troubleReport } from './report.js'
 
 const UNREADABLE = 'this client may not read the name'
-const OWN_HOLD = 'held by this same program'
 
 /** The reports on one name, for as long as a claim has waited for it for more than a TTL. */
 interface ReportedName {
-  dueMs: number
-  intervalMs: number
+  readonly cadence: Cadence
   /** True once a wait for oneself has been reported. */
   hasWarned: boolean
   mayRead: boolean
@@ -49,16 +48,12 @@ export class LongWaits {
       for (const name of wait.claim.names) {
         if (names.has(name)) continue
         const reported = this.#names.get(name) ?? {
-          dueMs: nowMs,
-          intervalMs: ttlMs,
+          cadence: new Cadence(ttlMs),
           mayRead: true,
           hasWarned: false,
         }
         names.set(name, reported)
-        if (reported.dueMs > nowMs) continue
-        reported.intervalMs = nextIntervalMs(reported.intervalMs)
-        reported.dueMs = nowMs + reported.intervalMs
-        due.set(name, wait)
+        if (reported.cadence.isDue(nowMs)) due.set(name, wait)
       }
     }
     this.#names = names
@@ -97,18 +92,17 @@ export class LongWaits {
   ): void {
     const { clock, id, keeper } = this.#session
     const claim: ScopedRequest = wait.claim
-    const isUsual = claim.usualHoldMs !== undefined
-    const isKnown = typeof state !== 'string'
-    const obstacle = isKnown ? obstacleOf(state, claim, id) : state
-    if (obstacle === undefined || (isUsual && obstacle === UNREADABLE)) return
+    const reported = this.#names.get(name)!
+    const obstacle = typeof state === 'string' ? { text: state } : obstacleOf(state, claim, id)
+    if (obstacle === undefined || (claim.usualHoldMs !== undefined && state === UNREADABLE)) return
     // Tasks that share a semaphore take turns, and an upgrade does not wait for its own hold.
-    const mayWaitForOwn =
-      claim.mode === ClaimMode.PERMITS ? isKnown && state.holderCount === 1 : claim.upgradeToken === 0
+    const mayWaitForOwn = claim.mode !== ClaimMode.PERMITS && claim.upgradeToken === 0
     const isSelfWait = !Number.isFinite(claim.usualHoldMs) && mayWaitForOwn && ownGrantMs <= wait.sinceMs
     const nowMs = clock.nowMs()
-    const isToAdd = isSelfWait && !obstacle.startsWith(OWN_HOLD)
-    const cause = isToAdd ? `${OWN_HOLD} for ${roughly(nowMs - ownGrantMs)}, and ${obstacle}` : obstacle
-    const reported = this.#names.get(name)!
+    const cause =
+      isSelfWait && !obstacle.isOwnHold
+        ? `held by this same program for ${roughly(nowMs - ownGrantMs)}, and ${obstacle.text}`
+        : obstacle.text
     const topic = isSelfWait && !reported.hasWarned ? 'selfWait' : 'longWait'
     reported.hasWarned ||= isSelfWait
     keeper.report(

@@ -1,4 +1,3 @@
-import type { Clock, Timer } from '../../platform/clock.js'
 import { durationText } from '../time/durations.js'
 
 /** Something keeps a name from being granted, or work from running or ending (P13). */
@@ -11,6 +10,7 @@ export interface TroubleReport {
     | 'stillStopping'
     | 'maxHold'
     | 'failingCampaign'
+    | 'failingWatch'
     | 'skippedRun'
   readonly names: readonly string[]
   readonly message: string
@@ -20,6 +20,7 @@ export interface TroubleReport {
 export const WARNING_CODES: { readonly [Topic in TroubleReport['topic']]?: string } = {
   selfWait: 'LOCKKEEPER_WAITS_FOR_ITSELF',
   outlivedLock: 'LOCKKEEPER_WORK_OUTLIVES_LOCK',
+  failingWatch: 'LOCKKEEPER_WATCH_KEEPS_FAILING',
 }
 
 const INTERVAL_MS_MAX = 60 * 60_000
@@ -35,22 +36,6 @@ export function troubleReport(
 /** The interval between two reports of the same trouble doubles, up to an hour. */
 export function nextIntervalMs(intervalMs: number): number {
   return Math.max(intervalMs, Math.min(2 * intervalMs, INTERVAL_MS_MAX))
-}
-
-/** Calls `action` after `firstMs`, and then at growing intervals, until the result is disposed of. */
-export function atGrowingIntervals(
-  clock: Clock,
-  firstMs: number,
-  action: (elapsedMs: number) => void,
-): Disposable {
-  const beganMs = clock.nowMs()
-  const arm = (intervalMs: number): Timer =>
-    clock.after(intervalMs, () => {
-      timer = arm(nextIntervalMs(intervalMs))
-      action(clock.nowMs() - beganMs)
-    })
-  let timer = arm(firstMs)
-  return { [Symbol.dispose]: () => timer.cancel() }
 }
 
 /** Rounds a duration for a message: '350ms', '14s', '20m', '5h'. */

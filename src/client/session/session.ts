@@ -67,7 +67,7 @@ export class ClientSession implements HandleSession {
   /** The handles whose claims are kept while the keeper waits for their work. */
   #aborted: HeldClaim[] = []
   #openTimeout: Timer | undefined
-  readonly opened: Promise<void>
+  opened: Promise<void>
   #settleOpened: { resolve: () => void; reject: (error: LockkeeperError) => void } | undefined
   #id = 0
   #key = 0
@@ -385,6 +385,8 @@ export class ClientSession implements HandleSession {
   #ready(): void {
     this.#openTimeout?.cancel()
     this.#settleOpened?.resolve()
+    // It has been rejected if the background renewer was late.
+    this.opened = Promise.resolve()
     this.#openTimeout = this.#settleOpened = undefined
   }
 

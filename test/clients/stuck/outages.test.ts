@@ -4,6 +4,7 @@ import { describe, it } from 'node:test'
 import { TcpProxy } from '../../../scripts/cluster/tcp-proxy.js'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect } from '../../../src/client/index.js'
+import { eventually } from '../../support/harness/eventually.js'
 import { ClientDriver, connectAll, STEP_MS_MAX, scenario } from '../driver.js'
 import { ProxiedNode } from '../proxied-node.js'
 import { NO_TOOLS } from '../tools.js'
@@ -50,6 +51,28 @@ describe('every client', { skip: NO_TOOLS }, () => {
       await client.event(/^term begins$/)
     },
   )
+
+  scenario('says without a logger that a lazy observer reaches no node', async (language, name) => {
+    await using proxy = await TcpProxy.listen(node.address)
+    proxy.refuse()
+    await using client = await ClientDriver.connect(language, proxy.address, {
+      lazy: true,
+      connectTimeoutMs: 1_500,
+    })
+    const observing = [
+      client.call('observe', { name }),
+      client.call('observeGroup', { name: `${name}/group` }),
+    ]
+    if (language === 'TypeScript') {
+      for (const iterator of observing) await assert.rejects(iterator, { kind: 'unavailable' })
+      return
+    }
+    const warning = new RegExp(`the watch of .* keeps failing: .*${proxy.address}`, 'g')
+    await eventually('both warn', STEP_MS_MAX, () => client.stderr.match(warning)?.[1])
+    proxy.heal()
+    await client.event(/^leader none$/)
+    await client.event(/^members/)
+  })
 
   scenario(
     'enters a read again, is refused a deadlock, and passes waiters with its priority',

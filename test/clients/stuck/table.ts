@@ -110,6 +110,19 @@ export const ROWS: readonly StuckRow[] = [
     why: /is held by other for /,
     ...BLOCKED,
   },
+  ...[1, 2].map(
+    (capacity): StuckRow => ({
+      title: `the tasks of a program fill its semaphore of ${capacity}`,
+      async arrange({ name, client }) {
+        for (let task = 0; task < capacity; task++)
+          await client.call('permits', { name, permits: 1, capacity })
+        void client.call('permits', { name, permits: 1, capacity })
+      },
+      report: /held by this same program for /,
+      why: /is held by /,
+      ...BLOCKED,
+    }),
+  ),
   {
     title: 'one of several names is held',
     async arrange({ name, other, client }) {

@@ -29,7 +29,7 @@ def obstacle(wanted: wire.AcquireRequest, state: wire.NameState, session: int) -
 
 def wait_for_oneself(wanted: wire.AcquireRequest, own: list[Claim], state: wire.NameState, session: int) -> str:
     """Returns a cause if the session's own claims alone keep this one out. The state may be empty."""
-    if not own:
+    if not own or wanted.mode == wire.CLAIM_MODE_PERMITS:  # Tasks that share a semaphore take turns.
         return ""
     holders = [wire.ClaimState(mode=claim.kind[0], permits=len(claim.permit_numbers)) for claim in own]
     ours = wire.NameState(holders=holders, holder_count=len(own), capacity=state.capacity)

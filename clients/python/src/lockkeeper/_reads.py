@@ -2,6 +2,7 @@ from __future__ import annotations
 
 import asyncio
 import itertools
+import math
 from abc import ABC, abstractmethod
 from collections.abc import Awaitable, Callable, Iterator
 from dataclasses import dataclass
@@ -11,7 +12,9 @@ from . import _wire_pb2 as wire
 from ._background import Job, call_soon
 from ._connection import RESUME, Call, Connection
 from ._core import Core
-from ._errors import TRANSIENT, RefusedError, UnavailableError
+from ._errors import TRANSIENT, LockkeeperError, RefusedError, UnavailableError
+from ._lease import now
+from ._reports import Cadence, quoted, report_always
 from ._waiting import backoff, within
 
 T = TypeVar("T")
@@ -30,7 +33,11 @@ def _holder_of(claim: wire.ClaimState) -> Holder:
     return Holder(claim.data, claim.token, claim.label or claim.session_label)
 
 
-async def _read(core: Core, attempt: Callable[[Connection], Awaitable[T]]) -> T:
+async def _read(
+    core: Core,
+    attempt: Callable[[Connection], Awaitable[T]],
+    on_failure: Callable[[LockkeeperError], None] = lambda _: None,
+) -> T:
     """Repeats `attempt` through outages, until it succeeds or is refused for good."""
     failures = itertools.count()
     while True:
@@ -38,13 +45,14 @@ async def _read(core: Core, attempt: Callable[[Connection], Awaitable[T]]) -> T:
         try:
             connection = await core.session().connection()
             return await attempt(connection)
-        except UnavailableError:
-            pass
+        except UnavailableError as error:
+            on_failure(error)
         except RefusedError as error:
             # An expired token also ends the session's stream, whose next connection has a new one.
             # NOT_HELD means that the last claim of the page before has left.
             if connection is None or error.code not in {*TRANSIENT, "UNAUTHENTICATED", "NOT_HELD"}:
                 raise
+            on_failure(error)
         await asyncio.sleep(backoff(next(failures)))
 
 
@@ -78,12 +86,20 @@ class _Watch(ABC, Generic[T]):
         self._request = wire.WatchRequest(name=name)
         self._call: Call | None = None
         self._history = 0
+        self._failing_since = now()
+        self._cadence = Cadence(core.settings.ttl)
 
     def next(self) -> Job[list[T]]:
-        return Job(lambda: _read(self._core, self._receive))
+        return Job(lambda: _read(self._core, self._receive, self._report))
 
     def close(self) -> None:
         call_soon(self._end_call)
+
+    def _report(self, error: LockkeeperError) -> None:
+        """Says nothing of an outage that is shorter than `connect_timeout`, such as a failover."""
+        self._failing_since = min(self._failing_since, now())
+        if now() - self._failing_since >= self._core.settings.connect_timeout and self._cadence.is_due():
+            report_always(f"the watch of {quoted(self._request.name)} keeps failing: {error}")
 
     def _end_call(self) -> None:
         if self._call:
@@ -105,6 +121,7 @@ class _Watch(ABC, Generic[T]):
             self._end_call()
             raise
         call.send(RESUME)
+        self._failing_since, self._cadence = math.inf, Cadence(self._core.settings.ttl)
         self._request.after_revision = response.revision
         return news
 

@@ -2,6 +2,7 @@ import { assertKnown } from '../../known-options.js'
 import type { ClaimInfo } from '../../reading/info.js'
 import { type Subscriber, subscribe } from '../../reading/subscribe.js'
 import type { ChangeEvent, WatchOptions } from '../../reading/watch.js'
+import { RepeatedFailure } from '../../reports/repeated-failure.js'
 import type { ClientContext } from '../../session/context.js'
 import { heldOf } from '../acquire.js'
 import { CLAIM_OPTIONS, type ClaimOptions, type HoldOptions, toAcquireRequest } from '../claim-options.js'
@@ -100,7 +101,8 @@ export class Election {
 
   /** The same with a callback. Returns a function that ends it. */
   onLeader(subscriber: Subscriber<LeaderEvent>, options: Omit<WatchOptions, 'signal'> = {}): () => void {
-    return subscribe((signal) => this.observe({ ...options, signal }), subscriber, options.onOutage)
+    const { onOutage = new RepeatedFailure(this.#context, 'failingWatch', this.name).report } = options
+    return subscribe((signal) => this.observe({ ...options, signal }), subscriber, onOutage)
   }
 }
 

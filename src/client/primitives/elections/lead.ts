@@ -1,8 +1,8 @@
-import { LockLostError, quote } from '../../errors.js'
+import { LockLostError } from '../../errors.js'
 import { assertKnown } from '../../known-options.js'
 import { AnySignal } from '../../lifecycle/any-signal.js'
 import { assertFunction } from '../../options.js'
-import { troubleReport } from '../../reports/report.js'
+import { RepeatedFailure } from '../../reports/repeated-failure.js'
 import type { ClientContext } from '../../session/context.js'
 import { pause, untilAborted } from '../../time/pause.js'
 import { runInLockContext } from '../../work/lock-context.js'
@@ -69,12 +69,10 @@ export async function lead(
   const report = (error: unknown): void => callSafely(() => onError?.(error))
   let nextTermMs = Number.NEGATIVE_INFINITY
   let failures = 0
-  const reportFailure = (error: unknown): never => {
+  const failing = new RepeatedFailure(context, 'failingCampaign', name)
+  const reportFailure = (error: Error): never => {
     // One failure is the end of a session, which has its own event.
-    if (!signal.aborted && ++failures > 1 && Number.isInteger(Math.log2(failures))) {
-      const message = `the campaign for ${quote([name])} keeps failing: ${Object(error).message}`
-      context.report(troubleReport('failingCampaign', [name], message))
-    }
+    if (!signal.aborted && ++failures > 1) failing.report(error)
     throw error
   }
 
@@ -83,6 +81,7 @@ export async function lead(
     if (earlyMs > 0) await pause(context.clock, earlyMs, signal)
     const term = heldOf(await context.acquire(LeaderTerm, request, { signal }).catch(reportFailure))!
     failures = 0
+    failing.reset()
     nextTermMs = context.clock.nowMs() + TERM_MS_MIN
     await serve(term, work, signal, report)
   }

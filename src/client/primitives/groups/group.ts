@@ -4,10 +4,11 @@ import { assertKnown } from '../../known-options.js'
 import type { ClaimInfo } from '../../reading/info.js'
 import { type Subscriber, subscribe } from '../../reading/subscribe.js'
 import type { ChangeEvent, WatchOptions } from '../../reading/watch.js'
+import { RepeatedFailure } from '../../reports/repeated-failure.js'
 import type { ClientContext } from '../../session/context.js'
 import { heldOf } from '../acquire.js'
 import { type ClaimOptions, toAcquireRequest } from '../claim-options.js'
-import { type Held, HeldClaim, type ReleaseOutcome } from '../held.js'
+import { callSafely, type Held, HeldClaim, type ReleaseOutcome } from '../held.js'
 
 export type JoinOptions = Pick<ClaimOptions, 'label' | 'signal'>
 
@@ -111,19 +112,26 @@ export class Group {
 
   /** The same with a callback. Returns a function that ends it. */
   onChange(subscriber: Subscriber<GroupEvent>, options: Omit<WatchOptions, 'signal'> = {}): () => void {
-    return subscribe((signal) => this.watch({ ...options, signal }), subscriber, options.onOutage)
+    return subscribe((signal) => this.watch({ ...options, signal }), subscriber, this.#onOutage(options))
   }
 
   /** An outage in the middle of the list does not end the watch. */
-  async #allMembers({ signal }: WatchOptions): Promise<GroupMember[]> {
+  async #allMembers(options: WatchOptions): Promise<GroupMember[]> {
+    const { signal } = options
+    const onOutage = this.#onOutage(options)
     for (;;) {
       try {
         return await this.members()
       } catch (error) {
         signal?.throwIfAborted()
         if (!(error instanceof ConnectError)) throw error
+        callSafely(() => onOutage(error))
       }
     }
+  }
+
+  #onOutage({ onOutage }: WatchOptions): (error: ConnectError) => void {
+    return onOutage ?? new RepeatedFailure(this.#context, 'failingWatch', this.name).report
   }
 }
 

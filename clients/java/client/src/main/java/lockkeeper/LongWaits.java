@@ -120,9 +120,8 @@ final class LongWaits {
     return switch (wanted.getMode()) {
       case CLAIM_MODE_SHARED ->
           own.stream().anyMatch(grant -> grant.request.getMode() != ClaimMode.CLAIM_MODE_SHARED);
-      case CLAIM_MODE_PERMITS ->
-          own.stream().mapToInt(grant -> grant.request.getPermits()).sum() + wanted.getPermits()
-              > wanted.getCapacity();
+      // Tasks that share a semaphore take turns.
+      case CLAIM_MODE_PERMITS -> false;
       default -> !own.isEmpty();
     };
   }

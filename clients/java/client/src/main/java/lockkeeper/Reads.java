@@ -23,6 +23,7 @@ record Reads(Keeper keeper, String name) {
 
   List<Participant> list(ClaimRole role, long limitMs) throws InterruptedException {
     long endMs = BootClock.nowMs() + limitMs;
+    var outage = new WatchOutage(keeper, name);
     for (int failures = 0; ; failures++) {
       try {
         return readPages(role, endMs);
@@ -32,7 +33,7 @@ record Reads(Keeper keeper, String name) {
             failures == 0 ? Requests.isPassing(error) : error.code() == ErrorCode.UNAVAILABLE;
         if (!mayPass && !error.is(RefusalCode.REFUSAL_CODE_NOT_HELD)) throw error;
         if (BootClock.nowMs() >= endMs) throw LockkeeperException.unavailable(error.getMessage());
-        Thread.sleep(Waits.pauseMs(failures));
+        outage.pauseAfter(error);
       }
     }
   }
@@ -43,7 +44,7 @@ record Reads(Keeper keeper, String name) {
    */
   void watch(Watcher watcher) throws InterruptedException {
     var request = WatchRequest.newBuilder().setName(name);
-    var failures = new Failures("the watch of", name, keeper.settings.ttlMs());
+    var outage = new WatchOutage(keeper, name);
     boolean hasBegun = false;
     long history = 0;
     while (true) {
@@ -56,7 +57,7 @@ record Reads(Keeper keeper, String name) {
         try (var call = start(connection, "Watch", request.build(), WatchResponse.parser())) {
           while (true) {
             var response = call.next(Waits.FOREVER_MS);
-            failures.reset();
+            outage = null;
             isInWatcher = true;
             watcher.onResponse(response);
             isInWatcher = false;
@@ -70,7 +71,8 @@ record Reads(Keeper keeper, String name) {
         boolean mayPass =
             hasBegun ? Requests.isPassing(error) : error.code() == ErrorCode.UNAVAILABLE;
         if (isInWatcher || !mayPass) throw error;
-        failures.pauseAfter(error);
+        if (outage == null) outage = new WatchOutage(keeper, name);
+        outage.pauseAfter(error);
       }
     }
   }

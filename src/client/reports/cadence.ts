@@ -1,0 +1,36 @@
+import type { Clock, Timer } from '../../platform/clock.js'
+import { nextIntervalMs } from './report.js'
+
+/** Spaces the reports of one trouble. The first is due at once, and the intervals double from twice `baseMs` up to an hour. */
+export class Cadence {
+  #intervalMs: number
+  #dueMs = Number.NEGATIVE_INFINITY
+
+  constructor(baseMs: number) {
+    this.#intervalMs = baseMs
+  }
+
+  /** Begins the next interval if it returns true. */
+  isDue(nowMs: number): boolean {
+    if (nowMs < this.#dueMs) return false
+    this.#intervalMs = nextIntervalMs(this.#intervalMs)
+    this.#dueMs = nowMs + this.#intervalMs
+    return true
+  }
+}
+
+/** Calls `action` after `firstMs`, and then at growing intervals, until the result is disposed of. */
+export function atGrowingIntervals(
+  clock: Clock,
+  firstMs: number,
+  action: (elapsedMs: number) => void,
+): Disposable {
+  const beganMs = clock.nowMs()
+  const arm = (intervalMs: number): Timer =>
+    clock.after(intervalMs, () => {
+      timer = arm(nextIntervalMs(intervalMs))
+      action(clock.nowMs() - beganMs)
+    })
+  let timer = arm(firstMs)
+  return { [Symbol.dispose]: () => timer.cancel() }
+}
