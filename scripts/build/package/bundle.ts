@@ -24,6 +24,7 @@ export async function bundle(target: string): Promise<string[]> {
     bundle: true,
     splitting: true,
     metafile: true,
+    inject: ['scripts/build/package/dispose-symbols.ts'],
     plugins: [
       externalPeers,
       importedBuiltins,
