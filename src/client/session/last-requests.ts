@@ -1,5 +1,7 @@
+import { RefusedError } from '../errors.js'
 import type { LastRequests, ReaderPorts } from '../ports.js'
 import { Escrow } from './escrow.js'
+import { isSessionOver } from './refusals.js'
 import { Route } from './route.js'
 
 /** Rejects after `timeoutMs`, or if a release is refused. The session is not closed then, so it expires with its lock delays. */
@@ -15,10 +17,14 @@ export async function sendLastRequests(
     timeoutMs,
     new AbortController().signal,
   )
-  await session.attached
-  for (const release of last.releases) await session.perform(release).catch(unless('NOT_HELD'))
-  // The notice of the session's end may come before the reply.
-  await session.perform(last.close).catch(unless('SESSION_EXPIRED'))
+  try {
+    await session.attached
+    for (const release of last.releases) await session.perform(release).catch(unless('NOT_HELD'))
+    await session.perform(last.close)
+  } catch (error) {
+    // The keeper's own close may have arrived first, and the notice of the end may come before a reply.
+    if (!(error instanceof RefusedError && isSessionOver(error))) throw error
+  }
 }
 
 function unless(code: string): (error: { readonly code?: string }) => void {

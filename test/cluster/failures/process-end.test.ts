@@ -92,7 +92,11 @@ describe('a program that ends', () => {
       `process.prependOnceListener('SIGTERM', () => keeper.close())`,
       'await keeper.close()',
     ],
-    ['when the session ends', '', `while (keeper.session.state !== 'lost') await new Promise(setImmediate)`],
+    [
+      'while its close is on the way',
+      '',
+      `while (keeper.session.state !== 'lost') await new Promise(setImmediate)`,
+    ],
     [
       'during the wait, next to a library that counts listeners',
       `await new Promise((begun) => keeper.withLock('hung', () => new Promise(begun)))
