@@ -21,9 +21,9 @@ type hold struct {
 	mark *handle
 	// unanswered counts the requests in progress that change how often the claim is held.
 	unanswered int
-	// overrun is the cause of the loss once a limit has passed. From then on, owed counts the releases that are
+	// overdue is the cause of the loss once a limit has passed. From then on, owed counts the releases that are
 	// yet to be sent, and freed is closed when all are answered.
-	overrun error
+	overdue error
 	owed    int
 	freed   chan struct{}
 	// keptUntil is set if the cluster has refused the cooldown. The claim itself keeps others out until then.
@@ -78,17 +78,17 @@ func (s *session) checkLimit(h *hold) time.Duration {
 		if left = min(left, l.progressAt+l.maxHold-now()); left <= 0 {
 			reason := fmt.Errorf("%w of %v", ErrMaxHold, l.maxHold)
 			s.keeper.reports.add(slog.LevelWarn, fmt.Sprintf("%s was lost: %v", quoted(h.names), reason))
-			s.endOverrun(h, reason)
+			s.endOverdue(h, reason)
 			return math.MaxInt64
 		}
 	}
 	return left
 }
 
-// endOverrun loses all handles of the hold, also those whose grant is on its way, and frees the claim.
-func (s *session) endOverrun(h *hold, reason error) {
-	h.overrun, h.freed = lossOf(h.names, h.token, reason), make(chan struct{})
-	s.overruns[h] = struct{}{}
+// endOverdue loses all handles of the hold, also those whose grant is on its way, and frees the claim.
+func (s *session) endOverdue(h *hold, reason error) {
+	h.overdue, h.freed = lossOf(h.names, h.token, reason), make(chan struct{})
+	s.overdueHolds[h] = struct{}{}
 	for l := range s.handlesOf(h.token) {
 		l.lose(reason)
 		h.owed++
@@ -97,12 +97,12 @@ func (s *session) endOverrun(h *hold, reason error) {
 		for _, r := range s.slots.pending {
 			if r.hold == nil && h.isReenteredBy(r.claim) {
 				h.await(r)
-				s.withdraw(r, h.overrun)
+				s.withdraw(r, h.overdue)
 			}
 		}
 	}
 	if h.mark != nil && h.mark.final == "" {
-		s.endOverrun(s.holdOf(h.mark), reason)
+		s.endOverdue(s.holdOf(h.mark), reason)
 	}
 	s.advance(h)
 }
@@ -127,8 +127,8 @@ func (s *session) advance(h *hold) {
 		}
 	case s.locks[h.token] == nil:
 		delete(s.holds, h.token)
-		if _, isOverrun := s.overruns[h]; isOverrun {
-			delete(s.overruns, h)
+		if _, isOverdue := s.overdueHolds[h]; isOverdue {
+			delete(s.overdueHolds, h)
 			close(h.freed)
 		}
 	}
@@ -142,7 +142,7 @@ func (s *session) cooldownOf(h *hold) time.Duration {
 func (s *session) answered(h *hold, r *request, refusal error) {
 	h.unanswered--
 	isStillHeld := refusal != nil && codeOf(refusal) != "NOT_HELD"
-	if isStillHeld && h.overrun != nil && r.message.GetRelease().GetCooldownMs() > 0 {
+	if isStillHeld && h.overdue != nil && r.message.GetRelease().GetCooldownMs() > 0 {
 		h.owed++
 		h.keptUntil = now() + s.cooldownOf(h)
 	}

@@ -39,7 +39,7 @@ func (s *session) awaitQueued(ctx context.Context, message *wire.NumberedRequest
 	if s == nil || s.ctx.Err() != nil {
 		return nil
 	}
-	ahead := s.overrunsAhead(message)
+	ahead := s.overdueAhead(message)
 	for lock, answered := range s.queued {
 		if mustFollow(message, lock) {
 			ahead = append(ahead, answered)
@@ -55,7 +55,7 @@ func (s *session) awaitQueued(ctx context.Context, message *wire.NumberedRequest
 		delete(s.heldBack, standIn)
 	}()
 	// Another limit may pass meanwhile.
-	for ; len(ahead) > 0 && s.ctx.Err() == nil && s.keeper.ctx.Err() == nil; ahead = s.overrunsAhead(message) {
+	for ; len(ahead) > 0 && s.ctx.Err() == nil && s.keeper.ctx.Err() == nil; ahead = s.overdueAhead(message) {
 		for _, answered := range ahead {
 			s.mu.Unlock()
 			select {
@@ -75,10 +75,10 @@ func (s *session) awaitQueued(ctx context.Context, message *wire.NumberedRequest
 
 var errReleaseAhead = errors.New("it has not accepted an earlier release of this program")
 
-// overrunsAhead keeps an owner from taking a lost claim again, and from a deadlock with it.
-func (s *session) overrunsAhead(message *wire.NumberedRequest) (ahead []chan struct{}) {
+// overdueAhead keeps an owner from taking a lost claim again, and from a deadlock with it.
+func (s *session) overdueAhead(message *wire.NumberedRequest) (ahead []chan struct{}) {
 	if owner := message.GetAcquire().GetOwner(); owner != "" {
-		for h := range s.overruns {
+		for h := range s.overdueHolds {
 			if h.owner == owner {
 				ahead = append(ahead, h.freed)
 			}

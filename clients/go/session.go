@@ -43,7 +43,7 @@ type session struct {
 	ownSeq          uint64             // numbers the requests of slot 0: renewals and the closing
 	locks           map[uint64]*handle // has the newest handle of each token
 	holds           map[uint64]*hold
-	overruns        map[*hold]struct{}    // have passed their limit, and are not yet freed
+	overdueHolds    map[*hold]struct{}    // have passed their limit, and are not yet freed
 	heldBack        map[*request]struct{} // stand for acquires that wait for a release before they are sent
 	longWaits       longWaits
 	queued          map[*handle]chan struct{} // each is closed when the release is answered
@@ -60,17 +60,17 @@ func startSession(k *Keeper) *session {
 	}
 	s := &session{
 		keeper: k, config: &k.config, mu: &k.mu, route: &k.route,
-		key:         max(1, binary.BigEndian.Uint64(random[:])>>11),
-		checkLink:   newWakeup(),
-		checkTime:   newWakeup(),
-		linkChanged: make(chan struct{}),
-		unsure:      make(chan struct{}),
-		slots:       slots{pending: map[uint32]*request{}},
-		locks:       map[uint64]*handle{},
-		holds:       map[uint64]*hold{},
-		overruns:    map[*hold]struct{}{},
-		heldBack:    map[*request]struct{}{},
-		queued:      map[*handle]chan struct{}{},
+		key:          max(1, binary.BigEndian.Uint64(random[:])>>11),
+		checkLink:    newWakeup(),
+		checkTime:    newWakeup(),
+		linkChanged:  make(chan struct{}),
+		unsure:       make(chan struct{}),
+		slots:        slots{pending: map[uint32]*request{}},
+		locks:        map[uint64]*handle{},
+		holds:        map[uint64]*hold{},
+		overdueHolds: map[*hold]struct{}{},
+		heldBack:     map[*request]struct{}{},
+		queued:       map[*handle]chan struct{}{},
 	}
 	s.ctx, s.cancel = context.WithCancelCause(context.Background())
 	k.spawn(s.stayAttached)
@@ -303,7 +303,7 @@ func (s *session) close() {
 
 // closeIfDrained lets releases finish first, because they may carry a result or a cooldown.
 func (s *session) closeIfDrained() {
-	if s.isClosing && len(s.slots.pending) == 0 && len(s.overruns) == 0 && s.link != nil && !s.link.isRefusing && s.link.renewalAt == 0 {
+	if s.isClosing && len(s.slots.pending) == 0 && len(s.overdueHolds) == 0 && s.link != nil && !s.link.isRefusing && s.link.renewalAt == 0 {
 		s.sendOwn(&wire.NumberedRequest{Operation: &wire.NumberedRequest_CloseSession{}})
 	}
 }

@@ -144,7 +144,7 @@ func TestAReentrantGrantThatIsOnItsWayAtTheLimitIsLost(t *testing.T) {
 	f.expect((<-r.done).err, ErrMaxHold)
 	f.untilState(f.name, isCoolingDown)
 	f.until("the hold is forgotten", func() (isForgotten bool) {
-		f.current.locked(func() { isForgotten = len(f.current.holds)+len(f.current.overruns) == 0 })
+		f.current.locked(func() { isForgotten = len(f.current.holds)+len(f.current.overdueHolds) == 0 })
 		return isForgotten
 	})
 }

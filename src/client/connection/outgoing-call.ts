@@ -136,6 +136,7 @@ export class OutgoingCall<M extends CallName> implements ConnectionUser, CallRec
   onEnd(problem: Problem | undefined): void {
     if (problem === undefined) return this.#finish()?.onEnd(undefined)
     const isOfNode = problem instanceof UnreachableError || isTransient(problem)
+    // Released clients look for this text in the refusal, so nodes must keep it.
     if (isOfNode && !problem.message.includes(SESSION_BUDGET_SETTING)) this.connection.retire()
     const isSecondAttempt = this.#isSecondAttempt && !this.#isAnswered
     this.#finish()?.onEnd(this.#owner.tokens.problemFor(problem, isSecondAttempt))

@@ -123,8 +123,8 @@ export interface HandleSession {
     handlers: AcquireHandlers<H>,
     limit?: Limit,
   ): () => void
-  /** @param onOverdue called if there is no reply within `connectTimeoutMs`; the release continues */
-  release(held: HeldClaim, effects?: ReleaseEffects, onOverdue?: () => void): Promise<ReleaseOutcome>
+  /** @param onSlow called if there is no reply within `connectTimeoutMs`; the release continues */
+  release(held: HeldClaim, effects?: ReleaseEffects, onSlow?: () => void): Promise<ReleaseOutcome>
   /** Releases it for a caller that does not wait. Returns false, and does nothing, if the caller has to wait. */
   queueRelease(held: HeldClaim, claim: AcquireRequest): boolean
   /** All handles of the same claim, which are several if it is reentrant. */
@@ -399,14 +399,14 @@ export class HeldClaim implements Held {
   }
 
   /** The cluster may refuse the effects: the claim is then held as before. */
-  releaseWith(effects?: ReleaseEffects, onOverdue?: () => void): Promise<ReleaseOutcome> {
+  releaseWith(effects?: ReleaseEffects, onSlow?: () => void): Promise<ReleaseOutcome> {
     this.#onUnused?.()
     if (this.#releasing !== undefined) return this.#releasing
     if (this.state === 'lost') {
       this.#workWatch?.abort()
       return Promise.resolve('lost')
     }
-    const outcome = this.session.release(this, effects, onOverdue)
+    const outcome = this.session.release(this, effects, onSlow)
     this.#releasing = outcome
     if (effects === undefined) this.end('released', undefined)
     else

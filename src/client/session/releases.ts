@@ -26,7 +26,7 @@ export class SessionReleases {
   }
 
   /** See `HandleSession.release`. */
-  release(held: HeldClaim, effects?: ReleaseEffects, onOverdue?: () => void): Promise<ReleaseOutcome> {
+  release(held: HeldClaim, effects?: ReleaseEffects, onSlow?: () => void): Promise<ReleaseOutcome> {
     const { clock, connectTimeoutMs } = this.#session
     if (effects === undefined) this.#handles.delete(held)
     const outcome = new Promise<ReleaseOutcome>((resolve, reject) => {
@@ -40,8 +40,8 @@ export class SessionReleases {
       }
       const operation = releaseOf(held.token, effects)
       assertFits(operation)
-      const limitMs = onOverdue && clock.nowMs() + connectTimeoutMs
-      this.#requests.submit(operation, { onResult: () => over('released'), onFailed }, limitMs, onOverdue)
+      const limitMs = onSlow && clock.nowMs() + connectTimeoutMs
+      this.#requests.submit(operation, { onResult: () => over('released'), onFailed }, limitMs, onSlow)
     })
     // A caller that does not wait for the release must not be ended by an unhandled rejection.
     outcome.catch(() => undefined)

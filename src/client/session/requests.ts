@@ -344,10 +344,10 @@ export class SessionRequests {
     this.#limitsTimer?.cancel()
     this.#nextLimitMs = atMs
     const delayMs = Math.max(0, atMs - this.#clock.nowMs())
-    this.#limitsTimer = this.#clock.after(delayMs, () => this.#checkChainLimits())
+    this.#limitsTimer = this.#clock.after(delayMs, () => this.#checkLimits())
   }
 
-  #checkChainLimits(): void {
+  #checkLimits(): void {
     const nowMs = this.#clock.nowMs()
     const unfinished = [...this.#pending].filter((pending) => pending.handlers !== undefined)
     for (const pending of unfinished) {

@@ -202,9 +202,9 @@ export class ClientSession implements HandleSession {
   }
 
   /** After `close` it waits for the same confirmation: otherwise the cluster may still hold the claim. */
-  release(held: HeldClaim, effects?: ReleaseEffects, onOverdue?: () => void): Promise<ReleaseOutcome> {
+  release(held: HeldClaim, effects?: ReleaseEffects, onSlow?: () => void): Promise<ReleaseOutcome> {
     if (this.#end !== undefined) return Promise.resolve(this.#isClosed ? 'released' : 'lost')
-    return this.#releases.release(held, effects, onOverdue)
+    return this.#releases.release(held, effects, onSlow)
   }
 
   queueRelease(held: HeldClaim, claim: AcquireRequest): boolean {

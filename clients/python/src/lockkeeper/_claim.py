@@ -141,13 +141,13 @@ class Claim:
             is_too_late = state == "released" and self.session.lease.state() == "lost"
             self._add_end(_EXPIRED if is_too_late else _End(state, reason, is_unexpected))
 
-    def end_overrun(self) -> None:
+    def end_overdue(self) -> None:
         if self.hold and not self._ends:
-            self._add_end(_End("lost", self.hold.overrun, error=MaxHoldError))
+            self._add_end(_End("lost", self.hold.overdue, error=MaxHoldError))
 
     def _check_limit(self) -> None:
-        if self.hold and not self._ends and not self.is_inherited and self.hold.is_overrun():
-            self.end_overrun()
+        if self.hold and not self._ends and not self.is_inherited and self.hold.is_overdue():
+            self.end_overdue()
 
     def _add_end(self, end: _End) -> None:
         self._ends.append(end)

@@ -31,20 +31,20 @@ class Hold:
         """Those that the background thread has not released."""
         self.mark: Claim | None = None
         """The second lock of a strict `once`, which ends with this one at the limit."""
-        self.overrun = ""
+        self.overdue = ""
         """The reason for the loss, once a limit has passed."""
         self.was_idle = False
 
     def limit_at(self) -> float:
         return min((claim.limit_at for claim in self.claims), default=math.inf)
 
-    def is_overrun(self) -> bool:
+    def is_overdue(self) -> bool:
         """Asks the clock, because a timer may be late. Any thread may call this."""
         for claim in self.claims:
-            if not self.overrun and now() >= claim.limit_at and self.session.lease.state() != "lost":
-                self.overrun = f"it was held for longer than its maximum hold of {duration(claim.max_hold)}"
+            if not self.overdue and now() >= claim.limit_at and self.session.lease.state() != "lost":
+                self.overdue = f"it was held for longer than its maximum hold of {duration(claim.max_hold)}"
                 call_soon(lambda: self.session.claims.enforce(self))
-        return bool(self.overrun)
+        return bool(self.overdue)
 
     def is_changed_by(self, request: Request) -> bool:
         """True if the request may change how often the claim is held."""
@@ -76,7 +76,7 @@ class Claims:
         if not (claim.owner or claim.max_hold):
             self._plain[claim.token] = claim
         elif (hold := self._hold_of(claim)) in self.freeing:
-            claim.end_overrun()
+            claim.end_overdue()
         else:
             hold.claims += (claim,)
 
@@ -126,18 +126,18 @@ class Claims:
             hold.was_idle = is_idle
 
     def enforce(self, hold: Hold) -> None:
-        if hold.claims and hold.is_overrun():
-            report(f"{quoted(*hold.names)} was lost: {hold.overrun}")
+        if hold.claims and hold.is_overdue():
+            report(f"{quoted(*hold.names)} was lost: {hold.overdue}")
             self._end(hold)
 
     def _end(self, hold: Hold) -> None:
         for claim in hold.claims:
-            claim.end_overrun()
+            claim.end_overdue()
         hold.claims = ()
         self.freeing[hold] = spawn(self._free(hold))
         if (mark := hold.mark) and self._plain.pop(mark.token, None):
             marked = self._hold_of(mark)
-            marked.claims, marked.overrun = (mark,), hold.overrun
+            marked.claims, marked.overdue = (mark,), hold.overdue
             self._end(marked)
 
     async def _free(self, hold: Hold) -> None:
@@ -146,7 +146,7 @@ class Claims:
         while hold.owner and (others := list(filter(hold.is_changed_by, session.requests.pending.values()))):
             for request in others:
                 if request.acquires:
-                    loss = MaxHoldError(f"{quoted(*hold.names)} is no longer held: {hold.overrun}")
+                    loss = MaxHoldError(f"{quoted(*hold.names)} is no longer held: {hold.overdue}")
                     session.requests.withdraw(request, loss)
             await asyncio.sleep(backoff(next(rounds)))
         cooldown_ms = min(math.ceil(session.lease.margin * 1000) + hold.lock_delay_ms, KEPT_MAX * 1000)

@@ -95,8 +95,8 @@ class Turn:
                 raise NoResultError(f"{done}, but its result can't be stored: {problem}", outcome="done", result=result)
             if problem:
                 raise problem
-            if was_lost and claim.hold and claim.hold.overrun:
-                message = f"{done}, but the lock is lost, so another caller may run it too: {claim.hold.overrun}"
+            if was_lost and claim.hold and claim.hold.overdue:
+                message = f"{done}, but the lock is lost, so another caller may run it too: {claim.hold.overdue}"
                 raise MaxHoldError(message, outcome="done", result=result)
             if was_lost or not is_stored:
                 message = f"{done}, but the lock is lost, so another caller may run it too"

@@ -63,7 +63,7 @@ final class Grant {
   volatile Thread supervisor;
 
   private volatile boolean hasEnded;
-  private boolean isOverrunWatched;
+  private boolean isWorkWatched;
 
   /** A weak reference has a cost, so it replaces the strong one only after a while. */
   private Held handle;
@@ -158,13 +158,13 @@ final class Grant {
     revoke(reason);
   }
 
-  /** The session forgets the grant last, so it repeats this if it has run out of memory. */
+  /** Forgets the grant last, so that the session can call this again after a lack of memory. */
   void revoke(String reason) {
     if (revocation == null) revocation = reason;
     hasEnded = true;
     LockSupport.unpark(supervisor);
     lost.fire();
-    if (isWorking && !isOverrunWatched) watchOverrun();
+    if (isWorking && !isWorkWatched) watchWork();
     session.grants.forget(this);
   }
 
@@ -205,7 +205,7 @@ final class Grant {
     }
   }
 
-  private void watchOverrun() {
+  private void watchWork() {
     long revokedMs = BootClock.nowMs();
     CompletableFuture.delayedExecutor(
             session.settings.ttlMs(), MILLISECONDS, session.threads.reporter)
@@ -219,6 +219,6 @@ final class Grant {
                           Reports.duration(BootClock.nowMs() - revokedMs),
                           revocation));
             });
-    isOverrunWatched = true;
+    isWorkWatched = true;
   }
 }

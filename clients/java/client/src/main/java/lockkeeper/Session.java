@@ -103,7 +103,7 @@ final class Session {
     return error;
   }
 
-  /** No error ends this before all handles and waits of the session have ended. */
+  /** Runs until all handles and waits of the session have ended, whatever is thrown. */
   private void renew() {
     // A tick is well below the margin of the lease, so a holder is notified in time.
     long tickMs = Math.max(5, Math.min(100, settings.ttlMs() / 100));
