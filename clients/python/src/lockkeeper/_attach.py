@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from typing import TYPE_CHECKING
+from typing import Protocol
 
 from . import _wire_pb2 as wire
 from ._connection import dial
@@ -12,13 +12,22 @@ from ._errors import SESSION_OVER, TRANSIENT, LockkeeperError, UnavailableError
 from ._lease import now
 from ._reports import log_soon
 from ._route import Link
+from ._session_view import SessionView
 from ._waiting import backoff, within
 
-if TYPE_CHECKING:
-    from ._session import Session
+
+class Attachable(SessionView, Protocol):
+    check_link: asyncio.Event
+
+    def needs_node(self) -> bool: ...
+    def hello(self) -> wire.ClientHello: ...
+    def open(self, welcome: wire.Welcome, sent_at: float) -> None: ...
+    def use(self, link: Link, first: wire.AttachResponse) -> None: ...
+    def lose(self, reason: str) -> None: ...
+    def finish(self, cause: LockkeeperError) -> None: ...
 
 
-async def stay_attached(session: Session) -> None:
+async def stay_attached(session: Attachable) -> None:
     route, settings = session.route, session.settings
     # Several nodes can be tried within the TTL. The timeout grows in case all of them are slow.
     timeout = min(max(settings.ttl / 5, 0.2), 2, settings.connect_timeout / 2)
@@ -45,7 +54,7 @@ async def stay_attached(session: Session) -> None:
         attempts, last_at = attempts + 1, now()
 
 
-async def _attach(session: Session, address: str, timeout: float) -> None:
+async def _attach(session: Attachable, address: str, timeout: float) -> None:
     """The old link stays in use until the new node has sent its welcome, so a move interrupts nothing."""
     is_for_leader = not session.needs_node()
     connection = await within(timeout, dial(session.settings, address))

@@ -14,7 +14,7 @@ import time
 from collections import deque
 from collections.abc import Callable, Coroutine, Iterator
 from contextlib import closing, suppress
-from typing import TYPE_CHECKING, Any, Generic, NoReturn, TypeVar
+from typing import Any, Generic, NoReturn, Protocol, TypeVar
 
 from ._errors import UnavailableError
 from ._gil import RenewalPriority
@@ -23,9 +23,6 @@ from ._reports import report_always, write_soon
 from ._selector import Selector
 from ._threads import AsyncWakeup, Wakeup, note_main_hub, start_native_thread, thread_id, unpatched
 from ._waiting import spawn
-
-if TYPE_CHECKING:
-    from ._session import Session
 
 T = TypeVar("T")
 
@@ -48,12 +45,16 @@ class _Loop(asyncio.SelectorEventLoop):
         return now()
 
 
+class Losable(Protocol):
+    def lose(self, reason: str) -> None: ...
+
+
 class Worker:
     def __init__(self) -> None:
         self.priority = RenewalPriority()
         self.thread_id = 0
         self.turns = 0
-        self.sessions: set[Session] = set()
+        self.sessions: set[Losable] = set()
         self.failures = 0
         self._failure: BaseException | None = None
         self._pid = os.getpid()

@@ -7,7 +7,7 @@ import os
 import weakref
 from collections.abc import Callable, Iterable
 from contextvars import ContextVar
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple, Protocol
 
 from . import _wire_pb2 as wire
 from ._background import call_soon
@@ -16,10 +16,7 @@ from ._errors import LockkeeperError, LockLostError, MaxHoldError, Outcome
 from ._lease import State, now
 from ._reports import duration, log_soon, quoted, report_always, report_leak
 from ._requests import Request
-
-if TYPE_CHECKING:
-    from ._hold import Hold
-    from ._session import Session
+from ._session_view import SessionView
 
 
 class _End(NamedTuple):
@@ -36,12 +33,17 @@ _INHERITED = _End("lost", "it belongs to the parent of this forked process")
 _blocks: ContextVar[tuple[Claim, ...]] = ContextVar("lockkeeper.blocks", default=())
 
 
+class ClaimSession(SessionView, Protocol):
+    def forget(self, claim: Claim) -> bool: ...
+    def queue_release(self, claim: Claim) -> bool: ...
+
+
 class Claim:
     """Something that a session holds. Any thread may read it and end it. Only the background thread releases it."""
 
     def __init__(
         self,
-        session: Session,
+        session: ClaimSession,
         names: Iterable[str],
         grant: wire.AcquireResponse,
         wanted: wire.AcquireRequest | wire.AcquireAnyRequest,
@@ -193,12 +195,12 @@ class Claim:
 
     def release_with(self, effects: wire.ReleaseRequest) -> Request:
         self.end("released", "it was released")
-        self.session.claims.remove(self)
+        self.session.forget(self)
         effects.token = self.token
         return self.session.requests.submit(wire.NumberedRequest(release=effects))
 
     def release_soon(self) -> Request | None:
-        if self.is_inherited or self.session.is_over() or not self.session.claims.remove(self):
+        if self.is_inherited or self.session.is_over() or not self.session.forget(self):
             return None
         self.release = self.release_with(wire.ReleaseRequest())
         self.release.outcome.add_done_callback(lambda outcome: self._check_release(outcome.result()))
@@ -215,7 +217,7 @@ class Claim:
 
     def _correct_to_lost(self, reason: str) -> None:
         """The cluster has ended the claim before any release arrived."""
-        self.session.claims.remove(self)
+        self.session.forget(self)
         was_held = not self._ends
         self._ends.insert(0, _End("lost", reason))
         self._notify()
@@ -225,3 +227,36 @@ class Claim:
     def _notify(self) -> None:
         for wake in self.wakeups.copy():
             wake()
+
+
+class Hold:
+    """What the claims of one token share. Only a claim with an owner or a maximum hold has one."""
+
+    def __init__(self, first: Claim, on_overdue: Callable[[Hold], None]) -> None:
+        self._on_overdue = on_overdue
+        self.session, self.token, self.names = first.session, first.token, first.names
+        self.owner, self.lock_delay_ms = first.owner, first.lock_delay_ms
+        self.claims: tuple[Claim, ...] = ()
+        """Those that the background thread has not released."""
+        self.mark: Claim | None = None
+        """The second lock of a strict `once`, which ends with this one at the limit."""
+        self.overdue = ""
+        """The reason for the loss, once a limit has passed."""
+        self.was_idle = False
+
+    def limit_at(self) -> float:
+        return min((claim.limit_at for claim in self.claims), default=math.inf)
+
+    def is_overdue(self) -> bool:
+        """Asks the clock, because a timer may be late. Any thread may call this."""
+        for claim in self.claims:
+            if not self.overdue and now() >= claim.limit_at and self.session.lease.state() != "lost":
+                self.overdue = f"it was held for longer than its maximum hold of {duration(claim.max_hold)}"
+                call_soon(lambda: self._on_overdue(self))
+        return bool(self.overdue)
+
+    def is_changed_by(self, request: Request) -> bool:
+        """True if the request may change how often the claim is held."""
+        if wanted := request.wanted:
+            return wanted.reentrant and wanted.owner == self.owner and set(wanted.names) <= set(self.names)
+        return request.message.release.token == self.token

@@ -7,15 +7,19 @@ import os
 import sys
 import threading
 from importlib import import_module
-from typing import TYPE_CHECKING
+from typing import Protocol
 
-if TYPE_CHECKING:
-    from ._core import Core
-
-_unclosed: dict[int, set[Core]] = {}
+from ._background import Job
 
 
-def unclosed() -> set[Core]:
+class Closable(Protocol):
+    def close(self, *, is_exiting: bool) -> Job[object]: ...
+
+
+_unclosed: dict[int, set[Closable]] = {}
+
+
+def unclosed() -> set[Closable]:
     """Returns the keepers that have opened a session in this process."""
     if os.getpid() not in _unclosed:
         _unclosed[os.getpid()] = set()

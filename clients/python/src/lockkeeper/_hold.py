@@ -5,58 +5,21 @@ from __future__ import annotations
 import asyncio
 import itertools
 import math
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from . import _wire_pb2 as wire
-from ._background import call_soon
+from ._claim import Claim, Hold
 from ._errors import LockkeeperError, MaxHoldError
 from ._input import KEPT_MAX
-from ._lease import now
-from ._reports import duration, quoted, report
-from ._requests import Request
+from ._reports import quoted, report
+from ._session_view import SessionView
 from ._waiting import backoff, spawn
-
-if TYPE_CHECKING:
-    from ._claim import Claim
-    from ._session import Session
-
-
-class Hold:
-    """What the claims of one token share. Only a claim with an owner or a maximum hold has one."""
-
-    def __init__(self, first: Claim) -> None:
-        self.session, self.token, self.names = first.session, first.token, first.names
-        self.owner, self.lock_delay_ms = first.owner, first.lock_delay_ms
-        self.claims: tuple[Claim, ...] = ()
-        """Those that the background thread has not released."""
-        self.mark: Claim | None = None
-        """The second lock of a strict `once`, which ends with this one at the limit."""
-        self.overdue = ""
-        """The reason for the loss, once a limit has passed."""
-        self.was_idle = False
-
-    def limit_at(self) -> float:
-        return min((claim.limit_at for claim in self.claims), default=math.inf)
-
-    def is_overdue(self) -> bool:
-        """Asks the clock, because a timer may be late. Any thread may call this."""
-        for claim in self.claims:
-            if not self.overdue and now() >= claim.limit_at and self.session.lease.state() != "lost":
-                self.overdue = f"it was held for longer than its maximum hold of {duration(claim.max_hold)}"
-                call_soon(lambda: self.session.claims.enforce(self))
-        return bool(self.overdue)
-
-    def is_changed_by(self, request: Request) -> bool:
-        """True if the request may change how often the claim is held."""
-        if wanted := request.wanted:
-            return wanted.reentrant and wanted.owner == self.owner and set(wanted.names) <= set(self.names)
-        return request.message.release.token == self.token
 
 
 class Claims:
     """The claims that a session has not released. Only the background thread changes them."""
 
-    def __init__(self, session: Session) -> None:
+    def __init__(self, session: SessionView) -> None:
         self._session = session
         self._plain: dict[int, Claim] = {}
         self._holds: dict[int, Hold] = {}
@@ -81,7 +44,7 @@ class Claims:
             hold.claims += (claim,)
 
     def _hold_of(self, claim: Claim) -> Hold:
-        claim.hold = self._holds.get(claim.token) or self._holds.setdefault(claim.token, Hold(claim))
+        claim.hold = self._holds.get(claim.token) or self._holds.setdefault(claim.token, Hold(claim, self.enforce))
         return claim.hold
 
     def remove(self, claim: Claim) -> bool:

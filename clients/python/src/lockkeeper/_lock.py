@@ -112,7 +112,7 @@ class BaseLock(ABC):
         claim = self._claim
         claim.is_in_block = False
         release = self._release()
-        is_queued = not self._wait_for_release and claim.session.queued.add(claim)
+        is_queued = not self._wait_for_release and claim.session.queue_release(claim)
         return None if is_queued else release
 
     def _check_block(self, error: BaseException | None) -> None:

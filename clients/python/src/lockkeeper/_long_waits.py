@@ -5,19 +5,17 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections import defaultdict
-from typing import TYPE_CHECKING
 
 from . import _wire_pb2 as wire
+from ._claim import Claim
 from ._errors import LockkeeperError, UnavailableError
+from ._hold import Claims
 from ._lease import now
 from ._obstacles import obstacle, wait_for_oneself
 from ._reports import Cadence, duration, is_heard, quoted, report, report_always
 from ._requests import Request
+from ._session_view import SessionView
 from ._waiting import spawn, within
-
-if TYPE_CHECKING:
-    from ._claim import Claim
-    from ._session import Session
 
 # A postponed request is sent again at each tick, so a refusal that is older than this has not been repeated.
 _REFUSAL_AGE_MAX = 0.5
@@ -30,7 +28,8 @@ class _Wait(Cadence):
 
 
 class LongWaits:
-    def __init__(self, session: Session) -> None:
+    def __init__(self, session: SessionView, claims: Claims) -> None:
+        self._claims = claims
         self._session = session
         self._waits: dict[str, _Wait] = {}
         self._reading: asyncio.Task[None] | None = None
@@ -57,7 +56,7 @@ class LongWaits:
     async def _report_all(self, due: dict[str, Request]) -> None:
         """Reads one name after the other, and no more once the cluster has failed to reply."""
         older: dict[str, dict[int, Claim]] = defaultdict(dict)
-        for claim in self._session.claims.all():
+        for claim in self._claims.all():
             for name in due.keys() & claim.names:
                 if claim.granted_at <= due[name].since and claim.kind[0] != wire.CLAIM_MODE_MEMBER:
                     older[name].setdefault(claim.token, claim)
@@ -73,7 +72,7 @@ class LongWaits:
                 wait.is_denied = error.code == "PERMISSION_DENIED"
                 outage = "" if wait.is_denied else str(error)
             if not request.outcome.done():
-                own = [claim for claim in older[name].values() if self._session.claims.of(claim.token)]
+                own = [claim for claim in older[name].values() if self._claims.of(claim.token)]
                 self._report(name, request, own, state, outage)
 
     async def _read(self, name: str) -> wire.NameState:

@@ -2,14 +2,10 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
-
 from . import _wire_pb2 as wire
+from ._claim import Claim
 from ._lease import now
 from ._reports import duration
-
-if TYPE_CHECKING:
-    from ._claim import Claim
 
 
 def obstacle(wanted: wire.AcquireRequest, state: wire.NameState, session: int) -> str:

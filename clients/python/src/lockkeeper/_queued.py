@@ -1,13 +1,11 @@
 from __future__ import annotations
 
 import asyncio
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from . import _wire_pb2 as wire
 from ._background import call_soon
-
-if TYPE_CHECKING:
-    from ._claim import Claim
+from ._claim import Claim
 
 # Further releases are awaited, so that a loop over many locks can't use up the slots of the session.
 _QUEUED_MAX = 1024

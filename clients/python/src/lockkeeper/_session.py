@@ -54,7 +54,7 @@ class Session:
         self.claims = Claims(self)
         self.requests = Requests(self._send, self.claims.release_unclaimed)
         self.queued = QueuedReleases()
-        self._long_waits = LongWaits(self)
+        self._long_waits = LongWaits(self, self.claims)
         self._tick_interval = min(settings.ttl / 20, 0.25)
         self._credentials = wire.SessionCredentials(key=1 + secrets.randbelow(2**53 - 1))
         self._cluster_id = ""
@@ -153,6 +153,12 @@ class Session:
         if notice := self._notices.get(claim.token):
             claim.handle(notice)
         return claim
+
+    def forget(self, claim: Claim) -> bool:
+        return self.claims.remove(claim)
+
+    def queue_release(self, claim: Claim) -> bool:
+        return self.queued.add(claim)
 
     async def connection(self) -> Connection:
         """Reads share the session's connection, and so follow it to a node that works."""
