@@ -8,11 +8,16 @@ import (
 )
 
 // Option changes how a lock, permits, a leadership or a membership is acquired.
-type Option func(*wire.AcquireRequest) error
+type Option func(claimSettings) error
+
+type claimSettings struct {
+	*wire.AcquireRequest
+	*terms
+}
 
 // Shared lets other shared holders have the lock at the same time, as readers do.
 func Shared() Option {
-	return func(claim *wire.AcquireRequest) error {
+	return func(claim claimSettings) error {
 		if claim.Mode != wire.ClaimMode_CLAIM_MODE_UNSPECIFIED && claim.Mode != wire.ClaimMode_CLAIM_MODE_SHARED {
 			return invalid("only a lock can be shared")
 		}
@@ -23,7 +28,7 @@ func Shared() Option {
 
 // Also adds names to a lock. All are granted at once or none is, so such locks can't deadlock each other.
 func Also(names ...string) Option {
-	return func(claim *wire.AcquireRequest) error {
+	return func(claim claimSettings) error {
 		const namesMax = 64
 		claim.Names = append(claim.Names, names...)
 		slices.Sort(claim.Names)
@@ -36,7 +41,7 @@ func Also(names ...string) Option {
 
 // LockDelay keeps everybody out for this long if the holder is lost, so that its work in progress can end.
 func LockDelay(d time.Duration) Option {
-	return func(claim *wire.AcquireRequest) error {
+	return func(claim claimSettings) error {
 		claim.LockDelayMs = milliseconds(d)
 		return checkDuration("the lock delay", d, 0, keptMax)
 	}
@@ -45,7 +50,7 @@ func LockDelay(d time.Duration) Option {
 // MinHold keeps everybody out until this long after the grant, even if the lock is released earlier. So a short
 // cron job does not run again on a host whose clock is late.
 func MinHold(d time.Duration) Option {
-	return func(claim *wire.AcquireRequest) error {
+	return func(claim claimSettings) error {
 		claim.MinHoldMs = milliseconds(d)
 		return checkDuration("the minimum hold", d, 0, keptMax)
 	}
@@ -53,7 +58,7 @@ func MinHold(d time.Duration) Option {
 
 // Label shows operators what the name is needed for.
 func Label(text string) Option {
-	return func(claim *wire.AcquireRequest) error {
+	return func(claim claimSettings) error {
 		claim.Label = text
 		return nil
 	}
@@ -62,7 +67,7 @@ func Label(text string) Option {
 // Owner names the task that a claim is for, such as a request or a job. If that task would wait for itself, directly
 // or through other owners, the claim is refused with [ErrDeadlock]. Claims without an owner are independent.
 func Owner(task string) Option {
-	return func(claim *wire.AcquireRequest) error {
+	return func(claim claimSettings) error {
 		claim.Owner = task
 		return nil
 	}
@@ -70,7 +75,7 @@ func Owner(task string) Option {
 
 // Reentrant grants a lock at once, with the same token, if its [Owner] holds it already. Release each Lock.
 func Reentrant() Option {
-	return func(claim *wire.AcquireRequest) error {
+	return func(claim claimSettings) error {
 		claim.Reentrant = true
 		return nil
 	}
@@ -78,7 +83,7 @@ func Reentrant() Option {
 
 // Priority lets a claim pass waiters with a lower one. It is from 0, the default, to 255.
 func Priority(priority int) Option {
-	return func(claim *wire.AcquireRequest) error {
+	return func(claim claimSettings) error {
 		if priority < 0 || priority > 255 {
 			return invalid("the priority is %d; give from 0 to 255", priority)
 		}
@@ -91,14 +96,11 @@ func Priority(priority int) Option {
 // [Lock.ReportProgress]. At the limit the Lock is lost with [ErrMaxHold], and the name is freed for others after
 // the lock delay. With 0, the default, there is no limit.
 func MaxHold(d time.Duration) Option {
-	return func(*wire.AcquireRequest) error { return maxHoldSetting(d) }
+	return func(claim claimSettings) error {
+		claim.maxHold = d
+		return checkMaxHold(d)
+	}
 }
-
-// maxHoldSetting is not a failure. The request has no field for what only the client enforces, and the type of
-// [Option] can't change, so the option returns its value.
-type maxHoldSetting time.Duration
-
-func (maxHoldSetting) Error() string { return "a maximum hold" }
 
 // terms are the settings of an acquire that the cluster does not learn.
 type terms struct {
@@ -108,12 +110,7 @@ type terms struct {
 
 func (t *terms) apply(claim *wire.AcquireRequest, options []Option) error {
 	for _, option := range options {
-		err := option(claim)
-		if limit, isSetting := err.(maxHoldSetting); isSetting {
-			t.maxHold = time.Duration(limit)
-			err = checkMaxHold(t.maxHold)
-		}
-		if err != nil {
+		if err := option(claimSettings{claim, t}); err != nil {
 			return err
 		}
 	}

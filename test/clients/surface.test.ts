@@ -16,10 +16,14 @@ function recordings(language: string, except: readonly string[]): string[] {
     .map((release) => join(RECORDED, release, `${language}.txt`))
 }
 
-function assertKept(present: readonly string[], files: readonly string[]): void {
+/** No program can name the parameter of an option in Go, so its type may change. */
+const withOpaqueOption = (line: string): string => line.replace(/^(lockkeeper\.Option: func)\(\S+\)/, '$1(…)')
+
+function assertKept(surface: readonly string[], files: readonly string[]): void {
+  const present = surface.map(withOpaqueOption)
   for (const file of files) {
     const recorded = readFileSync(file, 'utf8').trim().split('\n')
-    const lost = recorded.filter((line) => !present.includes(line))
+    const lost = recorded.filter((line) => !present.includes(withOpaqueOption(line)))
     assert.deepEqual(lost, [], `these of ${file} are gone; add and deprecate instead:\n${lost.join('\n')}`)
   }
 }
