@@ -82,7 +82,7 @@
         <artifactId>maven-javadoc-plugin</artifactId>
         <version>3.12.0</version>
         <configuration>
-          <excludePackageNames>lockkeeper.v1:lockkeeper.internal</excludePackageNames>
+          <excludePackageNames>lockkeeper.v1:lockkeeper.internal:lockkeeper.spring.internal</excludePackageNames>
           <doclint>all,-missing</doclint>
           <detectJavaApiLink>false</detectJavaApiLink>
           <detectOfflineLinks>false</detectOfflineLinks>

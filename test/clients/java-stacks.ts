@@ -25,6 +25,10 @@ public class Ship {
 export const jarOf = (name: 'client' | 'spring'): string =>
   join(JAVA_TOOLS, `lib/lockkeeper-${name}-${version}.jar`)
 
+export const SHOP_CLASS_PATH = ['classes', 'test-classes', 'dependency/*'].map((part) =>
+  join(JAVA_TOOLS, 'shop', part),
+)
+
 let databases = 0
 
 /** Flyway refuses a database that has a table. */

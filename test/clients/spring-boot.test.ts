@@ -12,7 +12,7 @@ import { eventually } from '../support/harness/eventually.js'
 import { Program } from '../support/harness/program.js'
 import { blocksOf } from '../support/pages.js'
 import { CounterDatabase } from './counters.js'
-import { emptyDatabase, runStackTests } from './java-stacks.js'
+import { emptyDatabase, runStackTests, SHOP_CLASS_PATH } from './java-stacks.js'
 import { buildJava, JAVA_OPTIONS, NO_TOOLS } from './tools.js'
 
 const WITHIN_MS = 180_000
@@ -41,6 +41,8 @@ it('the page on Spring shows the code of the example', () => {
     .replace(/^ {2}/gm, '')
   for (const heading of ['Set it up', 'Fence a transaction', 'Run a scheduled job on one host'])
     for (const { code } of blocksOf('docs/use/spring.md', { heading })) assert.ok(source.includes(code), code)
+  const test = readFileSync(join(CLIENTS, 'java/example/src/test/java/shop/InvoicingTest.java'), 'utf8')
+  assert.ok(test.includes(blocksOf('docs/use/spring.md', { heading: 'Test with H2' })[0]!.code))
 })
 
 describe('the example for Spring Boot', { skip: NO_TOOLS || NO_POSTGRES }, () => {
@@ -48,10 +50,7 @@ describe('the example for Spring Boot', { skip: NO_TOOLS || NO_POSTGRES }, () =>
 
   it('passes its tests of fenced transactions and of the auto-configuration', async () => {
     await buildJava()
-    await runStackTests(
-      database,
-      ['classes', 'test-classes', 'dependency/*'].map((part) => join(JAVA_TOOLS, 'shop', part)),
-    )
+    await runStackTests(database, SHOP_CLASS_PATH)
   })
 
   it('runs its job in one of two instances at a time', async (t) => {

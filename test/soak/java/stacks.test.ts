@@ -6,8 +6,8 @@ import { pathToFileURL } from 'node:url'
 import { CLIENTS, JAVA_TOOLS } from '../../../scripts/cluster/client-tools.js'
 import { version } from '../../../src/platform/version.js'
 import { CounterDatabase } from '../../clients/counters.js'
-import { jarOf, runStackTests, SHIP } from '../../clients/java-stacks.js'
-import { buildJava, emptyFolder, NO_TOOLS, shell } from '../../clients/tools.js'
+import { JUNIT, jarOf, runStackTests, SHIP, SHOP_CLASS_PATH } from '../../clients/java-stacks.js'
+import { buildJava, emptyFolder, NO_TOOLS, pathWithCommand, shell } from '../../clients/tools.js'
 import { NO_POSTGRES } from '../../compatibility/guards/database-server.js'
 import { needs } from '../../support/needs.js'
 import { blocksOf } from '../../support/pages.js'
@@ -42,6 +42,13 @@ describe('the Java client', { skip: NO_TOOLS || NO_POSTGRES }, () => {
       join(CLIENTS, 'java/example'),
     )
     await runStackTests(database, classPath, { SPRING_LIQUIBASE_CHANGELOG: 'classpath:changelog.sql' })
+  })
+
+  it('passes the test with H2 of the page on Spring', async () => {
+    await shell(`java -XX:TieredStopAtLevel=1 -cp "$path" ${JUNIT} shop`, {
+      path: SHOP_CLASS_PATH.join(':'),
+      PATH: pathWithCommand(),
+    })
   })
 
   it('is found by a module of a Maven build, also from the folder of that module', async () => {

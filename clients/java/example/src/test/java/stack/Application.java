@@ -3,6 +3,7 @@ package stack;
 import jakarta.persistence.Entity;
 import jakarta.persistence.Id;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.concurrent.atomic.AtomicLong;
 import lockkeeper.Keeper;
 import lockkeeper.spring.TransactionFence;
@@ -12,6 +13,7 @@ import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
 import org.springframework.context.ApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
+import org.springframework.context.annotation.Import;
 import org.springframework.data.jpa.repository.JpaRepository;
 import org.springframework.data.jpa.repository.config.EnableJpaRepositories;
 import org.springframework.jdbc.core.JdbcTemplate;
@@ -22,6 +24,7 @@ import org.springframework.transaction.support.TransactionTemplate;
 @Configuration(proxyBeanMethods = false)
 @EnableAutoConfiguration
 @EnableJpaRepositories(considerNestedRepositories = true)
+@Import(Requests.class)
 class Application {
   @Entity(name = "accounts")
   static class Account {
@@ -53,6 +56,9 @@ class Application {
       context =
           SpringApplication.run(
               Application.class,
+              "--server.address=127.0.0.1",
+              "--server.port=0",
+              "--spring.jpa.open-in-view=true",
               "--lockkeeper.ttl=1m",
               "--lockkeeper.connect-timeout=1m",
               "--lockkeeper.guard.idle-timeout=1m",
@@ -60,6 +66,12 @@ class Application {
       jdbc().execute("create table accounts (id bigint primary key, balance int not null)");
     }
     return context.getBean(type);
+  }
+
+  /** This keeper is not a bean, so lockkeeper.strict does not apply to it. */
+  static Keeper newLenientKeeper() throws InterruptedException {
+    var minute = Duration.ofMinutes(1);
+    return Keeper.settings().ttl(minute).connectTimeout(minute).connect();
   }
 
   static JdbcTemplate jdbc() {

@@ -8,6 +8,7 @@ import static stack.Application.bean;
 import static stack.Application.transactions;
 
 import com.zaxxer.hikari.HikariDataSource;
+import java.sql.Connection;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -17,14 +18,19 @@ import lockkeeper.Claim;
 import lockkeeper.ErrorCode;
 import lockkeeper.Keeper;
 import lockkeeper.LockkeeperException;
+import lockkeeper.Outcome;
 import lockkeeper.jdbc.PostgresGuard;
 import lockkeeper.spring.KeeperLockRegistry;
 import lockkeeper.spring.TransactionFence;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.DataSourceTransactionManager;
+import org.springframework.jdbc.datasource.DelegatingDataSource;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
+import org.springframework.jdbc.datasource.TransactionAwareDataSourceProxy;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 import org.springframework.transaction.support.TransactionTemplate;
@@ -33,8 +39,18 @@ import org.springframework.transaction.support.TransactionTemplate;
 class NestingTest {
   private final long id = Application.newAccount();
   private final String name = "accounts/" + id;
-  private final Keeper keeper = bean(Keeper.class);
   private final TransactionFence fence = bean(TransactionFence.class);
+  private Keeper keeper;
+
+  @BeforeEach
+  void connect() throws InterruptedException {
+    keeper = Application.newLenientKeeper();
+  }
+
+  @AfterEach
+  void close() {
+    keeper.close();
+  }
 
   private static LockkeeperException refusal(Runnable call) {
     return assertThrows(LockkeeperException.class, call::run);
@@ -98,6 +114,55 @@ class NestingTest {
         };
     assertEquals(ErrorCode.LOCK_LOST, refusal(() -> inTransaction(late)).code());
     assertEquals(1000, Application.balance(id));
+  }
+
+  @Test
+  void endsTheWaitOfAJoinWithTheTimeoutOfItsTransaction() throws Exception {
+    var pool = bean(DataSource.class);
+    var ofJdbc = new TransactionTemplate(new DataSourceTransactionManager(pool));
+    try (var earlier = pool.getConnection()) {
+      earlier.setAutoCommit(false);
+      keeper.runWithLock(name, old -> bean(PostgresGuard.class).fence(old, earlier));
+      var lock = keeper.lock(name);
+      for (var hurried : List.of(transactions(), ofJdbc)) {
+        hurried.setTimeout(1);
+        var error = refusal(() -> hurried.executeWithoutResult(tx -> fence.join(lock)));
+        assertTrue(error.getMessage().matches(".*(its timeout|timed out).*"), error.getMessage());
+        assertEquals(Outcome.NOT_DONE, error.outcome());
+      }
+    }
+  }
+
+  @Test
+  void installsThroughAWrappedPoolButCommitsNoTransactionOfItsCaller() throws Exception {
+    Application.jdbc().execute("create schema wrapped");
+    try (var pool = new HikariDataSource()) {
+      pool.setJdbcUrl(System.getenv("SPRING_DATASOURCE_URL"));
+      pool.setMaximumPoolSize(1);
+      pool.setAutoCommit(false);
+      pool.setSchema("wrapped");
+      var guard =
+          new PostgresGuard(new DelegatingDataSource(new TransactionAwareDataSourceProxy(pool)));
+      guard.install();
+      Application.jdbc().execute("select from wrapped.lockkeeper_fences");
+      new TransactionTemplate(new DataSourceTransactionManager(pool))
+          .executeWithoutResult(
+              tx -> {
+                new JdbcTemplate(pool).execute("select 1");
+                assertEquals(ErrorCode.INVALID, refusal(guard::install).code());
+              });
+      var own = pool.getConnection();
+      own.createStatement().execute("update public.accounts set balance = 0 where id = " + id);
+      var sharing =
+          new DelegatingDataSource(pool) {
+            @Override
+            public Connection getConnection() {
+              return own;
+            }
+          };
+      assertEquals(ErrorCode.INVALID, refusal(new PostgresGuard(sharing)::install).code());
+      assertEquals(1000, Application.balance(id));
+    }
   }
 
   @Test

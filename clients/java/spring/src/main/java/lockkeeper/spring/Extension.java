@@ -5,6 +5,7 @@ import java.util.Optional;
 import lockkeeper.Claim;
 import lockkeeper.Held;
 import lockkeeper.Keeper;
+import lockkeeper.internal.Hold;
 
 /**
  * Tells the cluster that a run may take longer than it has said at first. The lock delay of a claim
@@ -25,7 +26,7 @@ final class Extension {
 
   /** Returns whether it is certain that no extension of a lost host is in force. */
   boolean admits() throws InterruptedException {
-    var probe = keeper.tryAcquire(claim);
+    var probe = take(claim);
     probe.ifPresent(Held::release);
     return probe.isPresent();
   }
@@ -33,12 +34,18 @@ final class Extension {
   /** Returns whether a loss now keeps other runs out for at least this long. */
   boolean record(Duration wanted) throws InterruptedException {
     if (wanted.compareTo(delay) <= 0) return true;
-    var longer = keeper.tryAcquire(claim.withLockDelay(wanted));
+    var longer = take(claim.withLockDelay(wanted));
     if (longer.isEmpty()) return false;
     release();
     held = longer;
     delay = wanted;
     return true;
+  }
+
+  private Optional<Held> take(Claim wanted) throws InterruptedException {
+    var taken = keeper.tryAcquire(wanted);
+    taken.map(Hold::of).ifPresent(Hold::ignore);
+    return taken;
   }
 
   void release() {

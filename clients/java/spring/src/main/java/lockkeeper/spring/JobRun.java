@@ -9,6 +9,8 @@ import java.util.concurrent.atomic.AtomicReference;
 import lockkeeper.ErrorCode;
 import lockkeeper.Held;
 import lockkeeper.LockkeeperException;
+import lockkeeper.spring.internal.OpenTransaction;
+import lockkeeper.spring.internal.TransactionObserver;
 import net.javacrumbs.shedlock.core.LockConfiguration;
 import net.javacrumbs.shedlock.support.LockException;
 
@@ -30,6 +32,9 @@ final class JobRun {
   private Duration atLeast = Duration.ZERO;
 
   private boolean hasEnded;
+
+  /** The job has ended, and the transaction of this thread keeps its lock. */
+  private volatile Thread keptBy;
 
   /** It runs when the lock is released or lost, and is null afterwards. */
   private final AtomicReference<Runnable> onFreed;
@@ -88,8 +93,24 @@ final class JobRun {
     return true;
   }
 
+  /** Spring may put the transaction of a job around its lock, which then stays to its end. */
+  void unlock() {
+    var transaction = TransactionObserver.HAS_TRANSACTIONS ? OpenTransaction.watch() : null;
+    if (transaction == null) {
+      finish();
+      return;
+    }
+    keptBy = Thread.currentThread();
+    transaction.unlockAtEnd(this::finish);
+  }
+
+  /** A transaction that runs a job twice must not skip it because of the lock that it keeps. */
+  void yieldToOwnThread() {
+    if (Thread.currentThread().equals(keptBy)) finish();
+  }
+
   /** A failure is only logged, because an error would take the place of the job's own result. */
-  void finish() {
+  private void finish() {
     end();
     extension.release();
     try {

@@ -11,7 +11,7 @@ import java.util.concurrent.locks.Lock;
 import lockkeeper.Claim;
 import lockkeeper.Held;
 import lockkeeper.Keeper;
-import lockkeeper.internal.Reports;
+import lockkeeper.spring.internal.OpenTransaction;
 
 /**
  * A lock of a {@link KeeperLockRegistry}. As Spring requires, it is reentrant and belongs to a
@@ -76,10 +76,7 @@ public final class KeeperLock implements Lock {
       try {
         if (local.lock.getHoldCount() > 1) local.held.assertHeld();
         else local.held = acquire(endNs).orElse(null);
-        if (local.held != null && local.sinceNs == 0) {
-          local.sinceNs = System.nanoTime();
-          OpenTransaction.watch();
-        }
+        if (local.held != null && local.sinceNs == 0) local.sinceNs = System.nanoTime();
         isLocked = local.held != null;
         return isLocked;
       } finally {
@@ -92,7 +89,7 @@ public final class KeeperLock implements Lock {
 
   /**
    * Unlocks, also in an interrupted thread. The outermost call then throws {@code LOCK_LOST} if the
-   * lock was lost meanwhile. Inside a Spring transaction, it logs a warning unless the registry is
+   * lock was lost meanwhile. Inside a Spring transaction, that is a mistake unless the registry is
    * {@linkplain KeeperLockRegistry#holdingUntilTransactionEnds holding until that ends}.
    */
   @Override
@@ -105,7 +102,8 @@ public final class KeeperLock implements Lock {
     if (local.isKept) throw new IllegalMonitorStateException("this thread has unlocked " + name);
     var transaction = OpenTransaction.watch();
     if (transaction != null && holdsUntilTransactionEnds && local.held.isHeld()) {
-      transaction.keep(local.held, () -> endKept(local));
+      transaction.require(local.held);
+      transaction.unlockAtEnd(() -> endKept(local));
       local.isKept = true;
       return;
     }
@@ -114,14 +112,6 @@ public final class KeeperLock implements Lock {
     } finally {
       local.sinceNs = 0;
       leave(local);
-    }
-    if (transaction != null && !transaction.isReadOnly && locals.takeWarningIfDue()) {
-      Reports.warn(
-          "the lock \""
-              + name
-              + "\" was released inside a transaction, so the next holder may not see its writes;"
-              + " lock around the transaction, or use holdingUntilTransactionEnds() of the registry"
-              + " (lockkeeper.registry.hold-until-transaction-ends)");
     }
   }
 

@@ -12,6 +12,7 @@ import lockkeeper.ErrorCode;
 import lockkeeper.Held;
 import lockkeeper.Keeper;
 import lockkeeper.LockkeeperException;
+import lockkeeper.internal.Hold;
 import lockkeeper.internal.Reports;
 import net.javacrumbs.shedlock.core.AbstractSimpleLock;
 import net.javacrumbs.shedlock.core.ExtensibleLockProvider;
@@ -92,6 +93,8 @@ public final class KeeperLockProvider implements ExtensibleLockProvider, AutoClo
    */
   @Override
   public Optional<SimpleLock> lock(LockConfiguration job) {
+    var previous = runs.get(job.getName());
+    if (previous != null) previous.yieldToOwnThread();
     if (!running.enter())
       throw new LockException("the job " + job.getName() + " was not run: the provider is closed");
     boolean hasBegun = false;
@@ -113,6 +116,7 @@ public final class KeeperLockProvider implements ExtensibleLockProvider, AutoClo
       throw new LockException("the job " + job.getName() + " was not run: " + error, error);
     } finally {
       if (!hasBegun) {
+        held.map(Hold::of).ifPresent(Hold::ignore);
         held.ifPresent(Held::release);
         running.leave();
       }
@@ -170,7 +174,7 @@ public final class KeeperLockProvider implements ExtensibleLockProvider, AutoClo
 
     @Override
     protected void doUnlock() {
-      run.finish();
+      run.unlock();
     }
 
     @Override

@@ -7,7 +7,6 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.locks.ReentrantLock;
 import lockkeeper.Held;
-import lockkeeper.internal.Intervals;
 import lockkeeper.internal.Reports;
 
 /**
@@ -32,11 +31,6 @@ final class LocalLocks {
   }
 
   private final Map<String, Local> byName = new HashMap<>();
-  private final Intervals warnings = new Intervals(60_000);
-
-  synchronized boolean takeWarningIfDue() {
-    return warnings.takeIfDue(System.nanoTime() / 1_000_000);
-  }
 
   /** The cluster does not see a thread that waits here, so the keeper cannot report it. */
   synchronized void watchWait(String name, Local local, long ttlMs) {

@@ -1,14 +1,22 @@
 package lockkeeper.spring;
 
 import java.sql.Connection;
+import java.sql.SQLException;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import javax.sql.DataSource;
 import lockkeeper.ErrorCode;
 import lockkeeper.Held;
+import lockkeeper.LockkeeperException;
+import lockkeeper.Outcome;
 import lockkeeper.jdbc.PostgresGuard;
+import lockkeeper.spring.internal.ManagedConnections;
+import lockkeeper.spring.internal.OpenTransaction;
+import org.springframework.jdbc.datasource.ConnectionHolder;
 import org.springframework.jdbc.datasource.TransactionAwareDataSourceProxy;
+import org.springframework.transaction.TransactionTimedOutException;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
@@ -36,18 +44,55 @@ public final class TransactionFence {
    * Makes the commit of the current transaction depend on the lock. Call it before the first read:
    * entities that were loaded earlier are not protected. It throws {@link ErrorCode#LOCK_LOST} if
    * the lock is lost or a later holder has used the database, and the transaction then cannot
-   * commit. The commit also fails if the lock is no longer held by then.
+   * commit. The commit also fails if the token is no longer held by then. The wait for an earlier
+   * holder ends with the timeout of the transaction.
    */
   public void join(Held lock) {
-    var check = new Check(Errors.present("the lock", lock), ManagedConnection.of(source));
+    Errors.present("the lock", lock);
+    var holder = managedConnection();
+    var check = new Check(lock, holder.getConnection());
     TransactionSynchronizationManager.registerSynchronization(check);
     try {
       refuseToWaitForOuter(check);
-      guard.fence(lock, check.connection);
+      fenceInTime(lock, holder);
+      var transaction = OpenTransaction.watch();
+      if (transaction != null) transaction.onJoined(lock, source);
     } catch (RuntimeException error) {
       check.refusal = error;
       throw error;
     }
+  }
+
+  private ConnectionHolder managedConnection() {
+    if (!OpenTransaction.isActive()) {
+      throw Errors.refusal(
+          ErrorCode.INVALID,
+          "there is no transaction to fence; call this in a @Transactional method that is called"
+              + " from another bean");
+    }
+    var message = "the current transaction does not use the data source of this guard";
+    return ManagedConnections.of(source)
+        .orElseThrow(() -> Errors.refusal(ErrorCode.INVALID, message));
+  }
+
+  /** Spring's proxy gives each statement the time that the transaction has left. */
+  private void fenceInTime(Held lock, ConnectionHolder holder) {
+    try (var connection = new TransactionAwareDataSourceProxy(source).getConnection()) {
+      guard.fence(lock, connection);
+    } catch (SQLException | TransactionTimedOutException error) {
+      throw notFenced(error.getMessage(), error);
+    } catch (LockkeeperException error) {
+      boolean isLate =
+          holder.hasTimeout() && !Instant.now().isBefore(holder.getDeadline().toInstant());
+      if (!isLate || error.code() != ErrorCode.DATABASE) throw error;
+      throw notFenced(
+          "its timeout has passed during the wait for an earlier holder; try again", error);
+    }
+  }
+
+  private static LockkeeperException notFenced(String reason, Exception cause) {
+    return new LockkeeperException(
+        ErrorCode.DATABASE, Outcome.NOT_DONE, "the transaction was not fenced: " + reason, cause);
   }
 
   private void refuseToWaitForOuter(Check inner) {

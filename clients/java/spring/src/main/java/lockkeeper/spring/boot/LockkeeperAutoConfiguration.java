@@ -22,6 +22,7 @@ import org.springframework.boot.sql.init.dependency.DependsOnDatabaseInitializat
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
+import org.springframework.context.annotation.Import;
 import org.springframework.context.annotation.Lazy;
 import org.springframework.integration.support.locks.LockRegistry;
 
@@ -36,6 +37,7 @@ import org.springframework.integration.support.locks.LockRegistry;
     })
 @ConditionalOnProperty(name = "lockkeeper.enabled", havingValue = "true")
 @EnableConfigurationProperties(LockkeeperProperties.class)
+@Import(StrictAutoConfiguration.class)
 public final class LockkeeperAutoConfiguration {
   static final String KEEPER = "lockkeeperKeeper";
   static final String PROVIDER = "lockkeeperLockProvider";
@@ -49,6 +51,11 @@ public final class LockkeeperAutoConfiguration {
   @Bean
   static KeeperClosesLast lockkeeperClosesLast() {
     return new KeeperClosesLast();
+  }
+
+  @Bean
+  OpenInViewWarning lockkeeperOpenInViewWarning(ConfigurableApplicationContext context) {
+    return new OpenInViewWarning(context);
   }
 
   @Bean(KEEPER)
