@@ -104,3 +104,26 @@ func TestWorkCannotWriteAfterItHasTriedToEndTheTransaction(t *testing.T) {
 	conn.Exec(ctx, "begin")
 	expect(t, guard.Transaction(ctx, claim{t.Name(), 1}, nothing), lockkeeper.ErrInvalid)
 }
+
+func TestABatchIsFencedAlsoIfItIsLeftOpen(t *testing.T) {
+	ctx := t.Context()
+	other, successor := start(t)
+	for _, isClosed := range []bool{true, false} {
+		lock := claim{fmt.Sprint(t.Name(), isClosed), 1}
+		_, guard := start(t)
+		err := guard.Transaction(ctx, lock, func(tx *pgxguard.Tx) error {
+			var batch pgx.Batch
+			batch.Queue("insert into counters (name) values ($1)", lock.name)
+			results := tx.SendBatch(ctx, &batch)
+			expect(t, successor.Transaction(ctx, claim{lock.name, 2}, nothing), nil)
+			if isClosed {
+				return results.Close()
+			}
+			return nil
+		})
+		if err == nil || lockkeeper.OutcomeOf(err) != lockkeeper.NotDone {
+			t.Fatalf("got %v, want a refusal", err)
+		}
+		expect(t, other.QueryRow(ctx, "select from counters where name = $1", lock.name).Scan(), pgx.ErrNoRows)
+	}
+}

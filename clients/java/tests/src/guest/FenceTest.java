@@ -4,9 +4,11 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.zaxxer.hikari.HikariDataSource;
 import conformance.Pools;
+import java.io.InputStream;
 import java.sql.Connection;
 import java.sql.DriverManager;
 import java.sql.SQLException;
@@ -161,6 +163,45 @@ class FenceTest {
       lock.release();
       var next = keeper.lock(name);
       guard.fence(next, connection);
+      assertTrue(guard.isRaised(next, connection));
+    }
+  }
+
+  @Test
+  void letsTheTransactionTimeoutEndAHolderThatIsFrozenInsideABatch() throws Exception {
+    guard.install();
+    try (var old = DriverManager.getConnection(pool.getJdbcUrl(), pool.getUsername(), "");
+        var connection = begin(pool)) {
+      assumeTrue(old.getMetaData().getDatabaseMajorVersion() >= 17);
+      query(old, "create temporary table files (body bytea)");
+      old.setAutoCommit(false);
+      new PostgresGuard(pool, Duration.ofHours(1)).fence(lock, old);
+      lock.release();
+      var next = keeper.lock(name);
+      // The driver reads this when it has sent a part of the batch.
+      var frozenUntilOvertaken =
+          new InputStream() {
+            @Override
+            public int read() {
+              guard.fence(next, connection);
+              return 0;
+            }
+
+            @Override
+            public int read(byte[] bytes, int offset, int length) {
+              bytes[offset] = (byte) read();
+              return 1;
+            }
+          };
+      var batch = old.prepareStatement("insert into files values (?)");
+      for (int k = 0; k < 3; k++) {
+        batch.setBytes(1, new byte[100_000]);
+        batch.addBatch();
+      }
+      batch.setBinaryStream(1, frozenUntilOvertaken, 1);
+      batch.addBatch();
+      query(old, "set local transaction_timeout = '3s'");
+      assertThrows(SQLException.class, batch::executeBatch);
       assertTrue(guard.isRaised(next, connection));
     }
   }
