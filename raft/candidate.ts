@@ -4,16 +4,15 @@ import type { NodeState } from './node-state.js'
 import type { Campaign, RoleState, Transition } from './role.js'
 import { NOBODY, type NodeId } from './types.js'
 
-/**
- * After a split vote, candidates retry within this share of an election timeout, since there is no leader meanwhile. On
- * fast disks that is several times what an election takes. Five voters with writes of 50 ms and more split their votes
- * more often.
- */
+/** After a split vote, candidates retry within this share of an election timeout, since there is no leader meanwhile. */
 const RETRY_SHARE = 1 / 4
 
 /**
  * Requests votes (§3.4), first as a pre-vote (§9.6): that asks whether a majority *would* vote for this node, without
  * entering the next term, so that a node that can't win doesn't disturb the others.
+ *
+ * When an election times out, the pre-vote for the next one begins. Until that succeeds, late votes still count, so the
+ * timeout need not allow for the disks of the voters.
  */
 export class CandidateRole implements RoleState {
   readonly kind = 'candidate'
@@ -23,17 +22,20 @@ export class CandidateRole implements RoleState {
   readonly #campaign: Campaign
   readonly #granted = new Set<NodeId>()
   readonly #refused = new Set<NodeId>()
+  readonly #preVotes = new Set<NodeId>()
+  #isPreVote: boolean
   #timeoutTicks: number
   #ticksSinceRequest = 0
 
   constructor(node: NodeState, campaign: Campaign) {
     this.#node = node
     this.#campaign = campaign
+    this.#isPreVote = campaign === 'pre_vote'
     this.#timeoutTicks = node.electionTimeout()
   }
 
   get isPreVote(): boolean {
-    return this.#campaign === 'pre_vote'
+    return this.#isPreVote
   }
 
   /**
@@ -43,30 +45,35 @@ export class CandidateRole implements RoleState {
   requestVotes(): Transition {
     const { config, configuration } = this.#node
     this.#ticksSinceRequest = 0
-    if (this.isPreVote) this.#granted.clear()
+    this.#preVotes.clear()
     for (const voter of votersOf(configuration)) {
-      if (voter !== config.id && !this.#granted.has(voter) && !this.#refused.has(voter))
-        this.#requestVote(voter)
+      const hasResponded = !this.isPreVote && (this.#granted.has(voter) || this.#refused.has(voter))
+      if (voter !== config.id && !hasResponded) this.#requestVote(voter)
     }
     return this.countVotes()
   }
 
-  /** A pre-vote ignores refusals: it asks again anyway. */
+  preVoteGranted(voter: NodeId): Transition {
+    this.#preVotes.add(voter)
+    return this.countVotes()
+  }
+
+  /** A node that has not asked for votes in this role ignores them: it may have led in this term already. */
   voteReceived(voter: NodeId, granted: boolean): Transition {
+    if (this.#campaign === 'pre_vote') return 'stay'
     if (granted) this.#granted.add(voter)
-    else if (!this.isPreVote) this.#voteRefused(voter)
+    else this.#voteRefused(voter)
     return this.countVotes()
   }
 
   /**
-   * The own vote counts once it is on disk. Before that, a restarted node could give it to another candidate (§3.8).
+   * Nothing counts before the own vote is on disk. A restarted node could give it to another candidate (§3.8), or win
+   * the same term again.
    */
   countVotes(): Transition {
-    const { config, configuration } = this.#node
-    const ownCounts = this.isPreVote || this.#node.hardStatePersisted
-    const hasVoted = (id: NodeId) => (id === config.id ? ownCounts : this.#granted.has(id))
-    if (quorumValue(configuration, (id) => (hasVoted(id) ? 1 : 0)) === 0) return 'stay'
-    return this.isPreVote ? 'election' : 'lead'
+    if (!this.#node.hardStatePersisted) return 'stay'
+    if (this.#campaign !== 'pre_vote' && this.#isMajority(this.#granted)) return 'lead'
+    return this.isPreVote && this.#isMajority(this.#preVotes) ? 'election' : 'stay'
   }
 
   get quietTicks(): number {
@@ -74,8 +81,10 @@ export class CandidateRole implements RoleState {
   }
 
   tick(): Transition {
-    if (this.#node.isDiskStalled()) return 'follow'
-    if (!this.isPreVote && --this.#timeoutTicks <= 0) return this.#node.canCampaign ? 'pre_vote' : 'follow'
+    if (!this.isPreVote && --this.#timeoutTicks <= 0) {
+      this.#isPreVote = true
+      return this.#node.canCampaign ? this.requestVotes() : 'follow'
+    }
     return ++this.#ticksSinceRequest < this.#node.config.heartbeatTicks ? 'stay' : this.requestVotes()
   }
 
@@ -89,6 +98,11 @@ export class CandidateRole implements RoleState {
 
   leave(): void {}
 
+  #isMajority(peers: ReadonlySet<NodeId>): boolean {
+    const { config, configuration } = this.#node
+    return quorumValue(configuration, (id) => (id === config.id || peers.has(id) ? 1 : 0)) === 1
+  }
+
   /** A refusal means that there is a rival. The vote may be split, which should not cost a whole election timeout. */
   #voteRefused(voter: NodeId): void {
     if (this.#refused.size === 0) {
@@ -99,6 +113,10 @@ export class CandidateRole implements RoleState {
     this.#refused.add(voter)
   }
 
+  /**
+   * The voters write their votes while this node writes its own. But the log that the request describes must be on
+   * disk: see "Messages that wait for the disk" in README.md.
+   */
   #requestVote(peer: NodeId): void {
     const { term, log, output } = this.#node
     const { lastIndex, lastTerm } = log
@@ -106,11 +124,11 @@ export class CandidateRole implements RoleState {
       kind: 'request_vote',
       term: this.isPreVote ? term + 1 : term,
       preVote: this.isPreVote,
-      transfer: this.#campaign === 'transfer',
+      transfer: !this.isPreVote && this.#campaign === 'transfer',
       lastIndex,
       lastTerm,
     }
-    if (this.isPreVote) output.send(peer, request)
+    if (this.isPreVote || this.#node.logPersisted) output.send(peer, request)
     else output.sendAfterWrite(peer, request)
   }
 }

@@ -1,4 +1,10 @@
-import type { AppendEntries, AppendEntriesResponse, Commit, ReadIndexResponse } from './message.js'
+import {
+  type AppendEntries,
+  type AppendEntriesResponse,
+  type Commit,
+  type ReadIndexResponse,
+  signOfLife,
+} from './message.js'
 import type { NodeState } from './node-state.js'
 import { ForwardedReads } from './reads.js'
 import type { RoleState, Transition } from './role.js'
@@ -24,6 +30,7 @@ export class FollowerRole implements RoleState {
    */
   #accepted: AppendEntriesResponse | undefined
   #refused: AppendEntriesResponse | undefined
+  #nextSignOfLifeAt = 0
 
   constructor(node: NodeState) {
     this.#node = node
@@ -51,9 +58,12 @@ export class FollowerRole implements RoleState {
   }
 
   tick(): Transition {
-    this.#elapsedTicks++
-    this.#reads.expire(this.#node.now - this.#node.config.electionTicks)
-    if (this.#elapsedTicks < this.#timeoutTicks || this.#node.isDiskStalled()) return 'stay'
+    const { now, config, hardStatePersisted, logPersisted } = this.#node
+    this.#reads.expire(now - config.electionTicks)
+    // A candidate's time to win begins when this node's vote can be sent.
+    if (hardStatePersisted || this.#leader !== NOBODY) this.#elapsedTicks++
+    if (this.#elapsedTicks < this.#timeoutTicks) return 'stay'
+    if (!logPersisted || !hardStatePersisted) return this.#campaignSoon()
     // A node that may not campaign forgets the silent leader, and starts another timeout.
     return this.#node.canCampaign ? 'pre_vote' : 'follow'
   }
@@ -117,11 +127,13 @@ export class FollowerRole implements RoleState {
     this.#refused = undefined
     this.#reads.refuseAll()
     this.#elapsedTicks = 0
-    this.#timeoutTicks = 1 + this.#node.randomBelow(this.#node.config.disconnectTicks)
+    this.#campaignSoon()
   }
 
   flush(): void {
     if (this.#reads.hasBatch) this.#forwardReads()
+    const response = this.#accepted ?? this.#refused
+    if (response !== undefined) this.#showLife(response.round)
     if (this.#accepted !== undefined) this.#node.output.sendAfterWrite(this.#leader, this.#accepted)
     if (this.#refused !== undefined) this.#node.output.sendAfterWrite(this.#leader, this.#refused)
     this.#accepted = undefined
@@ -132,8 +144,26 @@ export class FollowerRole implements RoleState {
     this.#reads.refuseAll()
   }
 
+  /** The delay is random, because the other followers lose their leader and finish their writes at the same moment. */
+  #campaignSoon(): Transition {
+    this.#timeoutTicks = this.#elapsedTicks + 1 + this.#node.randomBelow(this.#node.config.disconnectTicks)
+    return 'stay'
+  }
+
+  /**
+   * While its responses wait for a slow disk, this node shows once per heartbeat interval that it still follows. That also confirms
+   * reads: the term on its disk is no later than the one in memory, so it has not voted for a later leader.
+   */
+  #showLife(round: number): void {
+    const { now, config, log, output, term } = this.#node
+    const isDue = log.writes.latency(now) >= config.heartbeatTicks && now >= this.#nextSignOfLifeAt
+    if (!isDue || this.#node.isDiskFrozen()) return
+    this.#nextSignOfLifeAt = now + config.heartbeatTicks
+    output.send(this.#leader, signOfLife(term, round))
+  }
+
   #heardFrom(leader: NodeId): void {
-    if (this.#leader !== leader) {
+    if (this.#leader !== leader || !this.hasLiveLeader) {
       this.#node.recordLeader(leader)
       this.#leader = leader
       this.#timeoutTicks = this.#node.electionTimeout()

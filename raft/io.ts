@@ -73,7 +73,7 @@ export type IgnoredReason =
   /** The target is not a valid set of members, or the transferee is not another voter. */
   | 'invalid'
   /**
-   * The transfer began and was given up, because the connection broke or an election timeout passed. This node still
+   * The transfer began and was given up, because the connection broke or the transferee took too long. This node still
    * leads.
    */
   | 'transfer_failed'

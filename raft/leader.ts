@@ -9,6 +9,10 @@ import type { RoleState, Transition } from './role.js'
 import type { Configuration, LogIndex, NodeId } from './types.js'
 
 const NO_OP = new Uint8Array(0)
+/** A leader with a stalled disk hands over if the others commit this many times as fast. */
+const OUTPACED_FACTOR = 4
+/** A transferee may take this many times as long as a majority to write the whole log. */
+const TRANSFEREE_FACTOR = 3
 
 type ReconfigureRequest = Extract<LeaderRequest, { kind: 'reconfigure' }>
 type TransferRequest = Extract<LeaderRequest, { kind: 'transfer' }>
@@ -17,6 +21,8 @@ interface Transfer {
   readonly request: TransferRequest
   /** Tick at which it began. */
   readonly since: number
+  /** How long it has waited for the whole log to be committed. */
+  commitTicks: number
   timeoutNowSent: boolean
 }
 
@@ -40,6 +46,8 @@ export class LeaderRole implements RoleState {
   #nextTransferAt = 0
   /** The newest configuration that was committed and acted upon. */
   #completedConfigIndex: LogIndex = 0
+  /** The longest wait of an entry for its commit during the write in progress. */
+  #slowestCommitTicks = 0
 
   constructor(node: NodeState) {
     this.#node = node
@@ -82,11 +90,10 @@ export class LeaderRole implements RoleState {
   }
 
   tick(missed: number): Transition {
-    const { now, config } = this.#node
-    if (this.#node.isDiskStalled() || !this.#hasActiveQuorum()) return 'follow'
-    if (this.#isRemoved) return this.#stepDown()
-    if (this.#transfer !== undefined && now - this.#transfer.since >= config.electionTicks)
-      this.#giveUpTransfer(this.#transfer)
+    const { config } = this.#node
+    if (this.#node.isDiskFrozen() || !this.#hasActiveQuorum()) return 'follow'
+    if (this.#isRemoved || this.#isOutpaced()) return this.#stepDown()
+    if (this.#transfer !== undefined) this.#limitTransfer(this.#transfer)
     this.#ticksSinceHeartbeat += 1 + missed
     if (this.#ticksSinceHeartbeat >= config.heartbeatTicks) {
       this.#ticksSinceHeartbeat = 0
@@ -130,7 +137,7 @@ export class LeaderRole implements RoleState {
     const { configuration, config, now } = this.#node
     if (request.to === config.id || !configuration.voters.includes(request.to)) return 'invalid'
     if (now < this.#nextTransferAt) return 'too_soon'
-    this.#transfer = { request, since: now, timeoutNowSent: false }
+    this.#transfer = { request, since: now, commitTicks: 0, timeoutNowSent: false }
     return undefined
   }
 
@@ -148,7 +155,8 @@ export class LeaderRole implements RoleState {
     progress.lastResponseAt = now
     progress.round = Math.max(progress.round, round)
     if (accepted) progress.onAccepted(index)
-    else progress.onRefused(index, log.lastWithTermAtMost(response.hintIndex, response.hintTerm))
+    else if (index > 0)
+      progress.onRefused(index, log.lastWithTermAtMost(response.hintIndex, response.hintTerm))
   }
 
   requestReadIndex(id: number): void {
@@ -186,6 +194,15 @@ export class LeaderRole implements RoleState {
   #hasActiveQuorum(): boolean {
     const { now, config } = this.#node
     return this.#replication.quorumValue(now, lastResponseOf) > now - config.electionTicks
+  }
+
+  /** True if this node's disk stalls while the others commit quickly without it. To be called at every tick. */
+  #isOutpaced(): boolean {
+    const { log, now } = this.#node
+    const stalledTicks = log.writes.stalledTicks(now)
+    const slowestBefore = stalledTicks > 1 ? this.#slowestCommitTicks : 0
+    this.#slowestCommitTicks = Math.max(slowestBefore, log.writes.latencyAfter(log.commitIndex, now))
+    return this.#node.isDiskStalled() && stalledTicks > OUTPACED_FACTOR * this.#slowestCommitTicks
   }
 
   /** §3.6.2, figure 3.7: only entries of the leader's own term are committed by counting copies. */
@@ -230,10 +247,10 @@ export class LeaderRole implements RoleState {
     let transferee: NodeId | undefined
     let longest = -1
     for (const id of this.#node.configuration.voters) {
-      const { match } = this.#replication.followers.get(id)!
+      const match = this.#replication.followers.get(id)?.match ?? -1
       if (match > longest) [transferee, longest] = [id, match]
     }
-    this.#sendTimeoutNow(transferee!)
+    if (transferee !== undefined) this.#sendTimeoutNow(transferee)
     return 'follow'
   }
 
@@ -243,6 +260,14 @@ export class LeaderRole implements RoleState {
     if (this.#replication.followers.get(to)!.match < this.#node.log.lastIndex) return
     transfer.timeoutNowSent = true
     this.#sendTimeoutNow(to)
+  }
+
+  /** A transfer gets an election timeout, and more only if the disks of a majority are slow. */
+  #limitTransfer(transfer: Transfer): void {
+    const { log, now, config } = this.#node
+    if (log.commitIndex < log.lastIndex) transfer.commitTicks++
+    const ticksMax = Math.max(config.electionTicks, TRANSFEREE_FACTOR * transfer.commitTicks)
+    if (now - transfer.since >= ticksMax) this.#giveUpTransfer(transfer)
   }
 
   #giveUpTransfer({ request }: Transfer): void {

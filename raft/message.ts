@@ -66,13 +66,26 @@ export interface AppendEntriesResponse {
   readonly accepted: boolean
   /**
    * If accepted, the receiver has the leader's log up to here on its disk. If refused, the `prevIndex` of the refused
-   * request. A request of an earlier term is refused with 0 in this field and all that follow.
+   * request. A refusal with 0 says nothing about the log: see `signOfLife`.
    */
   readonly index: LogIndex
   /** If refused: the receiver's last entry at or before `index` that may match the leader's log (§3.5). */
   readonly hintIndex: LogIndex
   readonly hintTerm: Term
   readonly round: number
+}
+
+/** This response shows the term of its sender, and acknowledges no entry. */
+export function signOfLife(term: Term, round: number): AppendEntriesResponse {
+  return {
+    kind: 'append_entries_response',
+    term,
+    accepted: false,
+    index: 0,
+    hintIndex: 0,
+    hintTerm: 0,
+    round,
+  }
 }
 
 /**

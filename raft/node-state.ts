@@ -6,6 +6,9 @@ import { isVoter, votersOf } from './membership.js'
 import { OutputBuffer } from './output-buffer.js'
 import { type Configuration, type HardState, NOBODY, type NodeId, TERM_MAX, type Term } from './types.js'
 
+/** A disk that finishes nothing for this many election timeouts is frozen. By default, that leaves room for two syncs of 3 s. */
+const FROZEN_TIMEOUTS = 12
+
 /**
  * The state of a node in every role (figure 3.1): term, vote and log, the count of ticks, and the output of this step.
  */
@@ -66,6 +69,11 @@ export class NodeState {
     return !this.#hardStateChanged && this.log.writes.hardStatePersisted
   }
 
+  /** Whether every entry of the log would survive a crash. */
+  get logPersisted(): boolean {
+    return this.log.writes.persistedIndex === this.log.lastIndex
+  }
+
   /** The node that leads, or led, in this term, as far as this process knows. No other node may. */
   get termLeader(): NodeId {
     return this.#termLeader
@@ -111,9 +119,14 @@ export class NodeState {
     return Math.floor(this.random() * limit)
   }
 
-  /** A write has been in progress for longer than an election timeout. Such a node must not lead. */
+  /** The disk has finished nothing for an election timeout. It may only be slow, and so may all others. */
   isDiskStalled(): boolean {
-    return this.log.writes.latency(this.now) > this.config.electionTicks
+    return this.log.writes.stalledTicks(this.now) > this.config.electionTicks
+  }
+
+  /** A node with such a disk neither leads nor keeps a leader in office. */
+  isDiskFrozen(): boolean {
+    return this.log.writes.stalledTicks(this.now) > FROZEN_TIMEOUTS * this.config.electionTicks
   }
 
   /** Everything in this step that must reach the disk, as one write. */

@@ -14,6 +14,7 @@ import {
   type Message,
   type RequestVote,
   type RequestVoteResponse,
+  signOfLife,
 } from './message.js'
 import { NodeState } from './node-state.js'
 import type { Campaign, Transition } from './role.js'
@@ -132,7 +133,7 @@ export class RaftNode {
         this.#role.requestReadIndex(input.id)
         break
       case 'written':
-        this.#state.log.writes.written(input.write)
+        this.#state.log.writes.written(input.write, this.#state.now)
         if (this.#role.kind === 'candidate') this.#transition(this.#role.countVotes())
         break
       case 'disconnected':
@@ -241,8 +242,7 @@ export class RaftNode {
         if (role.kind === 'leader') role.appendResponseReceived(from, message)
         break
       case 'request_vote_response':
-        if (role.kind === 'candidate' && !role.isPreVote)
-          this.#transition(role.voteReceived(from, message.granted))
+        if (role.kind === 'candidate') this.#transition(role.voteReceived(from, message.granted))
         break
       case 'read_index':
         if (role.kind === 'leader') role.readIndexRequested(from, message)
@@ -275,10 +275,12 @@ export class RaftNode {
 
   /**
    * §9.6: tells whether this node would grant its vote. Changes no state, so the response need not wait for a write.
+   * While its term or vote is being written, an election is still in progress, and the next one would only interrupt it.
    */
   #respondToPreVote(from: NodeId, { term, lastIndex, lastTerm }: RequestVote): void {
-    const { log, output, term: current } = this.#state
-    const granted = term > current && !this.#role.hasLiveLeader && log.isUpToDate(lastIndex, lastTerm)
+    const { log, output, term: current, hardStatePersisted } = this.#state
+    const needsElection = !this.#role.hasLiveLeader && hardStatePersisted
+    const granted = term > current && needsElection && log.isUpToDate(lastIndex, lastTerm)
     output.send(from, {
       kind: 'request_vote_response',
       term: granted ? term : current,
@@ -322,7 +324,7 @@ export class RaftNode {
   #preVoteReceived(from: NodeId, { term, granted }: RequestVoteResponse): void {
     const role = this.#role
     const isAwaited = role.kind === 'candidate' && role.isPreVote && term === this.#state.term + 1
-    if (granted && isAwaited) this.#transition(role.voteReceived(from, true))
+    if (granted && isAwaited) this.#transition(role.preVoteGranted(from))
     if (!granted && term > this.#state.term) this.#enterLaterTerm(from, term)
   }
 
@@ -338,8 +340,7 @@ export class RaftNode {
    */
   #refuseStaleAppend(from: NodeId): void {
     const { term, output } = this.#state
-    const refusal = { term, accepted: false, index: 0, hintIndex: 0, hintTerm: 0, round: 0 }
-    output.sendAfterWrite(from, { kind: 'append_entries_response', ...refusal })
+    output.sendAfterWrite(from, signOfLife(term, 0))
   }
 
   #refuseReadIndex(from: NodeId, id: number): void {

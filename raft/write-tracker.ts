@@ -8,6 +8,8 @@ interface WriteInFlight {
   lastIndex: LogIndex
   /** Tick at which the write was issued. */
   readonly since: number
+  /** Tick at which the disk could begin it, after the writes before it. */
+  beganAt: number
 }
 
 /** Tracks how much of the log is on disk, being written, or not issued to the driver yet. */
@@ -69,23 +71,34 @@ export class WriteTracker {
     if (hardState !== undefined) this.#hardStateWrite = write.id
     this.#truncateFrom = undefined
     this.#issuedIndex += entries.length
-    this.#inFlight.push({ id: write.id, lastIndex: this.#issuedIndex, since: now })
+    this.#inFlight.push({ id: write.id, lastIndex: this.#issuedIndex, since: now, beganAt: now })
     return write
   }
 
   /** This write, and every write before it, is on disk. Repeated reports are harmless. */
-  written(id: number): void {
+  written(id: number, now: number): void {
     assert(id <= this.#newestWrite, 'only an issued write is reported as written', {
       id,
       newest: this.#newestWrite,
     })
     while (this.#inFlight.length > 0 && this.#inFlight[0]!.id <= id) {
       this.#persistedIndex = Math.max(this.#persistedIndex, this.#inFlight.shift()!.lastIndex)
+      if (this.#inFlight.length > 0) this.#inFlight[0]!.beganAt = now
     }
   }
 
   /** Ticks since the oldest write in flight was issued; 0 if there is none. */
   latency(now: number): number {
-    return this.#inFlight.length === 0 ? 0 : now - this.#inFlight[0]!.since
+    return now - (this.#inFlight[0]?.since ?? now)
+  }
+
+  /** As `latency`, but only writes with an entry after `index` count. */
+  latencyAfter(index: LogIndex, now: number): number {
+    return now - (this.#inFlight.find(({ lastIndex }) => lastIndex > index)?.since ?? now)
+  }
+
+  /** Ticks for which the disk has had work, and has finished none. */
+  stalledTicks(now: number): number {
+    return now - (this.#inFlight[0]?.beganAt ?? now)
   }
 }

@@ -2,6 +2,9 @@ import type { OutgoingMessage, Write } from '../../raft/index.js'
 import type { Clock } from '../platform/clock.js'
 import type { LogStore } from './ports/log-store.js'
 
+/** A disk is slow if a write to the log takes longer than this. */
+export const SLOW_WRITE_MS = 400
+
 /**
  * The single writer. One synced batch is in flight at a time; what arrives meanwhile is merged into the next one. This
  * is group commit. Messages that acknowledge a write are held until it is on disk (thesis §3.8, §10.2.1).
@@ -14,6 +17,7 @@ export class DiskQueue {
   #writing = false
   #isPaused = false
   #beganMs = 0
+  #lastTookMs = 0
   #failed = false
   #newest = 0
   #durable = 0
@@ -28,6 +32,11 @@ export class DiskQueue {
 
   get busy(): boolean {
     return this.#writing || this.#isPaused
+  }
+
+  /** True if the last write or the one in progress is slow. A pause is not the fault of the disk. */
+  get isSlow(): boolean {
+    return !this.#isPaused && Math.max(this.#lastTookMs, this.writingForMs) > SLOW_WRITE_MS
   }
 
   /** How long the write in progress has taken so far; 0 without one. */
@@ -82,6 +91,7 @@ export class DiskQueue {
 
   #onWritten(id: number, tookMs: number): void {
     this.#writing = false
+    this.#lastTookMs = tookMs
     this.#durable = id
     let released = 0
     for (const { after, messages } of this.#held) {

@@ -55,8 +55,8 @@ export interface ReplicaParts {
   readonly applyBudget: ApplyBudget
 }
 
-/** Longer than any successful transfer takes. */
-const TRANSFER_MS = 1_000
+/** Raft ends a transfer much sooner, unless the disks of a majority are slow. */
+const TRANSFER_MS = 5_000
 const NO_COMMANDS = new Uint8Array(0)
 
 /**
@@ -199,7 +199,7 @@ export class Replica {
 
   /**
    * Transfers leadership to the connected follower with the longest log (thesis §3.10) among those that are eligible, if this node leads.
-   * Resolves when it no longer leads, when the transfer has failed, or after a second.
+   * Resolves when it no longer leads, when the transfer has failed, or after `TRANSFER_MS`.
    */
   transferLeadership(isEligible: (peer: NodeId) => boolean = () => true): Promise<void> {
     const { clock, tickMs } = this.#parts
@@ -438,11 +438,16 @@ export class Replica {
   #ignored(ignored: readonly IgnoredRequest[]): void {
     if (this.#status.role === 'leader') this.#proposer.onIgnored(ignored)
     for (const { request, reason } of ignored) this.#onIgnored.get(request)?.(reason)
+    if (ignored.some(({ reason }) => reason === 'transfer_failed')) this.#onTransferDone()
   }
 
-  /** Proposes the waiting batches once the disk is free: the slower a write, the larger the next entry. */
+  /**
+   * Proposes the waiting batches once the disk is free: the slower a write, the larger the next entry. If the disk is slow, the
+   * commits set the pace instead, so that a request waits for at most two writes of the fastest majority.
+   */
   #propose(): void {
-    const mayPropose = !this.#status.transferring && !this.#disk.busy
+    const { transferring, commitIndex, lastIndex } = this.#status
+    const mayPropose = !transferring && (this.#disk.isSlow ? commitIndex === lastIndex : !this.#disk.busy)
     const proposals = this.#proposer.next(mayPropose, this.#applier.isBehind)
     // Before the other inputs of this turn: a transfer of leadership among them would have the proposals ignored each time.
     if (proposals.length > 0) this.#inputs.unshift(...proposals)

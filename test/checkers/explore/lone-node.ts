@@ -12,7 +12,18 @@ import { keyOf } from './state-table.js'
  */
 const REDUNDANT = ['node', 'view', 'output', 'id', 'newestWrite', 'hardStateWrite']
 /** Without clocks, a timer may run out at any moment, so its count does not matter. */
-const TIMERS = ['now', 'since', 'sentAt', 'lastResponseAt', 'elapsedTicks', 'timeoutTicks']
+const TIMERS = [
+  'now',
+  'since',
+  'sentAt',
+  'lastResponseAt',
+  'elapsedTicks',
+  'timeoutTicks',
+  'beganAt',
+  'nextSignOfLifeAt',
+  'commitTicks',
+  'slowestCommitTicks',
+]
 const IGNORED = { withClocks: new Set(REDUNDANT), withoutClocks: new Set([...REDUNDANT, ...TIMERS]) }
 
 /** One real node with its disk, which the runner of the scenario files drives. What it sends is collected, and not delivered. */

@@ -59,6 +59,20 @@ export const PLANTED_BUGS: Readonly<Record<string, PlantedBug>> = {
     search: 'timers-during-writes',
     breaks: /later term than the node/,
   },
+  'acknowledges-by-sign-of-life': {
+    file: 'follower.js',
+    right: 'signOfLife(term, round)',
+    wrong: '{ ...signOfLife(term, round), accepted: true, index: this.#match }',
+    search: 'slow-disks',
+    breaks: /durability/,
+  },
+  'leads-before-own-vote': {
+    file: 'candidate.js',
+    right: '!this.#node.hardStatePersisted',
+    wrong: 'false',
+    search: 'early-requests',
+    breaks: /election safety|one leader per term/,
+  },
   'reads-without-majority': {
     file: 'reads.js',
     right: ' || majorityRound < round.number',

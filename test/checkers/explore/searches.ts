@@ -93,6 +93,8 @@ export const DEFAULT_SEARCHES: Readonly<Record<string, SearchBounds>> = {
     pendingWrites: 2,
     budgets: { tick: 3, disconnect: 2, propose: 1, restart: 1 },
   },
+  'slow-disks': { ...LED, hasClocks: true, pendingWrites: 1, budgets: { tick: 4, propose: 1 } },
+  'early-requests': { ...NEW, terms: 1, pendingWrites: 2, budgets: { restart: 1 } },
   clocks: { ...LED, hasClocks: true, budgets: { tick: 5, transfer: 1, disconnect: 1 } },
 }
 
@@ -109,6 +111,12 @@ export const SOAK_SEARCHES: Readonly<Record<string, SearchBounds>> = {
     terms: 1,
     targets: ['1,2', '1,2,3'],
     budgets: { reconfigure: 2, transfer: 1, disconnect: 1 },
+  },
+  'reads-during-writes': {
+    ...LED,
+    hasClocks: true,
+    pendingWrites: 2,
+    budgets: { tick: 2, propose: 1, read: 1, disconnect: 1 },
   },
   'stalled-disks': {
     ...LED,

@@ -43,15 +43,20 @@ describe('a vote', () => {
     })
   })
 
-  it('is requested only after the own vote is on disk (fault 1)', () => {
-    const node = nodeOne({ voters: [1, 2] })
+  it('is requested at once, and counts only after the own vote is on disk (fault 1)', () => {
+    const node = nodeOne()
     node.step(ticks(10))
-    const { write, send, sendAfterWrite } = node.step([
+    const { write, send } = node.step([
       received(2, { kind: 'request_vote_response', term: 1, preVote: true, granted: true }),
     ])
     assert.deepEqual(write, { id: 1, hardState: { term: 1, vote: 1 }, truncateFrom: undefined, entries: [] })
-    assert.deepEqual(send, [])
-    assert.deepEqual(sendAfterWrite, [{ to: 2, message: vote(1, 0, 0) }])
+    assert.deepEqual(
+      send,
+      [2, 3].map((to) => ({ to, message: vote(1, 0, 0) })),
+    )
+    const grant: Message = { kind: 'request_vote_response', term: 1, preVote: false, granted: true }
+    assert.equal(node.step([received(2, grant), received(3, grant)]).status.role, 'candidate')
+    assert.equal(node.step([{ kind: 'written', write: 1 }]).status.role, 'leader')
   })
 
   it('of the only voter makes it the leader once that vote is on disk, and no tick sooner (fault 1)', () => {
@@ -216,9 +221,7 @@ describe('an election', () => {
   it('is not started by a node whose disk has stalled (fault 28)', () => {
     const node = nodeOne()
     node.step([received(2, append(1, 0, 0, [entry(1, 1)]))])
-    assert.equal(node.step(ticks(10)).status.role, 'candidate')
-    assert.equal(node.step(ticks(1)).status.role, 'follower')
-    assert.equal(node.step(ticks(50)).status.role, 'follower')
+    for (let tick = 0; tick < 60; tick++) assert.equal(node.step(ticks(1)).status.role, 'follower')
     assert.equal(node.step([{ kind: 'written', write: 1 }, ...ticks(1)]).status.role, 'candidate')
   })
 
@@ -238,10 +241,10 @@ describe('a leader', () => {
     assert.equal(node.step(ticks(1)).status.role, 'follower')
   })
 
-  it('steps down when its disk has stalled, although all followers respond (fault 28)', () => {
+  it('steps down when its disk is frozen, although all followers respond (fault 28)', () => {
     const node = leaderOne()
     node.step([{ kind: 'propose', payload: Uint8Array.of(1) }])
-    for (let tick = 0; tick < 10; tick++)
+    for (let tick = 0; tick < 120; tick++)
       node.step([...ticks(1), received(2, appendAccepted()), received(3, appendAccepted())])
     assert.equal(node.status().role, 'leader')
     const { status, send } = node.step(ticks(1))

@@ -105,11 +105,11 @@ describe('a follower', () => {
   it('that receives TimeoutNow campaigns without pre-vote, and marks the election as a transfer', () => {
     const node = nodeOne({ term: 1 })
     node.step([received(2, append(1, 0, 0))])
-    const { status, write, sendAfterWrite } = node.step([received(2, TIMEOUT_NOW)])
+    const { status, write, send } = node.step([received(2, TIMEOUT_NOW)])
     assert.deepEqual([status.role, status.term, write?.hardState], ['candidate', 2, { term: 2, vote: 1 }])
     const vote = { kind: 'request_vote', term: 2, preVote: false, transfer: true, lastIndex: 0, lastTerm: 0 }
     assert.deepEqual(
-      sendAfterWrite.map(({ message }) => message),
+      send.map(({ message }) => message),
       [vote, vote],
     )
   })

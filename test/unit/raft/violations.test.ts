@@ -58,7 +58,7 @@ describe('a second leader in one term (fault 2)', () => {
     const node = follower()
     const broken: Input = { kind: 'disconnected', peer: 2 }
     assert.deepEqual(reported(node, broken, received(3, append(1, 2, 1))), [[3, 'second_leader']])
-    node.step(ticks(4))
+    node.step([{ kind: 'written', write: 1 }, ...ticks(4)])
     assert.equal(node.status().role, 'candidate')
     assert.deepEqual(reported(node, received(3, append(1, 2, 1))), [[3, 'second_leader']])
     assert.deepEqual(reported(node, received(2, append(1, 2, 1))), [])
@@ -152,7 +152,7 @@ describe('a message of a much later term', () => {
     const node = nodeOne({ term: 1 })
     for (let time = 0; time < 100_000; time++) node.step([received(2, vote(TERM_MAX))])
     assert(TERM_MAX - node.status().term > 2 ** 45)
-    node.step(ticks(10))
+    node.step([{ kind: 'written', write: 100_000 }, ...ticks(10)])
     assert.equal(node.status().role, 'candidate')
   })
 

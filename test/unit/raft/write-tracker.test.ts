@@ -11,10 +11,10 @@ describe('the write tracker', () => {
     writes.issue(undefined, [entry(1, 1), entry(2, 1)], 0)
     writes.issue(undefined, [entry(3, 1)], 0)
     assert.deepEqual([writes.persistedIndex, writes.issuedIndex], [0, 3])
-    writes.written(1)
+    writes.written(1, 0)
     assert.equal(writes.persistedIndex, 2)
-    writes.written(2)
-    writes.written(1)
+    writes.written(2, 0)
+    writes.written(1, 0)
     assert.equal(writes.persistedIndex, 3)
   })
 
@@ -28,9 +28,9 @@ describe('the write tracker', () => {
       truncateFrom: 2,
       entries: [entry(2, 2), entry(3, 2)],
     })
-    writes.written(1)
+    writes.written(1, 0)
     assert.equal(writes.persistedIndex, 1)
-    writes.written(2)
+    writes.written(2, 0)
     assert.equal(writes.persistedIndex, 3)
   })
 
@@ -59,14 +59,14 @@ describe('the write tracker', () => {
     writes.issue(STATE, [], 3)
     writes.issue(STATE, [], 8)
     assert.equal(writes.latency(10), 7)
-    writes.written(1)
-    assert.equal(writes.latency(10), 2)
-    writes.written(2)
+    writes.written(1, 9)
+    assert.deepEqual([writes.latency(10), writes.stalledTicks(10)], [2, 1])
+    writes.written(2, 0)
     assert.equal(writes.latency(10), 0)
   })
 
   it('throws when a write is reported that was never issued', () => {
-    assert.throws(() => new WriteTracker(0).written(1), /issued write/)
+    assert.throws(() => new WriteTracker(0).written(1, 0), /issued write/)
   })
 
   it('makes one write of a step, without entries that were appended and truncated within it', () => {

@@ -242,7 +242,7 @@ describe('the replica: failures', () => {
     await node.clock.turn()
     const replies = node.submit(open(2))
     await node.clock.turn()
-    await node.clock.pass(700)
+    await node.clock.pass(7_300)
     assert.equal(node.replica.status.role, 'follower', 'its disk did not respond for too long')
     node.diskStalled = false
     await node.sync()
