@@ -104,6 +104,8 @@ export class SessionStream {
   /** From the choice of an address until the end of the attempt there. */
   #turn: StreamTurn | undefined
   #attempt: Attempt | undefined
+  /** The oldest hello for a new session that has timed out. On slow disks, its welcome comes before that of any later one. */
+  #overdue: Attempt | undefined
   #retry: Timer | undefined
   #move: Timer | undefined
   #failures = 0
@@ -151,7 +153,7 @@ export class SessionStream {
 
   /** Looks for another node, and keeps the attached one until then. Has no effect while that is in progress. */
   findNode(isForSilence = false): void {
-    if (this.#isStopped || this.#turn !== undefined || this.#retry !== undefined) return
+    if (this.#isStopped || (this.#turn ?? this.#attempt ?? this.#retry) !== undefined) return
     this.#connect(this.#route.next(this.#attached?.address), isForSilence)
   }
 
@@ -174,6 +176,7 @@ export class SessionStream {
     this.#move?.cancel()
     this.#outbox.clear()
     this.#abandonAttempt()
+    this.#abandonOverdue()
     this.#attached?.link.close()
     this.#attached = undefined
   }
@@ -208,7 +211,9 @@ export class SessionStream {
       this.#timeouts.set(address, timeouts + 1)
       const problem = new UnreachableError(`no reply within ${Math.round(timeoutMs)} ms`)
       this.#turn?.queue.failWaiting(problem)
-      this.#closed(attempt, problem)
+      if (attempt !== this.#attempt) return
+      if (attempt.isOpening && timeoutMs < maxMs) this.#keepOverdue(attempt, maxMs - timeoutMs)
+      this.#attemptFailed(address, problem)
     })
     const hello = this.#listener.hello()
     const attempt: Attempt = {
@@ -223,11 +228,26 @@ export class SessionStream {
     link.send({ hello: { ...hello, ...foundingId }, requests: [] })
   }
 
+  #keepOverdue(attempt: Attempt, forMs: number): void {
+    if (this.#overdue !== undefined) return
+    this.#attempt = undefined
+    this.#overdue = attempt
+    attempt.timeout = this.#ports.clock.after(forMs, () => this.#abandonOverdue())
+  }
+
+  #returnToOverdue(): void {
+    this.#abandonAttempt()
+    this.#retry?.cancel()
+    this.#attempt = this.#overdue
+    this.#retry = this.#overdue = undefined
+  }
+
   /** Passes a frame on, unless it opens a session on a node that may be a second cluster: see `rival-check.ts`. */
   #check(attempt: Attempt, frame: AttachResponse): void {
     if (attempt.heldBack !== undefined) return void attempt.heldBack.push(frame)
     const { welcome } = frame
     if (welcome === undefined || !attempt.isOpening) return this.#receive(attempt, frame)
+    if (attempt === this.#overdue) this.#returnToOverdue()
     const others = addressesToAsk(welcome, attempt.address, this.#route)
     if (others.length === 0) return this.#receive(attempt, frame)
     const frames = [frame]
@@ -258,7 +278,8 @@ export class SessionStream {
     attempt.timeout = undefined
     this.#timeouts = undefined
     this.#attempt = undefined
-    const { isCrowded } = this.#turn!.queue
+    this.#abandonOverdue()
+    const isCrowded = this.#turn?.queue.isCrowded ?? false
     const channel = link.renewalChannel?.()
     this.#leaveTurn(channel)
     this.#identity = `${welcome.clusterId} ${topology?.foundingId} ${channel?.credential}`
@@ -276,6 +297,7 @@ export class SessionStream {
 
   #closed(from: LinkAttempt, problem: Problem): void {
     if (from === this.#attempt) this.#attemptFailed(from.address, problem)
+    else if (from === this.#overdue) this.#abandonOverdue()
     else if (this.#attached?.link === from.link) this.#broken(this.#attached, problem)
   }
 
@@ -347,6 +369,12 @@ export class SessionStream {
     this.#attempt?.link.close()
     this.#attempt = undefined
     this.#leaveTurn()
+  }
+
+  #abandonOverdue(): void {
+    this.#overdue?.timeout?.cancel()
+    this.#overdue?.link.close()
+    this.#overdue = undefined
   }
 
   #leaveTurn(channel?: RenewalChannel): void {

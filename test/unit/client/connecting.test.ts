@@ -43,9 +43,18 @@ describe('connecting', () => {
     const connecting = connectWith(world.ports, 'n1:1,n2:1', { ttlMs: 9_000 })
     await world.clock.pass(2_100)
     assert.deepEqual(world.dialled, ['n1:1', 'n2:1'])
-    assert.ok(world.links[0]?.closed)
     world.link.welcome(led(2))
     assert.equal((await connecting).session.state, 'held')
+    assert.ok(world.links[0]?.closed)
+  })
+
+  it('accepts the late welcome of the first node if all nodes are slow', async () => {
+    const world = new World()
+    world.onDial = (link) => world.clock.after(3_500, () => link.welcome(led(link.nodeId), 10_000))
+    const connecting = connectWith(world.ports, 'n1:1,n2:1', {})
+    await world.clock.pass(3_600)
+    assert.equal((await connecting).session.state, 'held')
+    assert.deepEqual([world.links[0]?.closed, world.links[1]?.closed], [false, true])
   })
 
   it('gives each node more time after every node took too long, so that it is served in the end', async () => {
