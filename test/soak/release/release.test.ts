@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import { execFileSync } from 'node:child_process'
 import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { after, before, describe, it } from 'node:test'
@@ -29,6 +30,24 @@ it('scripts/release refuses a checkout with changes, and a directory that is in 
   assert.match((await release('new')).stderr, /has changes.*Nothing was built/)
   assert.equal((await release('scripts')).code, 64)
   assert.deepEqual(readdirSync(folder), ['.git', 'scripts'])
+})
+
+it('scripts/release works in a fresh clone, without the programs that the test runner adds', {
+  skip: skip || needs('micromamba'),
+  timeout: 1_800_000,
+}, () => {
+  const [clone, out] = [emptyFolder(), emptyFolder()]
+  const PATH = process.env
+    .PATH!.split(':')
+    .filter((folder) => !folder.includes('node_modules'))
+    .join(':')
+  execFileSync('git', ['clone', '--quiet', '.', clone])
+  execFileSync('scripts/release', ['--out', out], {
+    cwd: clone,
+    env: { ...process.env, PATH },
+    timeout: 1_800_000,
+  })
+  assert.ok(readdirSync(out).includes(`${archiveName(version)}.tar.gz`))
 })
 
 describe('the files of a release', { skip }, () => {
