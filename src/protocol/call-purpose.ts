@@ -48,6 +48,23 @@ const CALLS: Readonly<Record<LinkedMethod, PurposeRow>> = {
   grantLease: TAKES,
 }
 
+const SESSION_CALLS: ReadonlySet<string> = new Set([
+  ...Object.keys(OPERATIONS),
+  ...([
+    'attach',
+    'openSession',
+    'keepAliveSessions',
+    'grantLease',
+    'renewLease',
+    'swap',
+  ] satisfies LinkedMethod[]),
+])
+
+/** The leases of etcd clients and the keys of Redis clients count as sessions. */
+export function usesSession(method: LinkedMethod): boolean {
+  return SESSION_CALLS.has(method)
+}
+
 /** @param request the decoded request. Only `swap` and `readKeys` need it, and the gateway makes those itself. */
 export function purposeOf(method: LinkedMethod, request?: object): CallPurpose {
   const { purpose } = CALLS[method]

@@ -112,7 +112,7 @@ export function gatewayLimitsOf(ceilingBytes: number) {
   return { clients, admin, backlog, callsMax }
 }
 
-/** What a connection may take, with its garbage. Anyone who reaches the port can open one. */
+/** This average over all protocols sets the default number of connections. `CONNECTION_MEMORY` weighs the open ones by their protocol. */
 const CONNECTION_BYTES = { plain: 48 * KIB, tls: 88 * KIB } as const
 const CONNECTIONS = { min: 2_048, max: 16_384 } as const
 
@@ -129,8 +129,10 @@ export const CONNECTION_MEMORY = {
   tlsBytes: 48 * KIB,
   /** Above this part of the ceiling, the memory is full. The rest is for the open connections, which grow for a minute, and for their work. */
   fullPart: 29 / 32,
-  /** On a full gateway, one address may keep this part of the weight of all connections. Above a half, two can't take turns at evicting each other. */
+  /** On a full gateway, one address may keep this part of the weight of all connections. It exceeds a half, so that two addresses never evict each other in turn. */
   addressPart: 0.55,
+  /** Other addresses may exceed the limit by this weight before a connection is closed. That is eight of the heaviest kind. */
+  excessBytesMax: 960 * KIB,
   /** TLS handshakes at a time that a full gateway completes only to give its reason. */
   spareHandshakes: 16,
   /** The next ones come this much later. Otherwise the garbage of refused clients that keep trying would reach the ceiling. */

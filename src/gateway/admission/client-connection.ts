@@ -1,5 +1,5 @@
 import type { AcceptedConnection } from '../../platform/net/accepted-connection.js'
-import { purposeOf } from '../../protocol/call-purpose.js'
+import { purposeOf, usesSession } from '../../protocol/call-purpose.js'
 import type { ReadKeysRequest, SwapRequest } from '../../protocol/key-calls.js'
 import { METHODS, type RequestTo, type ResponseOf, type UnaryMethod } from '../../protocol/methods.js'
 import { CALLER_LEFT, type RefusalError } from '../../protocol/refusal.js'
@@ -24,7 +24,7 @@ export interface ConnectionTerms extends CreditTerms {
 /** What a connection needs of its socket. */
 export type ClientSocket = Pick<
   AcceptedConnection,
-  'key' | 'address' | 'owner' | 'selectors' | 'heldBytes' | 'retain' | 'release'
+  'key' | 'address' | 'owner' | 'selectors' | 'heldBytes' | 'hasUsedSession' | 'retain' | 'release'
 >
 
 /**
@@ -67,6 +67,7 @@ export class ClientConnection {
     const call = new ConnectionCall(this, method, listener)
     this.#calls.add(call)
     this.socket.retain()
+    this.socket.hasUsedSession ||= usesSession(method)
     if (isCounted) this.relay.calls++
     if (method === 'getStatus' || method === 'metrics') this.relay.beforeStatus()
     const credential = this.relay.readCredential(this.socket.owner, authorization)

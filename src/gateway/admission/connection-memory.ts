@@ -19,6 +19,8 @@ export class ConnectionMemory {
   /** Connections may always weigh this much. It rises to their peak, because the memory of closed ones stays resident, and is reused. */
   #grantedBytes: number
   readonly #grantedBytesMax: number
+  /** Connections of this weight were admitted without room, and none was closed for them. */
+  #excessBytes = 0
   /** TLS handshakes that went on without room. One that was refused counts until this time, because its memory is freed late. */
   readonly #spares = new Map<{ readonly address: string }, number>()
 
@@ -34,7 +36,7 @@ export class ConnectionMemory {
    * get the room of a greedy address. The handshakes of that address are counted apart. No connection is closed before a handshake is done.
    */
   readonly admitsHandshake = (connection: AcceptedConnection): boolean => {
-    if (this.#hasRoom(CONNECTION_MEMORY.tlsBytes)) return this.#charge(connection, CONNECTION_MEMORY.tlsBytes)
+    if (this.#hasRoom(CONNECTION_MEMORY.tlsBytes)) return this.#admit(connection, CONNECTION_MEMORY.tlsBytes)
     for (const [spare, untilMs] of this.#spares) if (untilMs <= performance.now()) this.#spares.delete(spare)
     const greedy = this.#greedyAddress()
     const alike = [...this.#spares.keys()].filter(
@@ -54,9 +56,12 @@ export class ConnectionMemory {
     const { protocolBytes, tlsBytes } = CONNECTION_MEMORY
     const bytes = protocolBytes[protocol] + (connection.isEncrypted ? tlsBytes : 0)
     this.#release(connection)
-    while (!this.#hasRoom(bytes)) if (!this.#evictFor(connection)) return this.#refuse(connection, lastBytes)
+    const isAdmitted = this.#hasRoom(bytes)
+      ? this.#admit(connection, bytes)
+      : this.#admitWithoutRoom(connection, bytes)
+    if (!isAdmitted) return this.#refuse(connection, lastBytes)
     this.#spares.delete(connection)
-    return this.#charge(connection, bytes)
+    return true
   }
 
   #hasRoom(bytes: number): boolean {
@@ -69,22 +74,41 @@ export class ConnectionMemory {
     return false
   }
 
-  #charge(connection: AcceptedConnection, bytes: number): true {
-    this.#weights.set(connection, bytes)
-    this.#count(connection, bytes)
+  #admit(connection: AcceptedConnection, bytes: number): true {
+    this.#charge(connection, bytes)
     this.#grantedBytes = Math.min(this.#grantedBytesMax, Math.max(this.#grantedBytes, this.#bytes))
-    connection.socket.once('close', () => this.#release(connection))
     return true
   }
 
-  /** One address may fill the memory while nobody else needs it. Then it gives up its newest connections, down to its share. */
-  #evictFor({ address }: AcceptedConnection): boolean {
+  /**
+   * One address may fill the memory while nobody else needs it. A few connections of other addresses, such as health checks, cost it
+   * nothing. For each further one it gives up the same weight, down to its share. The resident memory does not fall when it does.
+   */
+  #admitWithoutRoom(connection: AcceptedConnection, bytes: number): boolean {
     const greedy = this.#greedyAddress()
-    if (greedy === undefined || greedy === address) return false
-    const newest = [...this.#weights.keys()].reverse().find((each) => each.address === greedy)!
-    this.#release(newest)
-    newest.cut('the connections of one address fill the memory of this node')
+    if (greedy === undefined || greedy === connection.address) return false
+    this.#excessBytes += bytes
+    while (this.#excessBytes > CONNECTION_MEMORY.excessBytesMax) this.#excessBytes -= this.#evictFrom(greedy)
+    this.#charge(connection, bytes)
+    connection.socket.once('close', () => {
+      this.#excessBytes = Math.max(0, this.#excessBytes - bytes)
+    })
     return true
+  }
+
+  /** Closes the newest connection without a session, or else the newest of all. Returns its weight. */
+  #evictFrom(address: string): number {
+    const newestFirst = [...this.#weights].filter(([each]) => each.address === address).reverse()
+    const [connection, bytes] = newestFirst.find(([each]) => !each.hasUsedSession) ?? newestFirst[0]!
+    this.#release(connection)
+    connection.cut('the connections of one address fill the memory of this node')
+    return bytes
+  }
+
+  #charge(connection: AcceptedConnection, bytes: number): void {
+    this.#weights.set(connection, bytes)
+    this.#count(connection, bytes)
+    connection.socket.once('close', () => this.#release(connection))
   }
 
   #greedyAddress(): string | undefined {

@@ -29,6 +29,8 @@ export class AcceptedConnection {
   /** With TLS, this is the socket that decrypts. */
   socket: Socket
   isEncrypted = false
+  /** To close such a connection may cost its client a lock. */
+  hasUsedSession = false
   /** A trusted authority has signed it. Undefined if the other end has shown none. */
   certificate: X509Certificate | undefined
   /** The selectors with which that certificate can be revoked. */

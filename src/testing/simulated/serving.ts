@@ -60,6 +60,7 @@ export class Serving {
       owner,
       selectors: owner.selectors ?? [],
       heldBytes: 0,
+      hasUsedSession: false,
       retain: ignore,
       release: ignore,
     }

@@ -67,6 +67,31 @@ describe('a gateway that connections have filled', () => {
     }
   })
 
+  it('closes only the weight of a newcomer, and nothing for a few of them or for repeated probes', () => {
+    const { state, fill } = smallGateway()
+    state.residentBytes = 0
+    fill('fleet', 1_200)
+    state.residentBytes = CEILING_BYTES.min
+    const probeOften = () => {
+      for (let k = 0; k < 100; k++) fill('balancer', 1)[0]!.socket.emit('close')
+    }
+    probeOften()
+    assert.deepEqual([fill('other', 8).length, fill('fleet').length, state.cut], [8, 0, 0])
+    assert.deepEqual([fill('other', 5).length, state.cut], [5, 5])
+    probeOften()
+    assert.equal(state.cut, 6)
+  })
+
+  it('closes connections without a session first', () => {
+    const { fill } = smallGateway()
+    const closed: number[] = []
+    const fleet = fill('fleet')
+    for (const [k, each] of fleet.entries())
+      Object.assign(each, { hasUsedSession: k !== 3, cut: () => closed.push(k) })
+    fill('other', 10)
+    assert.deepEqual(closed, [3, fleet.length - 1])
+  })
+
   it('does not take a fleet of light connections for proof that heavy ones fit', () => {
     const { state, fill } = smallGateway()
     state.residentBytes = 0
