@@ -32,7 +32,10 @@ const portOf = (address: string) => address.split(':')[1]
 function balancerConfig(cluster: LocalCluster, redis: string, etcd: string): string {
   const config = readFileSync('cluster-configs/haproxy.cfg', 'utf8')
     .replace(/127\.0\.0\.1:([26])379/g, (_, digit) => (digit === '6' ? redis : etcd))
-    .replace(/10\.0\.0\.(\d):7401/g, (_, id) => cluster.redisAddresses[id - 1])
+    .replace(
+      /10\.0\.0\.(\d):7401/g,
+      (_, id) => `${cluster.redisAddresses[id - 1]} port ${portOf(cluster.adminAddresses[id - 1])}`,
+    )
     .replace(/10\.0\.0\.(\d):7101/g, (_, id) => cluster.clientAddresses[id - 1])
   assert.doesNotMatch(config, /^ +server \w+ (?!127\.)/m)
   return config
