@@ -78,6 +78,15 @@ it('leaves the growth to V8 if the garbage would reach the memory reserve', () =
   assert.equal(percentWith(45, 256), 0)
 })
 
+it('lets a busy heap grow further, if that garbage fits below the memory reserve too', () => {
+  const busyPercentWith = (liveMib: number, limitMib: number): number =>
+    growthPercentOf({ limitBytes: limitMib * MIB, freeBytes: (limitMib - liveMib) * MIB }, true)
+  assert.deepEqual(
+    [busyPercentWith(40, 512), busyPercentWith(40, 256), busyPercentWith(70, 4_096)],
+    [300, 120, 0],
+  )
+})
+
 it(
   'loads no certificate library, no other command, and only the connections of the client',
   TIMEOUT,
