@@ -14,7 +14,7 @@ export function addStuckMetrics(
   // The registry collects in this order, so the first one examines the names for all.
   addMetric(registry, {
     name: 'lockkeeper_longest_blocking_hold_seconds',
-    help: 'Age of the oldest hold for which a request waits, or that has refused a try within an hour, without leaderships.',
+    help: 'Age of the oldest hold for which a request waits, or that has refused a try or outlasted a wait within an hour, without leaderships.',
     read: () => {
       stuck.catchUp()
       return secondsSince(stuck.oldestHoldSince(replica.clusterNow()))

@@ -4,7 +4,7 @@ import type { ReadonlyMachine } from '../../machine/readonly-machine.js'
 import { KEY_SUFFIXES, type KeyFacts, onceKeysOf, unsettledNameOf } from '../../protocol/once-keys.js'
 import type { AppliedEntry } from '../../replica/applier.js'
 
-/** A hold that has refused a try keeps others out for this long afterwards, although nobody waits. */
+/** A hold that has refused a try, or outlasted a waiter, keeps others out for this long afterwards, although nobody waits. */
 const REFUSAL_MS = 60 * 60_000
 /** One scrape examines at most this many names. */
 const NAMES_PER_SCRAPE = 10_000
@@ -49,7 +49,8 @@ export class StuckNames {
       // After a cooldown, a name that is granted may have waiters of which no change tells.
       const mayHaveWaiters =
         kind === 'queued' || (kind === 'granted' && this.#replica.machine.claims.waits.count > 0)
-      if (mayHaveWaiters || claim.data !== '' || this.#isKnown(name)) this.#examineQueue(name)
+      if (kind === 'left' && claim.token === undefined) this.#examineQueue(name, this.#replica.machine.at)
+      else if (mayHaveWaiters || claim.data !== '' || this.#isKnown(name)) this.#examineQueue(name)
       if (kind === 'left' && (claim.isOnce || name.endsWith(KEY_SUFFIXES.running))) this.#examineKey(name)
     }
     for (const name of otherNames) this.#examineKey(name)
