@@ -152,7 +152,7 @@ export const ROWS: readonly StuckRow[] = [
       void client.call('lock', { name })
     },
     report: /in cooldown for another /,
-    why: /in cooldown for .*lock --steal/s,
+    why: /in cooldown for .*lock --steal.*runs its job again/s,
     gauges: ['wait', 'cooldown'],
     alerts: ['LongWait'],
   },
