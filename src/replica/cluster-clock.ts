@@ -9,6 +9,8 @@ export class ClusterClock {
   #turnedAtMs: number
   /** The next turn comes within this time, unless the process stalls. */
   sleepMs: number
+  /** The last turn has left this time uncounted. It is never made up for, which would break P6. */
+  skippedMs = 0
 
   /** `at` is the last one in the log, in ms; `nowMs` is monotonic. */
   constructor(at: number, nowMs: number, sleepMs: number) {
@@ -19,7 +21,10 @@ export class ClusterClock {
 
   /** To be called every turn; returns the cluster's time in whole ms. */
   turn(nowMs: number): number {
-    this.#at += Math.min(nowMs - this.#turnedAtMs, this.sleepMs + TURN_MS_MAX)
+    const passedMs = nowMs - this.#turnedAtMs
+    const countedMs = Math.min(passedMs, this.sleepMs + TURN_MS_MAX)
+    this.#at += countedMs
+    this.skippedMs = passedMs - countedMs
     this.#turnedAtMs = nowMs
     return Math.floor(this.#at)
   }

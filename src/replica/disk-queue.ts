@@ -4,6 +4,7 @@ import type { LogStore } from './ports/log-store.js'
 
 /** A disk is slow if a write to the log takes longer than this. */
 export const SLOW_WRITE_MS = 400
+const SLOW_WRITE_REMEMBERED_MS = 10_000
 
 /**
  * The single writer. One synced batch is in flight at a time; what arrives meanwhile is merged into the next one. This
@@ -18,6 +19,7 @@ export class DiskQueue {
   #isPaused = false
   #beganMs = 0
   #lastTookMs = 0
+  #lastSlow = { tookMs: 0, untilMs: 0 }
   #failed = false
   #newest = 0
   #durable = 0
@@ -37,6 +39,13 @@ export class DiskQueue {
   /** True if the last write or the one in progress is slow. A pause is not the fault of the disk. */
   get isSlow(): boolean {
     return !this.#isPaused && Math.max(this.#lastTookMs, this.writingForMs) > SLOW_WRITE_MS
+  }
+
+  /** The time of a slow write that is in progress or has ended recently; undefined without one. */
+  get slowWriteMs(): number | undefined {
+    const { tookMs, untilMs } = this.#lastSlow
+    const ms = Math.max(this.writingForMs, this.#clock.nowMs() < untilMs ? tookMs : 0)
+    return ms > SLOW_WRITE_MS ? Math.round(ms) : undefined
   }
 
   /** How long the write in progress has taken so far; 0 without one. */
@@ -92,6 +101,8 @@ export class DiskQueue {
   #onWritten(id: number, tookMs: number): void {
     this.#writing = false
     this.#lastTookMs = tookMs
+    if (tookMs > SLOW_WRITE_MS)
+      this.#lastSlow = { tookMs, untilMs: this.#clock.nowMs() + SLOW_WRITE_REMEMBERED_MS }
     this.#durable = id
     let released = 0
     for (const { after, messages } of this.#held) {

@@ -58,6 +58,7 @@ export class Proposer {
   #inboxDueMs = Number.POSITIVE_INFINITY
   /** How long recent entries took from their proposal until they were applied. */
   #commitMs = 0
+  clockLagMs = 0
 
   constructor(parts: ProposerParts) {
     this.#parts = parts
@@ -87,6 +88,7 @@ export class Proposer {
     this.#clusterClock ??= new ClusterClock(needs.at, nowMs, this.#parts.tickMs)
     const at = Math.max(needs.at, this.#clusterClock.turn(nowMs))
     this.#at = at
+    this.clockLagMs += this.#clusterClock.skippedMs
     if (!mayPropose) return NONE
     const gathered = this.#ignored
     this.#ignored = []

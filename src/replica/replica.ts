@@ -5,7 +5,6 @@ import {
   type IgnoredRequest,
   type Input,
   isValidConfiguration,
-  isVoter,
   type LeaderRequest,
   type LogIndex,
   type MemberSet,
@@ -36,6 +35,7 @@ import type { DigestItem, SnapshotItem, Transport } from './ports/transport.js'
 import { Proposer } from './proposer.js'
 import { RaftSender } from './raft-sender.js'
 import { MachineRestorer } from './record-codec.js'
+import { Resignation } from './resignation.js'
 import { SnapshotReceiver } from './snapshot-receiver.js'
 import { SnapshotSender } from './snapshot-sender.js'
 import { Ticker } from './ticker.js'
@@ -55,8 +55,6 @@ export interface ReplicaParts {
   readonly applyBudget: ApplyBudget
 }
 
-/** Raft ends a transfer much sooner, unless the disks of a majority are slow. */
-const TRANSFER_MS = 5_000
 const NO_COMMANDS = new Uint8Array(0)
 
 /**
@@ -85,7 +83,7 @@ export class Replica {
   /** The remaining committed entries are applied in a later turn of the event loop. */
   #applyPaused = false
   #stopped = false
-  #onTransferDone: () => void = () => undefined
+  readonly #resignation: Resignation
   /** A peer's snapshot is replacing log, checkpoint and machine. Until then Raft does not step. */
   #installing = false
 
@@ -128,6 +126,7 @@ export class Replica {
       install: (staging) => this.#install(staging),
       onFailed,
     })
+    this.#resignation = new Resignation(parts, (to, onIgnored) => this.transferTo(to, onIgnored))
     this.#raftSender = new RaftSender(transport, clock)
     this.#reads = new ConfirmedReads(new WorkQueue(clock))
     this.#divergence = new DivergenceDetector({
@@ -181,6 +180,16 @@ export class Replica {
     return this.#disk.writingForMs
   }
 
+  /** See `DiskQueue.slowWriteMs`. */
+  get slowWriteMs(): number | undefined {
+    return this.#disk.slowWriteMs
+  }
+
+  /** All the time that the cluster clock has not counted because this process stalled while it led. */
+  get clockLagMs(): number {
+    return this.#proposer.clockLagMs
+  }
+
   /** The cluster's clock in whole ms, estimated since the last entry: for display, never for decisions. */
   clusterNow(): number {
     return this.machine.at + Math.floor(this.#parts.clock.nowMs() - this.#applier.appliedAtMs)
@@ -197,30 +206,9 @@ export class Replica {
     this.#ticker.wakeWithin(1)
   }
 
-  /**
-   * Transfers leadership to the connected follower with the longest log (thesis §3.10) among those that are eligible, if this node leads.
-   * Resolves when it no longer leads, when the transfer has failed, or after `TRANSFER_MS`.
-   */
+  /** If this node leads, it hands over to a connected follower that is eligible: see `Resignation`. */
   transferLeadership(isEligible: (peer: NodeId) => boolean = () => true): Promise<void> {
-    const { clock, tickMs } = this.#parts
-    const transferees = this.#followersInReach().filter(
-      ({ id }) => isVoter(this.#status.config, id) && isEligible(id),
-    )
-    const transferee = transferees.sort((a, b) => b.match - a.match)[0]
-    if (transferee === undefined) return Promise.resolve()
-    return new Promise((resolve) => {
-      const timer = clock.after(TRANSFER_MS, resolve)
-      this.#onTransferDone = () => {
-        timer.cancel()
-        resolve()
-      }
-      const begin = (): void =>
-        this.transferTo(transferee.id, (reason) => {
-          if (reason === 'too_soon') clock.after(tickMs, begin)
-          else if (reason !== 'transferring') this.#onTransferDone()
-        })
-      begin()
-    })
+    return this.#resignation.begin(this.#followersInReach().filter(({ id }) => isEligible(id)))
   }
 
   /** Begins to change the members. `status` shows when it is done, or `onIgnored` is called. */
@@ -432,13 +420,13 @@ export class Replica {
   #loseLeadership(): void {
     this.#proposer.clear()
     this.#sender.stop()
-    this.#onTransferDone()
+    this.#resignation.end()
   }
 
   #ignored(ignored: readonly IgnoredRequest[]): void {
     if (this.#status.role === 'leader') this.#proposer.onIgnored(ignored)
     for (const { request, reason } of ignored) this.#onIgnored.get(request)?.(reason)
-    if (ignored.some(({ reason }) => reason === 'transfer_failed')) this.#onTransferDone()
+    if (ignored.some(({ reason }) => reason === 'transfer_failed')) this.#resignation.end()
   }
 
   /**

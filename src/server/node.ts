@@ -10,6 +10,7 @@ import { KnownDisks } from '../cluster/membership/known-disks.js'
 import { knownFoundingId } from '../cluster/membership/known-founding-id.js'
 import { LeaderRequests } from '../cluster/membership/leader-requests.js'
 import { MembershipService } from '../cluster/membership/membership.js'
+import { OtherCluster } from '../cluster/membership/other-cluster.js'
 import { PreferredLeader } from '../cluster/membership/preferred-leader.js'
 import { MembershipReconciler } from '../cluster/membership/reconciler.js'
 import type { PeerHandlers } from '../cluster/transport/index.js'
@@ -17,6 +18,7 @@ import { incarnationOf } from '../platform/member-id.js'
 import { version } from '../platform/version.js'
 import { WorkQueue } from '../platform/work-queue.js'
 import { streamsMaxOf } from '../protocol/node-limits.js'
+import { SLOW_WRITE_MS } from '../replica/disk-queue.js'
 import type { ReplicaHandlers } from '../replica/handlers.js'
 import { LoggedDisks } from '../replica/logged-disks.js'
 import { Proposals } from '../replica/proposals/proposals.js'
@@ -28,6 +30,7 @@ import { Attachments } from '../service/attachments/attachments.js'
 import { diskGauge, memoryGauge } from '../service/reserves/gauges.js'
 import { Reserves } from '../service/reserves/reserves.js'
 import { ServedClients } from '../service/served-clients.js'
+import { LaggingClockLog } from './lagging-clock.js'
 import { AppliedLog } from './metrics/applied-log.js'
 import { NodeMetrics } from './metrics/node-metrics.js'
 import type { ClientServing, NodePorts, NodeSettings } from './node-inputs.js'
@@ -37,8 +40,6 @@ import { StalledDiskLog } from './stalled-disk.js'
 /** Clients move to a new leader within 50 ms, unless they have moved often recently. */
 const DRAIN_MS = 500
 
-/** A write to the log that takes longer is logged. A leader whose disk takes 600 ms steps down. */
-const SLOW_WRITE_MS = 400
 const SLOW_DISK = 'a write to the log took long: look for other programs that use this disk, or replace it'
 
 /** Creates a node from its parts. It does nothing before it is started. Rejects as `recover` does. */
@@ -150,10 +151,11 @@ export class Node {
 
   #replicaHandlers(): ReplicaHandlers {
     const { replica, proposals, attachments, reconciler, servedClients, metrics, api } = this.parts
-    const { logger, transport } = this.#ports
+    const { logger, transport, clock } = this.#ports
     const lastIndexAtStart = replica.status.lastIndex
     const appliedLog = new AppliedLog(logger, replica)
     const stalledDisk = new StalledDiskLog(logger)
+    const laggingClock = new LaggingClockLog(logger, clock)
     return {
       // Replies come before events: a request whose claim was queued must listen before the claim is decided.
       onApplied: (applied) => {
@@ -191,6 +193,7 @@ export class Node {
       onStepped: (durableIndex) => {
         reconciler.onStepped(durableIndex)
         stalledDisk.onStepped(replica.writingForMs)
+        laggingClock.onStepped(replica.clockLagMs)
       },
       onLogWritten: (tookMs) => {
         stalledDisk.onWritten()
@@ -245,7 +248,10 @@ export class Node {
         leaderRequests.onDisconnected(peer)
         preferredLeader.onDisconnected(peer)
       },
-      onHello: (hello, isAccepted) => reconciler.onHello(hello, isAccepted),
+      onHello: (hello, isAccepted) => {
+        this.parts.otherCluster.onMet(hello)
+        reconciler.onHello(hello, isAccepted)
+      },
       onGreeted: () => reconciler.announce(),
       onFencedOff: (peer, reason, fenceReason) => fencing.onReported(peer, reason, fenceReason),
       remember: (peer, disk) => {
@@ -299,13 +305,14 @@ interface MemberParts {
   readonly featureLevel: FeatureLevel
   readonly diskRegistration: DiskRegistration
   readonly fencing: Fencing
+  readonly otherCluster: OtherCluster
   readonly loggedDisks: LoggedDisks
   readonly knownDisks: KnownDisks
   readonly durableIndexGossip: DurableIndexGossip
 }
 
 function createMembership(
-  { self, nodes, preference, tokensFromClock }: NodeSettings,
+  { self, clusterId, nodes, preference, tokensFromClock }: NodeSettings,
   ports: NodePorts,
   { raft, replica, loggedAddresses }: Consensus,
   { proposals, reserves }: Pick<NodeParts, 'proposals' | 'reserves'>,
@@ -355,6 +362,10 @@ function createMembership(
       logger,
       onFatal,
     }),
+    otherCluster: new OtherCluster(clock, () => ({
+      clusterId,
+      foundingId: knownFoundingId(replica.machine, identity),
+    })),
     loggedDisks,
     knownDisks: new KnownDisks(loggedDisks, identity),
     durableIndexGossip: new DurableIndexGossip({ self, replica, transport, clock }),
@@ -388,7 +399,7 @@ function createMetrics(
   { clusterId, self, metricsPrefixes }: NodeSettings,
   { transport }: NodePorts,
   { replica, reserves, servedClients }: Pick<NodeParts, 'replica' | 'reserves' | 'servedClients'>,
-  { fencing }: MemberParts,
+  { fencing, otherCluster }: MemberParts,
 ): NodeMetrics {
   const connected = () => transport.connected()
   const roundTripsMs = () => transport.roundTripsMs()
@@ -410,6 +421,7 @@ function createMetrics(
     reserves,
     ...peers,
     isFencedOff,
+    meetsOtherCluster: () => otherCluster.wasMetRecently,
     wouldCreateCluster: servedClients.context.wouldCreateCluster,
     quotaRefusals,
     clients,

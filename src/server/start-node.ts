@@ -3,6 +3,7 @@ import 'msgpackr'
 import { RAFT_DEFAULTS } from '../../raft/index.js'
 import { refuseOldDirectory } from '../cluster/format-0/directory.js'
 import { MemberCertificates } from '../cluster/membership/member-certificates.js'
+import { watchListedNodes } from '../cluster/recovery/index.js'
 import { PeerTransport } from '../cluster/transport/index.js'
 import { FEATURE_LEVEL } from '../machine/cluster/feature-level.js'
 import { systemClock } from '../platform/clock.js'
@@ -79,6 +80,8 @@ export async function startNode(config: NodeConfig, processPorts: ProcessPorts):
     clients.observe(node.parts)
     await node.start()
     clients.onStarted()
+    const stopped = new AbortController()
+    void watchListedNodes(config, node.parts, logger, stopped.signal)
     const { fencing } = node.parts
     return {
       member: disk.identity.nodeId,
@@ -89,6 +92,7 @@ export async function startNode(config: NodeConfig, processPorts: ProcessPorts):
       isFencedOff: () => fencing.isFencedOff,
       othersLead: () => fencing.othersLead(),
       stop: async () => {
+        stopped.abort()
         await node.stop()
         await clients.close()
       },

@@ -49,10 +49,20 @@ export function warningsOf(reports: readonly Report[], rows: readonly NodeRow[])
   const shortage = leaderOf(reports)?.shortage ?? ''
   return [
     ...(shortage === '' ? [] : [`New sessions and locks are refused because of ${shortage}.`]),
+    ...slowDiskWarning(rows),
     ...rows.flatMap(certificateWarning),
     ...joinWarning(rows),
     ...levelWarnings(reports),
   ]
+}
+
+function slowDiskWarning(rows: readonly NodeRow[]): string[] {
+  const lines = rows.flatMap(({ id, status }) =>
+    status?.slowWriteMs === undefined
+      ? []
+      : `The disk of node ${memberName(id!)} is slow: a write has taken ${(status.slowWriteMs / 1_000).toFixed(1)} s.`,
+  )
+  return lines.length === 0 ? [] : [...lines, '  See "A disk stalls" in docs/operate/no-leader.md.']
 }
 
 function joinWarning(rows: readonly NodeRow[]): string[] {
@@ -151,8 +161,7 @@ function remedyFor(rows: readonly NodeRow[]): string {
   const down = rows
     .filter(({ role }) => role === UNREACHABLE)
     .map(({ id, address }) => `node ${memberName(id!)} (${address})`)
-  if (fenced === 0)
-    return 'Start nodes until a majority is running, and check that they can reach each other.'
+  if (fenced === 0) return remedyForIntact(rows)
   if ((rows.length - fenced) * 2 <= rows.length)
     return (
       'Too few intact nodes are left for a majority. If the disks of the fenced-off nodes still exist, start these nodes with them. ' +
@@ -161,6 +170,19 @@ function remedyFor(rows: readonly NodeRow[]): string {
   return down.length > 0
     ? `Start ${down.join(' and ')}. With a majority of intact nodes, the fenced-off nodes rejoin by themselves.`
     : 'The intact nodes are a majority: check that they can reach each other. The fenced-off nodes then rejoin by themselves.'
+}
+
+function remedyForIntact(rows: readonly NodeRow[]): string {
+  const members = rows.flatMap(({ status }) => status?.topology?.members ?? [])
+  const voters = rows.filter(
+    ({ id, role }) => role !== 'learner' && members.some((member) => member.id === id),
+  )
+  const running = voters.flatMap(({ status }) => status ?? [])
+  if (running.length * 2 <= voters.length)
+    return 'Start nodes until a majority is running, and check that they can reach each other.'
+  return running.some(({ slowWriteMs }) => slowWriteMs !== undefined)
+    ? 'A majority of the nodes is running, but the election waits for slow disks.'
+    : 'A majority of the nodes is running: check that they can reach each other.'
 }
 
 const figure = (title: string, pick: (status: NodeInfo) => number | string): Column<NodeRow> => {

@@ -15,7 +15,7 @@ export interface LeaderPreference {
 export interface PreferredLeaderParts {
   /** Without it, the node sends nothing and keeps its leadership. */
   readonly preference: LeaderPreference | undefined
-  readonly replica: Pick<Replica, 'status' | 'progress' | 'transferTo'>
+  readonly replica: Pick<Replica, 'status' | 'progress' | 'transferTo' | 'slowWriteMs'>
   readonly transport: Pick<Transport, 'send' | 'connected'>
   readonly diskSpeed: DiskSpeed
   readonly clock: Clock
@@ -188,6 +188,8 @@ export class PreferredLeader {
     const { replica, logger, isChangingMembers } = this.#parts
     const { serving, transferring, term } = replica.status
     if (!serving || transferring || term === this.#chosenTerm || isChangingMembers()) return
+    // On slow disks, an election could cost holders their locks.
+    if (replica.slowWriteMs !== undefined) return
     const to = this.#bestAbove(ownPriority, (id, { goodRounds }) => goodRounds >= this.#probationOf(id))
     if (to === undefined) return
     this.#transferee = to

@@ -1,4 +1,5 @@
 export { mustJoin } from './existing-cluster.js'
 export { watchFencedOff } from './fenced-off.js'
+export { watchListedNodes } from './listed-nodes.js'
 export { rejoin } from './rejoin.js'
 export { isIdentityLost, repair } from './repair.js'

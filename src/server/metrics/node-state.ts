@@ -12,13 +12,14 @@ export interface ObservedParts {
   readonly version: string
   readonly replica: Pick<
     Replica,
-    'machine' | 'status' | 'appliedIndex' | 'lag' | 'clusterNow' | 'writingForMs'
+    'machine' | 'status' | 'appliedIndex' | 'lag' | 'clusterNow' | 'writingForMs' | 'clockLagMs'
   >
   readonly reserves: Pick<Reserves, 'readings' | 'shortage'>
   /** Peers with a live stream. */
   readonly connected: () => ReadonlySet<NodeId>
   readonly roundTripsMs: () => ReadonlyMap<NodeId, number>
   readonly isFencedOff: () => boolean
+  readonly meetsOtherCluster: () => boolean
   readonly wouldCreateCluster: () => boolean
   /** What this node has refused because of the quota of a user, by resource. */
   readonly quotaRefusals: () => Readonly<Record<'requests' | 'watches', number>>
@@ -117,6 +118,7 @@ function raftMetrics({
   connected,
   roundTripsMs,
   isFencedOff,
+  meetsOtherCluster,
   wouldCreateCluster,
 }: ObservedParts): readonly MetricSpec[] {
   return [
@@ -143,6 +145,11 @@ function raftMetrics({
       read: () => replica.writingForMs / 1_000,
     },
     {
+      name: 'lockkeeper_clock_lag_seconds_total',
+      help: 'Time that the cluster clock has not counted, because this node stalled while it led.',
+      read: () => replica.clockLagMs / 1_000,
+    },
+    {
       name: 'lockkeeper_peer_connected',
       help: '1 for each other member that is connected to this node, and 0 for one that is not.',
       labelNames: ['peer'],
@@ -162,6 +169,11 @@ function raftMetrics({
       name: 'lockkeeper_fenced_off',
       help: '1 while this node neither votes nor leads, because it may have lost data.',
       read: isFencedOff,
+    },
+    {
+      name: 'lockkeeper_other_cluster',
+      help: '1 if this node has met another cluster of its name within the last minute.',
+      read: meetsOtherCluster,
     },
     {
       name: 'lockkeeper_would_create_cluster',

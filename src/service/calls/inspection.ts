@@ -156,6 +156,7 @@ export class Inspection {
       featureLevel: replica.machine.level,
       leaderPriority: this.#servedClients.context.leaderPriority,
       wouldCreateCluster: this.#servedClients.context.wouldCreateCluster(),
+      slowWriteMs: replica.slowWriteMs,
       fenceReason: fencedOff(),
       shortage: reserves.shortage ?? '',
       reserves: reserves.readings.map(({ resource, freeBytes, reserveBytes }) => ({

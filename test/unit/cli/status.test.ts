@@ -223,6 +223,13 @@ describe('lockkeeper status', () => {
     assert.equal(leaderOf([replied(1, 'leader', 6), replied(2, 'leader', 7)])?.nodeId, 2)
   })
 
+  it('names slow disks, and does not advise starting nodes that run', () => {
+    const running = [replied(1, 'candidate', 8), replied(2, 'follower', 8)]
+    assert.match(statusText([...running, silent(3)]), /\nA majority of the nodes is running: check/)
+    const slow = statusText([...running, replied(3, 'follower', 8, { slowWriteMs: 1_540 })])
+    assert.match(slow, /waits for slow disks\.\nThe disk of node 3 is slow: a write has taken 1\.5 s\./)
+  })
+
   it('says what to do when there is no leader, and when no node answers', () => {
     const noLeader = statusText([replied(1, 'candidate', 8), silent(2)])
     assert.match(noLeader, /^There is no leader: locks cannot be acquired or released\.\nStart nodes until/)

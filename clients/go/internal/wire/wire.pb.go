@@ -4643,6 +4643,7 @@ type GetStatusResponse struct {
 	Results              *ResultUsage           `protobuf:"bytes,19,opt,name=results,proto3" json:"results,omitempty"`
 	LeaderPriority       *uint32                `protobuf:"varint,20,opt,name=leader_priority,json=leaderPriority,proto3,oneof" json:"leader_priority,omitempty"`
 	WouldCreateCluster   *bool                  `protobuf:"varint,21,opt,name=would_create_cluster,json=wouldCreateCluster,proto3,oneof" json:"would_create_cluster,omitempty"`
+	SlowWriteMs          *uint64                `protobuf:"varint,22,opt,name=slow_write_ms,json=slowWriteMs,proto3,oneof" json:"slow_write_ms,omitempty"`
 	unknownFields        protoimpl.UnknownFields
 	sizeCache            protoimpl.SizeCache
 }
@@ -4822,6 +4823,13 @@ func (x *GetStatusResponse) GetWouldCreateCluster() bool {
 		return *x.WouldCreateCluster
 	}
 	return false
+}
+
+func (x *GetStatusResponse) GetSlowWriteMs() uint64 {
+	if x != nil && x.SlowWriteMs != nil {
+		return *x.SlowWriteMs
+	}
+	return 0
 }
 
 type ResourceReserve struct {
@@ -5400,7 +5408,7 @@ const file_lockkeeper__wire_proto_rawDesc = "" +
 	"\x0eclient_address\x18\x02 \x01(\tR\rclientAddress\x12!\n" +
 	"\fpeer_address\x18\x03 \x01(\tR\vpeerAddress\x12\x1c\n" +
 	"\tconnected\x18\x04 \x01(\bR\tconnected\"\x12\n" +
-	"\x10GetStatusRequest\"\xae\a\n" +
+	"\x10GetStatusRequest\"\xe9\a\n" +
 	"\x11GetStatusResponse\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x17\n" +
@@ -5426,9 +5434,11 @@ const file_lockkeeper__wire_proto_rawDesc = "" +
 	"\bshortage\x18\x12 \x01(\tR\bshortage\x126\n" +
 	"\aresults\x18\x13 \x01(\v2\x1c.lockkeeper.wire.ResultUsageR\aresults\x12,\n" +
 	"\x0fleader_priority\x18\x14 \x01(\rH\x00R\x0eleaderPriority\x88\x01\x01\x125\n" +
-	"\x14would_create_cluster\x18\x15 \x01(\bH\x01R\x12wouldCreateCluster\x88\x01\x01B\x12\n" +
+	"\x14would_create_cluster\x18\x15 \x01(\bH\x01R\x12wouldCreateCluster\x88\x01\x01\x12'\n" +
+	"\rslow_write_ms\x18\x16 \x01(\x04H\x02R\vslowWriteMs\x88\x01\x01B\x12\n" +
 	"\x10_leader_priorityB\x17\n" +
-	"\x15_would_create_cluster\"\x90\x01\n" +
+	"\x15_would_create_clusterB\x10\n" +
+	"\x0e_slow_write_ms\"\x90\x01\n" +
 	"\x0fResourceReserve\x129\n" +
 	"\bresource\x18\x01 \x01(\x0e2\x1d.lockkeeper.wire.ResourceKindR\bresource\x12\x1d\n" +
 	"\n" +

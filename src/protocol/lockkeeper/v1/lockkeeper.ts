@@ -879,7 +879,11 @@ export interface GetStatusResponse {
     | number
     | undefined;
   /** True if the cluster has run, and this node would create a second one if it were started in the same way on an empty disk. */
-  wouldCreateCluster?: boolean | undefined;
+  wouldCreateCluster?:
+    | boolean
+    | undefined;
+  /** How long a recent write to the log has taken. Absent unless the disk of this node is slow. */
+  slowWriteMs?: number | undefined;
 }
 
 /** What the node must have free to take anything new: see "A disk is full" and "Memory is low" in docs/operate/troubleshooting.md. */
@@ -6478,6 +6482,7 @@ function createBaseGetStatusResponse(): GetStatusResponse {
     results: undefined,
     leaderPriority: undefined,
     wouldCreateCluster: undefined,
+    slowWriteMs: undefined,
   };
 }
 
@@ -6545,6 +6550,9 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
     }
     if (message.wouldCreateCluster !== undefined) {
       writer.uint32(168).bool(message.wouldCreateCluster);
+    }
+    if (message.slowWriteMs !== undefined) {
+      writer.uint32(176).uint64(message.slowWriteMs);
     }
     return writer;
   },
@@ -6728,6 +6736,14 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
             }
 
             message.wouldCreateCluster = reader.bool();
+            continue;
+          }
+          case 22: {
+            if (tag !== 176) {
+              break;
+            }
+
+            message.slowWriteMs = longToNumber(reader.uint64());
             continue;
           }
         }
