@@ -108,6 +108,13 @@ groups:
         annotations:
           summary: "Nodes of cluster {{ $labels.cluster }} run without --join, and could create a second cluster on empty disks."
           runbook: docs/operate/troubleshooting.md#lockkeeperwouldcreatecluster
+      - alert: LockkeeperTwoClusters
+        expr: max by (cluster) (lockkeeper_other_cluster) == 1
+        labels:
+          severity: critical
+        annotations:
+          summary: "Two clusters have the name {{ $labels.cluster }}, and each may grant the same lock."
+          runbook: docs/operate/troubleshooting.md#lockkeepertwoclusters
       - alert: LockkeeperBehind
         expr: lockkeeper_entries_behind > 0
         for: 5m
@@ -131,6 +138,13 @@ groups:
         annotations:
           summary: "Node {{ $labels.node }} of cluster {{ $labels.cluster }} has no memory for further connections."
           runbook: docs/operate/troubleshooting.md#lockkeeperrefusesconnections
+      - alert: LockkeeperGatewayRestarts
+        expr: increase(lockkeeper_gateway_restarts_total[30m]) > 2.5
+        labels:
+          severity: warning
+        annotations:
+          summary: "The gateway of node {{ $labels.node }} of cluster {{ $labels.cluster }} keeps restarting, which disconnects its clients."
+          runbook: docs/operate/troubleshooting.md#lockkeepergatewayrestarts
       - alert: LockkeeperEventLoopBlocked
         expr: nodejs_eventloop_lag_p99_seconds{job="lockkeeper"} > 0.2
         for: 5m
@@ -146,13 +160,6 @@ groups:
         annotations:
           summary: "Holders of {{ $value | humanize }} locks of cluster {{ $labels.cluster }} did not renew their sessions in time."
           runbook: docs/operate/troubleshooting.md#lockkeeperlockslost
-      - alert: LockkeeperLongWait
-        expr: max by (cluster) (lockkeeper_longest_lock_wait_seconds) > 600
-        labels:
-          severity: info
-        annotations:
-          summary: "A request of cluster {{ $labels.cluster }} has waited for {{ $value | humanizeDuration }}."
-          runbook: docs/operate/troubleshooting.md#lockkeeperlongwait
       - alert: LockkeeperLongHold
         expr: max by (cluster) (lockkeeper_longest_blocking_hold_seconds) > 3600
         labels:
@@ -176,6 +183,14 @@ groups:
         annotations:
           summary: "The outcome of {{ $value }} keys of cluster {{ $labels.cluster }} is unknown."
           runbook: docs/operate/troubleshooting.md#lockkeeperunknownoutcome
+      - alert: LockkeeperResultQuota
+        expr: max by (cluster) (lockkeeper_stored_results_bytes / lockkeeper_stored_results_quota_bytes) > 0.9
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Stored results of cluster {{ $labels.cluster }} use {{ $value | humanizePercentage }} of their quota. When it is full, no work of once starts."
+          runbook: docs/operate/troubleshooting.md#lockkeeperresultquota
       - alert: LockkeeperLongSuspension
         expr: max by (cluster) (lockkeeper_suspended_names) > 0
         for: 1h

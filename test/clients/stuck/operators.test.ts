@@ -133,7 +133,12 @@ describe('an operator', () => {
     const file = join(emptyFolder(), 'rules.yaml')
     writeFileSync(
       file,
-      JSON.stringify({ rule_files: [resolve('cluster-configs/monitoring/alerts.yaml')], tests }),
+      JSON.stringify({
+        rule_files: ['alerts', 'optional-alerts'].map((name) =>
+          resolve(`cluster-configs/monitoring/${name}.yaml`),
+        ),
+        tests,
+      }),
     )
     const { status, stdout, stderr } = spawnSync('promtool', ['test', 'rules', file], { encoding: 'utf8' })
     assert.equal(status, 0, `${stdout}${stderr}`)

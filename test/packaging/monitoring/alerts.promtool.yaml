@@ -38,7 +38,11 @@ tests:
           values: "3x400",
         }
       - { series: 'lockkeeper_longest_wait_seconds{cluster="c",node="1"}', values: "2592000x400" }
-      - { series: 'lockkeeper_longest_lock_wait_seconds{cluster="c",node="1"}', values: "20x400" }
+      - { series: 'lockkeeper_longest_lock_wait_seconds{cluster="c",node="1"}', values: "86400x400" }
+      - { series: 'lockkeeper_other_cluster{cluster="c",node="1"}', values: "0x400" }
+      - { series: 'lockkeeper_gateway_restarts_total{cluster="c",node="1"}', values: "0x300 1x20 2x80" }
+      - { series: 'lockkeeper_stored_results_bytes{cluster="c",node="1"}', values: "80x400" }
+      - { series: 'lockkeeper_stored_results_quota_bytes{cluster="c",node="1"}', values: "100x400" }
     promql_expr_test:
       - { expr: "ALERTS", eval_time: 90m, exp_samples: [] }
 
@@ -72,6 +76,10 @@ tests:
         }
       - { series: 'lockkeeper_gateway_connections_refused_total{cluster="c",node="1"}', values: "0+1x400" }
       - { series: 'lockkeeper_longest_lock_wait_seconds{cluster="c",node="1"}', values: "700x400" }
+      - { series: 'lockkeeper_other_cluster{cluster="c",node="1"}', values: "1x400" }
+      - { series: 'lockkeeper_gateway_restarts_total{cluster="c",node="1"}', values: "0x300 1x20 2x20 3x60" }
+      - { series: 'lockkeeper_stored_results_bytes{cluster="c",node="1"}', values: "99x400" }
+      - { series: 'lockkeeper_stored_results_quota_bytes{cluster="c",node="1"}', values: "100x400" }
       - { series: 'lockkeeper_longest_blocking_hold_seconds{cluster="c",node="1"}', values: "4000x400" }
       - { series: 'lockkeeper_leaderless_elections{cluster="c",node="1"}', values: "1x400" }
       - { series: 'lockkeeper_unknown_keys{cluster="c",node="1"}', values: "1x400" }
@@ -96,7 +104,9 @@ tests:
           - { labels: '{alertname="LockkeeperRefusesConnections"}', value: 1 }
           - { labels: '{alertname="LockkeeperEventLoopBlocked"}', value: 1 }
           - { labels: '{alertname="LockkeeperLocksLost"}', value: 1 }
-          - { labels: '{alertname="LockkeeperLongWait"}', value: 1 }
+          - { labels: '{alertname="LockkeeperTwoClusters"}', value: 1 }
+          - { labels: '{alertname="LockkeeperGatewayRestarts"}', value: 1 }
+          - { labels: '{alertname="LockkeeperResultQuota"}', value: 1 }
           - { labels: '{alertname="LockkeeperLongHold"}', value: 1 }
           - { labels: '{alertname="LockkeeperLeaderlessElection"}', value: 1 }
           - { labels: '{alertname="LockkeeperUnknownOutcome"}', value: 1 }

@@ -8,6 +8,7 @@ import { OneNode } from '../../unit/service/one-node.js'
 import { NO_PROMETHEUS } from './prometheus.js'
 
 const ALERTS = readFileSync('cluster-configs/monitoring/alerts.yaml', 'utf8')
+const OPTIONAL_ALERTS = readFileSync('cluster-configs/monitoring/optional-alerts.yaml', 'utf8')
 const DASHBOARD = readFileSync('cluster-configs/monitoring/dashboard.json', 'utf8')
 const METRICS = ['docs/operate/metrics.md', 'docs/reference/metrics.md']
   .map((page) => readFileSync(page, 'utf8'))
@@ -32,7 +33,7 @@ describe('alerts, dashboard and docs', { timeout: 60_000 }, () => {
   })
   after(() => assert.ok(shown.size > 20))
 
-  for (const [file, text] of Object.entries({ ALERTS, DASHBOARD, METRICS }))
+  for (const [file, text] of Object.entries({ ALERTS, OPTIONAL_ALERTS, DASHBOARD, METRICS }))
     it(`only use metrics that a node has: ${file}`, () => {
       const unknown = [...namesIn(text)].filter((name) => !shown.has(name) && name !== 'lockkeeper_port_')
       assert.deepEqual(unknown, [])
@@ -51,9 +52,7 @@ describe('alerts, dashboard and docs', { timeout: 60_000 }, () => {
   })
 
   it('say in the runbook what to do about each alert', () => {
-    const { groups } = parse(ALERTS) as {
-      groups: { rules: { alert: string; annotations: { runbook: string } }[] }[]
-    }
+    const groups = [ALERTS, OPTIONAL_ALERTS].flatMap((text) => parse(text).groups)
     const headings = readFileSync('docs/operate/troubleshooting.md', 'utf8').match(/^### Lockkeeper.*$/gm)!
     const rules = groups.flatMap((group) => group.rules)
     assert.deepEqual(
