@@ -7,6 +7,7 @@ import { describe, it } from 'node:test'
 import { emptyFolder, NO_TOOLS, shell } from '../clients/tools.js'
 import { GO_ENVIRONMENT, NO_GO } from '../compatibility/etcd/programs.js'
 import { needsCommit, PREVIOUS } from '../support/harness/released-build.js'
+import { NO_STRACE } from '../support/harness/strace.js'
 import { needsLinux } from '../support/needs.js'
 import { effort, soakTest } from '../support/soak.js'
 import { judge } from './judge.js'
@@ -15,7 +16,7 @@ import { PRODUCT_BUGS, withBug } from './planted-bugs.js'
 import type { RecordedHold } from './workers.js'
 
 describe('Porcupine', {
-  skip: NO_TOOLS || NO_GO || needsLinux('/proc') || needsCommit(PREVIOUS.commit),
+  skip: NO_TOOLS || NO_GO || needsLinux('/proc') || NO_STRACE || needsCommit(PREVIOUS.commit),
 }, () => {
   let holds: RecordedHold[]
 

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { rm } from 'node:fs/promises'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { TcpProxy } from '../../scripts/cluster/tcp-proxy.js'
+import { Disk } from '../../scripts/cluster/traced-disk.js'
 import { flipByteOfLog, zeroTailOfLog } from '../support/harness/damage.js'
 import type { ChaosCluster, ChaosHost } from './chaos-cluster.js'
 import { TTL_MS } from './libraries.js'
@@ -9,6 +10,8 @@ import { withChildren } from './processes.js'
 
 /** Causes a fault, and ends it again. `share` is random, from 0 to 1. */
 export type ChaosFault = (cluster: ChaosCluster, victim: ChaosHost, share: number) => Promise<void>
+
+const SYNC_MS_MAX = 1_500
 
 /** Half of the faults last longer than a session. */
 export const faultLasts = (share: number): Promise<void> => sleep(2 * TTL_MS * share)
@@ -45,6 +48,18 @@ export const INTERRUPTIONS: Readonly<Record<string, ChaosFault>> = {
   'partition of all nodes': cutting((_, hosts) => hosts.flatMap(({ links }) => [...links.values()])),
   'partition from clients': cutting(clientLinksOf),
   'partition of all clients': cutting((_, hosts) => hosts.flatMap(clientLinksOf)),
+}
+
+/** A process can be traced only once, so these never overlap with each other. */
+export const SLOWDOWNS: Readonly<Record<string, ChaosFault>> = {
+  'slow disks': async ({ hosts }, victim, share) => {
+    const slowDown = ({ node }: ChaosHost) => Disk.slow(node.pid!, SYNC_MS_MAX * share)
+    await using _own = await slowDown(victim)
+    // Another fault may have killed one of the others.
+    const others = await Promise.allSettled(hosts.filter((host) => host !== victim).map(slowDown))
+    await faultLasts(1)
+    for (const other of others) if (other.status === 'fulfilled') await other.value.recover()
+  },
 }
 
 export const CRASHES: Readonly<Record<string, ChaosFault>> = {

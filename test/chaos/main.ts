@@ -4,6 +4,7 @@ import { resolve } from 'node:path'
 import { Command, Option } from 'commander'
 import { wholeNumber } from '../../src/cli/parsers.js'
 import { needsCommit, PREVIOUS } from '../support/harness/released-build.js'
+import { NO_STRACE } from '../support/harness/strace.js'
 import { needsLinux } from '../support/needs.js'
 import { runChaos } from './chaos-run.js'
 import { PRODUCT_BUGS } from './planted-bugs.js'
@@ -26,7 +27,7 @@ const program = new Command('npm run chaos --')
   )
   .parse()
 const { minutes, nodes, plant, seed = randomInt(2 ** 31) } = program.opts()
-const missing = needsLinux('/proc') || needsCommit(PREVIOUS.commit)
+const missing = needsLinux('/proc') || NO_STRACE || needsCommit(PREVIOUS.commit)
 if (missing) program.error(`This ${missing}.`)
 
 mkdirSync('dist/test-logs', { recursive: true })

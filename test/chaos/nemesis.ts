@@ -5,13 +5,13 @@ import { usageOf } from '../../scripts/measure/bench/peers/process-usage.js'
 import { Segment } from '../../src/storage/log/segment.js'
 import { eventually } from '../support/harness/eventually.js'
 import type { ChaosCluster, ChaosHost } from './chaos-cluster.js'
-import { CRASHES, FAULTS_OF_ALL, faultLasts, INTERRUPTIONS } from './faults.js'
+import { CRASHES, FAULTS_OF_ALL, faultLasts, INTERRUPTIONS, SLOWDOWNS } from './faults.js'
 import { TTL_MS } from './libraries.js'
 import { descriptorsOf, withChildren } from './processes.js'
 import { type ChaosWorkers, PROGRESS_MS_MAX } from './workers.js'
 
-const FAULTS = { ...FAULTS_OF_ALL, ...INTERRUPTIONS, ...CRASHES }
-const REPEATED = Object.keys({ ...INTERRUPTIONS, ...CRASHES })
+const FAULTS = { ...FAULTS_OF_ALL, ...INTERRUPTIONS, ...SLOWDOWNS, ...CRASHES }
+const REPEATED = Object.keys({ ...INTERRUPTIONS, ...SLOWDOWNS, ...CRASHES })
 /** These lose no disk, so a cluster must survive each of them during any other fault. */
 const OVERLAPPING = [...Object.keys(INTERRUPTIONS), 'kill']
 const CALM_EVERY_ROUNDS = 25

@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { attachStrace } from '../../../scripts/cluster/traced-disk.js'
 import { ownLocks } from '../../../scripts/measure/bench/load.js'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect } from '../../../src/client/index.js'
-import { attachStrace, NO_STRACE } from '../../support/harness/strace.js'
+import { NO_STRACE } from '../../support/harness/strace.js'
 
 const ROUNDS = 100
 

@@ -1,13 +1,14 @@
 import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
 import { test } from 'node:test'
+import { Disk } from '../../../scripts/cluster/traced-disk.js'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect } from '../../../src/client/index.js'
 import { NO_PROMETHEUS, Prometheus } from '../../packaging/monitoring/prometheus.js'
 import { eventually } from '../../support/harness/eventually.js'
 import { NO_SMALL_DISKS } from '../../support/harness/mounts.js'
 import { LOW_MIB, SmallCluster } from '../../support/harness/small-cluster.js'
-import { Disk, NO_STRACE } from '../../support/harness/strace.js'
+import { NO_STRACE } from '../../support/harness/strace.js'
 
 const SOON_MS = 20_000
 

@@ -38,7 +38,9 @@ export class Contestant {
     const { cycles, isReplicated, idleSessionsMax = Number.POSITIVE_INFINITY } = this.#service
     return (
       cycles.includes(cycle) &&
-      (isReplicated ? idleSessions <= idleSessionsMax : rate === undefined && !roundTripMs)
+      (isReplicated
+        ? idleSessions <= idleSessionsMax
+        : rate === undefined && !roundTripMs && idleSessions === 0)
     )
   }
 

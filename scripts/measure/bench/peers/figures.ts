@@ -31,6 +31,8 @@ export interface DriverRun {
 /** One run of one workload. A figure is NaN if it does not apply, or if no cycle succeeded. */
 export interface Measurement {
   readonly cyclesPerSecond: number
+  /** These cycles took longer than a delayed sync, and so did not run before the disks were slow. */
+  readonly slowCycles: number
   /** See `tookMs`. At a fixed rate, a cycle that failed or never ran has taken infinitely long. */
   readonly p50Ms: number
   readonly p99Ms: number
@@ -64,7 +66,11 @@ export interface Measurement {
   readonly gigabytesPerDay: number
 }
 
-export function summarize(run: DriverRun, { cycle, rate }: Workload, measuredMs: number): Measurement {
+export function summarize(
+  run: DriverRun,
+  { cycle, rate, syncMs }: Workload,
+  measuredMs: number,
+): Measurement {
   const cycles = run.cycles.filter(([dueMs, , endedMs]) => isIn(rate ? dueMs : endedMs, 0, measuredMs))
   const done = cycles.filter(hasSucceeded)
   const due = ((rate ?? Number.NaN) * measuredMs) / 1_000
@@ -80,6 +86,7 @@ export function summarize(run: DriverRun, { cycle, rate }: Workload, measuredMs:
   )
   return {
     cyclesPerSecond: (done.length / measuredMs) * 1_000,
+    slowCycles: syncMs ? done.length - countWithin(syncMs, done) : Number.NaN,
     p50Ms,
     p99Ms,
     latenessP50Ms,

@@ -3,6 +3,7 @@ import { once } from 'node:events'
 import { createInterface } from 'node:readline'
 import { text } from 'node:stream/consumers'
 import { reaper } from '../../../../src/cli/local-cluster/reaper.js'
+import { Disk } from '../../../cluster/traced-disk.js'
 import type { LoadOptions } from '../load.js'
 import { writtenBytes } from './disk-writes.js'
 import { type CycleTimes, type Measurement, summarize } from './figures.js'
@@ -74,9 +75,12 @@ export class RunningDriver implements AsyncDisposable {
     this.#child.stdin.write(`${workload.rate ?? 0} ${times.warmUpMs} ${times.measuredMs}\n`)
     await this.#nextLine()
     if (workload.killsLeader) process.kill(servers[0]!.pid, 'SIGKILL')
+    const { syncMs } = workload
+    const slowDisks = syncMs ? await Promise.all(servers.map(({ pid }) => Disk.slow(pid, syncMs))) : []
     const [before, writtenBefore] = [usageOf(pids), writtenBytes()]
     const liveSessions = Number((await this.#nextLine())[1])
     const usage = { before, after: usageOf(pids), writtenBytes: writtenBytes() - writtenBefore }
+    for (const disk of slowDisks) await disk.recover()
     this.#hasLostSessions = liveSessions < (workload.idleSessions ?? 0)
     this.#child.stdin.write('\n')
     const cycles: CycleTimes[] = []

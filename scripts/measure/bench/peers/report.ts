@@ -33,7 +33,7 @@ const LOSS_LEGEND = `loss: cycles that had not succeeded ${format(LOST_MS)} ms a
 
 const TABLES: readonly ReportTable[] = [
   {
-    shows: ({ rate, cycle }) => rate === undefined && cycle !== 'handover',
+    shows: ({ rate, cycle, syncMs }) => rate === undefined && cycle !== 'handover' && !syncMs,
     columns: {
       'cycles/s': medianOf('cyclesPerSecond'),
       range: rangeOf('cyclesPerSecond'),
@@ -47,8 +47,8 @@ const TABLES: readonly ReportTable[] = [
     legend: 'CPU: ms per 1,000 cycles of leader / follower / client.',
   },
   {
-    shows: ({ newNodesAfter, workers, roundTripMs }) =>
-      newNodesAfter !== undefined && workers === 1 && !roundTripMs,
+    shows: ({ newNodesAfter, workers, roundTripMs, syncMs }) =>
+      newNodesAfter !== undefined && workers === 1 && !roundTripMs && !syncMs,
     columns: { p50: medianOf('firstP50Ms'), range: rangeOf('firstP50Ms'), ratio: ratioOf('firstP50Ms') },
     legend: `Of the first ${format(FIRST_CYCLES)} cycles of a round.`,
   },
@@ -96,6 +96,12 @@ const TABLES: readonly ReportTable[] = [
       ...USAGE,
     },
     legend: `live: sessions at the end. ${LOSS_LEGEND} ${USAGE_LEGEND}`,
+  },
+  {
+    shows: ({ syncMs }) => syncMs !== undefined,
+    columns: { live, cycles: medianOf('slowCycles'), outage: medianOf('outageMs') },
+    legend:
+      'live: holders that have kept their locks. cycles: of one worker. outage: the longest time without a grant.',
   },
   {
     shows: ({ killsLeader = false }) => killsLeader,

@@ -31,6 +31,8 @@ export interface Workload {
   readonly spreadMs?: number
   /** Added to each round trip between two nodes. Clients stay next to the leader. */
   readonly roundTripMs?: number
+  /** While it is measured, each sync of each server takes this much longer. That needs strace. */
+  readonly syncMs?: number
   /** The leader is killed when measuring begins. */
   readonly killsLeader?: boolean
 }
@@ -64,6 +66,13 @@ const FAILOVER = { ...FIXED_RATE, clients: 64, killsLeader: true, measuredMsMin:
  * would take many minutes at this distance, and gain little.
  */
 const DATA_CENTRES = { roundTripMs: 50, newNodesAfter: 0 } as const
+const SLOW_DISKS = {
+  ...ONE_WORKER,
+  newNodesAfter: 0,
+  idleSessions: 10,
+  spreadMs: RENEWAL_MS,
+  measuredMsMin: 30_000,
+} as const
 
 export const WORKLOADS: Readonly<Record<string, Workload>> = {
   '1': { title: '1 worker', ...ONE_WORKER },
@@ -104,6 +113,8 @@ export const WORKLOADS: Readonly<Record<string, Workload>> = {
     spreadMs: RENEWAL_MS,
   },
   sessions: { title: 'sessions', ...FIXED_RATE, steps: 'sessions' },
+  'slow-disks': { title: 'syncs of 0.8 s, 10 holders', ...SLOW_DISKS, syncMs: 800 },
+  'slower-disks': { title: 'syncs of 2 s, 10 holders', ...SLOW_DISKS, syncMs: 2_000 },
   failover: { title: 'leader killed', ...FAILOVER },
   'failover-data-centres': {
     title: 'leader killed, 50 ms between nodes',

@@ -108,8 +108,12 @@ func runCycle(session *concurrency.Session, name string) (grantedMs float64, err
 		}
 		return nowMs(), own.Close()
 	}
-	// A request that was forwarded to a dead leader would otherwise wait for 7 s.
-	limited, cancel := context.WithTimeout(context.Background(), 2*time.Second)
+	// A request that was forwarded to a dead leader would otherwise wait for 7 s. Leaders die only at a fixed rate.
+	limit := 2 * time.Second
+	if rate == 0 {
+		limit = time.Minute
+	}
+	limited, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
 	mutex := concurrency.NewMutex(session, name)
 	if err := mutex.Lock(limited); err != nil {

@@ -1,0 +1,94 @@
+// runner: soak
+
+import assert from 'node:assert/strict'
+import { it } from 'node:test'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { Disk } from '../../../scripts/cluster/traced-disk.js'
+import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
+import { connect } from '../../../src/client/index.js'
+import { runCli } from '../../support/harness/cli.js'
+import { NO_STRACE } from '../../support/harness/strace.js'
+import { effort, soakTest } from '../../support/soak.js'
+
+const OPTIONS = { skip: NO_STRACE, timeout: 180_000 }
+const SILENT = { info() {}, warn() {} }
+
+/** The first delay is for the leader. Resolves with the number of new terms. */
+async function holdOnSlowDisks(
+  delaysMs: number[],
+  meanwhile: (cluster: LocalCluster) => Promise<unknown>,
+  ttlMs = 10_000,
+): Promise<number> {
+  await using cluster = await LocalCluster.start()
+  const leader = await cluster.settled()
+  const term = async () => (await cluster.status((await cluster.leader()).id))!.term
+  const termBefore = await term()
+  await using holder = await connect(cluster.addresses, { ttlMs, logger: SILENT })
+  await using worker = await connect(cluster.addresses, { ttlMs, logger: SILENT })
+  const lock = await holder.lock('held')
+  const nodes = [leader, ...cluster.others(leader.id)]
+  const disks = await Promise.all(nodes.map(({ pid }, k) => Disk.slow(pid!, delaysMs[k]!)))
+  try {
+    const phase = sleep(ttlMs + effort(2_000, 20_000))
+    const job = await worker.lock('job')
+    await meanwhile(cluster)
+    await job.release()
+    await Promise.all([worker.lock('another job'), phase])
+    assert.notEqual(lock.state, 'lost')
+    return (await term()) - termBefore
+  } finally {
+    for (const disk of disks) await disk.recover()
+  }
+}
+
+async function assertServes(cluster: LocalCluster): Promise<void> {
+  for (const address of cluster.adminAddresses) {
+    assert.equal((await fetch(`http://${address}/readyz`)).status, 200)
+    const request = {
+      method: 'POST',
+      headers: { 'content-type': 'application/json' },
+      body: '{"name":"held"}',
+    }
+    const response = await fetch(`http://${address}/lockkeeper.v1.Lockkeeper/GetName`, request)
+    assert.equal((await response.json()).name.holders.length, 1)
+  }
+  const { stdout } = await runCli(['status', '--connect', cluster.addresses])
+  assert.match(stdout, /The disk of node \d is slow/)
+}
+
+it('keeps its leader and its locks, and serves on each node, while all syncs take 2 s', OPTIONS, async () => {
+  assert.equal(await holdOnSlowDisks([2_000, 2_000, 2_000], assertServes), 0)
+})
+
+for (const delaysMs of [
+  [1, 2_000, 2_000],
+  [2_000, 1, 2_000],
+])
+  soakTest(`keeps its leader and its locks with syncs of ${delaysMs.join(', ')} ms`, OPTIONS, async () => {
+    assert.equal(await holdOnSlowDisks(delaysMs, assertServes), 0)
+  })
+
+soakTest('keeps its leader and a session of 60 s while all syncs take 3 s', OPTIONS, async () => {
+  assert.equal(await holdOnSlowDisks([3_000, 3_000, 3_000], assertServes, 60_000), 0)
+})
+
+for (const [delaysMs, signal] of [
+  [[1, 1, 800], 'SIGKILL'],
+  [[800, 800, 800], 'SIGKILL'],
+  [[800, 800, 800], 'SIGTERM'],
+] as const)
+  soakTest(
+    `keeps its locks if the leader gets ${signal}, with syncs of ${delaysMs.join(', ')} ms`,
+    OPTIONS,
+    async () => {
+      assert.ok(
+        (await holdOnSlowDisks([...delaysMs], async (cluster) => (await cluster.leader()).kill(signal))) > 0,
+      )
+    },
+  )
+
+soakTest('completes a transfer while all syncs take 0.8 s', OPTIONS, async () => {
+  const transfer = async ({ addresses }: LocalCluster) =>
+    assert.equal((await runCli(['transfer', '--connect', addresses])).code, 0)
+  assert.equal(await holdOnSlowDisks([800, 800, 800], transfer), 1)
+})
