@@ -25,6 +25,7 @@ import type { Keeper } from '../../../src/client/index.js'
 import { type TestCluster, testCluster } from '../../../src/testing/index.js'
 import { until } from '../../unit/client/served.js'
 import { PausePoint } from './pause-point.js'
+import { IS_EXPRESS_4 } from './web-servers.js'
 
 const KEY = { 'idempotency-key': 'k1' }
 const BYTES = Buffer.from([0, 0xff, 0xfe, 0xe2, 0x82, 10])
@@ -104,7 +105,11 @@ const expressWith = (wrap) => ({
         })
         .use(
           middleware,
-          wrap((_request, response) => handler(response)),
+          wrap((_request, response, next) => {
+            const result = handler(response)
+            // Express 4 leaves the rejection of a handler to the application.
+            return IS_EXPRESS_4 && result instanceof Promise ? result.catch(next) : result
+          }),
         )
         .use((_error, _request, response, _next) => response.headersSent || response.status(500).end()),
     ),

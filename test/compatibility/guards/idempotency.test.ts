@@ -9,7 +9,7 @@ import {
 import type { Keeper } from '../../../src/client/index.js'
 import { Served, until, waiting } from '../../unit/client/served.js'
 import { PausePoint } from './pause-point.js'
-import { post, WEB_SERVERS } from './web-servers.js'
+import { IS_EXPRESS_4, post, WEB_SERVERS } from './web-servers.js'
 
 const KEY = { 'idempotency-key': 'k' }
 
@@ -68,7 +68,9 @@ for (const [framework, serve] of Object.entries(WEB_SERVERS))
       assert.match(await summary(post(server.url, KEY, { amount: 2 })), /^422 .*use a new key/)
       assert.match(await summary(post(`${server.url}/refunds`, KEY, { amount: 1 })), /^422/)
       assert.match(await summary(post(server.url, { 'idempotency-key': 'k'.repeat(256) })), /^400/)
-      assert.match(await summary(post(server.url, { ...KEY, 'content-type': 'image/png' })), /^415/)
+      // The parsers of Express 4 make a body that they skip an empty object.
+      const unparsed = framework === 'Express' && IS_EXPRESS_4 ? /^422/ : /^415/
+      assert.match(await summary(post(server.url, { ...KEY, 'content-type': 'image/png' })), unparsed)
       assert.equal(runs, 1)
     })
 

@@ -15,6 +15,9 @@ export interface WebServer extends Disposable {
   readonly responses: readonly ServerResponse[]
 }
 
+/** The full run repeats some tests with that version. */
+export const IS_EXPRESS_4 = 'query' in express
+
 const HEADERS = { Location: '/payments/1', 'Set-Cookie': 'session=secret' }
 
 /** A body parser, the middleware and the handler, in the usual way of each framework. */
