@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { describe, it } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
-import { connect } from '../../../src/client/index.js'
+import { connect, type Keeper, reportProgress } from '../../../src/client/index.js'
 import { type ClientDriver, connectAll, LANGUAGES, STEP_MS_MAX } from '../driver.js'
 import { NO_TOOLS, pathWithCommand, shell } from '../tools.js'
 
@@ -16,14 +16,26 @@ async function work(client: ClientDriver, name: string, signal: AbortSignal) {
   const nested = { name: `${name}/nested`, owner: 'a', reentrant: true, ...LIMITED }
   const tokens: number[] = []
   for (const claim of [{ name, ...LIMITED }, nested, nested]) tokens.push(await client.call('lock', claim))
-  const progress = async (): Promise<number> => {
-    for (; ; await sleep(100)) {
-      const atMs = performance.now()
-      await Promise.all(tokens.map((token) => client.call('progress', { token })))
-      if (signal.aborted) return atMs
-    }
+  const progress = () => Promise.all(tokens.map((token) => client.call('progress', { token })))
+  return { names: [name, nested.name], stalled: repeatUntil(signal, progress) }
+}
+
+/** Does the same with the mark of strict work. The drivers can't, because they keep a mark for an hour. */
+function workOnce(keeper: Keeper, signal: AbortSignal): ReturnType<typeof work> {
+  return new Promise((resolve, reject) => {
+    const hang = () =>
+      new Promise(() => resolve({ names: ['key#running'], stalled: repeatUntil(signal, reportProgress) }))
+    keeper.once('key', hang, { ...LIMITED, ttl: LIMITED.lockDelayMs, strict: true }).catch(reject)
+  })
+}
+
+/** Resolves with the time at which the last step began. */
+async function repeatUntil(signal: AbortSignal, step: () => unknown): Promise<number> {
+  for (; ; await sleep(100)) {
+    const atMs = performance.now()
+    await step()
+    if (signal.aborted) return atMs
   }
-  return { names: [name, nested.name], stalled: progress() }
 }
 
 describe('if the cluster refuses the cooldown after a maximum hold', { skip: NO_TOOLS }, () => {
@@ -39,15 +51,22 @@ describe('if the cluster refuses the cooldown after a maximum hold', { skip: NO_
       directory,
     )
     await using next = await connect(addresses, { tls, ttlMs: STEP_MS_MAX, connectTimeoutMs: STEP_MS_MAX })
+    const worker = join(directory, 'certs/clients/worker')
+    await using strict = await connect(addresses, {
+      tls: worker,
+      ttlMs: TTL_MS,
+      connectTimeoutMs: STEP_MS_MAX,
+    })
     await using clients = await connectAll(addresses, {
       ttlMs: TTL_MS,
-      env: { LOCKKEEPER_TLS: join(directory, 'certs/clients/worker') },
+      env: { LOCKKEEPER_TLS: worker },
     })
     const kept = await Promise.all(
       clients.map((client) => client.call('lock', { name: 'kept', shared: true })),
     )
     const denied = new AbortController()
     const holders = await Promise.all(clients.map((client, k) => work(client, LANGUAGES[k]!, denied.signal)))
+    holders.push(await workOnce(strict, denied.signal))
     await shell('lockkeeper role set work --allow acquire:kept', env).finally(() => denied.abort())
 
     const takeOver = async (name: string, stalled: Promise<number>): Promise<void> => {
