@@ -27,6 +27,7 @@ type link struct {
 
 // stayAttached keeps the session attached to a node that works, by preference the leader.
 func (s *session) stayAttached() {
+	s.openAtAnyNode()
 	attempts, lastAt := 0, now()
 	for s.ctx.Err() == nil {
 		address, isForLeader := "", false
@@ -45,13 +46,46 @@ func (s *session) stayAttached() {
 		if now()-lastAt > time.Second {
 			attempts = 0
 		}
-		if err := s.attach(address, s.attemptTimeout(attempts), isForLeader); err != nil && s.ctx.Err() == nil {
-			s.failedAt(address, err)
-			s.keeper.reports.add(slog.LevelInfo, "can't use a node", "address", address, "error", err)
-		}
+		s.tryNode(s.ctx, address, s.attemptTimeout(attempts), isForLeader)
 		sleep(s.ctx, backoff(attempts))
 		attempts, lastAt = attempts+1, now()
 	}
+}
+
+// openAtAnyNode returns when the session is open or over. An attempt that has timed out goes on next to the later ones,
+// because on slow disks its welcome comes first.
+func (s *session) openAtAnyNode() {
+	opening, stop := context.WithCancel(s.ctx)
+	defer stop()
+	for attempts := 0; opening.Err() == nil; attempts++ {
+		address, timeout := "", s.attemptTimeout(attempts)
+		s.locked(func() { address = s.route.next(nil) })
+		attempt, end := context.WithCancel(opening)
+		s.keeper.spawn(func() {
+			defer end()
+			if s.tryNode(opening, address, min(max(timeout, s.config.TTL/2), 4*timeout), false) {
+				stop()
+			}
+		})
+		if sleep(attempt, timeout) {
+			s.failedAt(address, noReplyWithin(timeout))
+		}
+		sleep(opening, backoff(attempts))
+	}
+}
+
+// tryNode reports whether the node has sent a welcome.
+func (s *session) tryNode(ctx context.Context, address string, timeout time.Duration, isForLeader bool) bool {
+	err := s.attach(ctx, address, timeout, isForLeader)
+	if err != nil && ctx.Err() == nil {
+		s.failedAt(address, err)
+		s.keeper.reports.add(slog.LevelInfo, "can't use a node", "address", address, "error", err)
+	}
+	return err == nil
+}
+
+func noReplyWithin(timeout time.Duration) error {
+	return fmt.Errorf("no reply within %v", timeout)
 }
 
 // attemptTimeout leaves time for several nodes within the TTL, and grows in case all of them are slow.
@@ -61,8 +95,8 @@ func (s *session) attemptTimeout(attempts int) time.Duration {
 }
 
 // attach opens or resumes the session at a node. The old link stays in use until then, so a move interrupts nothing.
-func (s *session) attach(address string, timeout time.Duration, isForLeader bool) error {
-	ctx, cancel := context.WithTimeoutCause(s.ctx, timeout, fmt.Errorf("no reply within %v", timeout))
+func (s *session) attach(ctx context.Context, address string, timeout time.Duration, isForLeader bool) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, timeout, noReplyWithin(timeout))
 	defer cancel()
 	c, err := s.keeper.dial(ctx, address)
 	if err != nil {
@@ -87,12 +121,12 @@ func (s *session) attach(address string, timeout time.Duration, isForLeader bool
 		return errors.New("the node has sent no welcome")
 	}
 	if hello.Session.Id == 0 {
-		if err := s.checkRivals(address, first.Welcome, timeout); err != nil {
+		if err := s.checkRivals(address, first.Welcome, s.attemptTimeout(0)); err != nil {
 			return err
 		}
 	}
 	l := &link{call: stream, address: address, node: first.Welcome.NodeId, since: now()}
-	err = s.welcomed(l, &first, sentAt, isForLeader)
+	err = s.welcomed(l, hello, &first, sentAt, isForLeader)
 	isWelcomed = err == nil
 	return err
 }
@@ -112,10 +146,13 @@ func (s *session) hello() *wire.ClientHello {
 	return hello
 }
 
-func (s *session) welcomed(l *link, first *wire.AttachResponse, sentAt time.Duration, isForLeader bool) error {
+func (s *session) welcomed(l *link, hello *wire.ClientHello, first *wire.AttachResponse, sentAt time.Duration, isForLeader bool) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	welcome := first.Welcome
+	if hello.Session.Id != s.id {
+		return errors.New("another node has opened the session first")
+	}
 	if s.id == 0 {
 		s.lease = lease{time.Duration(welcome.TtlMs) * time.Millisecond, sentAt}
 		if s.lease.state() != Held {

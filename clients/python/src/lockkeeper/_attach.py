@@ -13,7 +13,7 @@ from ._lease import now
 from ._reports import log_soon
 from ._route import Link
 from ._session_view import SessionView
-from ._waiting import backoff, within
+from ._waiting import backoff, spawn, within
 
 
 class Attachable(SessionView, Protocol):
@@ -28,44 +28,78 @@ class Attachable(SessionView, Protocol):
 
 
 async def stay_attached(session: Attachable) -> None:
-    route, settings = session.route, session.settings
-    # Several nodes can be tried within the TTL. The timeout grows in case all of them are slow.
-    timeout = min(max(settings.ttl / 5, 0.2), 2, settings.connect_timeout / 2)
-    attempts, last_at, was_token_refused = 0, now(), False
+    await _open(session)
+    route = session.route
+    attempts, last_at = 0, now()
     while True:
         while not session.needs_node() and not route.untried_leader(session.link):
             session.check_link.clear()
             await session.check_link.wait()
         if now() - last_at > 1:
             attempts = 0
-        address = route.next(session.link)
-        try:
-            await _attach(session, address, timeout * 2 ** min(attempts // 3, 2))
-        except LockkeeperError as error:
-            log_soon(logging.INFO, "can't use %s: %s", address, error)
-            route.problems[address] = str(error)
-            if error.code in SESSION_OVER:
-                session.lose("the cluster has ended the session")
-            elif error.code == "UNAUTHENTICATED" and not was_token_refused:
-                was_token_refused = True  # The token may just have been replaced.
-            elif not session.is_open and error.code and error.code not in TRANSIENT:
-                session.finish(error)
+        await _try_node(session, route.next(session.link), _timeout(session, attempts))
         await asyncio.sleep(backoff(attempts))
         attempts, last_at = attempts + 1, now()
 
 
+async def _open(session: Attachable) -> None:
+    """An attempt that has timed out goes on next to the later ones, because on slow disks its welcome comes first."""
+    running: set[asyncio.Task[LockkeeperError | None]] = set()
+    attempts, was_token_refused = 0, False
+    try:
+        while not session.is_open:
+            address, timeout = session.route.next(None), _timeout(session, attempts)
+            running.add(spawn(_try_node(session, address, timeout)))
+            ended, running = await asyncio.wait(running, timeout=timeout, return_when=asyncio.FIRST_COMPLETED)
+            if session.is_open:
+                return
+            if not ended:
+                session.route.problems[address] = f"no reply within {timeout:g} s"
+            for error in filter(None, (task.result() for task in ended)):
+                if error.code == "UNAUTHENTICATED" and not was_token_refused:
+                    was_token_refused = True  # The token may just have been replaced.
+                elif error.code and error.code not in TRANSIENT:
+                    session.finish(error)
+            await asyncio.sleep(backoff(attempts))
+            attempts += 1
+    finally:
+        for task in running:
+            task.cancel()
+
+
+def _timeout(session: Attachable, attempts: int) -> float:
+    """Several nodes can be tried within the TTL. The timeout grows in case all of them are slow."""
+    settings = session.settings
+    return min(max(settings.ttl / 5, 0.2), 2, settings.connect_timeout / 2) * 2.0 ** min(attempts // 3, 2)
+
+
+async def _try_node(session: Attachable, address: str, timeout: float) -> LockkeeperError | None:
+    try:
+        await _attach(session, address, timeout)
+    except LockkeeperError as error:
+        log_soon(logging.INFO, "can't use %s: %s", address, error)
+        session.route.problems[address] = str(error)
+        if error.code not in SESSION_OVER:
+            return error
+        session.lose("the cluster has ended the session")
+    return None
+
+
 async def _attach(session: Attachable, address: str, timeout: float) -> None:
     """The old link stays in use until the new node has sent its welcome, so a move interrupts nothing."""
-    is_for_leader = not session.needs_node()
+    is_for_leader, is_opening = not session.needs_node(), not session.is_open
+    patience = min(max(timeout, session.settings.ttl / 2), 4 * timeout) if is_opening else timeout
     connection = await within(timeout, dial(session.settings, address))
     try:
         sent_at = now()
         call = connection.open("Attach", wire.AttachRequest(hello=session.hello()))
-        first = await within(timeout, call.receive(wire.AttachResponse))
+        first = await within(patience, call.receive(wire.AttachResponse))
         if not first.HasField("welcome"):
             raise UnavailableError("the node has sent no welcome")
-        if not session.is_open:
+        if is_opening:
             await session.route.check_rivals(address, first.welcome, timeout)
+            if session.is_open:
+                return
             session.open(first.welcome, sent_at)
         session.lease.renewed(sent_at)
         # If the old node has replied after all, a move would only make a slow cluster slower.

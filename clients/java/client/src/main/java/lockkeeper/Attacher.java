@@ -1,5 +1,6 @@
 package lockkeeper;
 
+import java.util.concurrent.CompletableFuture;
 import lockkeeper.v1.GetStatusRequest;
 import lockkeeper.v1.GetStatusResponse;
 import lockkeeper.v1.NodeRole;
@@ -15,6 +16,12 @@ final class Attacher implements Runnable {
   private final Route route;
   private final Threads threads;
   private int failures;
+
+  /**
+   * This hello for a new session has timed out. On slow disks, its welcome comes before that of any
+   * later one.
+   */
+  private Attachment overdue;
 
   Attacher(Session session, Settings.Chosen settings, Route route, Threads threads) {
     this.session = session;
@@ -43,17 +50,30 @@ final class Attacher implements Runnable {
     boolean isAdopted = false;
     try {
       var authorization = route.token.get(limitMs(), session.isOpen());
-      open(connection);
       var attachment = new Attachment(session, connection, settings.ttlMs());
-      attachment.greet(session.hello(), authorization);
-      var welcome = Waits.result(attachment.welcome, limitMs());
+      if (!isOverdueWelcomed()) {
+        open(connection);
+        attachment.greet(session.hello(), authorization);
+        awaitReply(attachment);
+      }
+      if (!attachment.welcome.isDone() && isOverdueWelcomed()) {
+        session.discard(connection);
+        attachment = overdue;
+        overdue = null;
+        connection = attachment.connection;
+      }
+      if (!attachment.welcome.isDone()) {
+        if (!session.isOpen() && overdue == null) overdue = attachment;
+        throw LockkeeperException.unavailable("no reply within " + limitMs() + " ms");
+      }
+      var welcome = Waits.resultNow(attachment.welcome);
       if (!session.isOpen() && welcome.getTopology().getMembersCount() == 1)
-        refuseRival(address, welcome, authorization);
+        refuseRival(connection.address, welcome, authorization);
       isAdopted = session.adopt(attachment, isToLeader);
       return true;
     } catch (RuntimeException error) {
       var cause = error instanceof LockkeeperException ? error.getMessage() : error.toString();
-      route.onFailed(address, cause + route.token.describeFailure());
+      route.onFailed(connection.address, cause + route.token.describeFailure());
       // An open session may outlast the cause, such as a file of tokens that is being replaced.
       if (!session.isOpen()
           && error instanceof LockkeeperException own
@@ -62,8 +82,27 @@ final class Attacher implements Runnable {
       }
       return false;
     } finally {
-      if (!isAdopted) session.discard(connection);
+      if (isAdopted) discardOverdue();
+      else if (overdue == null || overdue.connection != connection) session.discard(connection);
     }
+  }
+
+  private void awaitReply(Attachment attachment) throws InterruptedException {
+    var earlier = overdue == null ? attachment : overdue;
+    Waits.isDone(CompletableFuture.anyOf(attachment.welcome, earlier.welcome), limitMs());
+  }
+
+  /** This also discards an overdue hello that has failed, or that has used up half of the TTL. */
+  private boolean isOverdueWelcomed() {
+    if (overdue == null) return false;
+    if (overdue.hasEnded() || BootClock.nowMs() >= overdue.helloSentMs() + settings.ttlMs() / 2)
+      discardOverdue();
+    return overdue != null && overdue.welcome.isDone();
+  }
+
+  private void discardOverdue() {
+    if (overdue != null) session.discard(overdue.connection);
+    overdue = null;
   }
 
   /**
