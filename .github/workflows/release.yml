@@ -11,6 +11,12 @@ jobs:
   test:
     uses: ./.github/workflows/test.yml
 
+  full-run:
+    uses: ./.github/workflows/tier.yml
+    with:
+      tier: all
+      minutes: 350
+
   build:
     runs-on: ubuntu-24.04
     timeout-minutes: 30
@@ -37,7 +43,7 @@ jobs:
           path: dist/site
 
   publish:
-    needs: [test, build]
+    needs: [test, full-run, build]
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     environment: release
