@@ -130,6 +130,6 @@ export function internalRefusal(
   return new RefusalError('INTERNAL', 'internal error in this node; see its log, and try another node')
 }
 
-/** The message with which a node refuses a client, as `UNAUTHENTICATED`. */
+/** The message with which a node refuses a client, as `UNAUTHENTICATED`. It must never change: released nodes recognize an existing cluster by it. */
 export const CERTIFICATE_REVOKED =
   'this certificate has been revoked, or its node was removed; ask an administrator for a new one'
