@@ -129,10 +129,12 @@ export class Checkpointer {
     return this.#bytes >= OVERDUE_INTERVALS * this.#intervalBytes && this.#inProgress !== undefined
   }
 
-  onApplied(entry: Entry, machine: ReadonlyMachine): void {
+  /** On a slow disk, a checkpoint waits as long as it may, because dropping the log before it delays the next write by a sync. */
+  onApplied(entry: Entry, machine: ReadonlyMachine, isDiskSlow = false): void {
     this.#bytes += entryBytes(entry)
     if (this.#isAboutMembers(entry, machine)) this.#requestSoon()
-    if (this.#bytes < this.#dueBytes || this.#inProgress !== undefined || this.#stopped) return
+    const dueBytes = isDiskSlow ? INTERVALS_MAX * this.#intervalBytes : this.#dueBytes
+    if (this.#bytes < dueBytes || this.#inProgress !== undefined || this.#stopped) return
     this.#bytes = 0
     this.#begin([])
   }

@@ -443,7 +443,7 @@ export class Replica {
 
   #onEntryDone(entry: Entry, isFirstOfTerm: boolean): void {
     if (isFirstOfTerm && this.hasAppliedTerm) this.#handlers?.onTermApplied()
-    this.#checkpoints.onApplied(entry, this.machine)
+    this.#checkpoints.onApplied(entry, this.machine, this.#disk.isSlow)
   }
 
   /**

@@ -44,6 +44,24 @@ describe('an early checkpoint', () => {
   })
 })
 
+describe('a regular checkpoint', () => {
+  async function entriesBeforeIt(writeMs: number): Promise<number> {
+    const node = await HandDrivenNode.leading({ checkpointBytes: 1_000 })
+    node.diskStalled = true
+    for (let key = 1; key < 500 && node.checkpoints.length === 0; key++) {
+      node.submit(open(key))
+      await node.clock.pass(writeMs)
+      await node.sync()
+    }
+    return node.checkpoints[0]!.index
+  }
+
+  it('is put off while the disk is slow, but not for ever', async () => {
+    const [fast, slow] = [await entriesBeforeIt(20), await entriesBeforeIt(500)]
+    assert.ok(slow > 5 * fast && slow < 10 * fast, `${slow} entries instead of ${fast}`)
+  })
+})
+
 describe('the checkpoint before an orderly stop', () => {
   /** How long the node waits for it. */
   async function stopping(node: HandDrivenNode): Promise<number> {
