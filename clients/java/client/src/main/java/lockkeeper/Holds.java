@@ -60,7 +60,7 @@ final class Holds extends Access {
 
   @Override
   protected Hold holdOf(Held handle) {
-    return handle.grant.hold;
+    return handle.grant == null ? null : handle.grant.hold;
   }
 
   @Override

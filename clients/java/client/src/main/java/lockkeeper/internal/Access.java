@@ -7,7 +7,7 @@ import lockkeeper.Keeper;
 public abstract class Access {
   private static volatile Access instance;
 
-  /** The class {@link Keeper} calls this, so it precedes every keeper and every handle. */
+  /** The class {@link Keeper} calls this, so it precedes every keeper and every real handle. */
   public static void set(Access access) {
     instance = access;
   }
@@ -16,7 +16,9 @@ public abstract class Access {
     return instance;
   }
 
+  /** Returns null for a mock. */
   protected abstract Hold holdOf(Held handle);
 
+  /** Returns null for a mock. */
   protected abstract HoldObserver observerOf(Keeper keeper);
 }

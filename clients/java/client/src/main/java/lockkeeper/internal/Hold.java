@@ -15,8 +15,11 @@ public final class Hold {
     this.isHeld = isHeld;
   }
 
+  /** A mock in an application's test gets a hold that nobody observes. */
   public static Hold of(Held handle) {
-    return Access.get().holdOf(handle);
+    var access = Access.get();
+    var hold = access == null ? null : access.holdOf(handle);
+    return hold == null ? new Hold(new HoldObserver() {}, handle::isHeld) : hold;
   }
 
   public HoldObserver observer() {
