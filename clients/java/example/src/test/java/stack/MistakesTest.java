@@ -11,6 +11,7 @@ import jakarta.persistence.EntityManager;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import lockkeeper.Claim;
 import lockkeeper.ErrorCode;
@@ -25,6 +26,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.springframework.jdbc.datasource.DataSourceTransactionManager;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
+import org.springframework.transaction.TransactionDefinition;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 import org.springframework.transaction.support.TransactionTemplate;
@@ -177,6 +179,20 @@ class MistakesTest {
   }
 
   @Test
+  void noticesAReleaseByAnotherThreadOrDuringASuspension() throws Exception {
+    var suspending = transactions();
+    suspending.setPropagationBehavior(TransactionDefinition.PROPAGATION_NOT_SUPPORTED);
+    List<Consumer<Held>> releases =
+        List.of(
+            lock -> CompletableFuture.runAsync(lock::release).join(),
+            lock -> in(suspending, lock::release));
+    for (var release : releases) {
+      Step early = () -> release.accept(keeper.lock(name));
+      assertNoticed(EARLY_RELEASE, transaction(early, this::deposit));
+    }
+  }
+
+  @Test
   void noticesAReleaseInACallbackBeforeTheCommit() throws Exception {
     var callback =
         new TransactionSynchronization() {
@@ -241,6 +257,26 @@ class MistakesTest {
         };
     assertAccepted(2, all(job, transaction(job)));
     keeper.tryLock("jobs/" + name).orElseThrow().release();
+  }
+
+  @Test
+  void freesAJobAtOnceInsideAReadOnlyTransaction() throws Exception {
+    var report = transactions();
+    report.setReadOnly(true);
+    report.setIsolationLevel(TransactionDefinition.ISOLATION_REPEATABLE_READ);
+    var job = new LockConfiguration(Instant.now(), name, HOUR, Duration.ZERO);
+    Step run = () -> new KeeperLockProvider(keeper).lock(job).orElseThrow().unlock();
+    Step take = () -> keeper.tryLock(name).orElseThrow().release();
+    assertAccepted(0, () -> in(report, all(run, take)));
+  }
+
+  @Test
+  void keepsTheLockOfAJobWhoseSecondRunFallsInItsMinimumHold() throws Exception {
+    var job = new LockConfiguration(Instant.now(), name, HOUR, HOUR);
+    var provider = new KeeperLockProvider(keeper);
+    Step run = () -> provider.lock(job).orElseThrow().unlock();
+    Step skip = () -> assertTrue(provider.lock(job).isEmpty());
+    assertAccepted(1, transaction(run, this::deposit, skip));
   }
 
   @Test

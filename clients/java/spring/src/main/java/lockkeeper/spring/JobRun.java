@@ -26,6 +26,7 @@ final class JobRun {
   final Thread owner = Thread.currentThread();
   private final Extension extension;
   private final long grantedNs = System.nanoTime();
+  private final Duration minHold;
   private Duration atMost;
 
   /** Only an extension sets this. The cluster knows the first minimum from the claim. */
@@ -39,9 +40,11 @@ final class JobRun {
   /** It runs when the lock is released or lost, and is null afterwards. */
   private final AtomicReference<Runnable> onFreed;
 
-  JobRun(Held held, Extension extension, LockConfiguration job, Runnable onFreed) {
+  JobRun(
+      Held held, Extension extension, LockConfiguration job, Duration minHold, Runnable onFreed) {
     this.onFreed = new AtomicReference<>(onFreed);
     this.held = held;
+    this.minHold = minHold;
     this.extension = extension;
     atMost = job.getLockAtMostFor();
     // Spring may close the keeper while the job still runs.
@@ -93,10 +96,10 @@ final class JobRun {
     return true;
   }
 
-  /** Spring may put the transaction of a job around its lock, which then stays to its end. */
+  /** Spring may put a writing transaction around a job's lock, which then stays to its end. */
   void unlock() {
     var transaction = TransactionObserver.HAS_TRANSACTIONS ? OpenTransaction.watch() : null;
-    if (transaction == null) {
+    if (transaction == null || transaction.isReadOnly()) {
       finish();
       return;
     }
@@ -104,9 +107,10 @@ final class JobRun {
     transaction.unlockAtEnd(this::finish);
   }
 
-  /** A transaction that runs a job twice must not skip it because of the lock that it keeps. */
+  /** A transaction that runs a job twice skips it only during its minimum hold. */
   void yieldToOwnThread() {
-    if (Thread.currentThread().equals(keptBy)) finish();
+    if (!Thread.currentThread().equals(keptBy)) return;
+    if (timeUntil(minHold).isZero() && timeUntil(atLeast).isZero()) finish();
   }
 
   /** A failure is only logged, because an error would take the place of the job's own result. */

@@ -100,15 +100,16 @@ public final class KeeperLockProvider implements ExtensibleLockProvider, AutoClo
     boolean hasBegun = false;
     Optional<Held> held = Optional.empty();
     try {
+      var minHold = minHoldOf(job);
       var claim =
           Claim.exclusive(prefix + job.getName())
               .withSkipReports()
-              .withMinHold(minHoldOf(job))
+              .withMinHold(minHold)
               .withLockDelay(JobRun.delayOf(job));
       var extension = new Extension(keeper, prefix + job.getName(), JobRun.delayOf(job));
       held = keeper.tryAcquire(claim);
       if (held.isEmpty() || !extension.admits()) return Optional.empty();
-      var lock = start(new JobRun(held.get(), extension, job, running::leave), job);
+      var lock = start(new JobRun(held.get(), extension, job, minHold, running::leave), job);
       hasBegun = true;
       return Optional.of(lock);
     } catch (InterruptedException | LockkeeperException error) {

@@ -46,6 +46,10 @@ public final class OpenTransaction implements TransactionSynchronization {
     return transaction;
   }
 
+  public boolean isReadOnly() {
+    return isReadOnly;
+  }
+
   /** Makes the commit fail unless the lock is still held. */
   public void require(Held lock) {
     required.add(lock);
@@ -97,6 +101,8 @@ public final class OpenTransaction implements TransactionSynchronization {
 
   /** The work under the locks has run by now, and may have had effects outside the transaction. */
   void reportMistakes() {
+    // These were released by another thread, or while this transaction was suspended.
+    takenInside.stream().filter(OpenTransaction::wasReleased).toList().forEach(this::onReleasing);
     if (releasedEarly != null) report(Mistake.EARLY_RELEASE, releasedEarly, Outcome.UNKNOWN);
     for (var lock : takeHeld(newerThanEntities))
       report(Mistake.OLD_ENTITIES, lock, Outcome.UNKNOWN);
@@ -116,6 +122,11 @@ public final class OpenTransaction implements TransactionSynchronization {
   @Override
   public void afterCompletion(int status) {
     unlocks.forEach(Runnable::run);
+  }
+
+  private static boolean wasReleased(Held lock) {
+    var hold = Hold.of(lock);
+    return hold.isObserved() && !hold.isHeld() && lock.state() == Held.State.RELEASED;
   }
 
   /** Empties the list, and returns those of its locks that still protect work. */
