@@ -2,25 +2,37 @@
 
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { NO_PGBOUNCER } from '../compatibility/guards/database-server.js'
+import { DatabaseServer, NO_PGBOUNCER } from '../compatibility/guards/database-server.js'
 import { soakTest } from '../support/soak.js'
 import { CounterDatabase } from './counters.js'
 import { JUNIT, runModule } from './java-stacks.js'
 import { ProxiedNode } from './proxied-node.js'
-import { buildJava, JAVA_OPTIONS, NEWEST_JAVA, NO_TOOLS, pathWithCommand, shell } from './tools.js'
+import {
+  buildJava,
+  JAVA_OPTIONS,
+  NEWEST_JAVA,
+  NEWEST_POSTGRES,
+  NO_TOOLS,
+  pathWithCommand,
+  shell,
+} from './tools.js'
 
 describe('the tests of what is special to Java', { skip: NO_TOOLS || NO_PGBOUNCER }, () => {
   const node = new ProxiedNode()
   const counters = new CounterDatabase({ hasPooler: true })
-  async function runJUnit(java: string): Promise<void> {
+  async function runJUnit(
+    java: string,
+    filter = '--exclude-tag newest-postgres',
+    url = counters.url,
+  ): Promise<void> {
     await buildJava()
     const script = `
       lockkeeper user set guest --role admin
-      GUEST_TOKEN=$(lockkeeper token create guest) '${[java, ...JAVA_OPTIONS].join("' '")}' ${JUNIT} guest`
+      GUEST_TOKEN=$(lockkeeper token create guest) '${[java, ...JAVA_OPTIONS].join("' '")}' ${JUNIT} guest ${filter}`
     console.log(
       await shell(script, {
         LOCKKEEPER_ADDRESSES: node.address,
-        DATABASE_URL: counters.url,
+        DATABASE_URL: url,
         POOLER_URL: counters.poolerUrl,
         PATH: pathWithCommand(),
       }),
@@ -49,4 +61,8 @@ describe('the tests of what is special to Java', { skip: NO_TOOLS || NO_PGBOUNCE
   })
   it('pass', () => runJUnit('java'))
   soakTest('pass in the newest Java, with virtual threads', () => runJUnit(NEWEST_JAVA))
+  soakTest('pass where they need the newest PostgreSQL', async () => {
+    await using server = await DatabaseServer.postgres(NEWEST_POSTGRES)
+    await runJUnit('java', '--include-tag newest-postgres', `${server.url}?sslmode=disable`)
+  })
 })

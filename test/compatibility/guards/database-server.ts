@@ -38,10 +38,11 @@ export class DatabaseServer implements AsyncDisposable {
     if (user.uid !== undefined) chownSync(this.#directory, user.uid, user.gid)
   }
 
-  static async postgres(): Promise<DatabaseServer> {
+  /** Without a folder, the programs are those on the PATH. */
+  static async postgres(folder = ''): Promise<DatabaseServer> {
     const [port] = await freePorts(1)
     const server = new DatabaseServer(() => `postgres://postgres@${HOST}:${port}/postgres`)
-    await server.#startPostgres(port!)
+    await server.#startPostgres(port!, folder)
     return server
   }
 
@@ -135,10 +136,10 @@ export class DatabaseServer implements AsyncDisposable {
     return path
   }
 
-  async #startPostgres(port: string): Promise<void> {
+  async #startPostgres(port: string, folder = ''): Promise<void> {
     const data = join(this.#directory, 'data')
     const options = ['--username=postgres', '--auth=trust', '--encoding=UTF8', '--locale=C', '--no-sync']
-    const { status, stderr } = spawnSync('initdb', ['-D', data, ...options], {
+    const { status, stderr } = spawnSync(join(folder, 'initdb'), ['-D', data, ...options], {
       ...user,
       cwd: this.#directory,
     })
@@ -159,7 +160,7 @@ export class DatabaseServer implements AsyncDisposable {
       'max_connections=200',
     ]
     // With SIGQUIT, it ends its children and frees its shared memory.
-    await this.#start('postgres', args, /ready to accept connections/, 'SIGQUIT')
+    await this.#start(join(folder, 'postgres'), args, /ready to accept connections/, 'SIGQUIT')
   }
 
   async #start(

@@ -4,7 +4,6 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.zaxxer.hikari.HikariDataSource;
 import conformance.Pools;
@@ -24,6 +23,7 @@ import lockkeeper.Outcome;
 import lockkeeper.jdbc.PostgresGuard;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.condition.EnabledOnOs;
@@ -168,11 +168,11 @@ class FenceTest {
   }
 
   @Test
+  @Tag("newest-postgres")
   void letsTheTransactionTimeoutEndAHolderThatIsFrozenInsideABatch() throws Exception {
     guard.install();
     try (var old = DriverManager.getConnection(pool.getJdbcUrl(), pool.getUsername(), "");
         var connection = begin(pool)) {
-      assumeTrue(old.getMetaData().getDatabaseMajorVersion() >= 17);
       query(old, "create temporary table files (body bytea)");
       old.setAutoCommit(false);
       new PostgresGuard(pool, Duration.ofHours(1)).fence(lock, old);
