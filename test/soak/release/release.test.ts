@@ -42,7 +42,7 @@ it('scripts/release works in a fresh clone, without the programs that the test r
     .filter((folder) => !folder.includes('node_modules'))
     .join(':')
   execFileSync('git', ['clone', '--quiet', '.', clone])
-  execFileSync('scripts/release', ['--out', out], {
+  execFileSync(join(clone, 'scripts/release'), ['--out', out], {
     cwd: clone,
     env: { ...process.env, PATH },
     timeout: 1_800_000,

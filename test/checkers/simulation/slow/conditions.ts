@@ -14,13 +14,13 @@ export interface SlowConditions {
   readonly newTermsMax: number
 }
 
-export interface SlowMachine {
+interface SlowMachine {
   readonly syncMs: SyncMs
   /** The process stops for this long, about once a second. */
   readonly pauseMs: number
 }
 
-export const LEADER_FATES = ['killed', 'frozen', 'stopped', 'transferred'] as const
+const LEADER_FATES = ['killed', 'frozen', 'stopped', 'transferred'] as const
 export type LeaderFate = (typeof LEADER_FATES)[number]
 
 export const FAST_DISK: SyncMs = { min: 0.1, max: 3 }
