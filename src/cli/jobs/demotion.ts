@@ -9,7 +9,7 @@ import { runHook, type ShellLine } from './hooks.js'
 import type { JobLimit } from './job-limit.js'
 import type { JobLocks } from './job-locks.js'
 import { newMark } from './job-processes.js'
-import { outputForHook, printInBackground } from './messages.js'
+import { printInBackground } from './messages.js'
 import type { SupervisorProcess } from './supervisor-process.js'
 import type { OwedDemotion, SupervisorReport, TakenDemotion } from './supervisor-protocol.js'
 import type { Supervisors } from './supervisors.js'
@@ -53,6 +53,8 @@ export class Demotion {
   #taken: TakenDemotion | undefined
   /** True if `--on-elected` may have started after the supervisor's run, because this process froze just before. */
   #isPromotionLate = false
+  /** Each returns true while an `--on-elected` runs that has survived its kill. */
+  #strayPromotions: (() => boolean)[] = []
   #timer: Timer | undefined
 
   constructor(supervisors: Supervisors, plan: DemotionPlan) {
@@ -89,8 +91,13 @@ export class Demotion {
     if (!this.#supervisors.isDemotionOwed) return true
     if (this.#isPromotionLate) await this.#synchronize()
     this.#isPromotionLate = false
+    this.#strayPromotions = this.#strayPromotions.filter((isRunning) => isRunning())
     const isOwnOk = await this.#runHook(this.#onLost(reason), () => this.#taken === undefined)
     const isOk = isOwnOk || (await this.#synchronize())
+    if (isOk && this.#strayPromotions.length > 0) {
+      printInBackground('--on-lost counts as failed, because the surviving --on-elected may undo it')
+      return false
+    }
     if (isOk) await this.cancel()
     return isOk
   }
@@ -133,8 +140,11 @@ export class Demotion {
       this.#hasBegun ||= flag === '--on-lost'
       void note(pid)
     }
-    const [output] = await Promise.all([outputForHook(), note()])
-    const isOk = mayStart() && (await runHook(hook, { output, mark, signal, onSpawn }))
+    const onSurvivors = (areRunning: () => boolean): void => {
+      if (flag === '--on-elected') this.#strayPromotions.push(areRunning)
+    }
+    await note()
+    const isOk = await runHook(hook, { mark, signal, mayStart, onSpawn, onSurvivors })
     this.#running = undefined
     void this.#update()
     return isOk

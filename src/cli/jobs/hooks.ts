@@ -4,17 +4,16 @@ import { once } from 'node:events'
 import { setImmediate, setTimeout } from 'node:timers/promises'
 import { pause } from '../../client/time/pause.js'
 import { systemClock } from '../../platform/clock.js'
-import { exitCodeOfSignal } from '../exit-codes.js'
 import { formatDuration } from '../printing/durations.js'
 import { JobProcesses, newMark, sendSignal } from './job-processes.js'
-import { printInBackground } from './messages.js'
+import { outputForHook, printInBackground } from './messages.js'
 import { processStat } from './process-table.js'
+import { type HookStream, withRelayedOutput } from './relayed-output.js'
 
 export const SHELL = '/bin/sh'
 /** A process that outlives SIGKILL for this long belongs to another user, or hangs in the kernel. A demotion may be waiting. */
 const KILL_MS = 300
 const POLL_MS = 20
-const NO_OUTPUT = ['ignore', 'ignore'] as const
 
 export interface ShellLine {
   /** The option that has given it. */
@@ -33,34 +32,38 @@ export interface LineProcesses {
 
 interface ShellRun {
   /** Its stdout and stderr. */
-  readonly output: readonly (number | 'ignore' | 'pipe')[]
+  readonly output: readonly (HookStream | 'pipe')[]
   readonly mark?: string
   /** It kills the line. */
   readonly signal?: AbortSignal | undefined
   onSpawn?(child: ChildProcess): void
+  /** It is called if processes survive the kill. */
+  onSurvivors?(areRunning: () => boolean): void
 }
 
-/** Resolves with true if the hook has succeeded, and otherwise prints why it has not. */
-export async function runHook(hook: ShellLine, run: ShellRun): Promise<boolean> {
-  let shell: ChildProcess | undefined
-  const onSpawn = (child: ChildProcess): void => {
-    shell = child
-    run.onSpawn?.(child)
+interface HookRun extends Omit<ShellRun, 'output'> {
+  /** It is asked at the last moment. */
+  mayStart?(): boolean
+}
+
+/** Resolves with true if the hook has succeeded. If it has failed, this prints why. */
+export async function runHook(hook: ShellLine, run: HookRun = {}): Promise<boolean> {
+  let problem: string | undefined
+  const runWith = async (output: readonly HookStream[]): Promise<boolean> => {
+    if (run.mayStart?.() === false) return false
+    problem = await runShellLine(hook, { ...run, output })
+    return problem === undefined
   }
-  const problem = await runShellLine(hook, { ...run, onSpawn })
-  if (problem === undefined) return true
-  printInBackground(`${hook.flag} has failed: ${problem}`)
-  // Only a write shows that the reader of a pipe has left, and an `echo` must not prevent a demotion.
-  const hasLostReader = shell?.signalCode === 'SIGPIPE' || shell?.exitCode === exitCodeOfSignal('SIGPIPE')
-  if (hook.flag !== '--on-lost' || !hasLostReader || run.output === NO_OUTPUT) return false
-  printInBackground('running --on-lost again without its output')
-  return await runHook(hook, { ...run, output: NO_OUTPUT })
+  const output = await outputForHook()
+  const isOk = await (hook.flag === '--on-lost' ? withRelayedOutput(output, runWith) : runWith(output))
+  if (problem !== undefined) printInBackground(`${hook.flag} has failed: ${problem}`)
+  return isOk
 }
 
 /** Resolves with the reason if the line fails. A line that is killed takes its descendants with it, and one that exits leaves them. */
 export async function runShellLine(
   { flag, line, env, timeoutMs }: ShellLine,
-  { output, mark = newMark(), signal, onSpawn }: ShellRun,
+  { output, mark = newMark(), signal, onSpawn, onSurvivors }: ShellRun,
 ): Promise<string | undefined> {
   const over = new AbortController()
   const cutShort = (): void => over.abort()
@@ -78,7 +81,7 @@ export async function runShellLine(
     if (child.exitCode === 0) return undefined
     if (child.exitCode !== null) return `its exit code is ${child.exitCode}`
     if (child.signalCode !== null) return `it was ended by ${child.signalCode}`
-    await killLine(flag, { mark, pid: child.pid })
+    await killLine(flag, { mark, pid: child.pid }, onSurvivors)
     return signal?.aborted ? 'it was killed' : `it did not end within ${formatDuration(timeoutMs)}`
   } catch (error) {
     return `it could not be started: ${(error as Error).message}`
@@ -89,7 +92,11 @@ export async function runShellLine(
 }
 
 /** Kills a line with its descendants, and names those that survive. */
-export async function killLine(flag: ShellLine['flag'], { mark, pid }: LineProcesses): Promise<void> {
+export async function killLine(
+  flag: ShellLine['flag'],
+  { mark, pid }: LineProcesses,
+  onSurvivors?: ShellRun['onSurvivors'],
+): Promise<void> {
   const family = new JobProcesses({ mark, startedAt: 0 })
   const list = () => family.list(pid === undefined ? undefined : { pid })
   // The first search still sees who descends from whom, and the others find what was started meanwhile.
@@ -101,10 +108,11 @@ export async function killLine(flag: ShellLine['flag'], { mark, pid }: LineProce
     await setTimeout(POLL_MS)
     left = list()
   }
-  if (left.length > 0)
-    printInBackground(
-      `could not stop ${left.map(({ label }) => label).join(', ')} of ${flag}. That goes on, so stop it yourself, and check this host`,
-    )
+  if (left.length === 0) return
+  onSurvivors?.(() => list().length > 0)
+  printInBackground(
+    `could not stop ${left.map(({ label }) => label).join(', ')} of ${flag}. That goes on, so stop it yourself, and check this host`,
+  )
 }
 
 /** Returns true while the shell of a line runs. If its pid is unknown, any process of the line counts. */

@@ -7,7 +7,7 @@ import { setTimeout } from 'node:timers/promises'
 import { hostMs, systemClock, type Timer } from '../../platform/clock.js'
 import { formatDuration } from '../printing/durations.js'
 import { isLineRunning, killLine, runHook } from './hooks.js'
-import { outputForHook, printInBackground } from './messages.js'
+import { printInBackground } from './messages.js'
 import { listProcesses } from './process-table.js'
 import { type OwedDemotion, SUPERVISOR_TITLE, type TakenDemotion } from './supervisor-protocol.js'
 
@@ -65,9 +65,10 @@ export class LateDemotion {
     while (running?.flag === '--on-lost' && hostMs(systemClock) < running.untilMs && isLineRunning(running))
       await setTimeout(POLL_MS)
     if (running !== undefined && isLineRunning(running)) await killLine(running.flag, running)
-    const output = await outputForHook()
-    process.title = demoting
-    const isOk = await runHook(hook, { output })
+    const onSpawn = (): void => {
+      process.title = demoting
+    }
+    const isOk = await runHook(hook, { onSpawn })
     process.title = SUPERVISOR_TITLE
     this.#report({ number, isOk })
   }

@@ -1,8 +1,7 @@
-import { fstatSync } from 'node:fs'
 import { setTimeout } from 'node:timers/promises'
 import { errorText, printError, redirectPrinting } from '../printing/print.js'
 import { DetachedOutput } from './detached-output.js'
-import { writeInBackground } from './output.js'
+import { isSameStream, writeInBackground } from './output.js'
 
 const FLUSH_MS = 1_000
 let written = Promise.resolve()
@@ -10,11 +9,9 @@ let detached: readonly (readonly [fd: number, output: DetachedOutput])[] | undef
 
 /** From now on, nothing that this process prints can end or block it. */
 export function detachOutput(stdoutFd = 1, stderrFd = 2): void {
-  const [out, err] = [fstatSync(stdoutFd), fstatSync(stderrFd)]
   const stdout = new DetachedOutput(stdoutFd)
   // After 2>&1, the lines of both keep their order.
-  const isShared = out.ino !== 0 && out.ino === err.ino && out.dev === err.dev
-  const stderr = isShared ? stdout : new DetachedOutput(stderrFd)
+  const stderr = isSameStream(stdoutFd, stderrFd) ? stdout : new DetachedOutput(stderrFd)
   redirectPrinting({ stdout, stderr })
   detached = [
     [stdoutFd, stdout],

@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { closeSync, constants, openSync, write } from 'node:fs'
+import { closeSync, constants, fstatSync, openSync, write } from 'node:fs'
 import { Socket } from 'node:net'
 import type { Readable } from 'node:stream'
 import { setTimeout } from 'node:timers/promises'
@@ -24,6 +24,12 @@ export async function writeInBackground(fd: number, bytes: Buffer): Promise<void
       await setTimeout(RETRY_MS)
     }
   }
+}
+
+/** Returns true if both descriptors write to one place, as after 2>&1. */
+export function isSameStream(fd: number, otherFd: number): boolean {
+  const [one, other] = [fstatSync(fd), fstatSync(otherFd)]
+  return one.ino !== 0 && one.ino === other.ino && one.dev === other.dev
 }
 
 /** Passes the stdout of a job on to ours, and keeps its beginning. If ours fails, that of the job is closed too. */

@@ -1,7 +1,9 @@
 // runner: soak
 import assert from 'node:assert/strict'
+import { spawnSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { after, before, describe, it } from 'node:test'
+import { sendSignal } from '../../../src/cli/jobs/job-processes.js'
 import { listProcesses, processStat } from '../../../src/cli/jobs/process-table.js'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect, type Keeper } from '../../../src/client/index.js'
@@ -163,15 +165,48 @@ describe('a host that was promoted', { skip: needsLinux('/proc'), concurrency: 2
     },
   )
 
-  soakTest('is demoted by a hook that prints, after the reader of stdout has left', async () => {
+  soakTest(
+    'is demoted again after an --on-elected that has survived its kill',
+    { skip: process.getuid?.() !== 0 && 'needs root' },
+    async () => {
+      await using host = new HookedHost(cluster.directory)
+      host.launcher = 'exec setpriv --bounding-set -kill --inh-caps -kill "$NODE" "$MAIN" "$@"'
+      const promote = `setpriv --reuid 65534 sh -c 'sleep 60 & echo $!; wait; echo promoted >&3' 3>>log`
+      const { text: pid } = await host.sidecar('--on-elected', promote).line(/^\d+$/)
+      await using _ = await keeper.lock(host.name, { steal: true })
+      await host.logs(/demoted/)
+      process.kill(Number(pid), 'SIGKILL')
+      await host.logs(/promoted.* lost demoted$/)
+      await host.says(/--on-lost has succeeded/)
+    },
+  )
+
+  for (const [trouble, cause] of [
+    ['stalled', 'dd if=/dev/zero of=pipe bs=1 count=2000000 oflag=nonblock'],
+    ['closed', 'kill $(cat pid)'],
+  ] as const)
+    for (const signal of ['SIGTERM', 'SIGKILL'] as const) {
+      const test = trouble === 'stalled' && signal === 'SIGKILL' ? it : soakTest
+      test(`is demoted after ${signal} by a hook that prints, if stdout has ${trouble} in the term`, async () => {
+        await using host = new HookedHost(cluster.directory)
+        host.launcher = `mkfifo pipe; sleep 100 <pipe >&- 2>&- & echo $! >pid; ${host.launcher} >pipe`
+        const sidecar = host.sidecar('--on-lost', 'trap "" PIPE; echo demoting && rm primary')
+        await host.logs(/promoted/)
+        spawnSync('sh', ['-c', cause], { cwd: host.folder })
+        sidecar.signal(signal)
+        await sidecar.ended().finally(() => sendSignal(pidOn(host), 'SIGKILL'))
+        assert.equal(host.isPrimary, false)
+      })
+    }
+
+  soakTest('gets one run with --on-lost-once, whose daemon can print after the exit', async () => {
     await using host = new HookedHost(cluster.directory)
-    host.launcher = `mkfifo pipe; (head -n 1 pipe; echo left >>log) & ${host.launcher} >pipe`
-    const sidecar = host.sidecar('--on-lost', 'echo demoting; rm primary')
-    await host.logs(/left/)
+    const daemon = 'while kill -0 $PPID; do sleep 0.1; done; echo late >/dev/stdout'
+    const sidecar = host.sidecar('--on-lost-once', '--on-lost', `echo ran >>log; (${daemon}) & exit 141`)
     await host.logs(/promoted/)
-    sidecar.signal('SIGKILL')
-    await sidecar.ended()
-    assert.equal(host.isPrimary, false)
+    sidecar.signal('SIGTERM')
+    assert.match((await sidecar.ended()).stdout, /^late$/m)
+    assert.equal(host.log, 'promoting promoted ran')
   })
 
   it('has stayed a standby through a reload', async () => {
