@@ -20,10 +20,17 @@ const EARLY_SHARE = 1 / 6
 const BATCH_TIMEOUT_SHARE = EARLY_SHARE
 /** A session that was taken along is due this share of its TTL later. It is then taken along again before its timer fires. */
 const FOLLOW_SHARE = 1 / 20
+/**
+ * If a renewal on the stream is unanswered for this share of the TTL, one more follows it. Otherwise the lease would have to last for two
+ * slow replies in a row, which a wide margin does not allow.
+ */
+const OVERLAP_SHARE = 1 / 4
 
 export interface LeaseListener {
   /** Sends a renewal, if a node is attached. */
   sendRenewal(): void
+  /** Sends one more while the first is still awaited. If it is acknowledged, that goes to `onRenewedElsewhere`. */
+  sendOverlappingRenewal(): void
   /** The attached node has answered a renewal. */
   onRenewed(): void
   /** The attached node has not answered a renewal in time; another node may do better. */
@@ -35,7 +42,7 @@ export interface LeaseListener {
 }
 
 /**
- * Keeps a lease renewed, with one timer: a renewal each third of the TTL, one in flight at a time. A renewal that was
+ * Keeps a lease renewed, with one timer: a renewal each third of the TTL, one awaited at a time. A renewal that was
  * in progress when its stream broke counts for nothing; the hello to the next node is a renewal itself.
  *
  * Where it can, it shares the regular renewals with other sessions: see `RenewalGroup`. Only the stream says why one has failed.
@@ -52,6 +59,8 @@ export class LeaseRenewer implements RenewedTogether, WaitingLease {
   #isAttached = false
   /** When the renewal in flight was sent. */
   #sentMs: number | undefined
+  /** When the last renewal was sent that another one has overlapped. */
+  #overlappedSentMs: number | undefined
   /** The batch that carries it; undefined if the stream does. */
   #batch: object | undefined
   /** Its last renewal was in the batch of another session. */
@@ -216,9 +225,18 @@ export class LeaseRenewer implements RenewedTogether, WaitingLease {
       const isRegular = nowMs >= this.#nextMs
       this.#nextMs = nowMs + this.#lease.renewalTimeoutMs
       if (this.#sentMs === undefined) this.#renew(nowMs, isRegular)
-      else this.#listener.onSilence()
+      else this.#onUnanswered(this.#sentMs, nowMs)
     }
     this.#arm()
+  }
+
+  #onUnanswered(sentMs: number, nowMs: number): void {
+    const isSlow = nowMs - sentMs >= this.#lease.ttlMs * OVERLAP_SHARE
+    if (isSlow && this.#batch === undefined && sentMs !== this.#overlappedSentMs) {
+      this.#overlappedSentMs = sentMs
+      this.#listener.sendOverlappingRenewal()
+    }
+    this.#listener.onSilence()
   }
 
   /** A renewal that tests the node takes the way of the requests. */

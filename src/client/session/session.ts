@@ -40,15 +40,13 @@ import { withOutcome } from '../work/outcome.js'
 import { SessionClosing } from './closing.js'
 import { Handles } from './handles.js'
 import { assertFits } from './outbox.js'
+import { OwnRequests } from './own-requests.js'
 import { isSessionOver, isTransient, toRefusedError } from './refusals.js'
 import { SessionReleases } from './releases.js'
 import { type ReleaseEffects, type ReplyHandlers, SessionRequests } from './requests.js'
 import type { Route } from './route.js'
 import { attemptTimeout, SessionStream } from './stream.js'
 import { UnansweredStreams } from './unanswered-streams.js'
-
-const KEEP_ALIVE: Operation = { $case: 'keepAlive', value: { session: undefined } }
-const CLOSE: Operation = { $case: 'closeSession', value: { session: undefined } }
 
 /**
  * One session with the cluster, from its opening to its end: it holds the locks. It is renewed as long as it is open, at any node that can
@@ -79,8 +77,7 @@ export class ClientSession implements HandleSession {
   readonly #unanswered = new UnansweredStreams()
   /** For the background renewer, if there is one. */
   #heartbeats: Heartbeats | undefined
-  /** Numbers the requests of slot 0, which is the session's own: renewals and its closing. */
-  #ownSeq = 0
+  readonly #own = new OwnRequests()
   #end: LockkeeperError | undefined
   /** The cluster has confirmed that it was closed. */
   #isClosed = false
@@ -251,7 +248,7 @@ export class ClientSession implements HandleSession {
       addresses: [...new Set([this.address ?? this.#route.next(), ...this.#route.seeds])],
       hello: this.hello(),
       releases: this.#requests.releases(),
-      close: { slot: 0, seq: ++this.#ownSeq, operation: CLOSE },
+      close: this.#own.close(),
     }
   }
 
@@ -273,7 +270,7 @@ export class ClientSession implements HandleSession {
     }
     this.#stopRenewing()
     this.#closing = new SessionClosing(this.clock, closed, {
-      send: () => this.#sendOwn(CLOSE),
+      send: () => this.#stream.send(this.#own.close()),
       onTimeout: () => this.#finish(closed, closed),
     })
     if (!isUncertain) this.#closing.sendAfter([overdue.freed, this.#requests.answered(leavesCooldown)])
@@ -368,7 +365,8 @@ export class ClientSession implements HandleSession {
     this.#clusterId = clusterId
     this.#lease = lease
     this.#renewer = new LeaseRenewer(this.#ports.clock, session, lease, {
-      sendRenewal: () => this.#sendOwn(KEEP_ALIVE),
+      sendRenewal: () => this.#stream.send(this.#own.renewal()),
+      sendOverlappingRenewal: () => this.#stream.send(this.#own.overlappingRenewal(this.clock.nowMs())),
       onRenewed: () => {
         this.#stream.stay()
         this.#longWaits.check()
@@ -426,12 +424,11 @@ export class ClientSession implements HandleSession {
     return this.#stream.send(request)
   }
 
-  #sendOwn(operation: Operation): void {
-    this.#stream.send({ slot: 0, seq: ++this.#ownSeq, operation })
-  }
-
-  #repliedToOwn({ seq, result }: NumberedReply): void {
-    if (result === undefined || seq !== this.#ownSeq) return
+  #repliedToOwn(reply: NumberedReply): void {
+    const sentMs = this.#own.overlapAcknowledgedBy(reply)
+    if (sentMs !== undefined) return this.#renewer?.onRenewedElsewhere(sentMs)
+    const { result } = reply
+    if (result === undefined || !this.#own.isAwaited(reply)) return
     if (result.$case === 'keepAlive') this.#renewer?.onRenewed()
     if (result.$case === 'closeSession') this.#ended('the session was closed')
     if (result.$case !== 'refusal') return

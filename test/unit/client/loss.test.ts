@@ -64,7 +64,8 @@ describe('the holder knows first (P6, fault 51)', () => {
     const lock = await lockOn(world, keeper, 'a', 7)
     await world.clock.pass(8_000)
     assert.equal(lock.state, 'unsure')
-    world.links[0]!.renewed() // sent at 3,000
+    const link = world.links[0]!
+    link.renewed(link.requests.find(({ slot }) => slot === 0)) // sent at 3,000
     assert.equal(lock.state, 'held')
     assert.equal(lock.remainingMs, 3_000 + 9_000 - MARGIN_MS - 8_000)
   })

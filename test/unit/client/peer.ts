@@ -119,8 +119,8 @@ export class NodeLink implements Link {
     })
   }
 
-  renewed(): void {
-    this.answer(this.last('keepAlive'), { $case: 'keepAlive', value: { ttlMs: TTL_MS, notices: [] } })
+  renewed(request = this.last('keepAlive')): void {
+    this.answer(request, { $case: 'keepAlive', value: { ttlMs: TTL_MS, notices: [] } })
   }
 
   break(problem: Problem = new UnreachableError('connection reset')): void {
