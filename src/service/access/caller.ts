@@ -20,6 +20,8 @@ export interface ConnectedClient {
 /** The same, and whether it may make this call. */
 export interface Caller extends ConnectedClient {
   readonly permission: Permission
+  /** If this node knows a leader when `remainingMs` runs out, the cluster may only be slow. The call then waits this long in all. */
+  readonly slowCommitMs?: number
 }
 
 /**

@@ -19,6 +19,8 @@ import { checkLevel } from './key-reads.js'
 import { checkTimeLeft } from './late-writes.js'
 
 const LEASE_ID = /^-?[1-9]\d{0,18}$/
+/** A client renews after a third of the TTL. If it is refused this share of the TTL later, it still has time for another node. */
+const SLOW_RENEWAL_SHARE = 0.45
 
 /** The calls for leases, by name. A lease is a session whose key only the nodes know, so they check whose it is. */
 export class Leases {
@@ -59,8 +61,11 @@ export class Leases {
     return this.#encoded(lease, ttlMs)
   }
 
-  readonly renewLease = ({ lease }: LeaseRequest, caller: Caller): Promise<Buffer> =>
-    this.#perform('keepAlive', { lease }, caller)
+  readonly renewLease = ({ lease }: LeaseRequest, caller: Caller): Promise<Buffer> => {
+    const ttlMs = this.#open(lease)?.ttlMs ?? 0
+    const slowCommitMs = Math.min(ttlMs * SLOW_RENEWAL_SHARE, KEY_LIMITS.writeMsMax)
+    return this.#perform('keepAlive', { lease }, { ...caller, slowCommitMs })
+  }
 
   /** A client may use the id again. The command names the session, so it needs no deadline in the log. */
   readonly revokeLease = (request: LeaseRequest & TimedWrite, caller: Caller): Promise<Buffer> =>

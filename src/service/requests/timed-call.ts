@@ -12,7 +12,7 @@ const TIMEOUT_SHARE = 0.8
 interface WaitingCall {
   readonly leave: () => void
   readonly stopListening: () => void
-  readonly timeout: Timer
+  timeout: Timer
   readonly onFailed: (error: unknown) => void
   responding: QueuedWork | undefined
 }
@@ -40,11 +40,18 @@ export class TimedCall implements OpenCall {
     this.principal = caller.principal
     this.#connection = caller.connection
     const limitMs = Math.max(0, Math.min(timeoutMs, caller.remainingMs * TIMEOUT_SHARE))
+    const { context } = servedClients
+    const { slowCommitMs = 0 } = caller
+    const onLimit = (): void => {
+      if (this.#waiting === undefined || slowCommitMs <= limitMs || context.replica.status.leader === 0)
+        return this.refuse(late(limitMs))
+      this.#waiting.timeout = queuedTimer(context, this.#connection, slowCommitMs - limitMs, () =>
+        this.refuse(late(slowCommitMs)),
+      )
+    }
     this.#waiting = {
       leave: servedClients.enter(this),
-      timeout: queuedTimer(servedClients.context, caller.connection, limitMs, () =>
-        this.refuse(late(limitMs)),
-      ),
+      timeout: queuedTimer(context, caller.connection, limitMs, onLimit),
       stopListening: listenWhileWaiting(caller, () => this.refuse(CALLER_LEFT)),
       onFailed,
       responding: undefined,

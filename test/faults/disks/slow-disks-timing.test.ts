@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { Etcd3 } from 'etcd3'
 import { Disk } from '../../../scripts/cluster/traced-disk.js'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect } from '../../../src/client/index.js'
@@ -58,6 +59,23 @@ async function assertServes(cluster: LocalCluster): Promise<void> {
 
 it('keeps its leader and its locks, and serves on each node, while all syncs take 2 s', OPTIONS, async () => {
   assert.equal(await holdOnSlowDisks([2_000, 2_000, 2_000], assertServes), 0)
+})
+
+it('renews the lease of an etcd client while all syncs take 2 s', OPTIONS, async (t) => {
+  await using cluster = await LocalCluster.start()
+  const leader = await cluster.settled()
+  const client = new Etcd3({ hosts: [...cluster.clientAddresses] })
+  t.after(() => client.close())
+  const lease = client.lease(10, { autoKeepAlive: false })
+  await lease.grant()
+  const disks = await Promise.all(
+    [leader, ...cluster.others(leader.id)].map(({ pid }) => Disk.slow(pid!, 2_000)),
+  )
+  try {
+    assert.equal((await lease.keepaliveOnce()).TTL, '10')
+  } finally {
+    for (const disk of disks) await disk.recover()
+  }
 })
 
 for (const delaysMs of [
