@@ -47,7 +47,7 @@ function useLines(state: NameInfo): string[] {
 /** What keeps the first waiter out, other than the holders of this name. */
 function obstacleLines({ name, waiters, holders }: NameInfo, names: readonly NameInfo[]): string[] {
   const holding = new Set(holders.map(({ sessionId }) => sessionId))
-  const own = waiters.find(({ sessionId }) => holding.has(sessionId))
+  const own = waiters.find(({ sessionId, mode }) => mode !== 'permits' && holding.has(sessionId))
   const [first] = waiters
   const others = names.filter((other) => other.name !== name && first?.names.includes(other.name))
   return [

@@ -49,6 +49,13 @@ describe('lockkeeper why', () => {
     assert.doesNotMatch(whyText('a', [name('a', 1, 1, 1)]), /It has waited/)
   })
 
+  it('does not take the wait for a full semaphore for a wait for oneself', () => {
+    const lock = name('a', 1, 1)
+    const permits = lock.holders.map((claim) => ({ ...claim, mode: 'permits' as const }))
+    assert.match(whyText('a', [lock]), /for itself/)
+    assert.doesNotMatch(whyText('a', [{ ...lock, holders: permits, waiters: permits }]), /for itself/)
+  })
+
   it('escapes control characters in names, labels and notes', () => {
     const held = name('a\u202e', 1)
     const holders = [{ ...held.holders[0]!, label: 'x\u2066' }]
