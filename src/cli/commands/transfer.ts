@@ -21,7 +21,9 @@ export function addTransfer(program: Command): void {
   program
     .command('transfer')
     .summary('transfer leadership to another node')
-    .description('Transfers leadership to another node. No request of a client fails.')
+    .description(
+      'Transfers leadership to another node. No request of a client fails, unless most disks are slow.',
+    )
     .argument('[node]', 'the new leader (default: an up-to-date voter, by priority)', member)
     .addOption(connectOption())
     .addHelpText('after', HELP)
