@@ -56,7 +56,7 @@ export const PLANTED_BUGS: Readonly<Record<string, PlantedBug>> = {
     right: 'this.#hardStateChanged = true',
     wrong:
       'this.#hardStateChanged = vote !== this.config.id || this.log.writes.persistedIndex === this.log.lastIndex',
-    search: 'timers-during-writes',
+    search: 'takeover-during-a-write',
     breaks: /later term than the node/,
   },
   'acknowledges-by-sign-of-life': {

@@ -73,6 +73,16 @@ const GROWING: SearchBounds = {
   interchangeable: [],
   start: [...elect(1, 2), ...roundTrips(1, 2, 1), '1>2', 'reconfigure 1 1,2 3'],
 }
+/** Node 1 has committed its own removal, and asks another node to take over at its next tick. */
+const LEAVING: SearchBounds = {
+  ...LED,
+  interchangeable: [],
+  start: [
+    ...LED.start,
+    'reconfigure 1 2,3 1',
+    ...[1, 2].flatMap(() => [...roundTrips(1, 2, 1), ...roundTrips(1, 3, 1)]),
+  ],
+}
 const CHANGING: SearchBounds = { ...LED, interchangeable: [], budgets: { reconfigure: 1 } }
 
 export const DEFAULT_SEARCHES: Readonly<Record<string, SearchBounds>> = {
@@ -93,7 +103,12 @@ export const DEFAULT_SEARCHES: Readonly<Record<string, SearchBounds>> = {
     pendingWrites: 2,
     budgets: { tick: 3, disconnect: 2, propose: 1, restart: 1 },
   },
-  'slow-disks': { ...LED, hasClocks: true, pendingWrites: 1, budgets: { tick: 4, propose: 1 } },
+  'slow-disks': { ...LED, hasClocks: true, pendingWrites: 1, budgets: { tick: 5, propose: 1 } },
+  'takeover-during-a-write': {
+    ...LEAVING,
+    pendingWrites: 2,
+    budgets: { propose: 1, time_out: 0, restart: 1 },
+  },
   'early-requests': { ...NEW, terms: 1, pendingWrites: 2, budgets: { restart: 1 } },
   clocks: { ...LED, hasClocks: true, budgets: { tick: 5, transfer: 1, disconnect: 1 } },
 }
