@@ -16,6 +16,7 @@ import { Cluster } from '../cluster.js'
 import { isAnnounced, isLed } from '../convergence.js'
 import { History } from '../history.js'
 import { MachineChecks } from '../machine-checks.js'
+import type { SimulatedNode } from '../node.js'
 import { INTEGRITY, type SimulationOptions, type SimulationResult } from '../options.js'
 import { LEADER_WITHIN_MS } from '../time-limits.js'
 import { Upgrade } from '../upgrade.js'
@@ -142,7 +143,13 @@ export class SlowPhase {
     if (fate === 'killed') this.#cluster.crash(leader.id)
     else if (fate === 'frozen') leader.process.stop()
     else if (fate === 'stopped') this.#cluster.stop(leader.id, () => undefined)
-    else void this.#demand('a transfer', leader.membership.transfer(NOBODY))
+    else void this.#demand('a transfer', this.#transfer(leader))
+  }
+
+  /** P7 limits the wait for a transferee that is much slower than the majority, so the operator may have to ask again. */
+  async #transfer({ membership, replica }: SimulatedNode): Promise<void> {
+    while (replica.status.role === 'leader')
+      await membership.transfer(NOBODY).catch(() => this.#sleep(REST_MS))
   }
 
   // ---- the programs
