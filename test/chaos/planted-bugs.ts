@@ -12,8 +12,8 @@ interface ProductBug {
 /** These are replacements in the bundles of a node. */
 export const PRODUCT_BUGS: Readonly<Record<string, ProductBug>> = {
   'fast-clock': {
-    right: 'this.#at += Math.min(',
-    wrong: 'this.#at += 5 * Math.min(',
+    right: 'this.#at += countedMs',
+    wrong: 'this.#at += 5 * countedMs',
     finding: /has lost its lock without a fault/,
   },
   'reader-joins-writer': {

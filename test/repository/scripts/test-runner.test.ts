@@ -91,6 +91,7 @@ describe('the test runner', () => {
       'repository/scripts/launcher',
       'repository/scripts/maven-group',
       'repository/scripts/test-runner',
+      'repository/scripts/tools',
     ])
     assert.deepEqual(filesAt('test/repository/script'), [])
   })
