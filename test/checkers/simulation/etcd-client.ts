@@ -123,21 +123,23 @@ export class EtcdClient extends Actor {
 
   async #renew(session: EtcdSession): Promise<void> {
     for (await this.#pause(RENEWAL_MS); session.isOpen; await this.#pause(RENEWAL_MS)) {
-      if (this.isEnding) this.#checkWoken(session)
+      if (this.isEnding) void this.#checkWoken(session)
       if (!session.isNeglected) await this.#tried(renewLease(this.#core, { id: session.lease, keys: false }))
     }
   }
 
-  #checkWoken({ lease, waiting }: EtcdSession): void {
+  async #checkWoken({ lease, waiting }: EtcdSession): Promise<void> {
     if (waiting === undefined) return
     const { name, abort } = waiting
     if (!this.#holds(name, lease, Number.POSITIVE_INFINITY)) {
       if (++waiting.looks > GIVES_UP_AFTER) abort.abort()
-    } else if (++waiting.grantedLooks > WOKEN_WITHIN)
+    } else if (++waiting.grantedLooks > WOKEN_WITHIN) {
+      if (await this.#core.isWatchStranded()) return abort.abort()
       this.#parts.history.broken('P4 no lost wakeup: an etcd client waits for a lock that it has', {
         name,
         lease,
       })
+    }
   }
 
   /** Undefined if the client gets an error. */

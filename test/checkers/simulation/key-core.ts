@@ -17,6 +17,8 @@ export class SimulatedKeyCore implements KeyCore {
   readonly #gateway: PausingGateway
   readonly #tamper: (snapshot: KeysSnapshot) => KeysSnapshot
   #labels = 0
+  /** This is the node of the last watch, unless that watch has asked for a leader. */
+  #plainWatchAt: string | undefined
 
   constructor(parts: CallerParts, tamper: (snapshot: KeysSnapshot) => KeysSnapshot) {
     this.#parts = parts
@@ -47,18 +49,25 @@ export class SimulatedKeyCore implements KeyCore {
   async *watch(query: KeysQuery, signal: AbortSignal): AsyncGenerator<KeysSnapshot, void> {
     const { network, process, random, addresses } = this.#parts
     if (signal.aborted) throw CALLER_LEFT
+    const address = random.pick(addresses())
+    this.#plainWatchAt = query.needsLeader ? undefined : address
     try {
-      for await (const snapshot of network.stream(
-        process,
-        random.pick(addresses()),
-        'watchKeys',
-        query,
-        signal,
-      ))
+      for await (const snapshot of network.stream(process, address, 'watchKeys', query, signal))
         yield this.#tamper(snapshot as KeysSnapshot)
     } catch (error) {
       throw this.#refusalOf(error, query)
     }
+  }
+
+  /** As in etcd, a watch that asks for no leader stays silent on a node without one, such as a node that has missed its own removal. */
+  async isWatchStranded(): Promise<boolean> {
+    if (this.#plainWatchAt === undefined) return false
+    const { network, process } = this.#parts
+    const asked = network.connector(process).call(this.#plainWatchAt, 'getStatus', {}, CALL_MS_MAX)
+    return await asked.then(
+      ({ topology }) => topology?.leaderId === 0,
+      () => false,
+    )
   }
 
   #refusalOf(error: unknown, request: unknown): RefusalError {
