@@ -14,7 +14,7 @@ jobs:
   full-run:
     uses: ./.github/workflows/tier.yml
     with:
-      tier: all
+      tier: full
       minutes: 350
 
   build:

@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process'
 import { build } from 'esbuild'
 import { filesAt, sourcesSufficientFor } from './choice.js'
 import { isolateEnvironment, nodeEnvironmentOf } from './environment.js'
-import { runsAlone, tierOf, usesOtherPrograms } from './tiers.js'
+import { declares, runsAlone, tierOf, usesOtherPrograms } from './tiers.js'
 
 /** scripts/test empties it. It is next to `dist`, because modules find files relative to themselves. */
 const MODULES = 'dist-modules'
@@ -24,13 +24,15 @@ for (const tier of tiers) {
   const options = ['--enable-source-maps', '--test', '--test-reporter=spec']
   if (files.some(runsAlone)) options.push('--test-concurrency=1')
   const paths = files.map((file) => `${folder}/test/${file}.test.js`)
-  const env = { ...process.env, ...nodeEnvironmentOf(files[0]!), ...(tier === 'soak' && { SOAK: '1' }) }
+  const env = { ...process.env, ...nodeEnvironmentOf(tier) }
   if (spawnSync('node', [...options, ...paths], { stdio: 'inherit', env }).status !== 0) process.exitCode = 1
 }
 
 function existingFilesAt(path: string): string[] {
   const found = filesAt(path)
-  if (found.length > 0) return found
+  // A folder runs what the gate would run, unless that is nothing.
+  const inGate = found.filter((file) => !declares(file, 'full-only'))
+  if (found.length > 0) return process.env.FULL || inGate.length === 0 ? found : inGate
   console.error(`test: ${path} is not a tier, a file test/….test.ts, or a folder with such files`)
   process.exit(USAGE_ERROR)
 }

@@ -1,13 +1,13 @@
 /**
- * A test file says in its first line how it is run, as in `// runner: own-process, soak`.
+ * A test file says in its first line how it is run, as in `// runner: own-process, full-only`.
  *
  * - `own-process`: it measures or changes its process, so it shares that with no other file.
  * - `alone`: it needs all cores, so nothing runs next to it.
- * - `newest-node`: it depends on HTTP/2, TLS, the heap or signals, so `soak` runs it again with the Node.js that we ship.
- * - `soak`: the tier `soak` runs it again, with the variable SOAK set.
+ * - `both-nodes`: it depends on HTTP/2, TLS, the heap or signals, so the full run tries the Node.js of the machine and ours.
+ * - `full-only`: the gate leaves it out.
  * - `full-build`: it needs the bundles or the page, although its imports do not show that.
  */
-const DECLARATIONS = ['own-process', 'alone', 'newest-node', 'soak', 'full-build'] as const
+const DECLARATIONS = ['own-process', 'alone', 'both-nodes', 'full-only', 'full-build'] as const
 export type Declaration = (typeof DECLARATIONS)[number]
 
 /** Throws if the file declares something unknown. */

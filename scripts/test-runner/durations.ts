@@ -21,8 +21,9 @@ export function writeDurations(file: string, known: JobDurations, results: reado
   writeFileSync(file, `${JSON.stringify(Object.fromEntries(sorted), null, 2)}\n`)
 }
 
-/** A job that has never been measured could be the longest, so it starts first. */
+/** A variant takes as long as its plain job until it is measured. A new job could be the longest, so it starts first. */
 export function longestFirst(jobs: readonly Job[], durations: JobDurations): Job[] {
-  const seconds = ({ name }: Job): number => durations[name] ?? Number.MAX_SAFE_INTEGER
+  const seconds = ({ name }: Job): number =>
+    durations[name] ?? durations[name.replace(/ \(.*\)$/, '')] ?? Number.MAX_SAFE_INTEGER
   return [...jobs].sort((a, b) => seconds(b) - seconds(a))
 }

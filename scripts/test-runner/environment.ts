@@ -32,7 +32,7 @@ export function shippedNodeEnvironment(): NodeJS.ProcessEnv {
   return { PATH: `${SHIPPED_NODE}${delimiter}${process.env.PATH}` }
 }
 
-/** Real clusters and the checkers run on the Node.js that we ship, and other tests on that of the machine. Takes a tier or a file. */
-export function nodeEnvironmentOf(path: string): NodeJS.ProcessEnv | undefined {
-  return /^(soak\/)?(cluster|checkers|faults)(\/|$)/.test(path) ? shippedNodeEnvironment() : undefined
+/** Real clusters and the checkers run on the Node.js that we ship, and other tests on that of the machine. */
+export function nodeEnvironmentOf(tier: string): NodeJS.ProcessEnv | undefined {
+  return ['cluster', 'checkers', 'faults'].includes(tier) ? shippedNodeEnvironment() : undefined
 }

@@ -22,8 +22,8 @@ export interface Counts {
   readonly failed: number
   /** The title of each skipped test, with the reason. */
   readonly skipped: readonly string[]
-  /** The number of tests that only the tier `soak` runs. They are not among the skipped ones. */
-  readonly leftToSoak?: number
+  /** The number of tests that are left to the full run. They are not among the skipped ones. */
+  readonly leftToFullRun?: number
 }
 
 export interface JobResult extends Counts {
@@ -37,9 +37,9 @@ export function countTests(output: string): Counts {
   const total = (name: string): number => lastNumber(output, new RegExp(`^ℹ ${name} (\\d+)$`, 'gm'))
   // The total of skipped tests leaves out whole suites, so the lines with a reason are collected.
   const notRun = output.match(/(?<=^ *﹣ ).* \([\d.]+ms\) # .*/gm) ?? []
-  const skipped = notRun.filter((line) => !line.endsWith('# left to soak'))
-  const leftToSoak = notRun.length - skipped.length
-  return { passed: total('pass'), failed: total('fail') + total('cancelled'), skipped, leftToSoak }
+  const skipped = notRun.filter((line) => !line.endsWith('# left to the full run'))
+  const leftToFullRun = notRun.length - skipped.length
+  return { passed: total('pass'), failed: total('fail') + total('cancelled'), skipped, leftToFullRun }
 }
 
 /** Reads the last line of `npm run simulate` or `npm run explore`. */
@@ -63,15 +63,15 @@ export async function runJob(job: Job, logFile: string): Promise<JobResult> {
     passed,
     failed,
     skipped,
-    leftToSoak = 0,
+    leftToFullRun = 0,
   } = job.count?.(output) ?? {
     passed: problem === undefined ? 1 : 0,
     failed: 0,
     skipped: [],
   }
-  const hasFailed = problem !== undefined || passed + skipped.length + leftToSoak === 0
+  const hasFailed = problem !== undefined || passed + skipped.length + leftToFullRun === 0
   const seconds = (performance.now() - beganMs) / 1_000
-  return { job, seconds, output, passed, failed: Math.max(failed, hasFailed ? 1 : 0), skipped, leftToSoak }
+  return { job, seconds, output, passed, failed: Math.max(failed, hasFailed ? 1 : 0), skipped, leftToFullRun }
 }
 
 async function problemOf(

@@ -5,37 +5,43 @@ import { declares, partOf, runsAlone, sharedFolderOf, testFiles, tierOf } from '
 
 /** `--test` would start a second process for each file, and `--enable-source-maps` would parse the map of each module. */
 const NODE = ['node', '--test-reporter=spec'] as const
-/** A change to Raft or the machine needs thousands: npm run simulate. Only `soak` draws new ones. */
-const SEEDS = { unit: 2, checkers: 24, soak: 200 } as const
+/** A change to Raft or the machine needs thousands: npm run simulate. Only the full run draws new ones. */
+const SEEDS = { unit: 2, checkers: 24, full: 200 } as const
 
-export function jobsOf(tier: string): Job[] {
+/** The jobs of a tier, in the gate or in the full run. */
+export function jobsOf(tier: string, isFull: boolean): Job[] {
+  const files = testFiles().filter(
+    (file) => tierOf(file) === tier && (isFull || !declares(file, 'full-only')),
+  )
+  const tests = isFull ? testJobs(files).map(atFullLength) : testJobs(files)
+  const repeated = isFull ? files.filter((file) => declares(file, 'both-nodes')) : []
   const env = nodeEnvironmentOf(tier)
-  const jobs = jobsForAnyNode(tier)
-  if (env === undefined) return jobs
-  return hasShippedNode() ? jobs.map((job) => ({ ...job, env })) : [...jobs, missingNode(tier)]
+  const otherEnv = env === undefined ? shippedNodeEnvironment() : {}
+  const needsShippedNode = env !== undefined || repeated.length > 0
+  return [
+    ...[...checksOf(tier, isFull), ...tests].map((job) => ({ ...job, env: { ...job.env, ...env } })),
+    ...repeated.map((file) => variant(testJob(file), 'other node', otherEnv)),
+    ...(needsShippedNode && !hasShippedNode() ? [missingNode(tier)] : []),
+  ]
 }
 
-function jobsForAnyNode(tier: string): Job[] {
-  const files = testFiles()
-  const tests = testJobs(files.filter((file) => tierOf(file) === tier))
+/** What a tier runs besides its test files. */
+function checksOf(tier: string, isFull: boolean): Job[] {
   switch (tier) {
     case 'unit':
-      return [...tests, seeds(tier, 1, SEEDS.unit)]
+      return [seeds(tier, 1, SEEDS.unit)]
     case 'repository':
-      return [check(tier, 'biome', 'check'), check(tier, 'knip'), ...tests]
+      return [check(tier, 'biome', 'check'), check(tier, 'knip')]
     case 'checkers':
-      return [explore(tier), ...tests, seeds(tier, 1 + SEEDS.unit, SEEDS.checkers)]
-    case 'packaging':
-      return [check(tier, 'tsc', '-p', 'scripts'), ...tests]
-    case 'soak':
       return [
-        ...[...tests, ...atFullLength(files)].map((job) => ({ ...job, env: { ...job.env, SOAK: '1' } })),
-        explore(tier, '--soak'),
-        ...withNewestNode(files),
-        seeds(tier, randomInt(1, 2 ** 30), SEEDS.soak),
+        explore(tier),
+        seeds(tier, 1 + SEEDS.unit, SEEDS.checkers),
+        ...(isFull ? [explore(tier, '--full'), seeds(tier, randomInt(1, 2 ** 30), SEEDS.full)] : []),
       ]
+    case 'packaging':
+      return [check(tier, 'tsc', '-p', 'scripts')]
     default:
-      return tests
+      return []
   }
 }
 
@@ -62,7 +68,6 @@ function testJob(file: string): Job {
     name: `test/${file}.test.ts`,
     part: partOf(file),
     command: [...NODE, `dist/test/${file}.test.js`],
-    env: { ...nodeEnvironmentOf(file) },
     isAlone: runsAlone(file),
     count: countTests,
   }
@@ -94,24 +99,13 @@ function seeds(tier: string, from: number, count: number): Job {
   }
 }
 
-function atFullLength(files: readonly string[]): Job[] {
-  return files
-    .filter((file) => tierOf(file) !== 'soak' && declares(file, 'soak'))
-    .map((file) => repeatedJob('full length', file))
+function atFullLength(job: Job): Job {
+  return variant(job, 'full', { FULL: '1' })
 }
 
-/** Its name differs from that of the file's usual job, so that it has its own log. */
-function repeatedJob(how: string, file: string): Job {
-  const job = testJob(file)
-  return { ...job, part: `soak (${how})`, name: `${job.name} (${how})` }
-}
-
-function withNewestNode(files: readonly string[]): Job[] {
-  if (!hasShippedNode()) return [missingNode('soak')]
-  const env = shippedNodeEnvironment()
-  return files
-    .filter((file) => declares(file, 'newest-node'))
-    .map((file) => ({ ...repeatedJob('newest node', file), env }))
+/** A variant has a name of its own, and therefore its own log and duration. */
+function variant(job: Job, how: string, env: NodeJS.ProcessEnv): Job {
+  return { ...job, name: `${job.name} (${how})`, env }
 }
 
 function missingNode(tier: string): Job {

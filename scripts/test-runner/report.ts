@@ -12,20 +12,20 @@ export function partLine(part: string, results: readonly JobResult[]): string {
 }
 
 /** Says what only the full run does. `namesFiles` adds a line for each file. */
-export function leftToSoak(
+export function leftToFullRun(
   results: readonly JobResult[],
-  soakFiles: readonly string[],
+  wholeFiles: readonly string[],
   namesFiles: boolean,
 ): string[] {
-  const partly = results.filter(({ leftToSoak = 0 }) => leftToSoak > 0)
-  const count = partly.reduce((sum, { leftToSoak = 0 }) => sum + leftToSoak, 0)
+  const partly = results.filter(({ leftToFullRun = 0 }) => leftToFullRun > 0)
+  const count = partly.reduce((sum, { leftToFullRun = 0 }) => sum + leftToFullRun, 0)
   const lines = [
-    ...partly.map(({ job, leftToSoak }) => `  ${leftToSoak} of ${job.name}`),
-    ...soakFiles.map((file) => `  all of ${file}.test.ts`),
+    ...partly.map(({ job, leftToFullRun }) => `  ${leftToFullRun} of ${job.name}`),
+    ...wholeFiles.map((file) => `  all of test/${file}.test.ts`),
   ]
   return [
     '',
-    `Left to "scripts/test all": ${count} tests of these tiers, and the ${soakFiles.length} files in test/soak`,
+    `Left to "scripts/test full": ${count} tests and ${wholeFiles.length} whole files of these tiers`,
     ...(namesFiles ? lines : []),
   ]
 }

@@ -23,7 +23,7 @@ export function partOf(file: string): string {
 
 /** The files of these tiers start programs that are not ours, and need the npm packages of all groups. */
 export function usesOtherPrograms(tier: string): boolean {
-  return ['clients', 'compatibility', 'packaging', 'chaos', 'soak'].includes(tier)
+  return ['clients', 'compatibility', 'packaging', 'chaos'].includes(tier)
 }
 
 /** True if the file measures real time, or needs all cores. Nothing else runs next to it. */

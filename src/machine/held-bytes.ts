@@ -1,7 +1,7 @@
 /**
  * Estimated memory of the machine's objects, computed from their content. So it is the same on every node, and is added
  * up as they come and go. Measured by the growth of the heap with 100,000 to 300,000 of each (Node 22, x64);
- * `test/soak/large-state/held-bytes.test.ts` compares. The entries of maps are included.
+ * `test/cluster/large-state/held-bytes.test.ts` compares. The entries of maps are included.
  */
 
 import { wordsMax } from './claims/permit-numbers.js'

@@ -1,15 +1,13 @@
-// runner: soak
-
 import assert from 'node:assert/strict'
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, it } from 'node:test'
 import { emptyFolder, NO_TOOLS, shell } from '../clients/tools.js'
 import { GO_ENVIRONMENT, NO_GO } from '../compatibility/etcd/programs.js'
+import { effort, fullTest } from '../support/full-run.js'
 import { needsCommit, PREVIOUS } from '../support/harness/released-build.js'
 import { NO_STRACE } from '../support/harness/strace.js'
 import { needsLinux } from '../support/needs.js'
-import { effort, soakTest } from '../support/soak.js'
 import { judge } from './judge.js'
 import { judgeLedger, OnceLedger } from './once-ledger.js'
 import { PRODUCT_BUGS, withBug } from './planted-bugs.js'
@@ -51,7 +49,7 @@ describe('Porcupine', {
   for (const [bug, { finding }] of Object.entries(PRODUCT_BUGS)) {
     it(`has a place in the bundles for the bug ${bug}`, () =>
       assert.doesNotThrow(() => withBug('dist/programs', bug)))
-    soakTest(`rejects nodes with the bug ${bug}`, () =>
+    fullTest(`rejects nodes with the bug ${bug}`, () =>
       assert.rejects(shell(`scripts/shipped-node dist/test/chaos/main.js --plant ${bug}`, {}, '.'), finding),
     )
   }

@@ -1,9 +1,7 @@
-// runner: soak
-
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { DatabaseServer, NO_PGBOUNCER } from '../compatibility/guards/database-server.js'
-import { soakTest } from '../support/soak.js'
+import { fullTest } from '../support/full-run.js'
 import { CounterDatabase } from './counters.js'
 import { JUNIT, runModule } from './java-stacks.js'
 import { ProxiedNode } from './proxied-node.js'
@@ -45,14 +43,14 @@ describe('the tests of what is special to Java', { skip: NO_TOOLS || NO_PGBOUNCE
     assert.equal(await runModule(script, node.address), 'has a token: true\n')
   })
   // The newest Java is conda-forge's, which lacks the files that jlink needs.
-  soakTest('a jlink image does so', async () => {
+  fullTest('a jlink image does so', async () => {
     await buildJava()
     const script = `
       jlink --module-path "$modules" --add-modules shop --output image
       image/bin/java --module shop/shop.Ship 2>&1`
     assert.equal(await runModule(script, node.address), 'has a token: true\n')
   })
-  soakTest('the newest Java does so without sun.misc.Unsafe', async () => {
+  fullTest('the newest Java does so without sun.misc.Unsafe', async () => {
     await buildJava()
     const script = `
       '${NEWEST_JAVA}' --sun-misc-unsafe-memory-access=deny --module-path "$modules" --limit-modules shop --module shop/shop.Ship 2>&1
@@ -60,8 +58,8 @@ describe('the tests of what is special to Java', { skip: NO_TOOLS || NO_PGBOUNCE
     assert.equal(await runModule(script, node.address), 'has a token: true\n'.repeat(2))
   })
   it('pass', () => runJUnit('java'))
-  soakTest('pass in the newest Java, with virtual threads', () => runJUnit(NEWEST_JAVA))
-  soakTest('pass where they need the newest PostgreSQL', async () => {
+  fullTest('pass in the newest Java, with virtual threads', () => runJUnit(NEWEST_JAVA))
+  fullTest('pass where they need the newest PostgreSQL', async () => {
     await using server = await DatabaseServer.postgres(NEWEST_POSTGRES)
     await runJUnit('java', '--include-tag newest-postgres', `${server.url}?sslmode=disable`)
   })

@@ -1,13 +1,11 @@
-// runner: soak
-
 import assert from 'node:assert/strict'
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { after, before, describe, it } from 'node:test'
+import { fullTest, LEFT_TO_FULL_RUN } from '../support/full-run.js'
 import { Program } from '../support/harness/program.js'
 import { needs } from '../support/needs.js'
-import { LEFT_TO_SOAK, soakTest } from '../support/soak.js'
 import { commandsSuite } from '../unit/cli/commands/commands-suite.js'
 import { TABLE } from '../unit/cli/commands/table.js'
 import { run } from './installing.js'
@@ -106,7 +104,7 @@ describe('from a fresh clone', () => {
     assert.ok(mb <= 160, sizes)
   })
 
-  soakTest(
+  fullTest(
     'the quickstart plays its story with TLS on the Node.js of the image',
     {
       skip: needs(`${IMAGE_NODE}/node`),
@@ -126,7 +124,9 @@ describe('from a fresh clone', () => {
 
     it('has a server and a client', () => assertWorks(command, application))
 
-    describe('every command', { skip: LEFT_TO_SOAK }, () => commandsSuite(command, TABLE, WITH_IMAGE_NODE))
+    describe('every command', { skip: LEFT_TO_FULL_RUN }, () =>
+      commandsSuite(command, TABLE, WITH_IMAGE_NODE),
+    )
 
     it('has every entry point, for import and for require', async () => {
       const { exports, peerDependencies } = JSON.parse(readFileSync('package.json', 'utf8'))
@@ -153,19 +153,19 @@ describe('from a fresh clone', () => {
     })
   })
 
-  soakTest('the file of "npm pack" installs globally', async () => {
+  fullTest('the file of "npm pack" installs globally', async () => {
     const prefix = folder('global')
     await runIn(root, 'npm', 'install', '--global', '--prefix', prefix, tarball)
     await assertWorks(join(prefix, 'bin/lockkeeper'))
   })
 
-  soakTest('the repository installs as a dependency', async () => {
+  fullTest('the repository installs as a dependency', async () => {
     const application = folder('git')
     await runIn(application, 'npm', 'install', `git+file://${origin}`)
     await assertWorks(join(application, 'node_modules/.bin/lockkeeper'), application)
   })
 
-  soakTest('"npm run pack:client" makes the package lockkeeper-client', async () => {
+  fullTest('"npm run pack:client" makes the package lockkeeper-client', async () => {
     const file = (await runIn(clone, 'npm', 'run', '--silent', 'pack:client')).trim()
     assert.match(file, /^lockkeeper-client-[\d.]+\.tgz$/)
     assert.match(await runIn(clone, 'tar', '-tzf', file), /^package\/esm\/index\.js$/m)

@@ -4,12 +4,12 @@ import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { after, before, it } from 'node:test'
 import { build } from 'esbuild'
-import { soakTest } from '../support/soak.js'
+import { fullTest } from '../support/full-run.js'
 import { OneNode } from '../unit/service/one-node.js'
 import { run } from './installing.js'
 
-const TOOLS = resolve('test/soak/packaging/tools/node_modules')
-const skip = !existsSync(TOOLS) && 'needs "npm install --ignore-scripts" in test/soak/packaging/tools'
+const TOOLS = resolve('test/packaging/tools/node_modules')
+const skip = !existsSync(TOOLS) && 'needs "npm install --ignore-scripts" in test/packaging/tools'
 const TIMEOUT = '--testTimeout=120000'
 
 /** Both JavaScript and TypeScript. With `maxStallMs`, `connect` waits until the thread for renewals works. */
@@ -94,7 +94,7 @@ function runtimeTests(app: Application): void {
     await app.assertLocks(app.write('program.cjs', source + same))
   })
 
-  soakTest('works in Bun', { skip }, async () => {
+  fullTest('works in Bun', { skip }, async () => {
     const [platform = ''] = readdirSync(`${TOOLS}/@oven`)
     await app.assertLocks(program(), `${TOOLS}/@oven/${platform}/bin/bun`)
   })
@@ -106,7 +106,7 @@ function runtimeTests(app: Application): void {
       await app.assertLocks(outfile)
     })
 
-  soakTest('works in a bundle of webpack, without warnings', { skip }, async () => {
+  fullTest('works in a bundle of webpack, without warnings', { skip }, async () => {
     const config = {
       ...{ entry: program(), target: 'node', mode: 'production' },
       ...{ output: { path: app.elsewhere }, optimization: { minimize: false } },
@@ -119,12 +119,12 @@ function runtimeTests(app: Application): void {
 }
 
 function toolTests(app: Application): void {
-  soakTest('works in Vitest', async () => {
+  fullTest('works in Vitest', async () => {
     const file = app.write('vitest.test.ts', `import { expect, test } from 'vitest'${app.source}${TEST}`)
     await app.run(resolve('node_modules/.bin/vitest'), 'run', '--no-cache', TIMEOUT, file)
   })
 
-  soakTest('works in Jest with the defaults of ts-jest, and so does the test kit', { skip }, async () => {
+  fullTest('works in Jest with the defaults of ts-jest, and so does the test kit', { skip }, async () => {
     const types = ['jest', 'node'].map(
       (name) => `/// <reference path="${TOOLS}/@types/${name}/index.d.ts" />\n`,
     )

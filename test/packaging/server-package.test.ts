@@ -1,5 +1,3 @@
-// runner: soak
-
 import assert from 'node:assert/strict'
 import { cpSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'

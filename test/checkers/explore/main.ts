@@ -2,15 +2,15 @@ import { register } from 'node:module'
 import { parseArgs } from 'node:util'
 import { watchBranches } from './branches.js'
 import { PLANTED_BUGS } from './planted-bugs.js'
-import { DEFAULT_SEARCHES, SOAK_SEARCHES } from './searches.js'
+import { DEFAULT_SEARCHES, LARGE_SEARCHES } from './searches.js'
 
-const SEARCHES = { ...DEFAULT_SEARCHES, ...SOAK_SEARCHES }
-const USAGE = `Usage: npm run explore -- [SEARCH…] [--soak] [--states N] [--plant BUG] [--branches]
+const SEARCHES = { ...DEFAULT_SEARCHES, ...LARGE_SEARCHES }
+const USAGE = `Usage: npm run explore -- [SEARCH…] [--full] [--states N] [--plant BUG] [--branches]
 
 Visits every state of raft/ within the bounds of test/checkers/explore/searches.ts.
 
   SEARCH      by default: ${Object.keys(DEFAULT_SEARCHES).join(', ')}
-  --soak      the large ones: ${Object.keys(SOAK_SEARCHES).join(', ')}
+  --full      the large ones: ${Object.keys(LARGE_SEARCHES).join(', ')}
   --states    give up a search after this many states (default: 120000000)
   --plant     first put a bug into raft/: ${Object.keys(PLANTED_BUGS).join(', ')}
   --branches  list the branches of raft/ that no search has reached
@@ -21,7 +21,7 @@ function readArguments() {
   try {
     const flag = { type: 'boolean' } as const
     const options = {
-      soak: flag,
+      full: flag,
       branches: flag,
       help: flag,
       states: { type: 'string', default: '120000000' },
@@ -37,7 +37,7 @@ function readArguments() {
     return {
       ...values,
       names:
-        positionals.length > 0 ? positionals : Object.keys(values.soak ? SOAK_SEARCHES : DEFAULT_SEARCHES),
+        positionals.length > 0 ? positionals : Object.keys(values.full ? LARGE_SEARCHES : DEFAULT_SEARCHES),
     }
   } catch (error) {
     console.error(`explore: ${(error as Error).message}\n\n${USAGE}`)

@@ -113,7 +113,7 @@ export const DEFAULT_SEARCHES: Readonly<Record<string, SearchBounds>> = {
   clocks: { ...LED, hasClocks: true, budgets: { tick: 5, transfer: 1, disconnect: 1 } },
 }
 
-export const SOAK_SEARCHES: Readonly<Record<string, SearchBounds>> = {
+export const LARGE_SEARCHES: Readonly<Record<string, SearchBounds>> = {
   ...Object.fromEntries(
     ['figure-8', 'snapshots', 'joint-consensus', 'transfer'].map((name) => [
       `${name}-2`,

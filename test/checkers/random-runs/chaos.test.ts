@@ -1,10 +1,8 @@
-// runner: soak
-
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { CommandReply } from '../../../src/machine/commands/command.js'
 import fc from '../../support/fast-check.js'
-import { effort } from '../../support/soak.js'
+import { effort } from '../../support/full-run.js'
 import { acquire, open, release } from '../../unit/machine/commands.js'
 import { portrait } from '../../unit/machine/portrait.js'
 import { HandDrivenCluster } from '../../unit/replica/hand-driven-cluster.js'

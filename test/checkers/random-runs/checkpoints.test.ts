@@ -1,5 +1,3 @@
-// runner: soak
-
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { LIMITS } from '../../../src/machine/commands/limits.js'
@@ -7,8 +5,8 @@ import { checkMachine } from '../../../src/machine/inspection/invariants.js'
 import { Machine } from '../../../src/machine/machine.js'
 import type { RecordChange } from '../../../src/machine/records/dirty-records.js'
 import fc from '../../support/fast-check.js'
+import { effort } from '../../support/full-run.js'
 import { heapBytes } from '../../support/heap-bytes.js'
-import { effort } from '../../support/soak.js'
 import { acquire, CheckedMachine, machineWith, options, release } from '../../unit/machine/commands.js'
 import { crowdedEntriesWith } from '../../unit/machine/crowded-stories.js'
 import { keyEntriesWith } from '../../unit/machine/key-stories.js'

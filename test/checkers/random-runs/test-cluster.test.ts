@@ -1,11 +1,9 @@
-// runner: soak
-
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { LockLostError, LockTimeoutError } from '../../../src/client/index.js'
 import { type TestClusterOptions, testCluster } from '../../../src/testing/index.js'
-import { effort } from '../../support/soak.js'
+import { effort } from '../../support/full-run.js'
 
 const SEEDS = effort(3, 20)
 

@@ -1,5 +1,3 @@
-// runner: soak
-
 import assert from 'node:assert/strict'
 import { beforeEach, describe, it } from 'node:test'
 import { isDeepStrictEqual } from 'node:util'
@@ -7,7 +5,7 @@ import { FEATURE_LEVEL } from '../../../src/machine/cluster/feature-level.js'
 import type { EntryCommands } from '../../../src/machine/commands/command.js'
 import { LIMITS } from '../../../src/machine/commands/limits.js'
 import fc from '../../support/fast-check.js'
-import { effort } from '../../support/soak.js'
+import { effort } from '../../support/full-run.js'
 import {
   acquire,
   CheckedMachine,

@@ -1,12 +1,10 @@
-// runner: soak
-
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { NO_MEMBERS } from '../../../raft/index.js'
 import { FEATURE_LEVEL } from '../../../src/machine/cluster/feature-level.js'
 import type { PeerItem } from '../../../src/replica/ports/transport.js'
 import { type DiskChange, MemoryDisk } from '../../../src/testing/simulated/memory-disk.js'
-import { soakTest } from '../../support/soak.js'
+import { fullTest } from '../../support/full-run.js'
 import type { Seams, SimulationResult } from './options.js'
 import { Simulation } from './simulation.js'
 
@@ -124,7 +122,7 @@ describe('the simulation', () => {
     assert.notEqual(once.hash, other.hash)
   })
 
-  soakTest('finds every promise kept despite faults, and covers all events', async () => {
+  fullTest('finds every promise kept despite faults, and covers all events', async () => {
     const totals: Record<string, number> = {}
     const missing = (): string[] => [...EVENTS, ...WAYS_TO_COORDINATE].filter((what) => !(totals[what]! > 0))
     const check = async (seed: number, troubleMs: number): Promise<void> => {
@@ -140,7 +138,7 @@ describe('the simulation', () => {
 })
 
 describe('the simulation detects', () => {
-  soakTest('a disk that acknowledges a write before it is durable (P8)', async () => {
+  fullTest('a disk that acknowledges a write before it is durable (P8)', async () => {
     const createDisk: Seams['createDisk'] = (options) => new ForgetfulDisk(options)
     const breach = await firstBreach({ createDisk }, 40, 20_000)
     // Peers may notice first that the disk has less than the node has reported.
@@ -150,7 +148,7 @@ describe('the simulation detects', () => {
     )
   })
 
-  soakTest('a disk on which a power cut leaves a new checkpoint with the old log (P8)', async () => {
+  fullTest('a disk on which a power cut leaves a new checkpoint with the old log (P8)', async () => {
     const createDisk: Seams['createDisk'] = (options) => new TearingDisk(options)
     const breach = await firstBreach({ createDisk }, 60, 20_000)
     assert.match(breach, /^invariant/)
@@ -169,12 +167,12 @@ describe('the simulation detects', () => {
     assert.match(breach, /^(invariant|P8)/)
   })
 
-  soakTest('snapshots with the wrong members', async () => {
+  fullTest('snapshots with the wrong members', async () => {
     const breach = await firstBreach({ tamper: mistakeMembers }, 20, TROUBLE_MS)
     assert.match(breach, /^(invariant|all members have the newest feature level)/)
   })
 
-  soakTest('clients whose clocks run at half speed (P6)', async () => {
+  fullTest('clients whose clocks run at half speed (P6)', async () => {
     const breach = await firstBreach({ clientClockRate: () => 0.5 }, 60, 20_000)
     assert.match(breach, /^P6/)
   })

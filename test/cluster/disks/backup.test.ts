@@ -1,5 +1,3 @@
-// runner: soak
-
 import assert from 'node:assert/strict'
 import { readFile, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -8,12 +6,12 @@ import { EXIT } from '../../../src/cli/exit-codes.js'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect } from '../../../src/client/index.js'
 import { firstTokenAt } from '../../../src/machine/cluster/founding.js'
+import { fullTest } from '../../support/full-run.js'
 import { runCli } from '../../support/harness/cli.js'
 import { eventually } from '../../support/harness/eventually.js'
 import { assertNothingLost, Load } from '../../support/harness/load.js'
 import { UnaryError, UnarySession } from '../../support/harness/unary-session.js'
 import { verify } from '../../support/harness/verify.js'
-import { soakTest } from '../../support/soak.js'
 
 const LONG_TTL_MS = 60_000
 const CATCH_UP_MS = 20_000
@@ -87,7 +85,7 @@ test('a cluster that is lost is restored from its backup, and grants no token tw
   for (const { token } of load.history.passages) assert.ok(token === undefined || token > newestToken)
 })
 
-soakTest(
+fullTest(
   'a backup can be restored twice by the same steps, and the second cluster grants greater tokens than the first',
   {
     timeout: 120_000,
@@ -126,7 +124,7 @@ soakTest(
   },
 )
 
-soakTest(
+fullTest(
   'a node that was not restored and starts empty gets the state from the others',
   {
     timeout: 60_000,
@@ -194,7 +192,7 @@ test('a backup that would do harm is not restored, and the error says why', { ti
   assert.match(twice.stderr, /it is not empty\): give the new node a directory of its own/)
 })
 
-soakTest('a backup fails without a node, and without a majority', { timeout: 60_000 }, async () => {
+fullTest('a backup fails without a node, and without a majority', { timeout: 60_000 }, async () => {
   await using cluster = await LocalCluster.start()
   await Promise.all([cluster.node(1).kill(), cluster.node(2).kill()])
   const file = join(cluster.directory, 'backup')
@@ -205,14 +203,14 @@ soakTest('a backup fails without a node, and without a majority', { timeout: 60_
   assert.equal(await readFile(file, 'utf8'), 'an earlier backup')
 })
 
-soakTest('if a node is frozen, the backup comes from another one', { timeout: 60_000 }, async () => {
+fullTest('if a node is frozen, the backup comes from another one', { timeout: 60_000 }, async () => {
   await using cluster = await LocalCluster.start()
   cluster.node(1).freeze()
   const file = join(cluster.directory, 'backup')
   assert.match(await cli('backup', file, '--connect', cluster.addresses), /^Saved cluster local to /)
 })
 
-soakTest(
+fullTest(
   'a cluster that has lost its majority is restored from a survivor that lagged, and grants no token twice',
   {
     timeout: 180_000,

@@ -1,10 +1,9 @@
-// runner: soak
-
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { EXIT } from '../../../src/cli/exit-codes.js'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect, type Lock } from '../../../src/client/index.js'
+import { effort, fullTest } from '../../support/full-run.js'
 import { agree } from '../../support/harness/agreement.js'
 import { runCli } from '../../support/harness/cli.js'
 import {
@@ -20,7 +19,6 @@ import { assertNothingLost, Load } from '../../support/harness/load.js'
 import { churn, MIB_BEYOND, SMALL } from '../../support/harness/log-growth.js'
 import { assertLogged } from '../../support/harness/logged.js'
 import { areVoters } from '../../support/harness/voters.js'
-import { effort, soakTest } from '../../support/soak.js'
 
 const TTL_MS = 120_000
 const REPAIR_MS = 60_000
@@ -87,7 +85,7 @@ function endLost(_: readonly string[], directory: string): Promise<void> {
   return zeroTailOfLog(directory, EACH_ROUND / 3)
 }
 
-soakTest(
+fullTest(
   'a checkpoint and two records damaged on one node each, under load, are restored from each other (fault 31)',
   {
     timeout: 240_000,

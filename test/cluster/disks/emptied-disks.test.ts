@@ -1,5 +1,3 @@
-// runner: soak
-
 import assert from 'node:assert/strict'
 import { randomInt } from 'node:crypto'
 import { cp, rename, rm } from 'node:fs/promises'
@@ -8,9 +6,9 @@ import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect } from '../../../src/client/index.js'
+import { effort, fullTest } from '../../support/full-run.js'
 import { eventually } from '../../support/harness/eventually.js'
 import { areVoters } from '../../support/harness/voters.js'
-import { effort, soakTest } from '../../support/soak.js'
 
 const ROUNDS = effort(1, 2)
 const LOCKS = 100
@@ -42,7 +40,7 @@ test('a node on an emptied disk does not elect a node that restarted with it and
   }
 })
 
-soakTest(
+fullTest(
   'a node votes for nobody after one peer has reported its earlier copy, whichever nodes restart (fault 26)',
   {
     timeout: 120_000,
@@ -76,7 +74,7 @@ soakTest(
   },
 )
 
-soakTest(
+fullTest(
   'a cluster recovers from any sequence of lost disks, one at a time (faults 17, 30)',
   {
     timeout: 280_000,

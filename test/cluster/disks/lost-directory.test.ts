@@ -1,14 +1,12 @@
-// runner: soak
-
 import assert from 'node:assert/strict'
 import { renameSync } from 'node:fs'
 import { cp, readdir, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
+import { fullTest } from '../../support/full-run.js'
 import { eventually } from '../../support/harness/eventually.js'
 import { UnarySession } from '../../support/harness/unary-session.js'
-import { soakTest } from '../../support/soak.js'
 
 const NOTICED_MS = 20_000
 const LONG_TTL_MS = 60_000
@@ -51,7 +49,7 @@ const LOSSES: readonly [what: string, loss: (directory: string) => Promise<void>
 ]
 
 for (const [row, [what, loss, says]] of LOSSES.entries())
-  (row === 0 ? test : soakTest)(
+  (row === 0 ? test : fullTest)(
     `a leader whose data directory ${what} while it runs stops, and the others have all that it acknowledged`,
     {
       timeout: 120_000,

@@ -1,12 +1,10 @@
-// runner: soak
-
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect } from '../../../src/client/index.js'
+import { effort } from '../../support/full-run.js'
 import { assertNothingLost, Load } from '../../support/harness/load.js'
 import { UnarySession } from '../../support/harness/unary-session.js'
-import { effort } from '../../support/soak.js'
 
 const KILLS_OF_ALL = effort(1, 3)
 const LONG_TTL_MS = 60_000

@@ -1,14 +1,12 @@
-// runner: soak
-
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { ClientProxies } from '../../../scripts/cluster/client-proxies.js'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect, type Keeper, type LockState } from '../../../src/client/index.js'
+import { effort } from '../../support/full-run.js'
 import { eventually, within } from '../../support/harness/eventually.js'
 import { FrozenWriter } from '../../support/harness/frozen-writer.js'
-import { effort } from '../../support/soak.js'
 
 const TTL_MS = 1_000
 const TRIALS = effort(40, 100)

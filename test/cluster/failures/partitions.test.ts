@@ -1,5 +1,3 @@
-// runner: soak
-
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -7,10 +5,10 @@ import { BreakableCluster } from '../../../scripts/cluster/breakable-cluster.js'
 import { connectOnlyTo } from '../../../scripts/cluster/client-proxies.js'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect } from '../../../src/client/index.js'
+import { fullTest } from '../../support/full-run.js'
 import { agree, assertSameLogs } from '../../support/harness/agreement.js'
 import { within } from '../../support/harness/eventually.js'
 import { UnaryError, UnarySession } from '../../support/harness/unary-session.js'
-import { soakTest } from '../../support/soak.js'
 
 const SOON_MS = 10_000
 /** "About a second" of P10, on a machine that has other things to do as well. */
@@ -60,7 +58,7 @@ test('a leader that is cut off from its followers acknowledges nothing', { timeo
   await assertSameLogs(cluster)
 })
 
-soakTest(
+fullTest(
   'if any one pair of nodes is cut off from each other, there is one stable leader, and all clients are served',
   {
     timeout: 60_000,

@@ -1,4 +1,3 @@
-// runner: soak
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
@@ -7,9 +6,9 @@ import { sendSignal } from '../../../src/cli/jobs/job-processes.js'
 import { listProcesses, processStat } from '../../../src/cli/jobs/process-table.js'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect, type Keeper } from '../../../src/client/index.js'
+import { fullTest } from '../../support/full-run.js'
 import { eventually } from '../../support/harness/eventually.js'
 import { needsLinux } from '../../support/needs.js'
-import { soakTest } from '../../support/soak.js'
 import { HookedHost } from './hooked-host.js'
 import { SOON_MS } from './sidecar-process.js'
 
@@ -34,7 +33,7 @@ describe('a host that was promoted', { skip: needsLinux('/proc'), concurrency: 2
 
   for (const [kind, test] of [
     ['sidecar', it],
-    ['lock', soakTest],
+    ['lock', fullTest],
   ] as const) {
     test(`is demoted if its ${kind} is killed, before the next one promotes it`, async () => {
       await using host = new HookedHost(cluster.directory)
@@ -91,7 +90,7 @@ describe('a host that was promoted', { skip: needsLinux('/proc'), concurrency: 2
     [[], 2],
     [['--on-lost-once'], 1],
   ] as const)
-    soakTest(`gets ${runs} failing runs at a stop with the options "${flags}"`, async () => {
+    fullTest(`gets ${runs} failing runs at a stop with the options "${flags}"`, async () => {
       await using host = new HookedHost(cluster.directory)
       host.begin('broken')
       const sidecar = host.sidecar(...flags)
@@ -101,7 +100,7 @@ describe('a host that was promoted', { skip: needsLinux('/proc'), concurrency: 2
       assert.equal(host.log, `promoting promoted${' stopped broken'.repeat(runs)}`)
     })
 
-  soakTest('waits for an earlier demotion no longer than the timeout, and lets it finish', async () => {
+  fullTest('waits for an earlier demotion no longer than the timeout, and lets it finish', async () => {
     await using host = new HookedHost(cluster.directory)
     host.begin('slow-demotion')
     const killed = host.sidecar()
@@ -116,7 +115,7 @@ describe('a host that was promoted', { skip: needsLinux('/proc'), concurrency: 2
     await host.logs(/promoted demoted$/)
   })
 
-  soakTest('is demoted if first its supervisor is killed, and later its sidecar', async () => {
+  fullTest('is demoted if first its supervisor is killed, and later its sidecar', async () => {
     await using host = new HookedHost(cluster.directory)
     host.launcher = WITH_PID
     const sidecar = host.sidecar()
@@ -135,7 +134,7 @@ describe('a host that was promoted', { skip: needsLinux('/proc'), concurrency: 2
     assert.equal(host.log, 'promoting promoted lost demoted')
   })
 
-  soakTest(
+  fullTest(
     'is demoted without a supervisor, and its sidecar exits with 126 only if it has a command',
     async () => {
       await using host = new HookedHost(cluster.directory)
@@ -150,7 +149,7 @@ describe('a host that was promoted', { skip: needsLinux('/proc'), concurrency: 2
     },
   )
 
-  soakTest(
+  fullTest(
     'is demoted although --on-elected survives its kill, which is named',
     { skip: process.getuid?.() !== 0 && 'needs root' },
     async () => {
@@ -165,7 +164,7 @@ describe('a host that was promoted', { skip: needsLinux('/proc'), concurrency: 2
     },
   )
 
-  soakTest(
+  fullTest(
     'is demoted again after an --on-elected that has survived its kill',
     { skip: process.getuid?.() !== 0 && 'needs root' },
     async () => {
@@ -186,7 +185,7 @@ describe('a host that was promoted', { skip: needsLinux('/proc'), concurrency: 2
     ['closed', 'kill $(cat pid)'],
   ] as const)
     for (const signal of ['SIGTERM', 'SIGKILL'] as const) {
-      const test = trouble === 'stalled' && signal === 'SIGKILL' ? it : soakTest
+      const test = trouble === 'stalled' && signal === 'SIGKILL' ? it : fullTest
       test(`is demoted after ${signal} by a hook that prints, if stdout has ${trouble} in the term`, async () => {
         await using host = new HookedHost(cluster.directory)
         host.launcher = `mkfifo pipe; sleep 100 <pipe >&- 2>&- & echo $! >pid; ${host.launcher} >pipe`
@@ -199,7 +198,7 @@ describe('a host that was promoted', { skip: needsLinux('/proc'), concurrency: 2
       })
     }
 
-  soakTest('gets one run with --on-lost-once, whose daemon can print after the exit', async () => {
+  fullTest('gets one run with --on-lost-once, whose daemon can print after the exit', async () => {
     await using host = new HookedHost(cluster.directory)
     const daemon = 'while kill -0 $PPID; do sleep 0.1; done; echo late >/dev/stdout'
     const sidecar = host.sidecar('--on-lost-once', '--on-lost', `echo ran >>log; (${daemon}) & exit 141`)
@@ -220,7 +219,7 @@ describe('a host that was promoted', { skip: needsLinux('/proc'), concurrency: 2
     await sidecar.line(/works/)
   })
 
-  soakTest('does not stay a standby when its terminal has gone', async () => {
+  fullTest('does not stay a standby when its terminal has gone', async () => {
     await using host = new HookedHost(cluster.directory)
     await using _ = await keeper.lock(host.name)
     host.launcher = `exec script -qc 'echo $$ >pid; exec "$NODE" "$MAIN" elect ${host.name} me --forever -- true' /dev/null`

@@ -1,15 +1,14 @@
-// runner: soak
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { after, before, describe, it } from 'node:test'
 import { processStat } from '../../../src/cli/jobs/process-table.js'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect, type Keeper } from '../../../src/client/index.js'
+import { fullTest } from '../../support/full-run.js'
 import { Cli, runCli } from '../../support/harness/cli.js'
 import { eventually } from '../../support/harness/eventually.js'
 import { Program } from '../../support/harness/program.js'
 import { needsLinux } from '../../support/needs.js'
-import { soakTest } from '../../support/soak.js'
 
 const HANGS = 'trap "" TERM; echo $$; exec sleep 100'
 /** It stands for a cluster that already has its million cooldowns. */
@@ -58,9 +57,9 @@ describe('a job with a maximum hold or a hook', { skip: needsLinux('/proc'), con
 
   for (const [name, wrapper, test] of [
     ['a', 'lock a --lock-delay 1h', it],
-    ['b', 'lock c --or b --count 2 --lock-delay 1h', soakTest],
-    ['d', 'elect d me --lock-delay 1h', soakTest],
-    ['e', 'once e --ttl 1h', soakTest],
+    ['b', 'lock c --or b --count 2 --lock-delay 1h', fullTest],
+    ['d', 'elect d me --lock-delay 1h', fullTest],
+    ['e', 'once e --ttl 1h', fullTest],
   ] as const)
     test(`leaves its lock delay as a cooldown: ${wrapper}`, async () => {
       assert.equal((await runCli(job(`${wrapper} --max-hold 500ms`, 'sleep 100'))).code, 74)
@@ -96,12 +95,12 @@ describe('a job with a maximum hold or a hook', { skip: needsLinux('/proc'), con
     await eventually('it ends', 30_000, () => !runs(pid) || undefined)
   })
 
-  soakTest('ends a leadership without a command', async () => {
+  fullTest('ends a leadership without a command', async () => {
     assert.equal((await runCli('elect idle me --max-hold 200ms --lock-delay 1h'.split(' '))).code, 74)
     await assertInCooldown('idle')
   })
 
-  soakTest('runs its hook after a loss, but not after a refusal or its own end', async () => {
+  fullTest('runs its hook after a loss, but not after a refusal or its own end', async () => {
     const hooked = (wrapper: string, script: string) =>
       job(wrapper, script, '--on-lost', 'echo "hook $LOCKKEEPER_REASON"')
     await using cli = new Cli(hooked('lock forced', 'echo works; sleep 100'))

@@ -1,4 +1,3 @@
-// runner: soak
 import assert from 'node:assert/strict'
 import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -6,8 +5,8 @@ import { it } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
 import { ClientProxies } from '../../../scripts/cluster/client-proxies.js'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
+import { effort } from '../../support/full-run.js'
 import { eventually } from '../../support/harness/eventually.js'
-import { effort } from '../../support/soak.js'
 import { ask, SidecarProcess, SOON_MS } from './sidecar-process.js'
 
 const TRANSLATE = new URL('../../support/harness/translate-addresses.js', import.meta.url).href

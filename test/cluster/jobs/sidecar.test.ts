@@ -1,4 +1,3 @@
-// runner: soak
 import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -7,10 +6,10 @@ import { processStat } from '../../../src/cli/jobs/process-table.js'
 import { freeAddresses } from '../../../src/cli/local-cluster/free-ports.js'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect, type Keeper } from '../../../src/client/index.js'
+import { fullTest } from '../../support/full-run.js'
 import { runCli } from '../../support/harness/cli.js'
 import { eventually } from '../../support/harness/eventually.js'
 import { needsLinux } from '../../support/needs.js'
-import { soakTest } from '../../support/soak.js'
 import { ask, SidecarProcess, SOON_MS } from './sidecar-process.js'
 
 const runs = (pid: string): boolean => processStat(Number(pid))?.isZombie === false
@@ -77,7 +76,7 @@ describe('a sidecar', { skip: needsLinux('/proc'), concurrency: 2 }, () => {
     )
   })
 
-  soakTest('refuses options that are wrong, or would have no effect', async () => {
+  fullTest('refuses options that are wrong, or would have no effect', async () => {
     for (const args of [
       ['--forever', '--wait', '1s'],
       ['--http', '8008'],
@@ -107,7 +106,7 @@ describe('a sidecar', { skip: needsLinux('/proc'), concurrency: 2 }, () => {
     assert.deepEqual([code, stdout.endsWith('\nlost\n'), runs(pid)], [74, true, false])
   })
 
-  soakTest('resigns if --on-elected hangs, and leaves the lock delay if --on-lost fails', async () => {
+  fullTest('resigns if --on-elected hangs, and leaves the lock delay if --on-lost fails', async () => {
     const hooks = [
       '--on-elected',
       'sleep 100',
@@ -129,7 +128,7 @@ describe('a sidecar', { skip: needsLinux('/proc'), concurrency: 2 }, () => {
     )
   })
 
-  soakTest('restarts a failing command with growing pauses, and lets another candidate lead', async () => {
+  fullTest('restarts a failing command with growing pauses, and lets another candidate lead', async () => {
     await using failing = await SidecarProcess.start([
       'fails',
       'a',
@@ -149,7 +148,7 @@ describe('a sidecar', { skip: needsLinux('/proc'), concurrency: 2 }, () => {
     await failing.answers(503, 'b')
   })
 
-  soakTest('resigns if its check hangs, and stops its command', async () => {
+  fullTest('resigns if its check hangs, and stops its command', async () => {
     const file = join(cluster.directory, 'delay')
     writeFileSync(file, '0')
     const check = ['--check', `sleep $(cat ${file})`, '--check-timeout', '1s', '--check-interval', '100ms']
@@ -167,12 +166,12 @@ describe('a sidecar', { skip: needsLinux('/proc'), concurrency: 2 }, () => {
     assert.deepEqual([(await sidecar.ended()).code, runs(pid)], [74, false])
   })
 
-  soakTest('gives up after --wait if it is never healthy', async () => {
+  fullTest('gives up after --wait if it is never healthy', async () => {
     const { code, stdout } = await runCli(['elect', 'sick', 'me', '--check', 'false', '--wait', '0'])
     assert.deepEqual([code, stdout], [75, ''])
   })
 
-  soakTest('stands again after its maximum hold', async () => {
+  fullTest('stands again after its maximum hold', async () => {
     await using sidecar = await SidecarProcess.start([
       'limited',
       'me',
@@ -188,7 +187,7 @@ describe('a sidecar', { skip: needsLinux('/proc'), concurrency: 2 }, () => {
     assert.match(sidecar.stderr, /maximum hold/)
   })
 
-  soakTest('says why it cannot campaign, serves its port, and stops in an outage', async () => {
+  fullTest('says why it cannot campaign, serves its port, and stops in an outage', async () => {
     const [nowhere] = await freeAddresses(1)
     await using sidecar = await SidecarProcess.start(['down', 'me', '--forever', '--connect', nowhere!])
     await eventually('it says why', SOON_MS, () => /keeps failing/.exec(sidecar.stderr) ?? undefined)

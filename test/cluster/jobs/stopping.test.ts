@@ -1,4 +1,3 @@
-// runner: soak
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { cpSync, mkdtempSync, realpathSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
@@ -10,11 +9,11 @@ import { processStat } from '../../../src/cli/jobs/process-table.js'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect, type Keeper } from '../../../src/client/index.js'
 import { runningName } from '../../../src/client/primitives/once/turn.js'
+import { fullTest } from '../../support/full-run.js'
 import { runCli } from '../../support/harness/cli.js'
 import { eventually } from '../../support/harness/eventually.js'
 import { Program } from '../../support/harness/program.js'
 import { needs, needsLinux } from '../../support/needs.js'
-import { soakTest } from '../../support/soak.js'
 import { LOCKKEEPER, Terminal } from '../../unit/cli/terminal.js'
 
 /** Prints each signal, and works until it gets SIGUSR2. Like RQ, it has a task in another group. */
@@ -126,7 +125,7 @@ describe('a job', { skip: needsLinux('/proc') || needs('script', 'pgrep'), concu
     assert.deepEqual([(await job.cli.ended()).code, runs(job.pid)], [143, false])
   })
 
-  soakTest('is stopped by a second Ctrl-C if the first misses its step', async () => {
+  fullTest('is stopped by a second Ctrl-C if the first misses its step', async () => {
     using terminal = new Terminal(`trap : INT; lk lock job${++names} -- bash -c '${STEP}; :'; echo "code $?"`)
     await terminal.shows(/works/)
     terminal.type(CTRL_C)
@@ -135,7 +134,7 @@ describe('a job', { skip: needsLinux('/proc') || needs('script', 'pgrep'), concu
     await terminal.shows(/code \d+/)
   })
 
-  soakTest('keeps the background work of an interactive shell through Ctrl-C', async () => {
+  fullTest('keeps the background work of an interactive shell through Ctrl-C', async () => {
     using terminal = new Terminal(`PS1=ready: lk lock job${++names} -- bash --norc`)
     terminal.type('sleep 100 & echo "pid $!"\n')
     const pid = Number((await terminal.shows(/pid (\d+).*ready:/s))[1])

@@ -1,12 +1,10 @@
-// runner: soak
-
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { PermitNumbers } from '../../../src/machine/claims/permit-numbers.js'
 import { BYTES } from '../../../src/machine/held-bytes.js'
 import fc from '../../support/fast-check.js'
+import { effort } from '../../support/full-run.js'
 import { heapBytes } from '../../support/heap-bytes.js'
-import { effort } from '../../support/soak.js'
 
 const CAPACITY = 400
 const turn = fc.record({ count: fc.integer({ min: 1, max: 100 }), which: fc.nat() })

@@ -1,4 +1,4 @@
-// runner: newest-node
+// runner: both-nodes
 
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'

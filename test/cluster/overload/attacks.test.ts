@@ -1,10 +1,10 @@
-// runner: soak, alone
+// runner: alone
 
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import { ATTACKS } from '../../../scripts/measure/attack/attacks.js'
 import { AttackTarget } from '../../../scripts/measure/attack/target.js'
-import { soakTest } from '../../support/soak.js'
+import { fullTest } from '../../support/full-run.js'
 
 /** These stand for greedy calls, large replies, busy streams and large states. */
 const IN_CI = ['flood', 'page-flood', 'update-flood', 'large-sessions']
@@ -17,7 +17,7 @@ describe('with TLS, no session of 5 s is lost, no leader is deposed and no proce
   after(() => target?.[Symbol.asyncDispose]())
 
   for (const [name, attack] of Object.entries(ATTACKS))
-    (IN_CI.includes(name) ? it : soakTest)(`${name}: ${attack.summary}`, async (t) => {
+    (IN_CI.includes(name) ? it : fullTest)(`${name}: ${attack.summary}`, async (t) => {
       const { problems, ...figures } = await target.suffer(name, attack)
       t.diagnostic(JSON.stringify(figures))
       assert.deepEqual(problems, [])

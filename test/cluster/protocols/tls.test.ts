@@ -1,5 +1,3 @@
-// runner: soak
-
 import assert from 'node:assert/strict'
 import { copyFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -20,9 +18,9 @@ import type {
   OpenSessionRequest,
   OpenSessionResponse,
 } from '../../../src/protocol/lockkeeper/v1/lockkeeper.js'
+import { fullTest } from '../../support/full-run.js'
 import { runCli } from '../../support/harness/cli.js'
 import { assertNothingLost, Load } from '../../support/harness/load.js'
-import { soakTest } from '../../support/soak.js'
 import { rawPeer } from '../../unit/cluster/transport/raw-peer.js'
 import { AS_LOCALHOST } from '../../unit/platform/tls/certificates.js'
 
@@ -101,7 +99,7 @@ async function assertKeyIsBound(cluster: LocalCluster): Promise<void> {
 
 type Call<Request, Response> = (request: Request) => Promise<Response>
 
-soakTest(
+fullTest(
   'authorities and certificates are replaced under load without a failed request',
   {
     timeout: 240_000,

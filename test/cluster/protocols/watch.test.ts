@@ -1,5 +1,3 @@
-// runner: soak
-
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { credentials } from '@grpc/grpc-js'
@@ -7,9 +5,9 @@ import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect } from '../../../src/client/index.js'
 import { LockkeeperClient } from '../../../src/protocol/grpc-client.js'
 import { ChangeKind, type ClaimChange } from '../../../src/protocol/lockkeeper/v1/lockkeeper.js'
+import { fullTest } from '../../support/full-run.js'
 import { eventually } from '../../support/harness/eventually.js'
 import { churn, SMALL, snapshots } from '../../support/harness/log-growth.js'
-import { soakTest } from '../../support/soak.js'
 import { until } from '../../unit/service/one-node.js'
 import { RawWatch } from '../../unit/service/raw-watch.js'
 
@@ -76,7 +74,7 @@ test('a watch has no gap and no repetition when nodes are killed, the leader amo
   assert.deepEqual(tokens, held.slice(first, first + tokens.length), 'every grant, once, in order')
 })
 
-soakTest(
+fullTest(
   'a node that installs a snapshot sends its watches away, and returning ones get the state',
   {
     timeout: 180_000,

@@ -1,5 +1,3 @@
-// runner: soak
-
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { rmSync } from 'node:fs'
@@ -12,8 +10,8 @@ import { migrateDirectory } from '../../../src/cluster/format-0/migrate.js'
 import { verifyDisk } from '../../../src/cluster/recovery/verify-disk.js'
 import { openReadOnlyCopy } from '../../../src/storage/node-disk/index.js'
 import { assertAcknowledged, readFixture, writeFiles } from '../../releases/format-0/fixtures.js'
+import { fullTest } from '../../support/full-run.js'
 import { eventually } from '../../support/harness/eventually.js'
-import { soakTest } from '../../support/soak.js'
 
 const MAIN = fileURLToPath(new URL('../../../src/cli/main.js', import.meta.url))
 const lockkeeper = (...args) => promisify(execFile)(process.execPath, [MAIN, ...args])
@@ -64,7 +62,7 @@ describe('a cluster of format 0 whose three nodes were killed with different log
 
   // The deposed leader has the longest log, and the last leader the newest. Both have entries that no other node has.
   for (const late of ['leader', 'follower']) {
-    const test = late === 'leader' ? it : soakTest
+    const test = late === 'leader' ? it : fullTest
     test(`keeps all that was acknowledged, and agrees, if the last ${late} starts after the others have a leader`, async () => {
       await using cluster = await oldCluster()
       for (const { id } of cluster.nodes)

@@ -1,5 +1,3 @@
-// runner: soak
-
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { EXIT } from '../../../src/cli/exit-codes.js'
@@ -7,18 +5,18 @@ import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { FEATURE_LEVEL } from '../../../src/machine/cluster/feature-level.js'
 import { memberName } from '../../../src/platform/member-id.js'
 import { version } from '../../../src/platform/version.js'
+import { fullTest } from '../../support/full-run.js'
 import { MAIN } from '../../support/harness/cli.js'
 import { eventually, within } from '../../support/harness/eventually.js'
 import { MixedVersionLoad } from '../../support/harness/mixed-version-load.js'
 import { Program } from '../../support/harness/program.js'
 import { needsCommit, PREVIOUS, PREVIOUS_LEVEL, ReleasedBuild } from '../../support/harness/released-build.js'
-import { soakTest } from '../../support/soak.js'
 
 const WITHIN_MS = 60_000
 
 for (const [from, declare] of [
   [PREVIOUS, test],
-  [PREVIOUS_LEVEL, soakTest],
+  [PREVIOUS_LEVEL, fullTest],
 ] as const)
   declare(
     `a cluster of ${from.version} is upgraded node by node, and its clients notice nothing`,

@@ -1,5 +1,3 @@
-// runner: soak
-
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
@@ -8,13 +6,13 @@ import { freeAddresses } from '../../../src/cli/local-cluster/free-ports.js'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { createConnector } from '../../../src/client/connector.js'
 import { connect, type Keeper } from '../../../src/client/index.js'
-import { etcd, untilReady } from '../../soak/migrating/old-systems.js'
+import { fullTest } from '../../support/full-run.js'
 import { Cli } from '../../support/harness/cli.js'
 import { eventually } from '../../support/harness/eventually.js'
 import type { Program } from '../../support/harness/program.js'
 import { needs } from '../../support/needs.js'
 import { PageProject } from '../../support/page-project.js'
-import { soakTest } from '../../support/soak.js'
+import { etcd, untilReady } from '../migrating/old-systems.js'
 import {
   buildGo,
   CURRENT_ETCDCTL,
@@ -236,7 +234,7 @@ describe('the clients of etcd', () => {
       assert.ok(earlier.token < token && token < later.token)
     })
 
-  soakTest(
+  fullTest(
     'Vault, configured as in docs/use/etcd.md, fails over to its standby',
     {
       skip: needs('vault'),

@@ -1,15 +1,13 @@
-// runner: soak
-
 /** Sends the same random requests to Lockkeeper and to etcd. What Lockkeeper refuses is not sent to etcd, so it must have no effect. */
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import * as wire from '../../../src/gateway/etcd/wire/etcd.js'
 import { Random } from '../../../src/testing/simulated/random.js'
-import { etcd, untilReady } from '../../soak/migrating/old-systems.js'
+import { effort } from '../../support/full-run.js'
 import { needs } from '../../support/needs.js'
 import { PageProject } from '../../support/page-project.js'
-import { effort } from '../../support/soak.js'
+import { etcd, untilReady } from '../migrating/old-systems.js'
 import { failureOf, message, operation, WireClient } from './wire-client.js'
 
 const STEPS = 80

@@ -13,7 +13,7 @@ export function needsRedisPy(): string | false {
 
 const INSTALLED = resolve('node_modules/.cache/redis-clients')
 
-/** The commands that use what test/soak/redis/install has installed. */
+/** The commands that use what test/compatibility/redis/install has installed. */
 export const CURRENT = {
   python: ['env', `PYTHONPATH=${INSTALLED}/python`, 'python3'],
   redsync: [`${INSTALLED}/redsync`],
@@ -25,7 +25,7 @@ export const CURRENT = {
 }
 
 export function needsCurrentClients(): string | false {
-  return !existsSync(`${INSTALLED}/installed`) && 'needs the clients of test/soak/redis/install'
+  return !existsSync(`${INSTALLED}/installed`) && 'needs the clients of test/compatibility/redis/install'
 }
 
 export function needsLaravel(): string | false {

@@ -1,5 +1,3 @@
-// runner: soak
-
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -7,12 +5,12 @@ import { BreakableCluster } from '../../../scripts/cluster/breakable-cluster.js'
 import { Disk } from '../../../scripts/cluster/traced-disk.js'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect } from '../../../src/client/index.js'
+import { fullTest } from '../../support/full-run.js'
 import { agree, assertSameLogs } from '../../support/harness/agreement.js'
 import { eventually, within } from '../../support/harness/eventually.js'
 import { assertNothingLost, Load } from '../../support/harness/load.js'
 import { NO_STRACE } from '../../support/harness/strace.js'
 import { UnaryError, UnarySession } from '../../support/harness/unary-session.js'
-import { soakTest } from '../../support/soak.js'
 
 const SOON_MS = 10_000
 const TTL_MS = 60_000
@@ -119,7 +117,7 @@ test('a leader whose disk stalls steps down, another leads, and it follows when 
   await assertSameLogs(cluster)
 })
 
-soakTest(
+fullTest(
   'a follower whose disk stalls delays nobody (fault 28)',
   {
     skip: NO_STRACE,
@@ -143,7 +141,7 @@ soakTest(
   },
 )
 
-soakTest(
+fullTest(
   'an entry that a new leader truncates during its write is gone (fault 7)',
   {
     skip: NO_STRACE,

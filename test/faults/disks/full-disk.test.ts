@@ -1,15 +1,13 @@
-// runner: soak
-
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { connectOnlyTo } from '../../../scripts/cluster/client-proxies.js'
 import { connect } from '../../../src/client/index.js'
+import { fullTest } from '../../support/full-run.js'
 import { agree, assertSameLogs } from '../../support/harness/agreement.js'
 import { eventually, within } from '../../support/harness/eventually.js'
 import { NO_SMALL_DISKS } from '../../support/harness/mounts.js'
 import { LOW_MIB, SmallCluster } from '../../support/harness/small-cluster.js'
 import { UnaryError, UnarySession } from '../../support/harness/unary-session.js'
-import { soakTest } from '../../support/soak.js'
 
 const SOON_MS = 10_000
 const EXIT_FATAL = 70
@@ -60,7 +58,7 @@ test('when all disks are nearly full, new locks are refused, and renewals and re
   await agree(cluster)
 })
 
-soakTest(
+fullTest(
   'a leader whose disk is nearly full transfers its leadership, and all clients are served (fault 29)',
   {
     skip: NO_SMALL_DISKS,

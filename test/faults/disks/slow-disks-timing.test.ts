@@ -1,5 +1,3 @@
-// runner: soak
-
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -7,9 +5,9 @@ import { Etcd3 } from 'etcd3'
 import { Disk } from '../../../scripts/cluster/traced-disk.js'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect } from '../../../src/client/index.js'
+import { effort, fullTest } from '../../support/full-run.js'
 import { runCli } from '../../support/harness/cli.js'
 import { NO_STRACE } from '../../support/harness/strace.js'
-import { effort, soakTest } from '../../support/soak.js'
 
 const OPTIONS = { skip: NO_STRACE, timeout: 180_000 }
 const SILENT = { info() {}, warn() {} }
@@ -82,11 +80,11 @@ for (const delaysMs of [
   [1, 2_000, 2_000],
   [2_000, 1, 2_000],
 ])
-  soakTest(`keeps its leader and its locks with syncs of ${delaysMs.join(', ')} ms`, OPTIONS, async () => {
+  fullTest(`keeps its leader and its locks with syncs of ${delaysMs.join(', ')} ms`, OPTIONS, async () => {
     assert.equal(await holdOnSlowDisks(delaysMs, assertServes), 0)
   })
 
-soakTest('keeps its leader and a session of 60 s while all syncs take 3 s', OPTIONS, async () => {
+fullTest('keeps its leader and a session of 60 s while all syncs take 3 s', OPTIONS, async () => {
   assert.equal(await holdOnSlowDisks([3_000, 3_000, 3_000], assertServes, 60_000), 0)
 })
 
@@ -95,7 +93,7 @@ for (const [delaysMs, signal] of [
   [[800, 800, 800], 'SIGKILL'],
   [[800, 800, 800], 'SIGTERM'],
 ] as const)
-  soakTest(
+  fullTest(
     `keeps its locks if the leader gets ${signal}, with syncs of ${delaysMs.join(', ')} ms`,
     OPTIONS,
     async () => {
@@ -105,7 +103,7 @@ for (const [delaysMs, signal] of [
     },
   )
 
-soakTest('completes a transfer while all syncs take 0.8 s', OPTIONS, async () => {
+fullTest('completes a transfer while all syncs take 0.8 s', OPTIONS, async () => {
   const transfer = async ({ addresses }: LocalCluster) =>
     assert.equal((await runCli(['transfer', '--connect', addresses])).code, 0)
   assert.equal(await holdOnSlowDisks([800, 800, 800], transfer), 1)

@@ -10,7 +10,7 @@ import { longestFirst, readDurations, writeDurations } from '../../../scripts/te
 import { countTests, type Job, runJob } from '../../../scripts/test-runner/job.js'
 import { jobsOf } from '../../../scripts/test-runner/plan.js'
 import { runAll } from '../../../scripts/test-runner/pool.js'
-import { conclusion, leftToSoak } from '../../../scripts/test-runner/report.js'
+import { conclusion, leftToFullRun } from '../../../scripts/test-runner/report.js'
 import { testFiles, tierOf } from '../../../scripts/test-runner/tiers.js'
 
 const directory = mkdtempSync(join(tmpdir(), 'lockkeeper-runner-'))
@@ -24,7 +24,7 @@ function runFile(source: string, ...before: string[]) {
     name: 'a',
     part: 'a',
     command,
-    env: { NODE_TEST_CONTEXT: undefined, SOAK: undefined },
+    env: { NODE_TEST_CONTEXT: undefined, FULL: undefined },
     count: countTests,
   }
   return runJob(job, join(directory, 'log'))
@@ -40,19 +40,19 @@ describe('the test runner', () => {
     assert.deepEqual(conclusion([result], true), { line: '1 passed, 2 failed', hasPassed: false })
   })
 
-  it('counts the tests that are left to soak, and does not fail because of them', async () => {
+  it('counts the tests that are left to the full run, and does not fail because of them', async () => {
     const result = await runFile(`
-      import { soakTest } from '${new URL('../../support/soak.js', import.meta.url)}'
-      soakTest('a', () => { throw new Error('no') })`)
-    assert.deepEqual(leftToSoak([result], ['test/soak/b'], true).slice(2), [
+      import { fullTest } from '${new URL('../../support/full-run.js', import.meta.url)}'
+      fullTest('a', () => { throw new Error('no') })`)
+    assert.deepEqual(leftToFullRun([result], ['cluster/b'], true).slice(2), [
       '  1 of a',
-      '  all of test/soak/b.test.ts',
+      '  all of test/cluster/b.test.ts',
     ])
     assert.equal(conclusion([result], true).hasPassed, true)
   })
 
   it('reads the declarations in the first line of a file, and refuses unknown ones', () => {
-    assert.deepEqual(declarationsIn('a', '// runner: own-process, soak\n'), ['own-process', 'soak'])
+    assert.deepEqual(declarationsIn('a', '// runner: own-process, full-only\n'), ['own-process', 'full-only'])
     assert.deepEqual(declarationsIn('a', 'process.env.A = 1'), [])
     assert.throws(() => declarationsIn('a', '// runner: saok'), /a declares "saok"/)
   })
@@ -99,32 +99,38 @@ describe('the test runner', () => {
   it('builds everything only for files that can run more than they import', async () => {
     const sources = await sourcesSufficientFor(['unit/client/lease'])
     assert.ok(sources.includes('test/unit/client/lease.test.ts') && !sources.includes('src/cli/main.ts'))
-    for (const file of ['unit/server/failover-timing', 'releases/bundles', 'unit/cli/start'])
+    for (const file of ['cluster/failures/failover-timing', 'releases/bundles', 'unit/cli/start'])
       assert.equal(await sourcesSufficientFor(['unit/machine/claims', file]), undefined, file)
   })
 
-  it('runs each file of a tier once', () => {
+  it('runs each file of a tier once in the full run, at its full length', () => {
     for (const tier of new Set(testFiles().map(tierOf))) {
-      const jobs = jobsOf(tier).filter(({ name }) => !name.endsWith(')'))
+      const jobs = jobsOf(tier, true).filter(({ env }) => env?.FULL)
       const planned = jobs.flatMap(({ command }) => command.filter((word) => word.endsWith('.test.js')))
       const files = testFiles().filter((file) => tierOf(file) === tier)
       assert.deepEqual(planned.sort(), files.map((file) => `dist/test/${file}.test.js`).sort())
     }
   })
 
-  it('runs a file again in the tier soak if it declares that', () => {
-    const names = jobsOf('soak').flatMap(({ name, env }) => (env?.SOAK ? name : []))
-    for (const file of ['cluster/overload/attacks', 'unit/storage/node-disk'])
-      assert.ok(names.includes(`test/${file}.test.ts (full length)`), file)
+  it('leaves a file out of the gate, or repeats it on the other Node.js, if it declares that', () => {
+    const pathsOf = (file: string, isFull: boolean) =>
+      jobsOf(tierOf(file), isFull)
+        .filter(({ command }) => command.includes(`dist/test/${file}.test.js`))
+        .map(({ env }) => env?.PATH)
+    assert.equal(pathsOf('cluster/large-state/growth', false).length, 0)
+    for (const file of ['cluster/memory/core-heap', 'unit/platform/heap']) {
+      assert.equal(pathsOf(file, false).length, 1, file)
+      assert.equal(new Set(pathsOf(file, true)).size, 2, file)
+    }
   })
 
   it('has at most twelve folders, and the full run and the gate leave none of their tests out', () => {
     const folders = readdirSync('test', { withFileTypes: true }).filter((entry) => entry.isDirectory())
     assert.ok(folders.length <= 12, folders.map(({ name }) => name).join())
-    const all = /all\) tiers\+=\((.*)\)/.exec(readFileSync('scripts/test', 'utf8'))![1]!.split(' ')
+    const all = /full .*\)\s+tiers\+=\((.*)\)/.exec(readFileSync('scripts/test', 'utf8'))![1]!.split(' ')
     assert.deepEqual([...new Set(testFiles().map(tierOf))].sort(), all.toSorted())
     const gate = readFileSync('.ci/run', 'utf8').match(/(?<=\.\/scripts\/test )[a-z ]+(?= --install)/g)!
-    assert.deepEqual([...gate.join(' ').split(' '), 'soak'].sort(), all.toSorted())
+    assert.deepEqual(gate.join(' ').split(' ').sort(), all.toSorted())
   })
 
   it('starts the longest job first by the last complete run, and a new one before all', async () => {

@@ -7,7 +7,7 @@ import { describe, it } from 'node:test'
 import { brokenLinks } from '../../../scripts/publishing/site/links.js'
 import { needs } from '../../support/needs.js'
 import { SHORTCUTS } from './banned.js'
-import { bannedText, repeatedTypes, undeclaredSoak, untestedFaults } from './checks.js'
+import { bannedText, repeatedTypes, untestedFaults } from './checks.js'
 import { pathsIn, type TextFile } from './files.js'
 import { forbiddenImports } from './layering.js'
 import { datedPages, missingPages } from './manual.js'
@@ -76,12 +76,6 @@ describe('the checks find', () => {
       places(found).sort(),
       [1, 2, 3, 4].map((line) => `src/gateway/a.ts:${line}`),
     )
-  })
-
-  it('files that do more in the tier soak and do not declare it', () => {
-    const source = "import { effort } from './soak.js'"
-    const files = plant({ 'test/a.test.ts': source, 'test/b.test.ts': `// runner: soak\n${source}` })
-    assert.deepEqual(places(undeclaredSoak(files)), ['test/a.test.ts'])
   })
 
   it('dates in the prose of pages, but not in code or in the number of a CVE', () => {

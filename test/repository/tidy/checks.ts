@@ -1,4 +1,3 @@
-import { declarationsIn } from '../../../scripts/test-runner/declarations.js'
 import type { Ban } from './banned.js'
 import type { TextFile } from './files.js'
 
@@ -17,17 +16,6 @@ function breachesOf([pattern, instead, where]: Ban, { path, text }: TextFile): s
     const line = text.slice(0, match.index).split('\n').length
     return `${path}:${line} has "${match[0]}"; ${instead}`
   })
-}
-
-/** Finds the files whose longer runs and new seeds would never be tried. */
-export function undeclaredSoak(files: readonly TextFile[]): string[] {
-  return files
-    .filter(({ path }) => /^test\/(?!soak\/).*\.test\.ts$/.test(path))
-    .filter(({ text }) => /^import .*\/(soak|fast-check)\.js'$/m.test(text))
-    .filter(({ path, text }) => !declarationsIn(path, text).includes('soak'))
-    .map(
-      ({ path }) => `${path} does more in the tier soak; begin it with "// runner: soak" and an empty line`,
-    )
 }
 
 const TYPE = /^(?:export )?(?:abstract |const )?(?:interface|type|class|enum) (\w+)/gm

@@ -28,8 +28,8 @@ const LAYERS = `
                         src/gateway/admin/page-files.ts src/replica/ports/disk-errors.ts | src/gateway/admin/
   examples/
   scripts/              raft/index.ts src/
-  test/support/soak.ts
-  test/support/fast-check.ts test/support/soak.ts
+  test/support/full-run.ts
+  test/support/fast-check.ts test/support/full-run.ts
   test/unit/raft/       raft/ test/support/fast-check.ts
   test/                 raft/index.ts src/ scripts/
 `

@@ -3,7 +3,7 @@ import { afterEach, beforeEach, describe, it } from 'node:test'
 import { type Entry, type HardState, InvariantError, type LogStart, type Write } from '../../../raft/index.js'
 import type { LogStore, RecoveredLog } from '../../../src/replica/ports/log-store.js'
 import fc from '../fast-check.js'
-import { effort } from '../soak.js'
+import { effort } from '../full-run.js'
 
 /** One disk under test: `open` is called again after the store that it returned before has been closed. */
 export interface LogStoreUnderTest {

@@ -7,7 +7,7 @@ import { DamagedSnapshotError, NoSuchChunkError, type Staging } from '../../../s
 import type { StateRecordChange } from '../../../src/replica/ports/state-record.js'
 import { CHUNK_BYTES_MAX, lastChunk } from '../../../src/storage/checkpoints/chunks.js'
 import fc from '../fast-check.js'
-import { effort } from '../soak.js'
+import { effort } from '../full-run.js'
 import { writeCheckpoint } from './checkpoint.js'
 import { plain, run, startAt, write } from './log-store-suite.js'
 

@@ -1,5 +1,3 @@
-// runner: soak
-
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { CHARGE_MS_MAX, FairScheduler, QUANTUM_MS } from '../../../src/collections/fair-scheduler.js'

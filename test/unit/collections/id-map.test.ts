@@ -1,4 +1,4 @@
-// runner: own-process, soak
+// runner: own-process
 
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'

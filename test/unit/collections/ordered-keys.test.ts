@@ -1,12 +1,12 @@
-// runner: own-process, soak
+// runner: own-process
 
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { hashOfKey } from '../../../src/collections/linear-hash-map.js'
 import { OrderedKeys } from '../../../src/collections/ordered-keys.js'
 import fc from '../../support/fast-check.js'
+import { effort } from '../../support/full-run.js'
 import { heapBytes } from '../../support/heap-bytes.js'
-import { effort } from '../../support/soak.js'
 import { splicesIn } from './splices.js'
 
 describe('the keys of a map in order', () => {

@@ -1,11 +1,9 @@
-// runner: soak
-
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { Command, PolicyRule } from '../../../src/machine/commands/command.js'
 import { DEFAULT_USER_QUOTA } from '../../../src/machine/commands/generated.js'
 import { Machine } from '../../../src/machine/machine.js'
-import { soakTest } from '../../support/soak.js'
+import { fullTest } from '../../support/full-run.js'
 import {
   acquire,
   CheckedMachine,
@@ -181,7 +179,7 @@ describe('access control', () => {
     assert.deepEqual([outcomeWith(500).split(' ')[0], outcomeWith(501)], ['done', 'LIMIT'])
   })
 
-  soakTest('keeps the grant queue short if many sessions are opened again', () => {
+  fullTest('keeps the grant queue short if many sessions are opened again', () => {
     const users = Array.from({ length: 20 }, (_, k) => `user ${k}`)
     const machine = new GuardedMachine(
       Object.fromEntries(users.map((name) => [name, [allow('acquire', '')]])),

@@ -1,5 +1,3 @@
-// runner: soak
-
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { type Deadline, Deadlines } from '../../../src/machine/deadlines.js'

@@ -1,11 +1,11 @@
-// runner: own-process, soak
+// runner: own-process
 
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { type Claim, LinkedClaims, type Queue, type QueuePlace } from '../../../src/machine/names/queues.js'
 import fc from '../../support/fast-check.js'
+import { effort } from '../../support/full-run.js'
 import { heapBytes } from '../../support/heap-bytes.js'
-import { effort } from '../../support/soak.js'
 import { largestMapIn } from '../collections/largest-map.js'
 
 function placeOf(claim: Pick<Claim, 'id' | 'rank'>): QueuePlace {

@@ -1,11 +1,9 @@
-// runner: soak
-
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { Acquire, Release } from '../../../src/machine/commands/command.js'
 import { DEFAULT_PRINCIPAL } from '../../../src/machine/commands/generated.js'
 import { LIMITS } from '../../../src/machine/commands/limits.js'
-import { soakTest } from '../../support/soak.js'
+import { fullTest } from '../../support/full-run.js'
 import { acquire, cancel, granted, machineWith, options, outcome, release, SHARED } from './commands.js'
 
 const WORK = options({ fingerprint: 'work' })
@@ -98,7 +96,7 @@ describe('work that is done once', () => {
     assert.deepEqual([machine.nameAttributes.size, scans.mock.callCount()], [0, 0])
   })
 
-  soakTest('counts its result in the limit of data while it is stored, at level 1', () => {
+  fullTest('counts its result in the limit of data while it is stored, at level 1', () => {
     const machine = machineWith(1, 1)
     const data = 'x'.repeat(LIMITS.dataBytesMax)
     const count = LIMITS.dataHeapBytesMax / data.length

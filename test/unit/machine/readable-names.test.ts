@@ -1,5 +1,3 @@
-// runner: soak
-
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { AccessRules } from '../../../src/machine/access/access-rules.js'
@@ -7,7 +5,7 @@ import { NameRanges } from '../../../src/machine/access/name-ranges.js'
 import type { PolicyRule } from '../../../src/machine/commands/command.js'
 import { DEFAULT_PRINCIPAL, DEFAULT_USER_QUOTA } from '../../../src/machine/commands/generated.js'
 import fc from '../../support/fast-check.js'
-import { effort } from '../../support/soak.js'
+import { effort } from '../../support/full-run.js'
 import { acquire, namesQuery } from './commands.js'
 import { allow, deny, GuardedMachine, NOTHING, named } from './guarded-machine.js'
 

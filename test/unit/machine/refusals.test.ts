@@ -1,5 +1,3 @@
-// runner: soak
-
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { Acquire, Command } from '../../../src/machine/commands/command.js'
@@ -10,7 +8,7 @@ import { validateCommand } from '../../../src/machine/commands/validate.js'
 import { NODE_LIMITS } from '../../../src/protocol/node-limits.js'
 import { MESSAGE_BYTES_MAX, REQUEST_LIMITS } from '../../../src/protocol/request-limits.js'
 import fc from '../../support/fast-check.js'
-import { effort, soakTest } from '../../support/soak.js'
+import { effort, fullTest } from '../../support/full-run.js'
 import {
   acquire,
   cancel,
@@ -107,7 +105,7 @@ describe('limits', () => {
     assert.ok(LIMITS.claimsPerNameMax <= LIMITS.claimsMax)
   })
 
-  soakTest('one name has at most 131,072 claims (fault 58)', () => {
+  fullTest('one name has at most 131,072 claims (fault 58)', () => {
     const machine = machineWith(4)
     const last = LIMITS.claimsPerNameMax - 1
     const crowd = (session: number, count: number): Acquire[] =>

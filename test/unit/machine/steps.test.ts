@@ -1,5 +1,3 @@
-// runner: soak
-
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { Machine } from '../../../src/machine/machine.js'
@@ -7,7 +5,7 @@ import type { ClaimRecord } from '../../../src/machine/records/generated.js'
 import { RecordReader } from '../../../src/machine/records/records.js'
 import { finish, forEach, type Steps, sorted } from '../../../src/machine/steps.js'
 import fc from '../../support/fast-check.js'
-import { effort } from '../../support/soak.js'
+import { effort } from '../../support/full-run.js'
 import { acquire } from './commands.js'
 
 /** What `work` did in each step, by the count that `done` gives. */

@@ -1,4 +1,4 @@
-// runner: own-process, newest-node
+// runner: own-process, both-nodes
 
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'

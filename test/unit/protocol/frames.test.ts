@@ -1,5 +1,3 @@
-// runner: soak
-
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { CallFrameReader, CallFrameWriter, OversizedFrameError } from '../../../src/protocol/frames.js'

@@ -1,5 +1,3 @@
-// runner: soak
-
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { ClusterClock, TURN_MS_MAX } from '../../../src/replica/cluster-clock.js'

@@ -1,4 +1,4 @@
-// runner: own-process, soak
+// runner: own-process
 
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
@@ -17,8 +17,8 @@ import {
   PayloadError,
 } from '../../../src/replica/payload.js'
 import fc from '../../support/fast-check.js'
+import { effort } from '../../support/full-run.js'
 import { heapBytes } from '../../support/heap-bytes.js'
-import { effort } from '../../support/soak.js'
 import { anyOf } from '../machine/any-value.js'
 import { acquire, release } from '../machine/commands.js'
 

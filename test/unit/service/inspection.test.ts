@@ -1,5 +1,3 @@
-// runner: soak
-
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import { LIMITS } from '../../../src/machine/commands/limits.js'
@@ -16,7 +14,7 @@ import {
 import { NODE_LIMITS } from '../../../src/protocol/node-limits.js'
 import type { Operation } from '../../../src/protocol/operations.js'
 import { UNUSED } from '../../../src/service/attachments/usage.js'
-import { effort } from '../../support/soak.js'
+import { effort } from '../../support/full-run.js'
 import { OneNode } from './one-node.js'
 import { operation, PLAIN_CLAIM, PLAIN_CLAIM_STATE, PLAIN_NAME_STATE } from './plain.js'
 import { CANCEL, newKey, RawStream } from './raw-stream.js'

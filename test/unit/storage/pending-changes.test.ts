@@ -1,5 +1,3 @@
-// runner: soak
-
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { FailedDiskError } from '../../../src/replica/ports/disk-errors.js'

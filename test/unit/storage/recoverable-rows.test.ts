@@ -1,5 +1,3 @@
-// runner: soak
-
 import assert from 'node:assert/strict'
 import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -8,7 +6,7 @@ import { after, before, describe, it } from 'node:test'
 import { Level } from 'level'
 import { GAP, recordsIn } from '../../../src/storage/leveldb/log-file.js'
 import fc from '../../support/fast-check.js'
-import { effort } from '../../support/soak.js'
+import { effort } from '../../support/full-run.js'
 
 const BLOCK_BYTES = 32 * 1024
 /** Some share a block, and some take several blocks. */

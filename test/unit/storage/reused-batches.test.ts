@@ -1,5 +1,3 @@
-// runner: soak
-
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { Checksums } from '../../../src/storage/checkpoints/checksums.js'

@@ -1,5 +1,3 @@
-// runner: soak
-
 import assert from 'node:assert/strict'
 import { cp, mkdir, mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -14,8 +12,8 @@ import {
   type SegmentLogStore,
   WriteCounter,
 } from '../../../src/storage/log/index.js'
+import { effort } from '../../support/full-run.js'
 import { flipByteOf, recordsOfLog, segmentsIn, zeroTailOfLog } from '../../support/harness/damage.js'
-import { effort } from '../../support/soak.js'
 import { entry, plain, run, startAt, write } from '../../support/suites/log-store-suite.js'
 
 const IDENTITY = { clusterId: 'blue', nodeId: 1 }

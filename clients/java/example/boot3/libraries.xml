@@ -1,4 +1,4 @@
-<!-- With these libraries, test/soak/java runs the tests of the example on Spring Boot 3, jOOQ and Liquibase. -->
+<!-- With these libraries, test/clients/java-stacks.test.ts runs the tests of the example on Spring Boot 3, jOOQ and Liquibase. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <parent>

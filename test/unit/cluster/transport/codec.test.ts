@@ -1,5 +1,3 @@
-// runner: soak
-
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { Packr } from 'msgpackr'
@@ -17,7 +15,7 @@ import { FRAME_BYTES } from '../../../../src/cluster/transport/limits.js'
 import { BATCH_BYTES_MAX, BATCH_COMMANDS_MAX } from '../../../../src/replica/ports/proposal-batch.js'
 import type { NodeItem, PeerItem } from '../../../../src/replica/ports/transport.js'
 import fc from '../../../support/fast-check.js'
-import { effort } from '../../../support/soak.js'
+import { effort } from '../../../support/full-run.js'
 import { anyOf } from '../../machine/any-value.js'
 
 const messageArbitrary = anyOf(MESSAGE) as fc.Arbitrary<Message>
