@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { describe, it } from 'node:test'
 import { CLIENTS, JAVA_TOOLS } from '../../scripts/cluster/client-tools.js'
 import { NO_POSTGRES } from '../compatibility/guards/database-server.js'
-import { blocksOf, commandsIn, outputPattern, withSubpages } from '../support/pages.js'
+import { blocksOf, commandsIn, outputPattern } from '../support/pages.js'
 import { CounterDatabase } from './counters.js'
 import { ProxiedNode } from './proxied-node.js'
 import { buildJava, emptyFolder, NO_TOOLS, pathWithCommand, shell } from './tools.js'
@@ -13,7 +13,7 @@ describe('in an empty folder next to a checkout', { skip: NO_TOOLS || NO_POSTGRE
   const node = new ProxiedNode()
   const database = new CounterDatabase()
 
-  /** Writes the files of the page and its subpages, runs their commands, and compares the output. Returns a shell in that folder. */
+  /** Writes the files of the page, runs its commands, and compares the output. Returns a shell in that folder. */
   async function follow(page: string, only = {}) {
     const folder = join(emptyFolder(), 'shop')
     mkdirSync(folder)
@@ -29,7 +29,7 @@ describe('in an empty folder next to a checkout', { skip: NO_TOOLS || NO_POSTGRE
     }
     const run = (script: string, more = {}) =>
       shell(`if [[ -d .venv ]]; then source .venv/bin/activate; fi\n${script}`, { ...env, ...more }, folder)
-    for (const block of withSubpages(page).flatMap((each) => blocksOf(each, only))) {
+    for (const block of blocksOf(page, only)) {
       // The test of a release makes a Maven project of this block.
       if (block.language === 'xml') continue
       if (block.language === 'sh') await run(block.code)

@@ -61,7 +61,7 @@ export function blocksOf(page: string, only: { heading?: string; language?: stri
   return blocks
 }
 
-/** Returns the page and then those that continue it, such as `go.md` and `go-once.md`. */
+/** Returns the page and then those that continue it, such as `fencing.md` and `fencing-sql.md`. */
 export function withSubpages(page: string): string[] {
   const folder = dirname(page)
   const paths = readdirSync(new URL(`../../../${folder}`, import.meta.url)).map((name) => `${folder}/${name}`)

@@ -2,7 +2,12 @@ import { posix } from 'node:path'
 
 interface SidebarSection {
   readonly text: string
-  readonly items: readonly { readonly text: string; readonly link: string }[]
+  readonly items: readonly (SidebarLink | SidebarSection)[]
+}
+
+interface SidebarLink {
+  readonly text: string
+  readonly link: string
 }
 
 /** Code is matched too, so that what looks like a link inside it stays as it is. */
@@ -30,16 +35,26 @@ export function pageForSite(path: string, markdown: string, sources: string): st
     })
 }
 
-/** Reads the sections of docs/README.md, and the first link in each row of their tables. */
+/** Reads the headings of docs/README.md, the bold titles of the groups below them, and the links in their lists. */
 export function sidebarOf(index: string): SidebarSection[] {
   return index
     .split(/^## /m)
     .slice(1)
-    .map((section) => ({
-      text: section.split('\n')[0]!,
-      items: [...section.matchAll(/^\| \[(.+?)\]\((.+?)\)/gm)].map(([, text, link]) => ({
-        text: text!,
-        link: sitePath(posix.join('/docs', link!)),
-      })),
-    }))
+    .map((section) => {
+      const [ungrouped, ...groups] = section.split(/^\*\*/m)
+      return {
+        text: section.split('\n')[0]!,
+        items: [
+          ...linksIn(ungrouped!),
+          ...groups.map((group) => ({ text: group.split('**')[0]!, items: linksIn(group) })),
+        ],
+      }
+    })
+}
+
+function linksIn(list: string): SidebarLink[] {
+  return [...list.matchAll(/^- \[(.+?)\]\((.+?)\)/gm)].map(([, text, link]) => ({
+    text: text!,
+    link: sitePath(posix.join('/docs', link!)),
+  }))
 }

@@ -6,12 +6,7 @@ import { Served } from '../../unit/client/served.js'
 import { DatabaseServer, NO_MARIADB, NO_POSTGRES, NO_REDIS, NO_S3 } from './database-server.js'
 import { SQL_LIBRARIES } from './sql-libraries.js'
 
-const PAGES = [
-  ...withSubpages('docs/use/fencing.md'),
-  'docs/use/idempotency.md',
-  'docs/use/queues.md',
-  'docs/reference/guards.md',
-]
+const PAGES = [...withSubpages('docs/use/fencing.md'), 'docs/use/idempotency.md', 'docs/reference/guards.md']
 const BLOCKS = PAGES.flatMap((page) => blocksOf(page))
   .filter(({ language }) => language !== 'mermaid')
   .map(({ code }) => code)
@@ -62,6 +57,15 @@ const EXAMPLES: Record<string, { readonly server?: keyof typeof SKIPS; readonly 
       new Database('shop.db').exec(\`${ACCOUNTS}\`)
       ${block('sqliteGuard')}
       assert.deepEqual(database.prepare('select balance from accounts').all(), [{ balance: 990 }])`,
+  },
+  'a single row': {
+    code: `
+      import { pool } from './payments.mjs'
+      const db = await pool.connect()
+      await db.query("create temporary table orders as select 42 as id, 'open' as state, 0 as fence")
+      const update = \`${block('update orders').replaceAll(':token', '$$1')}\`
+      for (const [token, rows] of [[7, 1], [7, 1], [6, 0]])
+        assert.equal((await db.query(update, [token])).rowCount, rows)`,
   },
   'ORMs, after the migration': {
     code: `

@@ -64,8 +64,7 @@ function commandOf(file: string): string[] {
 }
 
 describe('docs/use/migrating.md', () => {
-  // The first page only leads to the others.
-  const project = new PageProject(...withSubpages('docs/use/migrating.md').slice(1))
+  const project = new PageProject(...withSubpages('docs/use/migrating.md'))
   const node = new DevNode()
   let lockkeeper: NodeJS.ProcessEnv
   before(async () => {

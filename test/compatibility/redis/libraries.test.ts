@@ -17,7 +17,6 @@ import { eventually } from '../../support/harness/eventually.js'
 import { Program } from '../../support/harness/program.js'
 import { needs } from '../../support/needs.js'
 import { PageProject } from '../../support/page-project.js'
-import { withSubpages } from '../../support/pages.js'
 import { NODE_LIBRARIES } from './node-libraries.js'
 import { CURRENT, needsCurrentClients, needsLaravel, needsRedisPy, PYTHON } from './programs.js'
 
@@ -186,7 +185,7 @@ describe('unmodified Redis libraries', {
   })
 
   it('run the examples of docs/use/redis.md', async (t) => {
-    using project = new PageProject(...withSubpages('docs/use/redis.md'))
+    using project = new PageProject('docs/use/redis.md')
     const [first] = cluster.redisAddresses
     project.write('boot.php', `<?php require '${WORKERS}/laravel.php'; boot('${first}');`)
     project.write('lock.php', `<?php ${project.files.get('lock.php')}`)

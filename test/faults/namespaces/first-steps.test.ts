@@ -25,7 +25,7 @@ describe('in a network of its own', { skip: needsNamespaces() || needs('ip') }, 
     )
 
   it('the dev node of the manual warns, is healthy, and serves clients at the name of its service', async () => {
-    const [compose] = blocksOf('docs/use/test-server.md', { heading: 'As a service in compose and in CI' })
+    const [compose] = blocksOf('docs/use/testing.md', { heading: 'As a service in compose and in CI' })
     const { lockkeeper, tests } = parse(compose!.code).services
     const script = `
       lockkeeper ${lockkeeper.command.join(' ')} &

@@ -14,9 +14,7 @@ const PAGES = [
   'use/leaders',
   'use/schedules',
   'use/semaphores',
-  'use/shutdown',
   'reference/typescript',
-  'reference/schedules',
 ].map((page) => `docs/${page}.md`)
 
 /** What each complete program prints. A service runs until it gets SIGTERM. */
