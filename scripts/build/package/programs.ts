@@ -1,6 +1,7 @@
 import { readFile } from 'node:fs/promises'
-import { posix, relative, sep } from 'node:path'
-import { build, type Metafile, type Plugin } from 'esbuild'
+import { posix, relative, resolve, sep } from 'node:path'
+import { type BuildOptions, build, type Metafile, type Plugin } from 'esbuild'
+import { lazyBuiltins } from './lazy-builtins.js'
 import { own } from './manifest.js'
 
 /** With `node --conditions lockkeeper-modules`, the programs run from their compiled modules instead of the bundles. */
@@ -10,15 +11,51 @@ export const BUNDLED_DEPENDENCIES = ['commander', 'level', 'pino']
 /** The other dependencies load an add-on or a `.proto` file from their own folder. */
 const NOT_BUNDLED = Object.keys(own.dependencies).filter((name) => !BUNDLED_DEPENDENCIES.includes(name))
 
+/** These note the state in which the process was started, so no other bundle may have a copy that runs later. */
+const LOADED_FIRST = ['#descriptors', '#signals']
+/**
+ * A job waits for these programs to start. Each is bundled alone, because the code that programs share is split into
+ * dozens of files, which take longer to load than one.
+ */
+const STANDALONE = [...LOADED_FIRST, '#cli', '#lock', '#once', '#job-supervisor']
+/** Node.js starts faster without its loader of ES modules. */
+const COMMON_JS: BuildOptions = {
+  format: 'cjs',
+  splitting: false,
+  banner: {},
+  outExtension: { '.js': '.cjs' },
+}
+
 /**
  * Bundles the command line with the node, and the gateway: the `imports` of package.json. Each `import()` stays a file
- * of its own, so a process loads only what it uses. Nothing is minified, so stack traces keep their names. Resolves
- * with the paths of the files that went in.
+ * of its own, so a process loads only what it uses. Stack traces keep their names. Resolves with the paths of the files
+ * that went in.
  */
 export async function bundlePrograms(target: string): Promise<string[]> {
-  const programs = Object.entries<Record<string, string>>(own.imports)
+  const others = Object.keys(own.imports).filter((name) => !STANDALONE.includes(name))
+  const inputs = await Promise.all([
+    // A node calls the other built-in modules too often for a look-up at each use.
+    bundleTogether(others, target, { plugins: [lazyBuiltins(/^node:https?$/)] }),
+    ...STANDALONE.map((name) =>
+      bundleTogether([name], target, {
+        plugins: [lazyBuiltins(/^node:/)],
+        chunkNames: `${name.slice('#'.length)}-[name]-[hash]`,
+        minifyWhitespace: true,
+        lineLimit: 200,
+        ...(own.imports[name].default.endsWith('.cjs') ? COMMON_JS : {}),
+      }),
+    ),
+  ])
+  return inputs.flat()
+}
+
+async function bundleTogether(
+  names: readonly string[],
+  target: string,
+  { plugins = [], ...options }: BuildOptions,
+): Promise<string[]> {
   const { metafile } = await build({
-    entryPoints: programs.map(([name, files]) => ({ in: files[MODULES]!, out: name.slice('#'.length) })),
+    entryPoints: names.map((name) => ({ in: own.imports[name][MODULES], out: name.slice('#'.length) })),
     outdir: target,
     platform: 'node',
     target: 'node20.19',
@@ -27,12 +64,13 @@ export async function bundlePrograms(target: string): Promise<string[]> {
     splitting: true,
     sourcemap: true,
     sourcesContent: false,
-    metafile: true,
     legalComments: 'none',
     logLevel: 'error',
-    external: NOT_BUNDLED,
+    external: [...NOT_BUNDLED, ...Object.keys(own.imports)],
     banner: { js: "const require = process.getBuiltinModule('node:module').createRequire(import.meta.url);" },
-    plugins: [originalLocations(target)],
+    plugins: [originalLocations(target), singleCopies, ...plugins],
+    ...options,
+    metafile: true,
   })
   assertNamedExportsSurvive(metafile)
   return Object.keys(metafile.inputs)
@@ -44,6 +82,20 @@ function assertNamedExportsSurvive({ inputs }: Metafile): void {
     for (const { kind, path } of imports)
       if (file.startsWith('dist/') && kind === 'dynamic-import' && inputs[path]?.format === 'cjs')
         throw new Error(`${file} loads ${path} with import(); load a module of ours that imports it instead`)
+}
+
+const singleCopies: Plugin = {
+  name: 'single-copies',
+  setup({ onResolve }) {
+    for (const name of LOADED_FIRST) {
+      const { [MODULES]: module, default: bundle } = own.imports[name]
+      onResolve({ filter: new RegExp(`/${posix.basename(module)}$`) }, ({ kind, path, resolveDir }) =>
+        kind !== 'entry-point' && resolve(resolveDir, path) === resolve(module)
+          ? { path: `./${posix.basename(bundle)}`, external: true }
+          : undefined,
+      )
+    }
+  },
 }
 
 /** Our modules find other files relative to themselves, so `import.meta.url` stays that of the compiled module. */

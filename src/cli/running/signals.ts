@@ -8,12 +8,6 @@ if (!outlivesTerminal) END_SIGNALS.push('SIGHUP')
 /** Ctrl-Z, and what a process group gets if one of its processes uses the terminal from the background. */
 const STOP_SIGNALS = ['SIGTSTP', 'SIGTTIN', 'SIGTTOU'] as const
 
-/** SIGUSR1 would open the debugger of Node.js to all users of the machine, and SIGHUP would undo nohup. */
-export function ignoreStraySignals(): void {
-  process.on('SIGUSR1', () => {})
-  if (outlivesTerminal) process.on('SIGHUP', () => {})
-}
-
 /** Calls `handle` for each such signal, which then does not end this process, until the returned function is called. */
 export function onEndSignal(handle: (signal: EndSignal) => void): () => void {
   for (const signal of END_SIGNALS) process.on(signal, handle)

@@ -19,3 +19,9 @@ export function hasLostTerminal(): boolean {
  * resets that before any script runs. What remains to be seen is that no output goes to the terminal.
  */
 export const outlivesTerminal = !writesToTerminal && (hadTerminal ?? true)
+
+/** SIGUSR1 would open the debugger of Node.js to all users of the machine, and SIGHUP would undo nohup. */
+export function ignoreStraySignals(): void {
+  process.on('SIGUSR1', () => {})
+  if (outlivesTerminal) process.on('SIGHUP', () => {})
+}

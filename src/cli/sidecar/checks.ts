@@ -1,3 +1,5 @@
+import { get as getHttp } from 'node:http'
+import { get as getHttps } from 'node:https'
 import { Socket } from 'node:net'
 import type { Readable } from 'node:stream'
 import { setImmediate } from 'node:timers/promises'
@@ -64,7 +66,7 @@ async function shellCheck(
 
 /** This does not use `fetch`, which refuses some ports. Each check has a connection of its own, as a new client would. */
 async function ask(url: URL, { timeoutMs }: CheckPlan): Promise<string | undefined> {
-  const { get } = url.protocol === 'https:' ? await import('node:https') : await import('node:http')
+  const get = url.protocol === 'https:' ? getHttps : getHttp
   const signal = AbortSignal.timeout(timeoutMs)
   return await new Promise((resolve) => {
     const fail = ({ message, code }: NodeJS.ErrnoException): void =>

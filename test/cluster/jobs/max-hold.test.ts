@@ -68,7 +68,11 @@ describe('a job with a maximum hold or a hook', { skip: needsLinux('/proc'), con
 
   it('leaves the key of once to expire if the cooldown is refused', async () => {
     await using cli = new Program(process.execPath, [
-      ...['--import', `data:text/javascript,${encodeURIComponent(REFUSES_COOLDOWNS)}`, 'dist/src/cli/run.js'],
+      ...[
+        '--import',
+        `data:text/javascript,${encodeURIComponent(REFUSES_COOLDOWNS)}`,
+        'dist/src/cli/start/once.js',
+      ],
       ...job('once refused --ttl 1h --max-hold 500ms', 'sleep 100'),
     ])
     const { code, stderr } = await cli.ended()

@@ -104,7 +104,7 @@ it(
       .flatMap(({ url }): string[] => JSON.parse(readFileSync(new URL(`${url}.map`), 'utf8')).sources)
     assert.ok(sources.some((source) => source.includes('server/start-node')))
     const unused =
-      /@peculiar|croner|cli\/certificates|cli\/commands\/(?!serve|completion)|client\/(keeper|primitives|guards)/
+      /@peculiar|croner|cli\/certificates|cli\/commands\/(?!serve)|client\/(keeper|primitives|guards)/
     assert.deepEqual(
       sources.filter((source) => unused.test(source)),
       [],

@@ -23,13 +23,13 @@ async function librariesOf(names: readonly string[], later = /^$/): Promise<stri
 }
 
 test('the command line starts with the libraries of the client, and without those of a node', async () => {
-  const libraries = await librariesOf(['cli/errors', 'cli/program'])
+  const libraries = await librariesOf(['cli/errors', 'cli/program'], /cli\/commands\//)
   assert.deepEqual(libraries, ['@bufbuild/protobuf/wire', 'commander', 'croner'])
 })
 
 test('the client, the guards, the command line and the core of a node load gRPC only to fall back to it', async () => {
   const client = ['client/index', 'client/guards/index', 'client/renewal/background-renewer-worker']
-  const start = [...client, 'cli/run', 'server/node']
+  const start = [...client, 'cli/start/any-command', 'server/node']
   assert.ok(!(await librariesOf(start, /^(?!.*grpc-transport)/)).includes('@grpc/grpc-js'))
   assert.ok((await librariesOf(client, /./)).includes('@grpc/grpc-js'))
 })
