@@ -5,7 +5,7 @@ import { addressesOf, connectOption } from '../options.js'
 import { validName } from '../parsers.js'
 import { exitCodesOfConnecting } from '../printing/help.js'
 import { print, printError } from '../printing/print.js'
-import { whyText } from '../printing/why.js'
+import { mayExplain, whyText } from '../printing/why.js'
 import { withReaders } from '../reader.js'
 import { withAllClaims } from './show.js'
 
@@ -31,7 +31,8 @@ export function addWhy(program: Command): void {
         // Unlike a listing, this is refused if the client may not read the name.
         const own = await reader.get(name)
         const names: NameInfo[] = []
-        for await (const state of reader.list('', 0)) names.push(await withAllClaims(reader, state))
+        for await (const state of reader.list('', 0))
+          if (mayExplain(name, state)) names.push(await withAllClaims(reader, state))
         // A name that is free again still has its interventions.
         if (own.interventions.length > 0 && !names.some((state) => state.name === name)) names.push(own)
         print(whyText(name, names))

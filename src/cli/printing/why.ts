@@ -9,7 +9,13 @@ import { printable } from './table.js'
 import { hasUnknownMarker, unknownText, withUnknownKeys } from './unknown-keys.js'
 import { type WaitingHolder, waitChain } from './wait-chain.js'
 
-/** The holders of a name, what they wait for themselves, and so on. `names`: all that are in use, with all waiters. */
+/** Returns true for the name itself, for the names of the same key of `once`, and for those that somebody waits for. */
+export function mayExplain(name: string, other: NameInfo): boolean {
+  const keys = onceKeysOf(name)
+  return other.waiterCount > 0 || onceKeysOf(other.name).some((key) => keys.includes(key))
+}
+
+/** The holders of a name, what they wait for themselves, and so on. `names`: at least all that `mayExplain` it, with all waiters. */
 export function whyText(name: string, names: readonly NameInfo[]): string {
   const state = names.find((each) => each.name === name)
   const unknown = withUnknownKeys(names).flatMap(({ unknownKey }) =>
