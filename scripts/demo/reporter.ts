@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { styleText } from 'node:util'
-import { messageOf } from '../../src/cli/errors.js'
 import { formatDuration } from '../../src/cli/printing/durations.js'
+import { messageOf } from '../../src/platform/error-message.js'
 
 const STEP_MS_MAX = 15_000
 const POLL_MS = 20

@@ -7,6 +7,7 @@ import { FeatureLevelError } from '../machine/cluster/feature-level.js'
 import { ClockBehindError } from '../platform/clock-behind-error.js'
 import { ConfigError } from '../platform/config/config-error.js'
 import { DataError } from '../platform/data-error.js'
+import { messageOf } from '../platform/error-message.js'
 import { ListenError } from '../platform/net/listen.js'
 import { CredentialsError } from '../platform/tls/credential-files.js'
 import { CliError, EXIT } from './exit-codes.js'
@@ -22,10 +23,6 @@ export function reportError(error: unknown): number {
   const exitCode = exitCodeOf(error)
   printError(exitCode === undefined ? `unexpected error: ${inspect(error)}` : messageOf(error))
   return exitCode ?? EXIT.fatal
-}
-
-export function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error)
 }
 
 /** Undefined for an unexpected error. */

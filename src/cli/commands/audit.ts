@@ -1,6 +1,6 @@
 import type { Command } from 'commander'
+import { messageOf } from '../../platform/error-message.js'
 import { verifyAuditLog } from '../../service/audit-log/verify.js'
-import { messageOf } from '../errors.js'
 import { CliError, EXIT } from '../exit-codes.js'
 import { formatCount } from '../printing/count.js'
 import { exitCodes } from '../printing/help.js'

@@ -1,7 +1,7 @@
 import { createReadStream } from 'node:fs'
 import { access, constants, stat } from 'node:fs/promises'
 import type { Command } from 'commander'
-import { messageOf } from '../errors.js'
+import { messageOf } from '../../platform/error-message.js'
 import { CliError, EXIT } from '../exit-codes.js'
 import { nodeNumber } from '../parsers.js'
 import { exitCodes } from '../printing/help.js'

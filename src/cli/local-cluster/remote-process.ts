@@ -1,4 +1,5 @@
 import { type ChildProcess, fork } from 'node:child_process'
+import { messageOf } from '../../platform/error-message.js'
 import { reaper } from './reaper.js'
 
 /** The methods of a remote process. Arguments and results are sent as JSON. */
@@ -104,7 +105,7 @@ export function serve<M extends Methods<M>>(methods: M): void {
     try {
       reply = { number, result: (await byName.get(method)!(...(args as never[]))) ?? null }
     } catch (error) {
-      reply = { number, error: error instanceof Error ? error.message : String(error) }
+      reply = { number, error: messageOf(error) }
     }
     process.send?.(reply)
   })

@@ -1,11 +1,12 @@
 import { setTimeout } from 'node:timers/promises'
 import { type Keeper, type Leadership, LockkeeperError } from '../../client/index.js'
+import { releaseWithCooldown } from '../../client/primitives/cooldown.js'
 import { isOutage } from '../../client/primitives/repeat.js'
-import { nextIntervalMs } from '../../client/reports/report.js'
+import { Cadence } from '../../client/reports/cadence.js'
 import { processClock } from '../../client/system.js'
 import { pause } from '../../client/time/pause.js'
 import { systemClock } from '../../platform/clock.js'
-import { messageOf } from '../errors.js'
+import { messageOf } from '../../platform/error-message.js'
 import { RELEASE_MS, unconfirmedText } from '../jobs/held-command.js'
 import { printInBackground } from '../jobs/messages.js'
 import { acquire } from '../running/acquire.js'
@@ -17,7 +18,7 @@ const OUTAGE_PAUSE_MS = 250
 const REFUSAL_PAUSE_MS = 5_000
 /** Each refusal is a line in the audit log, and a role may lack `watch` on purpose. */
 const DENIED_PAUSE_MS_MAX = 30_000
-const REPORT_FIRST_MS = 10_000
+const REPORT_BASE_MS = 5_000
 /** If the first reply of the cluster is one of these, the command line is wrong. */
 const MISTAKES: readonly string[] = ['INVALID', 'CONFLICT', 'UNAUTHENTICATED', 'PERMISSION_DENIED']
 
@@ -55,8 +56,7 @@ export class Campaigner {
 
   /** Rejects when the signal is aborted, or the campaign cannot go on. */
   async campaign(signal: AbortSignal): Promise<Leadership> {
-    let reportAtMs = 0
-    let intervalMs = REPORT_FIRST_MS
+    const reports = new Cadence(REPORT_BASE_MS)
     for (;;) {
       try {
         const leadership = await this.#campaignOnce(signal)
@@ -66,11 +66,8 @@ export class Campaigner {
         return leadership
       } catch (error) {
         if (signal.aborted || !this.#survives(error)) throw error
-        if (systemClock.nowMs() >= reportAtMs) {
+        if (reports.isDue(systemClock.nowMs()))
           printInBackground(`the campaign for "${this.#request.name}" keeps failing: ${messageOf(error)}`)
-          reportAtMs = systemClock.nowMs() + intervalMs
-          intervalMs = nextIntervalMs(intervalMs)
-        }
         await setTimeout(isOutage(error) ? OUTAGE_PAUSE_MS : REFUSAL_PAUSE_MS, undefined, { signal })
       }
     }
@@ -78,14 +75,14 @@ export class Campaigner {
 
   /** Nobody waits for a release, except `close`. It ends at the latest when the session is lost. */
   release(leadership: Leadership, cooldownMs: number): void {
-    const done = leadership
-      .release({ cooldownMs })
-      // A full cluster refuses a cooldown, so the name is held for that time instead.
-      .catch(() => pause(processClock, cooldownMs).then(() => leadership.release()))
-      .then(
-        () => true,
-        () => false,
-      )
+    const done = releaseWithCooldown(
+      cooldownMs,
+      (ms) => leadership.release({ cooldownMs: ms }),
+      () => pause(processClock, cooldownMs),
+    ).then(
+      () => true,
+      () => false,
+    )
     this.#release = { done, cooldownMs }
   }
 

@@ -1,3 +1,4 @@
+import { messageOf } from '../../platform/error-message.js'
 import { RefusedError, UnreachableError } from '../errors.js'
 import type { BearerToken } from '../options.js'
 import type { Problem } from '../ports.js'
@@ -54,7 +55,7 @@ export class TokenSource {
     try {
       token = (typeof this.#token === 'string' ? this.#token : await this.#token()).trim()
     } catch (error) {
-      throw noToken(error instanceof Error ? error.message : String(error))
+      throw noToken(messageOf(error))
     }
     if (!VALID.test(token)) throw noToken('the token is empty, or has invalid characters')
     if (token.length > TOKEN_BYTES_MAX)

@@ -1,5 +1,5 @@
+import { backoffMs } from '../../platform/backoff.js'
 import { type ErrorCode, KeeperClosedError, LockkeeperError } from '../errors.js'
-import { backoffMs } from '../session/backoff.js'
 import type { ClientContext } from '../session/context.js'
 import { pause } from '../time/pause.js'
 

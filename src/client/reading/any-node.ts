@@ -1,6 +1,6 @@
+import { backoffMs } from '../../platform/backoff.js'
 import { ConnectError } from '../errors.js'
 import type { ReaderPorts } from '../ports.js'
-import { backoffMs } from '../session/backoff.js'
 import { Failures } from '../session/failures.js'
 import type { Route } from '../session/route.js'
 import { pause } from '../time/pause.js'

@@ -3,7 +3,7 @@ import type { BackgroundRenewerOwner, BackgroundRenewerThread, Ports } from '../
 import type { Route } from '../session/route.js'
 import type { RenewalConfig } from './renewal-config.js'
 
-/** In one TTL: one that is late must not matter. */
+/** Heartbeats are frequent, so that a late one does not look like a stalled event loop. */
 const HEARTBEATS_PER_TTL = 10
 
 /** Starts the background renewer of a session, and sends it heartbeats as long as the event loop here turns. */

@@ -1,5 +1,6 @@
 import type { Clock, Timer } from '../../platform/clock.js'
-import { nextIntervalMs } from './report.js'
+
+const INTERVAL_MS_MAX = 60 * 60_000
 
 /** Spaces the reports of one trouble. The first is due at once, and the intervals double from twice `baseMs` up to an hour. */
 export class Cadence {
@@ -33,4 +34,9 @@ export function atGrowingIntervals(
     })
   let timer = arm(firstMs)
   return { [Symbol.dispose]: () => timer.cancel() }
+}
+
+/** The interval between two reports of the same trouble doubles, up to an hour. */
+function nextIntervalMs(intervalMs: number): number {
+  return Math.max(intervalMs, Math.min(2 * intervalMs, INTERVAL_MS_MAX))
 }

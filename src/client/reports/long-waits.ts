@@ -1,3 +1,4 @@
+import { messageOf } from '../../platform/error-message.js'
 import { ClaimMode } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import { plainText, quote, RefusedError } from '../errors.js'
 import type { ScopedRequest } from '../primitives/claim-options.js'
@@ -116,5 +117,5 @@ export class LongWaits {
 }
 
 function noReply(error: unknown): string {
-  return `the cluster does not reply: ${plainText(error instanceof Error ? error.message : String(error))}`
+  return `the cluster does not reply: ${plainText(messageOf(error))}`
 }

@@ -23,19 +23,12 @@ export const WARNING_CODES: { readonly [Topic in TroubleReport['topic']]?: strin
   failingWatch: 'LOCKKEEPER_WATCH_KEEPS_FAILING',
 }
 
-const INTERVAL_MS_MAX = 60 * 60_000
-
 export function troubleReport(
   topic: TroubleReport['topic'],
   names: readonly string[],
   message: string,
 ): TroubleReport {
   return { topic, names, message }
-}
-
-/** The interval between two reports of the same trouble doubles, up to an hour. */
-export function nextIntervalMs(intervalMs: number): number {
-  return Math.max(intervalMs, Math.min(2 * intervalMs, INTERVAL_MS_MAX))
 }
 
 /** Rounds a duration for a message: '350ms', '14s', '20m', '5h'. */

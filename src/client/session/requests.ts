@@ -1,4 +1,5 @@
 import { type Linked, LinkedList } from '../../collections/linked-list.js'
+import { backoffMs } from '../../platform/backoff.js'
 import type { Clock, Timer } from '../../platform/clock.js'
 import type {
   AcquireRequest,
@@ -8,7 +9,6 @@ import type {
 } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import { type Operation, type OperationResponse, operationTraitsOf } from '../../protocol/operations.js'
 import { type LockkeeperError, RefusedError } from '../errors.js'
-import { backoffMs } from './backoff.js'
 import { isSessionOver, isTransient, toRefusedError } from './refusals.js'
 import { RequestSlots } from './slots.js'
 

@@ -1,3 +1,4 @@
+import { backoffMs } from '../../platform/backoff.js'
 import type { Timer } from '../../platform/clock.js'
 import type {
   AttachResponse,
@@ -12,7 +13,6 @@ import type {
 import { RefusedError, UnreachableError } from '../errors.js'
 import type { Link, Problem, ReaderPorts, RenewalChannel } from '../ports.js'
 import type { WaitingLease } from '../renewal/waiting-leases.js'
-import { backoffMs } from './backoff.js'
 import { HelloQueue, type HelloTurn } from './hello-queue.js'
 import { Outbox } from './outbox.js'
 import { addressesToAsk, findRival, foundingOf } from './rival-check.js'

@@ -2,6 +2,7 @@ import { type LogIndex, type LogStart, NO_MEMBERS, type Term } from '../../../ra
 import { FeatureLevelError } from '../../machine/cluster/feature-level.js'
 import { checkMachine } from '../../machine/inspection/invariants.js'
 import type { Machine } from '../../machine/machine.js'
+import { messageOf } from '../../platform/error-message.js'
 import { OtherFormatError } from '../../platform/other-format-error.js'
 import { isMigrated, MigratedEntries } from '../../replica/migrated-entry.js'
 import { commandsOf, decodePayload, PayloadError } from '../../replica/payload.js'
@@ -152,8 +153,4 @@ function diskFigures({ hardState, entries, checkpoint }: RecoveredDisk, records:
 
 function machineFigures({ sessions, claims, digest }: Machine) {
   return { sessions: sessions.size, names: claims.queues.size, nextToken: claims.nextToken, digest }
-}
-
-function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error)
 }

@@ -1,5 +1,6 @@
 import type { Logger } from 'pino'
 import type { NodeId } from '../../../raft/index.js'
+import { backoffMs } from '../../platform/backoff.js'
 import type { Clock, Timer } from '../../platform/clock.js'
 import { memberName } from '../../platform/member-id.js'
 import type { FenceReason } from '../../replica/ports/identity-store.js'
@@ -108,17 +109,12 @@ export class PeerLink implements OutboundLink {
     this.#connection = undefined
     this.#welcomedAt = undefined
     if (welcomedAt !== undefined && clock.nowMs() - welcomedAt > BACKOFF_MAX_MS) this.#attempts = 0
-    this.#retry = clock.after(this.#backoffMs(), () => this.dial())
+    const pauseMs = backoffMs(this.#attempts++, BACKOFF_FIRST_MS, BACKOFF_MAX_MS, this.#options.random)
+    this.#retry = clock.after(pauseMs, () => this.dial())
     this.#report(reason)
     if (welcomedAt === undefined) this.#dialed = this.#dialed === this.#address ? configured : this.#address
     else onDisconnected(peer)
     if (fenceReason !== undefined) onFencedOff(peer, reason, fenceReason)
-  }
-
-  /** Doubles with each attempt; half of it is random, so that peers do not dial at the same moments. */
-  #backoffMs(): number {
-    const ceiling = Math.min(BACKOFF_MAX_MS, BACKOFF_FIRST_MS * 2 ** this.#attempts++)
-    return (ceiling * (1 + this.#options.random())) / 2
   }
 
   /** Once for each reason, not for each attempt. */

@@ -1,6 +1,7 @@
 import type { Logger } from 'pino'
 import type { NodeId } from '../../../raft/index.js'
 import { systemClock } from '../../platform/clock.js'
+import { messageOf } from '../../platform/error-message.js'
 import { DamagedDiskError, FailedDiskError } from '../../replica/ports/disk-errors.js'
 import type { IntactParts } from '../../replica/ports/node-disk.js'
 import { ClosedSnapshotError, NoSuchChunkError, type SnapshotSource } from '../../replica/ports/snapshot.js'
@@ -131,7 +132,7 @@ class RecoverySession {
   #refuse(error: unknown): void {
     if (!EXPECTED_ERRORS.some((kind) => error instanceof kind))
       this.#options.logger.error({ err: error }, 'a recovery request failed')
-    this.#socket.close(error instanceof Error ? error.message : String(error))
+    this.#socket.close(messageOf(error))
   }
 }
 

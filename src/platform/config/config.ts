@@ -1,6 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import * as z from 'zod'
+import { messageOf } from '../error-message.js'
 import { InputError } from '../input/input-error.js'
 import { expandPath } from '../input/paths.js'
 import { decodeText } from '../input/text.js'
@@ -195,7 +196,7 @@ function readText(file: string): string {
   try {
     return decodeText(readFileSync(file))
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error)
+    const reason = messageOf(error)
     const text = `can't be read (${reason}); check the path and its permissions, or start from cluster-configs/three.yaml`
     throw new ConfigError(file, [{ line: undefined, key: '', text }])
   }

@@ -4,6 +4,7 @@
  * ordinary grant, with a greater token (P2) and its own lease (P6), and only one adopter can succeed (P5).
  */
 
+import { backoffMs } from '../../../platform/backoff.js'
 import { randomKey } from '../../../platform/random.js'
 import {
   type AcquireRequest,
@@ -13,7 +14,6 @@ import {
 import { LockLostError, quote, RefusedError } from '../../errors.js'
 import { assertKnown } from '../../known-options.js'
 import { toWholeMs } from '../../options.js'
-import { backoffMs } from '../../session/backoff.js'
 import type { ClientContext } from '../../session/context.js'
 import { isSessionOver } from '../../session/refusals.js'
 import { releaseOf } from '../../session/requests.js'

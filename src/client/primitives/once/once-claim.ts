@@ -1,6 +1,6 @@
+import { backoffMs } from '../../../platform/backoff.js'
 import type { AcquireRequest, StoredResult } from '../../../protocol/lockkeeper/v1/lockkeeper.js'
 import { LockkeeperError, RefusedError } from '../../errors.js'
-import { backoffMs } from '../../session/backoff.js'
 import type { ClientContext } from '../../session/context.js'
 import { pause } from '../../time/pause.js'
 import { HeldClaim, releaseQuietly } from '../held.js'

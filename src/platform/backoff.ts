@@ -1,5 +1,5 @@
 /**
- * How long to pause before attempt `n` (from 0), in milliseconds: doubled each time up to `maxMs`, with jitter, so that clients that failed
+ * How long to pause before attempt `n` (from 0), in milliseconds: doubled each time up to `maxMs`, with jitter, so that processes that failed
  * together do not retry together.
  */
 export function backoffMs(n: number, firstMs: number, maxMs: number, random: () => number): number {
