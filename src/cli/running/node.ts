@@ -1,23 +1,17 @@
-import { setTimeout as sleep } from 'node:timers/promises'
-import { untilAborted } from '../../client/time/pause.js'
-import { isIdentityLost, mustJoin, rejoin, repair, watchFencedOff } from '../../cluster/recovery/index.js'
+import { mustJoin } from '../../cluster/recovery/index.js'
 import type { NodeConfig } from '../../platform/config/config.js'
 import { messageOf } from '../../platform/error-message.js'
 import { nodeStderr, nodeStdout } from '../../platform/log/log-output.js'
 import { createLogger, type Logger, type LogLevel } from '../../platform/log/logger.js'
-import { incarnationOf } from '../../platform/member-id.js'
 import { GatewayProcess } from '../../server/gateway-process.js'
-import { collectRarely } from '../../server/process/heap-growth.js'
-import { type RunningNode, startNode } from '../../server/start-node.js'
+import { runAndRepair, StoppedItselfError } from '../../server/repair-loop.js'
+import type { RunningNode } from '../../server/start-node.js'
 import { exitCodeOf } from '../errors.js'
 import { CliError, EXIT, exitCodeOfSignal } from '../exit-codes.js'
 import { warnOfLoopbackNames } from './loopback-names.js'
 import { onEndSignal } from './signals.js'
 import { reportToSystemd } from './systemd.js'
 import { writesToTerminal } from './terminal.js'
-
-/** How long a node that stops because of an error may take to close its files. */
-const CLOSE_MS = 5_000
 
 /**
  * Runs the core of one node in this process, and its gateway in a child; resolves when a signal has stopped it and all is closed. A node that has lost acknowledged data
@@ -34,97 +28,23 @@ export async function runNode(config: NodeConfig, logLevel: LogLevel, foundAfter
   const gateway = new GatewayProcess(config, logger)
   const stop = AbortSignal.any([requested, gateway.lost])
   try {
-    const onReady = reportToSystemd(logger)
+    const reportReady = reportToSystemd(logger)
+    const onReady = (node: RunningNode): void => {
+      // In a line of its own, because scripts take the rest of the ready line for the data directory.
+      const redisLine = config.redis === undefined ? '' : `lockkeeper: Redis clients at ${config.redis}\n`
+      nodeStdout.write(`${readyLine(config, node.clientAddress)}\n${redisLine}`)
+      reportReady()
+    }
     const joins = config.joins || (await mustJoin(config, foundAfterMs, logger, stop))
-    if (!stop.aborted) await runRepeatedly(stop, { ...config, joins }, logger, gateway, onReady)
+    if (!stop.aborted) await runAndRepair(stop, { config: { ...config, joins }, logger, gateway, onReady })
     if (gateway.lost.aborted)
       throw new CliError(EXIT.fatal, `node ${config.id} stopped itself: ${messageOf(gateway.lost.reason)}`)
+  } catch (error) {
+    throw error instanceof StoppedItselfError ? stoppedItself(config, error.cause) : error
   } finally {
     await gateway.close()
     await Promise.all([nodeStdout.finish(), nodeStderr.finish()])
   }
-}
-
-async function runRepeatedly(
-  stop: AbortSignal,
-  config: NodeConfig,
-  logger: Logger,
-  gateway: GatewayProcess,
-  onReady: () => void,
-): Promise<void> {
-  for (;;) {
-    try {
-      return await runUntil(stop, config, logger, gateway, onReady)
-    } catch (error) {
-      // The node may have failed before it could stop.
-      gateway.calls = undefined
-      await gateway.drain()
-      const cause = error instanceof CliError ? error.cause : error
-      if (!isIdentityLost(cause)) throw error
-      logger.error(
-        { reason: messageOf(cause) },
-        'this node has lost data and cannot continue as the same member',
-      )
-      await repairUntil(stop, cause, config, logger)
-      if (stop.aborted) return
-    }
-  }
-}
-
-/** Resolves when the node can be started again, or `stop` is aborted. Rejects as `repair` does. */
-async function repairUntil(
-  stop: AbortSignal,
-  loss: unknown,
-  config: NodeConfig,
-  logger: Logger,
-): Promise<void> {
-  const repaired = repair(config, loss, logger, stop).catch((error: unknown) => {
-    if (!stop.aborted) throw error
-  })
-  await Promise.race([repaired, untilAborted(stop)])
-  // Until it has ended, there are temporary files of it.
-  if (stop.aborted) await Promise.race([repaired, sleep(CLOSE_MS, undefined, { ref: false })])
-}
-
-async function runUntil(
-  stop: AbortSignal,
-  config: NodeConfig,
-  logger: Logger,
-  gateway: GatewayProcess,
-  onReady: () => void,
-): Promise<void> {
-  let onFatal!: (error: Error) => void
-  const fatal = new Promise<never>((_, reject) => {
-    onFatal = (error) => reject(stoppedItself(config, error))
-  })
-  const starting = startNode(config, { logger, onFatal, gateway })
-  const over = new AbortController()
-  try {
-    const node = await Promise.race([starting, fatal])
-    collectRarely(node.heap, over.signal)
-    // In a line of its own, because scripts take the rest of the ready line for the data directory.
-    const redisLine = config.redis === undefined ? '' : `lockkeeper: Redis clients at ${config.redis}\n`
-    nodeStdout.write(`${readyLine(config, node.clientAddress)}\n${redisLine}`)
-    onReady()
-    const stopped = untilAborted(stop)
-    const ends = [stopped, fatal, watchFencedOff(config, node, logger, over.signal).then(() => stopped)]
-    if (incarnationOf(node.member) > 0)
-      ends.push(rejoin(config, node, logger, over.signal).then(() => stopped))
-    await Promise.race(ends)
-  } catch (error) {
-    await Promise.race([close(starting, logger), sleep(CLOSE_MS)])
-    throw error
-  } finally {
-    over.abort()
-  }
-  const node = await starting
-  await Promise.race([node.stop(), fatal])
-}
-
-/** Also if the node failed before it was ready: nobody may touch its files before they are closed. */
-async function close(starting: Promise<RunningNode>, logger: Logger): Promise<void> {
-  const node = await starting.catch(() => undefined)
-  await node?.stop().catch((err: unknown) => logger.warn({ err }, 'closing after a fatal error failed'))
 }
 
 /** Scripts wait for the word "ready". */

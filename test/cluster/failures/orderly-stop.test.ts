@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { credentials } from '@grpc/grpc-js'
+import { LockkeeperClient } from '../../../scripts/measure/grpc-client.js'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect } from '../../../src/client/index.js'
 import { verifyDisk } from '../../../src/cluster/recovery/verify-disk.js'
-import { LockkeeperClient } from '../../../src/protocol/grpc-client.js'
 import { assertNothingLost, Load } from '../../support/harness/load.js'
 import { acquire, RawStream } from '../../unit/service/raw-stream.js'
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { promisify } from 'node:util'
 import { credentials } from '@grpc/grpc-js'
-import { LockkeeperClient } from '../../../src/protocol/grpc-client.js'
+import { LockkeeperClient } from '../../../scripts/measure/grpc-client.js'
 import { ChangingCluster } from '../../support/harness/changing-cluster.js'
 
 test('a leader that removes itself replies first, three times in a row', { timeout: 300_000 }, async () => {

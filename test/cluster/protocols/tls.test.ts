@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { promisify } from 'node:util'
 import { credentials } from '@grpc/grpc-js'
+import { LockkeeperClient } from '../../../scripts/measure/grpc-client.js'
 import { Authority } from '../../../src/cli/certificates/authority.js'
 import { addClientCertificate } from '../../../src/cli/certificates/certificates.js'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
@@ -11,7 +12,6 @@ import { ConnectError, connect } from '../../../src/client/index.js'
 import { encodeHello, type Hello } from '../../../src/cluster/transport/hello.js'
 import { PeerIdentity } from '../../../src/cluster/transport/index.js'
 import { CredentialFiles } from '../../../src/platform/tls/credential-files.js'
-import { LockkeeperClient } from '../../../src/protocol/grpc-client.js'
 import type {
   KeepAliveRequest,
   KeepAliveResponse,

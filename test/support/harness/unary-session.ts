@@ -6,7 +6,7 @@ import {
   type ServiceError,
   status,
 } from '@grpc/grpc-js'
-import { LockkeeperClient } from '../../../src/protocol/grpc-client.js'
+import { LockkeeperClient } from '../../../scripts/measure/grpc-client.js'
 import type { SessionCredentials } from '../../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import { PLAIN_CLAIM, PLAIN_RELEASE } from '../../unit/service/plain.js'
 

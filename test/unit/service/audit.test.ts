@@ -3,9 +3,9 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import { Metadata } from '@grpc/grpc-js'
+import type { LockkeeperClient } from '../../../scripts/measure/grpc-client.js'
 import { connect } from '../../../src/client/index.js'
 import { version } from '../../../src/platform/version.js'
-import type { LockkeeperClient } from '../../../src/protocol/grpc-client.js'
 import {
   AccessEffect,
   type AccessPolicy,

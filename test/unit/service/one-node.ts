@@ -2,6 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type ChannelCredentials, credentials, type Metadata, type ServiceError, status } from '@grpc/grpc-js'
+import { LockkeeperClient } from '../../../scripts/measure/grpc-client.js'
 import { freeAddresses } from '../../../src/cli/local-cluster/free-ports.js'
 import {
   DEFAULT_CLIENTS,
@@ -10,7 +11,6 @@ import {
   type NodeConfig,
 } from '../../../src/platform/config/config.js'
 import { createLogger } from '../../../src/platform/log/logger.js'
-import { LockkeeperClient } from '../../../src/protocol/grpc-client.js'
 import * as wire from '../../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import { GatewayProcess } from '../../../src/server/gateway-process.js'
 import { type RunningNode, startNode } from '../../../src/server/start-node.js'

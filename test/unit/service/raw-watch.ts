@@ -1,6 +1,6 @@
 import type { ClientReadableStream, StatusObject } from '@grpc/grpc-js'
 import { status } from '@grpc/grpc-js'
-import type { LockkeeperClient } from '../../../src/protocol/grpc-client.js'
+import type { LockkeeperClient } from '../../../scripts/measure/grpc-client.js'
 import {
   ChangeKind,
   type ClaimChange,

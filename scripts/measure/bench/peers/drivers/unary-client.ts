@@ -1,6 +1,5 @@
 import { promisify } from 'node:util'
 import { credentials } from '@grpc/grpc-js'
-import { LockkeeperClient } from '../../../../../src/protocol/grpc-client.js'
 import {
   AcquireRequest,
   type AcquireResponse,
@@ -8,6 +7,7 @@ import {
   ReleaseRequest,
   type SessionCredentials,
 } from '../../../../../src/protocol/lockkeeper/v1/lockkeeper.js'
+import { LockkeeperClient } from '../../../grpc-client.js'
 
 const READY_MS_MAX = 30_000
 /** The longest, because the session is not renewed. */

@@ -5,7 +5,7 @@ import {
   makeGenericClientConstructor,
   type requestCallback,
 } from '@grpc/grpc-js'
-import { LockkeeperService } from './lockkeeper/v1/lockkeeper.js'
+import { LockkeeperService } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
 
 type Definition = typeof LockkeeperService
 type UnaryName = {
@@ -20,7 +20,7 @@ export type LockkeeperClient = Client & {
   ) => unknown
 }
 
-/** The stock gRPC client of the contract. It has a file of its own, so that the messages load without gRPC. */
+/** The stock gRPC client of the contract. */
 export const LockkeeperClient = makeGenericClientConstructor(
   LockkeeperService,
   'lockkeeper.v1.Lockkeeper',

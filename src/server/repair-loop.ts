@@ -1,0 +1,96 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import { untilAborted } from '../client/time/pause.js'
+import { isIdentityLost, rejoin, repair, watchFencedOff } from '../cluster/recovery/index.js'
+import type { NodeConfig } from '../platform/config/config.js'
+import { messageOf } from '../platform/error-message.js'
+import type { Logger } from '../platform/log/logger.js'
+import { incarnationOf } from '../platform/member-id.js'
+import type { GatewayProcess } from './gateway-process.js'
+import { collectRarely } from './process/heap-growth.js'
+import { type RunningNode, startNode } from './start-node.js'
+
+/** How long a node that stops because of an error may take to close its files. */
+const CLOSE_MS = 5_000
+
+interface NodeRun {
+  readonly config: NodeConfig
+  readonly logger: Logger
+  readonly gateway: GatewayProcess
+  /** It is called after each start. */
+  onReady(node: RunningNode): void
+}
+
+/** The node has stopped itself because of `cause`. */
+export class StoppedItselfError extends Error {}
+
+/**
+ * Runs a node until `stop` is aborted. If it has lost acknowledged data, it is repaired from its peers and started again.
+ * Rejects with a `StoppedItselfError`, or with the reason why it cannot start or be repaired.
+ */
+export async function runAndRepair(stop: AbortSignal, run: NodeRun): Promise<void> {
+  const { config, logger, gateway } = run
+  for (;;) {
+    try {
+      return await runUntil(stop, run)
+    } catch (error) {
+      // The node may have failed before it could stop.
+      gateway.calls = undefined
+      await gateway.drain()
+      const cause = error instanceof StoppedItselfError ? error.cause : error
+      if (!isIdentityLost(cause)) throw error
+      logger.error(
+        { reason: messageOf(cause) },
+        'this node has lost data and cannot continue as the same member',
+      )
+      await repairUntil(stop, cause, config, logger)
+      if (stop.aborted) return
+    }
+  }
+}
+
+/** Resolves when the node can be started again, or `stop` is aborted. Rejects as `repair` does. */
+async function repairUntil(
+  stop: AbortSignal,
+  loss: unknown,
+  config: NodeConfig,
+  logger: Logger,
+): Promise<void> {
+  const repaired = repair(config, loss, logger, stop).catch((error: unknown) => {
+    if (!stop.aborted) throw error
+  })
+  await Promise.race([repaired, untilAborted(stop)])
+  // Until it has ended, there are temporary files of it.
+  if (stop.aborted) await Promise.race([repaired, sleep(CLOSE_MS, undefined, { ref: false })])
+}
+
+async function runUntil(stop: AbortSignal, { config, logger, gateway, onReady }: NodeRun): Promise<void> {
+  let onFatal!: (error: Error) => void
+  const fatal = new Promise<never>((_, reject) => {
+    onFatal = (error) => reject(new StoppedItselfError(messageOf(error), { cause: error }))
+  })
+  const starting = startNode(config, { logger, onFatal, gateway })
+  const over = new AbortController()
+  try {
+    const node = await Promise.race([starting, fatal])
+    collectRarely(node.heap, over.signal)
+    onReady(node)
+    const stopped = untilAborted(stop)
+    const ends = [stopped, fatal, watchFencedOff(config, node, logger, over.signal).then(() => stopped)]
+    if (incarnationOf(node.member) > 0)
+      ends.push(rejoin(config, node, logger, over.signal).then(() => stopped))
+    await Promise.race(ends)
+  } catch (error) {
+    await Promise.race([close(starting, logger), sleep(CLOSE_MS)])
+    throw error
+  } finally {
+    over.abort()
+  }
+  const node = await starting
+  await Promise.race([node.stop(), fatal])
+}
+
+/** Also if the node failed before it was ready: nobody may touch its files before they are closed. */
+async function close(starting: Promise<RunningNode>, logger: Logger): Promise<void> {
+  const node = await starting.catch(() => undefined)
+  await node?.stop().catch((err: unknown) => logger.warn({ err }, 'closing after a fatal error failed'))
+}
