@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { whyText } from '../../../src/cli/printing/why.js'
+import { mayExplain, whyText } from '../../../src/cli/printing/why.js'
 import { type NameInfo, toNameInfo } from '../../../src/client/reading/info.js'
 import { ClaimMode, type ClaimState } from '../../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import { PLAIN_CLAIM_STATE, PLAIN_NAME_STATE } from '../service/plain.js'
@@ -38,6 +38,15 @@ describe('lockkeeper why', () => {
         '    "b" is held by ben for 2.0s, token 2.',
       ].join('\n'),
     )
+  })
+
+  it('needs only the name, the names of its key, and names with waiters', () => {
+    const needed = [name('a', 1), name('a#running', 1), name('a#not-done-7', 1), name('b', 2, 1)]
+    const all = [...needed, name('ab', 1), name('c#running', 1)]
+    for (const asked of ['a', 'a#running']) {
+      const kept = all.filter((other) => mayExplain(asked, other))
+      assert.deepEqual(kept, needed)
+    }
   })
 
   it('ends when two sessions wait for each other', () => {
