@@ -1,6 +1,8 @@
 import type { Plugin } from 'esbuild'
 
 const NAMESPACE = 'lazy-builtin'
+/** In Node.js 20, this module lacks exports if it is first loaded by `toLegacyObject` of a certificate. */
+const EAGER = 'node:tls'
 
 /**
  * Loads the matching modules of Node.js at the first use of an export. An ES import loads a module at once, and also
@@ -11,7 +13,9 @@ export function lazyBuiltins(filter: RegExp): Plugin {
     name: NAMESPACE,
     setup({ onResolve, onLoad }) {
       onResolve({ filter }, ({ kind, path }) =>
-        kind === 'import-statement' ? { path, namespace: NAMESPACE, sideEffects: false } : undefined,
+        kind === 'import-statement' && path !== EAGER
+          ? { path, namespace: NAMESPACE, sideEffects: false }
+          : undefined,
       )
       // esbuild reads an import from a CommonJS module at each use, from an object with the prototype of its exports.
       onLoad({ filter, namespace: NAMESPACE }, ({ path }) => ({
