@@ -5,8 +5,8 @@ import { copyFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { it } from 'node:test'
 import { SOON_MS } from '../../cluster/jobs/sidecar-process.js'
+import { needsSystemd, SystemdMachine } from '../../packaging/release/systemd-machine.js'
 import { eventually } from '../../support/harness/eventually.js'
-import { needsSystemd, SystemdMachine } from '../release/systemd-machine.js'
 
 /** Two copies of the unit stand for two hosts, each with a mailer of its own. */
 const SET_UP = `

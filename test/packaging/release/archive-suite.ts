@@ -5,7 +5,7 @@ import { it } from 'node:test'
 import { runtimeWarning } from '../../../scripts/publishing/archive.js'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { shell } from '../../clients/tools.js'
-import { transparencySuite } from '../cluster/jobs/transparency-suite.js'
+import { transparencySuite } from '../../cluster/jobs/transparency-suite.js'
 
 /** `lockkeeper` is the launcher in an unpacked archive. */
 export function archiveSuite(lockkeeper: string): void {
