@@ -280,6 +280,17 @@ class MistakesTest {
   }
 
   @Test
+  void closesAProviderInsideTheTransactionThatKeepsItsJob() throws Exception {
+    var job = new LockConfiguration(Instant.now(), name, HOUR, Duration.ZERO);
+    var provider = new KeeperLockProvider(keeper);
+    Step run = () -> provider.lock(job).orElseThrow().unlock();
+    try (var warnings = new Warnings()) {
+      assertAccepted(1, transaction(run, provider::close, this::deposit));
+      assertEquals(0, warnings.count("still run"));
+    }
+  }
+
+  @Test
   void runsAJobTwiceInOneTransactionAndNoticesTheReleaseBetweenThem() throws Exception {
     var job = new LockConfiguration(Instant.now(), name, HOUR, Duration.ZERO);
     Step twice =

@@ -113,6 +113,11 @@ final class JobRun {
     if (timeUntil(minHold).isZero() && timeUntil(atLeast).isZero()) finish();
   }
 
+  /** A thread would wait in vain for the end of its own transaction. The lock stays. */
+  void excuseFromShutdown() {
+    if (Thread.currentThread().equals(keptBy)) reportFreed();
+  }
+
   /** A failure is only logged, because an error would take the place of the job's own result. */
   private void finish() {
     end();

@@ -79,6 +79,7 @@ public final class KeeperLockProvider implements ExtensibleLockProvider, AutoClo
    */
   @Override
   public void close() {
+    runs.values().forEach(JobRun::excuseFromShutdown);
     int left = running.close(shutdownTimeout);
     if (left > 0) {
       Reports.warn(
