@@ -4,21 +4,17 @@ import { detachOutput } from './messages.js'
 import type { JobEvent } from './state.js'
 import { supervise } from './supervise.js'
 import {
+  becomeSupervisor,
   readJsonLines,
-  SUPERVISOR_TITLE,
   type SupervisorOrder,
   type SupervisorReport,
   WITH_OUTPUT,
 } from './supervisor-protocol.js'
 
-process.title = SUPERVISOR_TITLE
-for (const signal of ['SIGHUP', 'SIGINT', 'SIGQUIT', 'SIGTERM', 'SIGUSR1', 'SIGUSR2'])
-  process.on(signal, () => {})
-process.stdout.on('error', () => {})
+const write = becomeSupervisor()
 if (process.argv.includes(WITH_OUTPUT)) detachOutput(3, 4)
 
 const status: SupervisorReport = { handled: 0 }
-let lastLine = ''
 let notifyJob: ((event: JobEvent) => void) | undefined
 const demotion = new LateDemotion((taken) => {
   report({ demotion: taken })
@@ -26,9 +22,7 @@ const demotion = new LateDemotion((taken) => {
 })
 
 function report(change: Partial<SupervisorReport> = {}): void {
-  const line = `${JSON.stringify(Object.assign(status, change))}\n`
-  if (line !== lastLine) process.stdout.write(line)
-  lastLine = line
+  write(Object.assign(status, change))
 }
 
 readJsonLines(process.stdin, (order: SupervisorOrder) => {
@@ -38,10 +32,8 @@ readJsonLines(process.stdin, (order: SupervisorOrder) => {
   else notifyJob?.(order)
   report()
 })
-process.stdin
-  .on('error', () => {})
-  .on('close', () => {
-    notifyJob?.({ type: 'abandoned' })
-    demotion.takeOver('has ended')
-  })
+process.stdin.on('close', () => {
+  notifyJob?.({ type: 'abandoned' })
+  demotion.takeOver('has ended')
+})
 report()

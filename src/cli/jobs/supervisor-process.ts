@@ -8,7 +8,7 @@ import {
   WITH_OUTPUT,
 } from './supervisor-protocol.js'
 
-const PROGRAM = fileURLToPath(import.meta.resolve('#job-supervisor'))
+const PROGRAM = fileURLToPath(import.meta.resolve('#supervisor'))
 const START_MS_MAX = 30_000
 
 interface SupervisorListener {

@@ -42,6 +42,21 @@ export interface SupervisorReport {
   demotion?: TakenDemotion
 }
 
+/** Lets this process outlive its wrapper. Returns the function that writes a report, unless that equals the last one. */
+export function becomeSupervisor(): (report: object) => void {
+  process.title = SUPERVISOR_TITLE
+  for (const signal of ['SIGHUP', 'SIGINT', 'SIGQUIT', 'SIGTERM', 'SIGUSR1', 'SIGUSR2'])
+    process.on(signal, () => {})
+  process.stdin.on('error', () => {})
+  process.stdout.on('error', () => {})
+  let lastLine = ''
+  return (report) => {
+    const line = `${JSON.stringify(report)}\n`
+    if (line !== lastLine) process.stdout.write(line)
+    lastLine = line
+  }
+}
+
 /** Unlike readline, this drops a last line that the death of the writer has cut off. */
 export function readJsonLines<T>(input: Readable, onValue: (value: T) => void): void {
   let rest = ''

@@ -184,7 +184,7 @@ describe('a job', { skip: needsLinux('/proc') || needs('script', 'pgrep'), concu
 
   it('does not start without a supervisor, so that strict work can run later', async () => {
     const folder = copyOfProduct()
-    rmSync(join(folder, relative('.', fileURLToPath(import.meta.resolve('#job-supervisor')))))
+    rmSync(join(folder, relative('.', fileURLToPath(import.meta.resolve('#supervisor')))))
     const args = ['once', 'unguarded', '--strict', '--', 'echo', 'ran']
     await using cli = new Program(process.execPath, [join(folder, 'dist/src/cli/main.js'), ...args])
     const { code, stdout, stderr } = await cli.ended()
@@ -195,7 +195,7 @@ describe('a job', { skip: needsLinux('/proc') || needs('script', 'pgrep'), concu
 
   it('does not start after a signal during the start of its supervisor, so that strict work can run later', async () => {
     const folder = copyOfProduct()
-    const supervisor = join(folder, relative('.', fileURLToPath(import.meta.resolve('#job-supervisor'))))
+    const supervisor = join(folder, relative('.', fileURLToPath(import.meta.resolve('#supervisor'))))
     writeFileSync(supervisor, 'process.stdin.resume()')
     const args = ['once', 'unstarted', '--strict', '--', 'echo', 'ran']
     await using cli = new Program(process.execPath, [join(folder, 'dist/src/cli/main.js'), ...args])
