@@ -23,6 +23,7 @@ const COMMON_JS: BuildOptions = {
   format: 'cjs',
   splitting: false,
   banner: {},
+  footer: {},
   outExtension: { '.js': '.cjs' },
 }
 
@@ -68,6 +69,8 @@ async function bundleTogether(
     logLevel: 'error',
     external: [...NOT_BUNDLED, ...Object.keys(own.imports)],
     banner: { js: "const require = process.getBuiltinModule('node:module').createRequire(import.meta.url);" },
+    // publint would take a small bundle for CommonJS.
+    footer: { js: 'export {};' },
     plugins: [originalLocations(target), singleCopies, ...plugins],
     ...options,
     metafile: true,
