@@ -1,7 +1,7 @@
 import type { Plugin } from 'esbuild'
 
 const NAMESPACE = 'lazy-builtin'
-/** In Node.js 20, this module lacks exports if it is first loaded by `toLegacyObject` of a certificate. */
+/** This module lacks exports if it is first loaded by `toLegacyObject` of a certificate. */
 const EAGER = 'node:tls'
 
 /**
