@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { after, before, describe, it } from 'node:test'
@@ -8,7 +8,7 @@ import { Program } from '../support/harness/program.js'
 import { needs } from '../support/needs.js'
 import { commandsSuite } from '../unit/cli/commands/commands-suite.js'
 import { TABLE } from '../unit/cli/commands/table.js'
-import { run } from './installing.js'
+import { commitCheckout, run } from './installing.js'
 import { LocalRegistry } from './local-registry.js'
 
 const PROGRAM = `
@@ -39,17 +39,6 @@ describe('from a fresh clone', () => {
     return run(command, { cwd, env })
   }
 
-  /** Commits the files of this checkout. The registry packs its packages again, so their checksums are left out. */
-  async function makeOrigin(): Promise<void> {
-    const files = await run(['git', 'ls-files', '-z', '--cached', '--others', '--exclude-standard'])
-    for (const file of files.split('\0').filter(existsSync)) cpSync(file, join(origin, file))
-    const lock = readFileSync('package-lock.json', 'utf8')
-    const withoutChecksums = JSON.parse(lock, (key, value) => (key === 'integrity' ? undefined : value))
-    writeFileSync(join(origin, 'package-lock.json'), JSON.stringify(withoutChecksums))
-    const commit = 'git -c user.name=test -c user.email=test@example.test commit -qm test'
-    await runIn(origin, 'sh', '-c', `git init -q && git add -A && ${commit}`)
-  }
-
   async function assertWorks(command: string, application?: string): Promise<void> {
     await using node = new Program(command, ['dev', '--port', '0', '--temporary'], { cwd: root })
     const { text } = await node.line(/is ready/)
@@ -69,16 +58,8 @@ describe('from a fresh clone', () => {
 
   before(async () => {
     registry = await LocalRegistry.start()
-    const inherited = Object.keys(process.env).filter((name) => /^npm_|^NODE_TEST_CONTEXT$/i.test(name))
-    env = {
-      ...Object.fromEntries(inherited.map((name) => [name, undefined])),
-      npm_config_registry: registry.url,
-      npm_config_noproxy: '127.0.0.1',
-      npm_config_cache: join(root, 'cache'),
-      npm_config_audit: 'false',
-      npm_config_update_notifier: 'false',
-    }
-    await makeOrigin()
+    env = registry.environment(join(root, 'cache'))
+    await commitCheckout(origin)
     await runIn(root, 'git', 'clone', '-q', origin, clone)
     tarball = join(clone, (await runIn(clone, 'npm', 'pack', '--silent')).trim())
   })

@@ -25,6 +25,19 @@ export class LocalRegistry implements Disposable {
     return `http://127.0.0.1:${(this.#server.address() as AddressInfo).port}/`
   }
 
+  /** With these variables, npm uses only this registry, and nothing that a calling npm has set. */
+  environment(cache: string): NodeJS.ProcessEnv {
+    const inherited = Object.keys(process.env).filter((name) => /^npm_|^NODE_TEST_CONTEXT$/i.test(name))
+    return {
+      ...Object.fromEntries(inherited.map((name) => [name, undefined])),
+      npm_config_registry: this.url,
+      npm_config_noproxy: '127.0.0.1',
+      npm_config_cache: cache,
+      npm_config_audit: 'false',
+      npm_config_update_notifier: 'false',
+    }
+  }
+
   [Symbol.dispose](): void {
     this.#server.close().closeAllConnections()
   }

@@ -1,7 +1,6 @@
 // runner: full-only
 
 import assert from 'node:assert/strict'
-import { execFileSync } from 'node:child_process'
 import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { after, before, describe, it } from 'node:test'
@@ -18,6 +17,7 @@ import { blocksOf } from '../../support/pages.js'
 import { commandsSuite } from '../../unit/cli/commands/commands-suite.js'
 import { TABLE } from '../../unit/cli/commands/table.js'
 import { archiveSuite } from './archive-suite.js'
+import { releaseFromFreshClone } from './fresh-clone.js'
 import { javaSuite } from './java-suite.js'
 import { siteSuite } from './site-suite.js'
 import { systemdSuite } from './systemd-suite.js'
@@ -34,24 +34,6 @@ it('scripts/release refuses a checkout with changes, and a directory that is in 
   assert.deepEqual(readdirSync(folder), ['.git', 'scripts'])
 })
 
-it('scripts/release works in a fresh clone, without the programs that the test runner adds', {
-  skip: skip || needs('micromamba'),
-  timeout: 1_800_000,
-}, () => {
-  const [clone, out] = [emptyFolder(), emptyFolder()]
-  const PATH = process.env
-    .PATH!.split(':')
-    .filter((folder) => !folder.includes('node_modules'))
-    .join(':')
-  execFileSync('git', ['clone', '--quiet', '.', clone])
-  execFileSync(join(clone, 'scripts/release'), ['--out', out], {
-    cwd: clone,
-    env: { ...process.env, PATH },
-    timeout: 1_800_000,
-  })
-  assert.ok(readdirSync(out).includes(`${archiveName(version)}.tar.gz`))
-})
-
 describe('the files of a release', { skip }, () => {
   const [release, unpacked, withoutNode] = [emptyFolder(), emptyFolder(), emptyFolder()]
   const archive = archiveName(version)
@@ -59,7 +41,7 @@ describe('the files of a release', { skip }, () => {
   const inRelease = (script: string) => shell(script, { unpacked, withoutNode }, release)
 
   before(async () => {
-    await shell('node dist/scripts/publishing/main.js "$release"', { release }, '.')
+    await releaseFromFreshClone(release)
     await inRelease(`
       for file in *.tar.gz; do tar -C "$unpacked" -xzf "$file"; done
       ln -s $(type -P sh sleep echo cat) "$withoutNode"`)
