@@ -3,10 +3,12 @@ import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Command, InvalidArgumentError, Option } from 'commander'
 import { callsTable, measureCalls } from './calls/meter.js'
+import { COMMAND_RUNS, measureCommandStart } from './command-start.js'
 import { countOption, parseCount } from './count-option.js'
 import { measureFullLoad } from './full-load.js'
 import { measureLargeState } from './large-state.js'
 import { THIS_CHECKOUT } from './other-build.js'
+import { measurePages } from './pages/measurements.js'
 import { compare, SERVICES } from './peers/compare.js'
 import type { BenchTimes } from './peers/measure.js'
 import { comparisonReport } from './peers/report.js'
@@ -21,6 +23,8 @@ interface BenchOptions {
   readonly rates: readonly number[]
   readonly stalls?: boolean
   readonly calls?: boolean
+  readonly command?: boolean
+  readonly pages?: boolean
   readonly rounds: number
   readonly chart?: string
   readonly workers: number
@@ -33,6 +37,7 @@ interface BenchOptions {
   readonly json?: string
 }
 
+const LOAD_OPTIONS = ['workers', 'connections', 'seconds', 'nodes', 'held', 'stalls', 'secure', 'peers']
 const WARM_UP_MS = 3_000
 /** For two builds: V8 takes this long to optimize new processes. */
 const LONG_WARM_UP_MS = 15_000
@@ -67,7 +72,19 @@ const program = new Command('npm run bench --')
     new Option(
       '--calls',
       "count the calls, turns and system calls of one worker's cycle in each process; with --against, those of that build. --json lists each function",
-    ).conflicts(['workers', 'connections', 'seconds', 'nodes', 'held', 'stalls', 'secure', 'peers']),
+    ).conflicts(LOAD_OPTIONS),
+  )
+  .addOption(
+    new Option(
+      '--command',
+      'time "lockkeeper lock a -- true"; with --against, also that of the other build',
+    ).conflicts([...LOAD_OPTIONS, 'calls']),
+  )
+  .addOption(
+    new Option(
+      '--pages',
+      'measure and write the tables of the README and the page on performance, and the chart',
+    ).conflicts([...LOAD_OPTIONS, 'calls', 'command', 'against']),
   )
   .option('--stalls', "also show the longest turn of each node's event loop, and count elections")
   .option('--secure', 'with TLS')
@@ -148,8 +165,23 @@ async function bench(options: BenchOptions): Promise<void> {
 }
 
 function measure(options: BenchOptions & BenchTimes): Promise<unknown> {
+  if (options.pages) return benchPages()
+  if (options.command) return benchCommand(options.against)
   if (options.calls) return benchCalls(options.against ?? THIS_CHECKOUT)
   return options.peers ? benchPeers(options, options.peers) : benchAlone(options)
+}
+
+async function benchPages(): Promise<unknown> {
+  const { writePages } = await import('./pages/write.js')
+  const figures = await measurePages()
+  writePages(figures)
+  return figures
+}
+
+async function benchCommand(against: string | undefined): Promise<unknown> {
+  const times = await measureCommandStart(COMMAND_RUNS, against)
+  console.table(times)
+  return times
 }
 
 async function benchCalls(checkout: string): Promise<unknown> {

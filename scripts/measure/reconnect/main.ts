@@ -1,3 +1,4 @@
+import { writeFile } from 'node:fs/promises'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Command } from 'commander'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
@@ -12,6 +13,7 @@ interface ReconnectOptions {
   readonly ttl: number
   readonly budget: number
   readonly secure?: boolean
+  readonly json?: string
 }
 
 await new Command('npm run reconnect --')
@@ -26,6 +28,7 @@ await new Command('npm run reconnect --')
     countOption('--budget <n>', 'clients.renewalsPerSecondMax', DEFAULT_CLIENTS.renewalsPerSecondMax),
   )
   .option('--secure', 'with TLS')
+  .option('--json <file>', 'also write the figures to this file, as JSON')
   .action(measure)
   .parseAsync()
 
@@ -34,6 +37,7 @@ async function measure({
   processes,
   ttl,
   budget,
+  json,
   secure: isSecure = false,
 }: ReconnectOptions): Promise<void> {
   await using cluster = await LocalCluster.start({ isSecure, renewalsPerSecondMax: budget })
@@ -42,7 +46,9 @@ async function measure({
     return new RemoteProcess<ClientsMethods>(`clients ${k}`, new URL('./clients.js', import.meta.url), args)
   })
   try {
-    console.table([{ clients, isSecure, ...(await failOver(cluster, parts, clients, ttl * 1_000)) }])
+    const figures = { clients, isSecure, ...(await failOver(cluster, parts, clients, ttl * 1_000)) }
+    console.table([figures])
+    if (json !== undefined) await writeFile(json, `${JSON.stringify(figures, undefined, 2)}\n`)
   } finally {
     await Promise.all(parts.map((part) => part[Symbol.asyncDispose]()))
   }

@@ -5,6 +5,7 @@ import { execFileSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
+import { measureCommandStart } from '../../../scripts/measure/bench/command-start.js'
 import { measureFullLoad } from '../../../scripts/measure/bench/full-load.js'
 import { measureLargeState } from '../../../scripts/measure/bench/large-state.js'
 import { withKeepers } from '../../../scripts/measure/bench/load.js'
@@ -223,6 +224,12 @@ test('a run with many locks reports their memory, a restart and a catch-up', asy
   )
   const { bytesPerLock, restartMs, catchUpMs } = summary[0]!
   assert.ok([bytesPerLock, restartMs, catchUpMs].every(Number.isFinite), JSON.stringify(summary))
+})
+
+test('the start of a command is compared with another build, unless that fails', async () => {
+  const commands = (await measureCommandStart(1, '.')).map(({ command }) => command)
+  assert.deepEqual(commands.slice(0, 3), ['lockkeeper lock a -- true', '.', 'node /dev/null'])
+  await assert.rejects(measureCommandStart(1, 'missing'), /Cannot find module/)
 })
 
 test('two builds are compared in pairs of slices', async () => {

@@ -1,3 +1,4 @@
+import { table } from '../../../build/generate/markdown.js'
 import { type ComparisonRow, isWithinCapacity } from './compare.js'
 import {
   FIRST_CYCLES,
@@ -13,7 +14,7 @@ import type { Workload } from './workloads.js'
 const THREE_DIGITS = new Intl.NumberFormat('en-US', { maximumSignificantDigits: 3 })
 const CPUS = ['leaderCpu', 'followerCpu', 'clientCpu'] as const
 
-type RoundFigure = Exclude<keyof Measurement, 'windows'>
+export type RoundFigure = Exclude<keyof Measurement, 'windows'>
 
 /** `first`: the row of Lockkeeper for the same workload. */
 type ReportCell = (row: ComparisonRow, first: ComparisonRow) => string
@@ -133,7 +134,7 @@ export function comparisonReport(rows: readonly ComparisonRow[]): string {
       const cells = Object.values(columns).map((cell) => (row.rounds.length > 0 ? cell(row, first) : '–'))
       return [row === first ? row.workload.title : '', row.service, ...cells]
     })
-    return lines.length > 0 ? [markdown(['workload', 'service', ...Object.keys(columns)], lines), legend] : []
+    return lines.length > 0 ? [table(['workload', 'service', ...Object.keys(columns)], lines), legend] : []
   })
   const failures = rows
     .filter(({ failure }) => failure !== undefined)
@@ -175,13 +176,6 @@ function capacities(rows: readonly ComparisonRow[], kind: Workload['steps']): st
         : (own[over - 1]?.workload.title ?? 'below the first step')
     return `Capacity of ${service}, with all sessions live and at most ${LOSS_PERCENT_MAX} % loss: ${capacity}.`
   })
-}
-
-function markdown(head: readonly string[], lines: readonly string[][]): string {
-  const widths = head.map((title, k) => Math.max(title.length, ...lines.map((line) => line[k]!.length)))
-  return [head, widths.map((width) => '-'.repeat(width)), ...lines]
-    .map((line) => `| ${line.map((cell, k) => cell.padEnd(widths[k]!)).join(' | ')} |`)
-    .join('\n')
 }
 
 function medianOf(figure: RoundFigure): ReportCell {

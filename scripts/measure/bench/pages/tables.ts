@@ -1,0 +1,167 @@
+import { type Cells, count, table } from '../../../build/generate/markdown.js'
+import { type ComparisonRow, isWithinCapacity } from '../peers/compare.js'
+import { format, median, type RoundFigure } from '../peers/report.js'
+import { WORKLOADS } from '../peers/workloads.js'
+import type { PageFigures } from './measurements.js'
+
+type ComparisonRows = readonly ComparisonRow[]
+
+const TWO = ['Lockkeeper', 'etcd']
+const THREE = [...TWO, 'ZooKeeper']
+const AT_FULL_SPEED = {
+  '1': 'one worker',
+  hot: '16 clients that want one lock',
+  '256': '256 workers with their own locks, on one client',
+  '256x256': '256 clients with their own locks',
+}
+
+/** The Markdown for each mark in the pages. */
+export const PAGE_TABLES: Readonly<Record<string, (figures: PageFigures) => string>> = {
+  headlines: ({ comparisons: { speed, failover, slowDisks, idle } }) => {
+    const rate = (name: keyof typeof AT_FULL_SPEED): Cells => [
+      `cycles/s of ${AT_FULL_SPEED[name]}`,
+      ...medians(only(speed, name), 'cyclesPerSecond'),
+    ]
+    const rows = [
+      rate('1'),
+      rate('hot'),
+      rate('256x256'),
+      ['ms without a grant after the leader is killed, at 500 cycles/s', ...medians(failover, 'outageMs')],
+      ['holders of ten that keep their locks while syncs take 2 s', ...medians(slowDisks, 'liveSessions')],
+      ['GB that a node writes daily for 50 idle holders', ...only(idle, 'idle-independent').map(gigabytes)],
+    ]
+    return table(
+      ['', ...TWO],
+      rows.map((row) => row.slice(0, 1 + TWO.length)),
+    )
+  },
+
+  versions: ({ cores, comparisons: { speed } }) => {
+    const releases = new Intl.ListFormat('en').format(only(speed, '1').map(({ release }) => release!))
+    return `The figures are for ${releases}. The nodes and the clients share one machine with ${cores} cores.`
+  },
+
+  speed: ({ comparisons: { speed } }) =>
+    table(
+      ['', ...THREE, 'Lockkeeper ÷ etcd, by round'],
+      [
+        ...Object.entries(AT_FULL_SPEED).map(([name, title]) => [
+          `cycles/s of ${title}`,
+          ...medians(only(speed, name), 'cyclesPerSecond'),
+          ratios(only(speed, name)),
+        ]),
+        ["the leader's MiB with those 256 clients", ...memory(only(speed, '256x256')), ''],
+      ],
+    ),
+
+  sweep: ({ comparisons: { speed } }) => {
+    const services = [...new Set(speed.map(({ service }) => service))]
+    const rates = [...new Set(speed.flatMap(({ workload }) => workload.rate ?? []))]
+    const cell = (rate: number, service: string): Cells => {
+      const row = speed.find((each) => each.service === service && each.workload.rate === rate)
+      if (row === undefined) return ['']
+      return isWithinCapacity(row) ? medians([row], 'p50Ms', 'p99Ms') : ['saturated']
+    }
+    const rows = rates.map((rate) => [count(rate), ...services.flatMap((service) => cell(rate, service))])
+    return table(['cycles/s', ...THREE], rows)
+  },
+
+  clients: ({ comparisons: { etcdClient, redisClient, queued } }) =>
+    table(
+      ['with Lockkeeper', 'compared with', 'ratio of cycles/s, by round'],
+      [
+        ["256 workers on etcd's Go client", 'the same with etcd', ratios(etcdClient)],
+        ['256 workers on one ioredis client', 'one Redis with `appendfsync always`', ratios(redisClient)],
+        ['one worker with `waitForRelease: false`', 'one that waits for its releases', ratios(queued)],
+      ],
+    ),
+
+  commands: ({ commands }) =>
+    table(
+      ['command', 'runtime', 'ms'],
+      commands.map(({ command, runtime, ms }) => [`\`${command}\``, runtime, count(ms)]),
+    ),
+
+  idle: ({ comparisons: { idle, oneSession } }) => {
+    const names: Record<string, string> = {
+      lockkeeper: 'Lockkeeper',
+      'lockkeeper-quiet': 'Lockkeeper, allowing 5 s',
+    }
+    return table(
+      ['sessions', 'service', 'GB a day for each node', '% of a core, leader / follower', "the leader's MiB"],
+      [...oneSession, ...idle].map((row) => [
+        count(row.workload.idleSessions!),
+        names[row.service] ?? row.service,
+        gigabytes(row),
+        ...medians([row], 'leaderCpu', 'followerCpu'),
+        ...memory([row]),
+      ]),
+    )
+  },
+
+  capacity: ({ reconnect: { opened, reconnected, reconnectedMs, locksLost } }) =>
+    table(
+      ['sessions', 'sessions that move', 'seconds until all have moved', 'locks lost'],
+      [[count(opened), count(reconnected), format(reconnectedMs / 1_000), count(locksLost)]],
+    ),
+
+  failover: ({ comparisons: { failover } }) =>
+    table(
+      ['ms', ...TWO, "Lockkeeper with etcd's client"],
+      [
+        ['without a grant', ...medians(failover, 'outageMs')],
+        ['p50 / p99 of a cycle', ...medians(failover, 'p50Ms', 'p99Ms')],
+      ],
+    ),
+
+  failures: ({ failovers }) =>
+    table(
+      ['the leader is', 'ms of', 'median', 'worst', 'failed requests'],
+      failovers.map(({ leader, measured, p50, max, failed }) => [
+        leader,
+        measured,
+        ...[p50, max, failed].map(count),
+      ]),
+    ),
+
+  'slow-disks': ({ comparisons: { slowDisks } }) =>
+    table(
+      ['', ...TWO],
+      [
+        ['holders that keep their locks', ...medians(slowDisks, 'liveSessions')],
+        ['cycles of the worker', ...medians(slowDisks, 'slowCycles')],
+      ],
+    ),
+
+  distance: ({ comparisons: { distance } }) =>
+    table(['ms', ...TWO], [['p50 / p99 of a cycle of one worker', ...medians(distance, 'p50Ms', 'p99Ms')]]),
+}
+
+function only(rows: ComparisonRows, name: string): ComparisonRows {
+  return rows.filter(({ workload }) => workload.title === WORKLOADS[name]!.title)
+}
+
+function medianIn({ rounds }: ComparisonRow, figure: RoundFigure): number {
+  return median(rounds.map((round) => round[figure]))
+}
+
+/** One cell for each row. */
+function medians(rows: ComparisonRows, ...figures: readonly RoundFigure[]): Cells {
+  return rows.map((row) => figures.map((figure) => format(medianIn(row, figure))).join(' / '))
+}
+
+function memory(rows: ComparisonRows): Cells {
+  return medians(rows, 'leaderMiB', 'leaderResidentMiB')
+}
+
+/** The writes are those of the whole device, so a smaller figure is noise. */
+function gigabytes(row: ComparisonRow): string {
+  const value = medianIn(row, 'gigabytesPerDay')
+  return value < 0.1 ? 'below 0.1' : value.toFixed(1)
+}
+
+/** The range of the first service's rate, divided by that of the second in the same round. */
+function ratios([first, second]: ComparisonRows): string {
+  const each = first!.rounds.map((round, k) => round.cyclesPerSecond / second!.rounds[k]!.cyclesPerSecond)
+  return `${Math.min(...each).toFixed(2)} to ${Math.max(...each).toFixed(2)}`
+}
