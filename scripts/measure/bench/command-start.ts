@@ -9,7 +9,7 @@ export const COMMAND_RUNS = 15
 const RUN_MS_MAX = 30_000
 const JOB = ['lock', 'a', '--', 'true']
 
-type CommandWords = readonly [program: string, ...args: string[]]
+type TimedCommand = readonly [program: string, ...args: string[]]
 
 export interface CommandTime {
   readonly command: string
@@ -30,11 +30,11 @@ export async function measureCommandStart(runs: number, against?: string): Promi
     LOCKKEEPER_ADDRESSES: cluster.addresses,
     ETCDCTL_ENDPOINTS: cluster.addresses,
   }
-  const run = async ([program, ...args]: CommandWords): Promise<string> =>
+  const run = async ([program, ...args]: TimedCommand): Promise<string> =>
     (await promisify(execFile)(program, args, { env, timeout: RUN_MS_MAX })).stdout.trim()
 
-  const entries: { command: string; runtime: string; words: CommandWords; times: number[] }[] = []
-  const enter = (command: string, runtime: string, ...words: CommandWords): void =>
+  const entries: { command: string; runtime: string; words: TimedCommand; times: number[] }[] = []
+  const enter = (command: string, runtime: string, ...words: TimedCommand): void =>
     void entries.push({ command, runtime, words, times: [] })
   for (const node of new Set([await run(['node', '-p', 'process.execPath']), process.execPath])) {
     const runtime = `Node.js ${await run([node, '-p', 'process.versions.node'])}`
