@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { describe, it } from 'node:test'
 import { emptyFolder, NO_TOOLS, shell } from '../clients/tools.js'
 import { GO_ENVIRONMENT, NO_GO } from '../compatibility/etcd/programs.js'
-import { effort, fullTest } from '../support/full-run.js'
+import { fullTest } from '../support/full-run.js'
 import { needsCommit, PREVIOUS } from '../support/harness/released-build.js'
 import { NO_STRACE } from '../support/harness/strace.js'
 import { needsLinux } from '../support/needs.js'
@@ -13,20 +13,26 @@ import { judgeLedger, OnceLedger } from './once-ledger.js'
 import { PRODUCT_BUGS, withBug } from './planted-bugs.js'
 import type { RecordedHold } from './workers.js'
 
+const ACCEPTED = /nothing is left held\.\nThe ledger .*\nPorcupine has judged \d+ holds: Ok\n$/
+
+const chaos = (options: string) => shell(`scripts/shipped-node dist/test/chaos/main.js ${options}`, {}, '.')
+
 describe('Porcupine', {
   skip: NO_TOOLS || NO_GO || needsLinux('/proc') || NO_STRACE || needsCommit(PREVIOUS.commit),
 }, () => {
   let holds: RecordedHold[]
 
   it('accepts what seven libraries see of a cluster with every kind of fault', async (t) => {
-    const output = await shell(
-      `scripts/shipped-node dist/test/chaos/main.js ${effort('--seed 1', '--nodes 5 --minutes 2')}`,
-      {},
-      '.',
-    )
+    const output = await chaos('--seed 1')
     t.diagnostic(output)
-    assert.match(output, /nothing is left held\.\nThe ledger .*\nPorcupine has judged \d+ holds: Ok\n$/)
+    assert.match(output, ACCEPTED)
     holds = JSON.parse(readFileSync(join(/go to (.*)/.exec(output)![1]!, 'history.json'), 'utf8'))
+  })
+
+  fullTest('accepts what they see of five nodes, with a new seed', async (t) => {
+    const output = await chaos('--nodes 5 --minutes 2')
+    t.diagnostic(output)
+    assert.match(output, ACCEPTED)
   })
 
   const PLANTED: Record<string, (first: RecordedHold, next: RecordedHold) => Partial<RecordedHold>> = {
@@ -49,9 +55,7 @@ describe('Porcupine', {
   for (const [bug, { finding }] of Object.entries(PRODUCT_BUGS)) {
     it(`has a place in the bundles for the bug ${bug}`, () =>
       assert.doesNotThrow(() => withBug('dist/programs', bug)))
-    fullTest(`rejects nodes with the bug ${bug}`, () =>
-      assert.rejects(shell(`scripts/shipped-node dist/test/chaos/main.js --plant ${bug}`, {}, '.'), finding),
-    )
+    fullTest(`rejects nodes with the bug ${bug}`, () => assert.rejects(chaos(`--plant ${bug}`), finding))
   }
 
   it('does not pass a history that it has no time to check', async () => {
