@@ -225,7 +225,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: node
-          image: lockkeeper:0.7.0
+          image: lockkeeper:0.8.0
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext:
@@ -346,7 +346,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: sync
-          image: lockkeeper:0.7.0
+          image: lockkeeper:0.8.0
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext:
@@ -406,7 +406,7 @@ spec:
       serviceAccountName: lockkeeper-join
       containers:
         - name: join
-          image: lockkeeper:0.7.0
+          image: lockkeeper:0.8.0
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext:

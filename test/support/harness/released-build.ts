@@ -8,7 +8,7 @@ import { build } from 'esbuild'
 import { ROOT } from '../../releases/recordings.js'
 
 /** The release from which clusters are upgraded in tests. */
-export const PREVIOUS = { version: '0.6.0', commit: 'b25736b3', level: 6 }
+export const PREVIOUS = { version: '0.7.0', commit: '685d4070', level: 6 }
 /** The last release with a lower feature level than today's. */
 export const PREVIOUS_LEVEL = { version: '0.4.0', commit: '1e4c744b', level: 5 }
 
