@@ -4,7 +4,7 @@ import { LOG_LEVELS, type LogLevel } from '../platform/debugging.js'
 import { srvNameOf } from '../platform/dns/names.js'
 import { addressProblem, plainAddresses } from '../platform/input/addresses.js'
 import { unquoted } from '../platform/input/text.js'
-import type { JobFlags } from './jobs/supervisors.js'
+import type { JobFlags } from './jobs/wrapper/supervisors.js'
 import { duration, nodeNumber, validLabel, wholeNumber } from './parsers.js'
 
 /** Options that several commands have. */

@@ -1,5 +1,5 @@
 import type { Command } from 'commander'
-import { runAndRelease } from '../jobs/held-command.js'
+import { runAndRelease } from '../jobs/wrapper/held-command.js'
 import {
   addJobOptions,
   addressesOf,

@@ -3,11 +3,11 @@ import { quote } from '../../client/errors.js'
 import type { Held, Permits } from '../../client/index.js'
 import { LIMITS } from '../../machine/commands/limits.js'
 import { CliError, EXIT } from '../exit-codes.js'
-import { Demotion } from '../jobs/demotion.js'
-import { runAndRelease } from '../jobs/held-command.js'
-import { hookTimeoutOption, shellLine } from '../jobs/hook-options.js'
-import { heldTogether, type JobLocks } from '../jobs/job-locks.js'
-import { demotionKey, EarlierDemotions } from '../jobs/late-demotion.js'
+import { hookTimeoutOption, shellLine } from '../hook-options.js'
+import { Demotion } from '../jobs/wrapper/demoter.js'
+import { demotionKey, EarlierDemotions } from '../jobs/wrapper/earlier-demotions.js'
+import { runAndRelease } from '../jobs/wrapper/held-command.js'
+import { heldTogether, type JobLocks } from '../jobs/wrapper/job-locks.js'
 import {
   addJobOptions,
   addressesOf,

@@ -6,10 +6,10 @@ import { toJson } from '../../client/primitives/once/stored-result.js'
 import { untilAborted } from '../../client/time/pause.js'
 import { LIMITS } from '../../machine/commands/limits.js'
 import { CliError, EXIT } from '../exit-codes.js'
-import { releaseAfterLoss, runWhileHeld } from '../jobs/held-command.js'
-import { JobLimit } from '../jobs/job-limit.js'
-import { OutputCopy } from '../jobs/output.js'
 import { isLoss } from '../jobs/state.js'
+import { releaseAfterLoss, runWhileHeld } from '../jobs/wrapper/held-command.js'
+import { JobLimit } from '../jobs/wrapper/job-limit.js'
+import { OutputCopy } from '../jobs/wrapper/output-copy.js'
 import {
   addJobOptions,
   addressesOf,

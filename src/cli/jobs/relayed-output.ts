@@ -8,7 +8,7 @@ import { closeSync } from 'node:fs'
 import type { Writable } from 'node:stream'
 import { setTimeout } from 'node:timers/promises'
 import { isatty } from 'node:tty'
-import { isSameStream, openPipe } from './output.js'
+import { isSameStream, openPipe } from '../printing/streams.js'
 
 /** It drops what it cannot write, and ends when the last writer has closed the pipe. */
 const RELAY = 'trap "" HUP INT QUIT TERM; until cat; do read -r dropped || break; done'

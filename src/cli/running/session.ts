@@ -2,9 +2,9 @@ import { hostname, userInfo } from 'node:os'
 import { isatty } from 'node:tty'
 import { connect, type Keeper } from '../../client/index.js'
 import { systemClock } from '../../platform/clock.js'
-import { lostMarginMs } from '../jobs/margin.js'
-import { flushMessages, printInBackground } from '../jobs/messages.js'
-import { type JobFlags, Supervisors } from '../jobs/supervisors.js'
+import { lostMarginMs } from '../jobs/wrapper/margin.js'
+import { type JobFlags, Supervisors } from '../jobs/wrapper/supervisors.js'
+import { flushMessages, printInBackground } from '../printing/background.js'
 import { SignalForwarder } from './signals.js'
 
 export interface SessionRequest extends JobFlags {

@@ -6,8 +6,8 @@ import { setImmediate } from 'node:timers/promises'
 import { pause } from '../../client/time/pause.js'
 import { systemClock } from '../../platform/clock.js'
 import { runShellLine } from '../jobs/hooks.js'
-import { openPipe } from '../jobs/output.js'
 import { formatDuration } from '../printing/durations.js'
+import { openPipe } from '../printing/streams.js'
 
 const STDERR_LENGTH_MAX = 500
 

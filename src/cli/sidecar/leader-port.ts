@@ -5,7 +5,7 @@ import { systemClock } from '../../platform/clock.js'
 import { RepeatedWarnings } from '../../platform/log/repeated-warnings.js'
 import type { AcceptedConnection, ConnectionLimits } from '../../platform/net/accepted-connection.js'
 import { Listener } from '../../platform/net/listener.js'
-import { printInBackground } from '../jobs/messages.js'
+import { printInBackground } from '../printing/background.js'
 
 const LIMITS: ConnectionLimits = {
   connectionsMax: 256,

@@ -1,7 +1,7 @@
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { LIMITS } from '../../machine/commands/limits.js'
 import { CliError, EXIT } from '../exit-codes.js'
-import { hookTimeoutOption, shellLine } from '../jobs/hook-options.js'
+import { hookTimeoutOption, shellLine } from '../hook-options.js'
 import type { HoldFlags } from '../options.js'
 import { address, duration, wholeNumber } from '../parsers.js'
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { graceMs, lostMarginMs } from '../../../src/cli/jobs/margin.js'
+import { graceMs, lostMarginMs } from '../../../src/cli/jobs/wrapper/margin.js'
 import { Lease } from '../../../src/client/renewal/lease.js'
 import fc from '../../support/fast-check.js'
 

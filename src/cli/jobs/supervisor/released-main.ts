@@ -2,9 +2,10 @@
  * `elect --forever` of 0.6.0 starts a supervisor for each term, also after an upgrade has replaced its files. So this program keeps
  * that path and that protocol: it takes the first state as its argument, reads events, and writes each new state.
  */
-import type { JobEvent } from './state.js'
-import { supervise } from './supervise.js'
-import { becomeSupervisor, readJsonLines } from './supervisor-protocol.js'
+
+import { supervise } from '../job-driver.js'
+import { becomeSupervisor, readJsonLines } from '../protocol.js'
+import type { JobEvent } from '../state.js'
 
 const report = becomeSupervisor()
 let handled = 0

@@ -1,7 +1,7 @@
 import { setTimeout } from 'node:timers/promises'
-import { errorText, printError, redirectPrinting } from '../printing/print.js'
 import { DetachedOutput } from './detached-output.js'
-import { isSameStream, writeInBackground } from './output.js'
+import { errorText, printError, redirectPrinting } from './print.js'
+import { isSameStream, writeInBackground } from './streams.js'
 
 const FLUSH_MS = 1_000
 let written = Promise.resolve()

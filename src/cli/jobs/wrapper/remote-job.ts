@@ -1,7 +1,7 @@
-import { initialJobState, type JobEvent, type JobPlan, type JobState } from './state.js'
-import { supervise } from './supervise.js'
+import { supervise } from '../job-driver.js'
+import type { SupervisorOrder, SupervisorReport } from '../protocol.js'
+import { initialJobState, type JobEvent, type JobPlan, type JobState } from '../state.js'
 import type { SupervisorProcess } from './supervisor-process.js'
-import type { SupervisorOrder, SupervisorReport } from './supervisor-protocol.js'
 
 /** The supervisor's process owns a job. The wrapper takes over only if that process is dead, so there are never two owners. */
 export class JobSupervisor {

@@ -1,9 +1,9 @@
-import { untilAborted } from '../../client/time/pause.js'
-import { CliError, EXIT } from '../exit-codes.js'
-import { newMark } from './job-processes.js'
+import { untilAborted } from '../../../client/time/pause.js'
+import { CliError, EXIT } from '../../exit-codes.js'
+import { newMark } from '../job-processes.js'
+import { processStat } from '../process-table.js'
 import { graceMs } from './margin.js'
-import { processStat } from './process-table.js'
-import { JobSupervisor } from './supervisor.js'
+import { JobSupervisor } from './remote-job.js'
 import { SupervisorProcess } from './supervisor-process.js'
 
 /** The options that say how a job is stopped. */

@@ -1,12 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
-import { newMark, SUPERVISOR } from './job-processes.js'
-import {
-  readJsonLines,
-  type SupervisorOrder,
-  type SupervisorReport,
-  WITH_OUTPUT,
-} from './supervisor-protocol.js'
+import { newMark, SUPERVISOR } from '../job-processes.js'
+import { readJsonLines, type SupervisorOrder, type SupervisorReport, WITH_OUTPUT } from '../protocol.js'
 
 const PROGRAM = fileURLToPath(import.meta.resolve('#supervisor'))
 const START_MS_MAX = 30_000

@@ -1,36 +1,16 @@
-import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { closeSync, constants, fstatSync, openSync, write } from 'node:fs'
+import { closeSync } from 'node:fs'
 import { Socket } from 'node:net'
 import type { Readable } from 'node:stream'
 import { setTimeout } from 'node:timers/promises'
-import { promisify } from 'node:util'
-import { CliError, EXIT } from '../exit-codes.js'
+import { CliError, EXIT } from '../../exit-codes.js'
+import { openPipe, type PipeEnds, writeInBackground } from '../../printing/streams.js'
 
 const STDOUT = 1
-const RETRY_MS = 2
 /** How long to wait for the output of processes that outlive the job. */
 const STRAY_OUTPUT_MS = 1_000
 /** This exceeds what a pipe and its stream can hold. */
 const REST_BYTES_MAX = 2 * 1024 * 1024
-
-/** Writes in another thread. With a slow reader, `process.stdout` and `process.stderr` can block this one, and the lock would be lost. */
-export async function writeInBackground(fd: number, bytes: Buffer): Promise<void> {
-  for (let done = 0; done < bytes.length; ) {
-    try {
-      done += (await promisify(write)(fd, bytes.subarray(done))).bytesWritten
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== 'EAGAIN') throw error
-      await setTimeout(RETRY_MS)
-    }
-  }
-}
-
-/** Returns true if both descriptors write to one place, as after 2>&1. */
-export function isSameStream(fd: number, otherFd: number): boolean {
-  const [one, other] = [fstatSync(fd), fstatSync(otherFd)]
-  return one.ino !== 0 && one.ino === other.ino && one.dev === other.dev
-}
 
 /** Passes the stdout of a job on to ours, and keeps its beginning. If ours fails, that of the job is closed too. */
 export class OutputCopy {
@@ -98,30 +78,5 @@ export class OutputCopy {
       this.#failure = error as Error
       await this.close(0)
     }
-  }
-}
-
-interface PipeEnds {
-  readonly reader: number
-  readonly writer: number
-}
-
-/** Resolves with undefined where `spawn` must make the pipe. */
-export async function openPipe(): Promise<PipeEnds | undefined> {
-  return process.platform === 'linux' ? await openPipeOfShell().catch(() => undefined) : undefined
-}
-
-/** What Node.js calls a pipe is a socket, which Linux can't open as /dev/stdout. So a shell makes a real one, and we open its ends. */
-async function openPipeOfShell(): Promise<PipeEnds> {
-  const script =
-    'exec 3<&0; : | { read -r pid rest </proc/self/stat && echo "$pid" && read -r end <&3; } 4<&0'
-  const shell = spawn('/bin/sh', ['-c', script], { stdio: ['pipe', 'pipe', 'ignore'], env: {} })
-  try {
-    const [pid] = await Promise.race([once(shell.stdout, 'data'), once(shell, 'close').then(() => [])])
-    const path = `/proc/${Number(pid)}/fd/4`
-    const reader = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK)
-    return { reader, writer: openSync(path, constants.O_WRONLY) }
-  } finally {
-    shell.stdin.destroy()
   }
 }

@@ -1,9 +1,9 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { CliError, EXIT, exitCodeOfChild } from '../exit-codes.js'
+import { CliError, EXIT, exitCodeOfChild } from '../../exit-codes.js'
+import type { JobExit, JobLeader } from '../state.js'
 import { inheritedDescriptors } from './descriptors.js'
-import type { OutputCopy } from './output.js'
-import type { JobExit, JobLeader } from './state.js'
+import type { OutputCopy } from './output-copy.js'
 import { asForegroundJob, followForegroundJob } from './terminal.js'
 
 interface JobLaunch {

@@ -1,5 +1,5 @@
-import { hostMs, systemClock, type Timer } from '../../platform/clock.js'
-import { formatDuration } from '../printing/durations.js'
+import { hostMs, systemClock, type Timer } from '../../../platform/clock.js'
+import { formatDuration } from '../../printing/durations.js'
 
 /** By default this signal does nothing, so a report that comes too late harms no process. */
 const PROGRESS_SIGNAL = 'SIGURG'

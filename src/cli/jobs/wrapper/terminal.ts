@@ -6,9 +6,9 @@ import { constants } from 'node:os'
 import { createInterface } from 'node:readline'
 import { setTimeout } from 'node:timers/promises'
 import { isatty } from 'node:tty'
-import { CliError, EXIT, exitCodeOfSignal } from '../exit-codes.js'
-import { processStat } from './process-table.js'
-import type { JobExit, JobLeader } from './state.js'
+import { CliError, EXIT, exitCodeOfSignal } from '../../exit-codes.js'
+import { processStat } from '../process-table.js'
+import type { JobExit, JobLeader } from '../state.js'
 
 const [STDIN, STDOUT, STDERR] = [0, 1, 2]
 /** A POSIX shell can redirect only these. */

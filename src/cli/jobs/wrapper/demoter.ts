@@ -4,14 +4,14 @@
  * late-demotion.ts. Before each hook the wrapper waits for a reply, so the two do not run hooks at the same time.
  */
 import { setImmediate, setTimeout } from 'node:timers/promises'
-import { hostMs, systemClock, type Timer } from '../../platform/clock.js'
-import { runHook, type ShellLine } from './hooks.js'
+import { hostMs, systemClock, type Timer } from '../../../platform/clock.js'
+import { printInBackground } from '../../printing/background.js'
+import { runHook, type ShellLine } from '../hooks.js'
+import { newMark } from '../job-processes.js'
+import type { OwedDemotion, SupervisorReport, TakenDemotion } from '../protocol.js'
 import type { JobLimit } from './job-limit.js'
 import type { JobLocks } from './job-locks.js'
-import { newMark } from './job-processes.js'
-import { printInBackground } from './messages.js'
 import type { SupervisorProcess } from './supervisor-process.js'
-import type { OwedDemotion, SupervisorReport, TakenDemotion } from './supervisor-protocol.js'
 import type { Supervisors } from './supervisors.js'
 
 /** After its deadline, the wrapper has this long to begin the demotion itself. */

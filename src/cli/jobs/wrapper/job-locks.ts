@@ -1,4 +1,4 @@
-import type { Held } from '../../client/index.js'
+import type { Held } from '../../../client/index.js'
 
 /** What a command runs under: one claim, or several that are kept and released together. */
 export interface JobLocks

@@ -66,3 +66,8 @@ export function readJsonLines<T>(input: Readable, onValue: (value: T) => void): 
     for (const line of lines) onValue(JSON.parse(line))
   })
 }
+
+/** Each of these steps may take the hook's timeout. Linux keeps 15 characters of a title. */
+export function titlesOf(key: string): [endingHook: string, demoting: string] {
+  return [`ending-${key}`, `demote-${key}`]
+}

@@ -1,8 +1,8 @@
 import { spawnSync } from 'node:child_process'
 import { InvalidArgumentError, Option } from 'commander'
-import { LIMITS } from '../../machine/commands/limits.js'
-import { duration } from '../parsers.js'
-import { SHELL } from './hooks.js'
+import { LIMITS } from '../machine/commands/limits.js'
+import { SHELL } from './jobs/hooks.js'
+import { duration } from './parsers.js'
 
 /** Matches the program at the start of a line, if the shell would not expand its name. */
 const PROGRAM = /^\s*(?:'([^']+)'|"([^"$`\\]+)"|([\w./+-]+))(?=$|[;|&]|\s(?!\s*\())/

@@ -1,6 +1,6 @@
-import { DEPRECATED_PERMITS_VARIABLE } from '../../client/deprecated/fields.js'
+import { DEPRECATED_PERMITS_VARIABLE } from '../../../client/deprecated/fields.js'
+import { environmentOfProcess } from '../process-table.js'
 import type { JobLocks } from './job-locks.js'
-import { environmentOfProcess } from './process-table.js'
 
 /** In variables with this prefix, scripts/publishing/launcher saves what it and its shell change. */
 const SAVED = 'LOCKKEEPER_SAVED_'

@@ -1,15 +1,16 @@
 /** The program that supervisor-process.ts starts. It reads orders, and writes a report after each change. */
-import { LateDemotion } from './late-demotion.js'
-import { detachOutput } from './messages.js'
-import type { JobEvent } from './state.js'
-import { supervise } from './supervise.js'
+
+import { detachOutput } from '../../printing/background.js'
+import { supervise } from '../job-driver.js'
 import {
   becomeSupervisor,
   readJsonLines,
   type SupervisorOrder,
   type SupervisorReport,
   WITH_OUTPUT,
-} from './supervisor-protocol.js'
+} from '../protocol.js'
+import type { JobEvent } from '../state.js'
+import { LateDemotion } from './takeover.js'
 
 const write = becomeSupervisor()
 if (process.argv.includes(WITH_OUTPUT)) detachOutput(3, 4)

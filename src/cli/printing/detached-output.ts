@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { fstatSync } from 'node:fs'
 import { setImmediate, setTimeout } from 'node:timers/promises'
 import { systemClock } from '../../platform/clock.js'
-import { writeInBackground } from './output.js'
+import { writeInBackground } from './streams.js'
 
 /** This many characters wait for a slow reader, and newer lines are dropped. They must fit into one variable. */
 const WAITING_LENGTH_MAX = 32 * 1024
