@@ -4,7 +4,7 @@ import type { Held, Permits } from '../../client/index.js'
 import { LIMITS } from '../../machine/commands/limits.js'
 import { CliError, EXIT } from '../exit-codes.js'
 import { hookTimeoutOption, shellLine } from '../hook-options.js'
-import { Demotion } from '../jobs/wrapper/demoter.js'
+import { Demoter } from '../jobs/wrapper/demoter.js'
 import { demotionKey, EarlierDemotions } from '../jobs/wrapper/earlier-demotions.js'
 import { runAndRelease } from '../jobs/wrapper/held-command.js'
 import { heldTogether, type JobLocks } from '../jobs/wrapper/job-locks.js'
@@ -163,8 +163,8 @@ async function lockAndRun(name: string, command: string[], options: LockFlags, s
     const { maxHold: maxHoldMs, lockDelay: lockDelayMs, onLost, hookTimeout } = options
     const key = demotionKey(held.names, '')
     if (onLost !== undefined) await new EarlierDemotions(key, hookTimeout).ended(session.signals.interrupted)
-    const demotion = new Demotion(session.supervisors, { ...options, key })
-    return await runAndRelease(held, command, session, { maxHoldMs, lockDelayMs, demotion })
+    const demoter = new Demoter(session.supervisors, options, key)
+    return await runAndRelease(held, command, session, { maxHoldMs, lockDelayMs, demoter })
   })
 }
 

@@ -11,7 +11,7 @@ const SLOW_POLL_MS: Partial<Record<JobState['phase'], number>> = { running: 250,
  * Drives the lifecycle with the real clock and real processes. Nothing else signals a job.
  * Returns the function that takes events. `onStep` is called after each of them, and after each tick.
  */
-export function supervise(initial: JobState, onStep: (state: JobState) => void): (event: JobEvent) => void {
+export function driveJob(initial: JobState, onStep: (state: JobState) => void): (event: JobEvent) => void {
   const processes = new JobProcesses(initial)
   let state = initial
   let timer: NodeJS.Timeout | undefined

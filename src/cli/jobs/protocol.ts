@@ -1,6 +1,6 @@
-/** A wrapper and its supervisor exchange these as lines of JSON. Their times are those of `hostMs`. */
+/** A wrapper and its supervisor exchange lines of JSON. After an upgrade, a running wrapper of an earlier release starts this supervisor. */
 import type { Readable } from 'node:stream'
-import type { LineProcesses, ShellLine } from './hooks.js'
+import type { DemotionState, DemotionTakeover } from './demotion.js'
 import type { JobEvent, JobState } from './state.js'
 
 /** With this name, the supervisor outlives `killall node` and `pkill lockkeeper`. */
@@ -8,38 +8,16 @@ export const SUPERVISOR_TITLE = 'job-supervisor'
 /** With this argument, the supervisor has the wrapper's stdout and stderr as its descriptors 3 and 4. */
 export const WITH_OUTPUT = '--with-output'
 
-/** The host is owed a run of `--on-lost`. */
-export interface OwedDemotion {
-  /** The supervisor takes over at most once for each number. */
-  readonly number: number
-  /** It identifies the name and the value. */
-  readonly key: string
-  readonly hook: ShellLine
-  /** Without another message, the wrapper counts as frozen at this time. */
-  readonly dueAtMs: number
-  /** The hook that the wrapper runs, or is about to start. */
-  readonly running:
-    | (LineProcesses & { readonly flag: ShellLine['flag']; readonly untilMs: number })
-    | undefined
-}
-
-/** The supervisor has taken over a demotion. */
-export interface TakenDemotion {
-  readonly number: number
-  /** It is set when the hook has ended. */
-  readonly isOk?: boolean
-}
-
 export type SupervisorOrder =
   | { readonly type: 'job'; readonly state: JobState }
-  | { readonly type: 'demotion'; readonly owed: OwedDemotion | undefined }
+  | { readonly type: 'demotion'; readonly owed: DemotionState | undefined }
   | JobEvent
 
 export interface SupervisorReport {
   /** The report reflects this many orders. */
   handled: number
   job?: JobState
-  demotion?: TakenDemotion
+  demotion?: DemotionTakeover
 }
 
 /** Lets this process outlive its wrapper. Returns the function that writes a report, unless that equals the last one. */
@@ -67,7 +45,10 @@ export function readJsonLines<T>(input: Readable, onValue: (value: T) => void): 
   })
 }
 
-/** Each of these steps may take the hook's timeout. Linux keeps 15 characters of a title. */
+/**
+ * During a takeover, a new wrapper finds the supervisor by these titles, of which Linux keeps 15 characters. That needs no writable
+ * directory, and cannot outlive the process. Each of the two steps may take the hook's timeout.
+ */
 export function titlesOf(key: string): [endingHook: string, demoting: string] {
   return [`ending-${key}`, `demote-${key}`]
 }

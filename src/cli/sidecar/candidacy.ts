@@ -66,7 +66,6 @@ interface FailedDemotion {
 }
 
 export class Candidacy {
-  readonly #rules: CandidacyRules
   readonly #effects: CandidacyEffect[] = []
   #phase: 'cleaning' | 'idle' | 'campaigning' | 'pausing' | 'ended' = 'cleaning'
   #term: TermState | undefined
@@ -79,8 +78,7 @@ export class Candidacy {
   /** It is set when the sidecar is to exit. */
   #exitCode: number | undefined
 
-  constructor(rules: CandidacyRules) {
-    this.#rules = rules
+  constructor(readonly rules: CandidacyRules) {
     this.#isHealthy = rules.checkFailures === undefined
   }
 
@@ -119,7 +117,7 @@ export class Candidacy {
   #note(event: CandidacyEvent, nowMs: number): void {
     switch (event.type) {
       case 'start':
-        if (this.#rules.cleansAtStart) this.#demote('start')
+        if (this.rules.cleansAtStart) this.#demote('start')
         else this.#phase = 'idle'
         break
       case 'checked':
@@ -159,7 +157,7 @@ export class Candidacy {
     if (isOk && this.#failedChecks > 0) this.#isRepeatDue = true
     this.#failedChecks = isOk ? 0 : this.#failedChecks + 1
     if (isOk) this.#isHealthy = true
-    if (this.#failedChecks < this.#rules.checkFailures!) return
+    if (this.#failedChecks < this.rules.checkFailures!) return
     this.#isHealthy = false
     this.#endTerm('unhealthy')
   }
@@ -176,7 +174,7 @@ export class Candidacy {
     } else {
       term.hooks = 'promoted'
       if (!isOk) this.#endTerm('failed')
-      if (term.end !== undefined || !this.#rules.hasCommand) return
+      if (term.end !== undefined || !this.rules.hasCommand) return
       term.job = 'running'
       this.#effects.push({ type: 'startJob' })
     }
@@ -197,13 +195,13 @@ export class Candidacy {
     const { failures = 0, isLast = false } = this.#failedDemotion ?? {}
     this.#failedDemotion = isOk ? undefined : { reason, failures: failures + 1, isRunning: false, isLast }
     const isToWait = !this.#isRepeatDue && this.#exitCode === undefined && this.#term?.hooks !== 'waiting'
-    if (!isOk && this.#rules.repeatsDemotion && isToWait)
+    if (!isOk && this.rules.repeatsDemotion && isToWait)
       this.#effects.push({ type: 'repeatAfter', ms: pauseMsAfter(failures) })
   }
 
   #repeatDemotion(): void {
     const failed = this.#failedDemotion
-    if (!this.#rules.repeatsDemotion || failed === undefined || failed.isRunning || failed.isLast) return
+    if (!this.rules.repeatsDemotion || failed === undefined || failed.isRunning || failed.isLast) return
     failed.isLast = this.#exitCode !== undefined
     failed.isRunning = failed.isLast || this.#isRepeatDue
     if (failed.isRunning) this.#demote(failed.reason)
@@ -225,7 +223,7 @@ export class Candidacy {
       return
     }
     // A reload goes to all hosts, also to those whose command does not run.
-    const { isForever, hasCommand } = this.#rules
+    const { isForever, hasCommand } = this.rules
     if (signal === 'SIGHUP' && isForever && hasCommand && this.#exitCode === undefined) return
     // A job that was dismissed has had its first request to stop, and would take this for the second.
     if (term?.job === 'running' || (term?.job === 'stopping' && this.#exitCode !== undefined)) {
@@ -236,7 +234,7 @@ export class Candidacy {
   }
 
   #stop(signal: EndSignal): void {
-    this.#exitCode ??= this.#rules.isForever ? 0 : exitCodeOfSignal(signal)
+    this.#exitCode ??= this.rules.isForever ? 0 : exitCodeOfSignal(signal)
     this.#endTerm('stopped')
   }
 
@@ -260,7 +258,7 @@ export class Candidacy {
   }
 
   #leave({ sinceMs, hooks, end, isLost, jobCode = 0 }: TermState, nowMs: number): void {
-    const { isForever, lockDelayMs } = this.#rules
+    const { isForever, lockDelayMs } = this.rules
     const cooldownMs = isLost || hooks === 'demotionFailed' ? lockDelayMs : 0
     this.#term = undefined
     this.#effects.push({ type: 'release', ms: cooldownMs })

@@ -5,7 +5,7 @@ import { systemClock, type Timer } from '../../platform/clock.js'
 import type { Listener } from '../../platform/net/listener.js'
 import { reportError } from '../errors.js'
 import { EXIT } from '../exit-codes.js'
-import { Demotion } from '../jobs/wrapper/demoter.js'
+import { Demoter } from '../jobs/wrapper/demoter.js'
 import { demotionKey, EarlierDemotions } from '../jobs/wrapper/earlier-demotions.js'
 import { environmentOfJob, environmentOfUser } from '../jobs/wrapper/environment.js'
 import { type LossKind, lossText, printReleaseRequests, runWhileHeld } from '../jobs/wrapper/held-command.js'
@@ -40,8 +40,6 @@ interface SidecarTerm {
   readonly dismissal: AbortController
   /** It is set while the command runs. */
   signalJob?: ((signal: EndSignal) => void) | undefined
-  /** The demotion that is owed is that of this term. */
-  isOwed?: true
   isLost?: true
 }
 
@@ -57,9 +55,8 @@ class Sidecar {
   readonly #supervisors: Supervisors
   readonly #candidacy: Candidacy
   readonly #campaigner: Campaigner
-  readonly #demotion: Demotion
+  readonly #demoter: Demoter
   readonly #earlierDemotions: EarlierDemotions
-  readonly #repeatsDemotion: boolean
   readonly #ended = new AbortController()
   #campaign = new AbortController()
   #term: SidecarTerm | undefined
@@ -72,15 +69,14 @@ class Sidecar {
     this.#supervisors = supervisors
     this.#campaigner = new Campaigner(request)
     const key = demotionKey([request.name], request.value)
-    this.#demotion = new Demotion(supervisors, { ...request, key })
+    this.#demoter = new Demoter(supervisors, request, key)
     this.#earlierDemotions = new EarlierDemotions(key, request.hookTimeout)
-    this.#repeatsDemotion = request.forever === true && !request.onLostOnce
     this.#candidacy = new Candidacy({
       isForever: request.forever === true,
       hasCommand: request.command.length > 0,
       checkFailures: request.check === undefined ? undefined : request.checkFailures,
       cleansAtStart: request.onLostAtStart === true,
-      repeatsDemotion: this.#repeatsDemotion,
+      repeatsDemotion: request.forever === true && !request.onLostOnce,
       lockDelayMs: request.lockDelay,
     })
   }
@@ -91,8 +87,8 @@ class Sidecar {
     const port = http === undefined ? undefined : await this.#serve(http)
     detachOutput()
     this.#listenForSignals()
-    this.#demotion.prepare()
-    this.#demotion.onTakenOver = () => this.#onTakenOver()
+    this.#demoter.prepare()
+    this.#demoter.onTakenOver = (held) => this.#onTakenOver(held)
     this.#handle({ type: 'start' })
     if (port !== undefined) void this.#campaigner.observe()
     const checking =
@@ -105,7 +101,7 @@ class Sidecar {
       printInBackground('exiting although --on-lost has not succeeded, so check this host')
     // A shell line must have been killed before the exit.
     await Promise.all([
-      this.#demotion.cancel(),
+      this.#demoter.cancel(),
       this.#campaigner.close(),
       typeof check === 'string' && checking,
     ])
@@ -246,9 +242,9 @@ class Sidecar {
     this.#handle({ type: kind })
   }
 
-  #onTakenOver(): void {
+  #onTakenOver(held: unknown): void {
     const term = this.#term
-    if (term?.isOwed) {
+    if (term !== undefined && term.leadership === held) {
       this.#lose(term, 'lost')
       // The supervisor has not ended a command that started after it took over.
       term.dismissal.abort()
@@ -257,19 +253,18 @@ class Sidecar {
 
   async #promote(term: SidecarTerm): Promise<void> {
     const { onElected, onLost, command } = this.#request
-    const { leadership: held, limit, hookKiller } = term
+    const [{ leadership: held, limit, hookKiller }, env] = [term, this.#environment()]
     await this.#earlierDemotions.ended()
-    this.#demotion.prepare()
+    this.#demoter.prepare()
     if (onLost !== undefined || command.length > 0) await this.#supervisors.prepare().settled
-    await this.#demotion.owe(this.#environment(), { held, limit })
-    term.isOwed = true
+    await this.#demoter.owe(env, { held, limit })
     const stillLeads = (): boolean => {
       // If this process was frozen, its timers may not have run yet.
       if (!held.isLeader) this.#lose(term, 'lost')
       return this.#candidacy.isPromoting
     }
     const isOk =
-      onElected === undefined || (await this.#demotion.promote(onElected, stillLeads, hookKiller.signal))
+      onElected === undefined || (await this.#demoter.promote(onElected, env, stillLeads, hookKiller.signal))
     this.#handle({ type: 'hookEnded', isOk: stillLeads() && isOk })
   }
 
@@ -279,13 +274,13 @@ class Sidecar {
     this.#repeat?.cancel()
     if (isFirst && reason === 'start') {
       await this.#earlierDemotions.ended()
-      await this.#demotion.owe(this.#environment())
+      await this.#demoter.owe(this.#environment())
     }
     if (this.#term !== undefined && !this.#term.isLost)
       printInBackground(`resigning as the leader of "${name}": ${RESIGNATIONS[reason]}`)
     const [beganMs, safeMs] = [systemClock.nowMs(), lostMarginMs(ttl) + lockDelay]
-    const isOk = await this.#demotion.run(reason)
-    if (!this.#repeatsDemotion) await this.#demotion.cancel()
+    const isOk = await this.#demoter.run(reason)
+    if (!this.#candidacy.rules.repeatsDemotion) await this.#demoter.cancel()
     if (isOk && !isFirst) printInBackground('--on-lost has succeeded')
     if (isFirst && reason === 'lost' && systemClock.nowMs() - beganMs > safeMs)
       printInBackground(

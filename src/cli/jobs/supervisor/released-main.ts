@@ -3,13 +3,13 @@
  * that path and that protocol: it takes the first state as its argument, reads events, and writes each new state.
  */
 
-import { supervise } from '../job-driver.js'
+import { driveJob } from '../job-driver.js'
 import { becomeSupervisor, readJsonLines } from '../protocol.js'
 import type { JobEvent } from '../state.js'
 
 const report = becomeSupervisor()
 let handled = 0
-const notify = supervise(JSON.parse(process.argv[2]!), (state) => {
+const notify = driveJob(JSON.parse(process.argv[2]!), (state) => {
   report({ state, handled })
   if (state.phase === 'ended') process.stdin.destroy()
 })

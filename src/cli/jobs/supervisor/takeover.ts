@@ -1,60 +1,52 @@
-/**
- * A supervisor runs `--on-lost` for a wrapper that is dead or frozen. Meanwhile its title says so, and a new wrapper finds it in the
- * process table. That needs no writable directory, and cannot outlive the process.
- */
 import { setTimeout } from 'node:timers/promises'
 import { hostMs, systemClock, type Timer } from '../../../platform/clock.js'
 import { printInBackground } from '../../printing/background.js'
+import {
+  advanceDemotion,
+  type DemotionEvent,
+  type DemotionState,
+  type DemotionTakeover,
+  initialDemotionState,
+  isGuarded,
+} from '../demotion.js'
 import { isLineRunning, killLine, runHook } from '../hooks.js'
-import { type OwedDemotion, SUPERVISOR_TITLE, type TakenDemotion, titlesOf } from '../protocol.js'
+import { SUPERVISOR_TITLE, titlesOf } from '../protocol.js'
 
 const POLL_MS = 100
 
-/** The supervisor's part of demotion.ts. */
-export class LateDemotion {
-  readonly #report: (taken: TakenDemotion) => void
-  #owed: OwedDemotion | undefined
-  #takenNumber = 0
-  #timer: Timer | undefined
+type TakeoverListener = (takeover: DemotionTakeover) => void
 
-  constructor(report: (taken: TakenDemotion) => void) {
-    this.#report = report
+/** Drives demotion.ts in the supervisor, and runs `--on-lost` for a wrapper that is dead or frozen. Returns the function that takes events. */
+export function guardDemotion(report: TakeoverListener): (event: DemotionEvent) => void {
+  let state = initialDemotionState()
+  let timer: Timer | undefined
+  return function handle(event) {
+    const [{ takeover }, nowMs] = [state, hostMs(systemClock)]
+    state = advanceDemotion(state, event, nowMs)
+    timer?.cancel()
+    // After a pause of this process, the orders that have arrived meanwhile come first.
+    if (isGuarded(state))
+      timer = systemClock.after(Math.max(0, state.dueAtMs - nowMs), () =>
+        setImmediate(handle, { type: 'tick' }),
+      )
+    if (state.takeover !== takeover)
+      void demote(state, event.type === 'tick' ? 'is frozen' : 'has ended', report)
   }
+}
 
-  update(owed: OwedDemotion | undefined): void {
-    this.#timer?.cancel()
-    this.#owed = owed
-    if (owed === undefined) return
-    this.#timer = systemClock.after(Math.max(0, owed.dueAtMs - hostMs(systemClock)), () =>
-      // After a pause of this process, the orders that have arrived meanwhile come first.
-      setImmediate(() => this.#owed === owed && this.takeOver('is frozen')),
-    )
-  }
-
-  takeOver(cause: 'has ended' | 'is frozen'): void {
-    const owed = this.#owed
-    this.update(undefined)
-    if (owed === undefined || owed.number <= this.#takenNumber) return
-    this.#takenNumber = owed.number
-    printInBackground(
-      `the lockkeeper of "${owed.hook.env.LOCKKEEPER_NAME}" ${cause}, so its supervisor runs --on-lost`,
-    )
-    void this.#demote(owed)
-  }
-
-  async #demote({ number, key, hook, running }: OwedDemotion): Promise<void> {
-    const [endingHook, demoting] = titlesOf(key)
-    process.title = endingHook
-    this.#report({ number })
-    // A demotion is never cut short. Only the wrapper could learn whether it succeeds, so another one follows.
-    while (running?.flag === '--on-lost' && hostMs(systemClock) < running.untilMs && isLineRunning(running))
-      await setTimeout(POLL_MS)
-    if (running !== undefined && isLineRunning(running)) await killLine(running.flag, running)
-    const onSpawn = (): void => {
-      process.title = demoting
-    }
-    const isOk = await runHook(hook, { onSpawn })
-    process.title = SUPERVISOR_TITLE
-    this.#report({ number, isOk })
-  }
+async function demote(state: DemotionState, cause: string, report: TakeoverListener): Promise<void> {
+  const { number, key, hook, running } = state
+  const [endingHook, demoting] = titlesOf(key)
+  process.title = endingHook
+  printInBackground(
+    `the lockkeeper of "${hook!.env.LOCKKEEPER_NAME}" ${cause}, so its supervisor runs --on-lost`,
+  )
+  report({ number })
+  // A demotion is never cut short. Only the wrapper could learn whether it succeeds, so another one follows.
+  while (running?.flag === '--on-lost' && hostMs(systemClock) < running.untilMs && isLineRunning(running))
+    await setTimeout(POLL_MS)
+  if (running !== undefined && isLineRunning(running)) await killLine(running.flag, running)
+  const isOk = await runHook(hook!, { onSpawn: () => (process.title = demoting) })
+  process.title = SUPERVISOR_TITLE
+  report({ number, isOk })
 }

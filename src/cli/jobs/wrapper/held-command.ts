@@ -12,7 +12,7 @@ import type { CliSession } from '../../running/session.js'
 import { onTerminalStop } from '../../running/signals.js'
 import { LINGER_MS } from '../lifecycle.js'
 import { isLoss, type JobState } from '../state.js'
-import type { Demotion } from './demoter.js'
+import type { Demoter } from './demoter.js'
 import { environmentOfJob } from './environment.js'
 import { JobLimit } from './job-limit.js'
 import type { JobLocks } from './job-locks.js'
@@ -29,8 +29,8 @@ export type LossKind = 'lost' | 'overdue'
 interface HoldTerms {
   readonly maxHoldMs?: number | undefined
   readonly lockDelayMs?: number
-  /** It runs once after a loss, while the job is being ended. The names are freed only when it has ended. */
-  readonly demotion?: Demotion
+  /** `--on-lost` runs once after a loss, while the job is being ended. The names are freed only when the hook has ended. */
+  readonly demoter?: Demoter
 }
 
 /**
@@ -41,13 +41,13 @@ export async function runAndRelease(
   held: JobLocks,
   command: readonly string[],
   session: CliSession,
-  { maxHoldMs, lockDelayMs = 0, demotion }: HoldTerms = {},
+  { maxHoldMs, lockDelayMs = 0, demoter }: HoldTerms = {},
 ): Promise<number> {
   using limit = new JobLimit(maxHoldMs)
-  await demotion?.owe(environmentOfJob(held), { held, limit })
+  await demoter?.owe(environmentOfJob(held), { held, limit })
   let cleaning: Promise<unknown> | undefined
   const cleanUp = (kind: LossKind): void => {
-    cleaning ??= demotion?.run(kind)
+    cleaning ??= demoter?.run(kind)
   }
   const running =
     command.length === 0
@@ -55,7 +55,7 @@ export async function runAndRelease(
       : runWhileHeld(held, command, session, { limit }, cleanUp)
   const { code, how } = await running.finally(async () => {
     await cleaning
-    await demotion?.cancel()
+    await demoter?.cancel()
   })
   if (isLoss(how)) await releaseAfterLoss(held, session, lockDelayMs)
   else await release(held, session)

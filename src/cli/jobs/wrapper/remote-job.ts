@@ -1,10 +1,10 @@
-import { supervise } from '../job-driver.js'
+import { driveJob } from '../job-driver.js'
 import type { SupervisorOrder, SupervisorReport } from '../protocol.js'
 import { initialJobState, type JobEvent, type JobPlan, type JobState } from '../state.js'
 import type { SupervisorProcess } from './supervisor-process.js'
 
 /** The supervisor's process owns a job. The wrapper takes over only if that process is dead, so there are never two owners. */
-export class JobSupervisor {
+export class RemoteJob {
   /** The job is found by these variables. */
   readonly marks: NodeJS.ProcessEnv
   readonly #process: SupervisorProcess
@@ -45,7 +45,7 @@ export class JobSupervisor {
   }
 
   onEnded(unhandled: readonly SupervisorOrder[]): void {
-    this.#handle = supervise(this.#state, (state) => this.#onState(state))
+    this.#handle = driveJob(this.#state, (state) => this.#onState(state))
     const ownFrom = unhandled.map(({ type }) => type).lastIndexOf('job') + 1
     for (const order of unhandled.slice(ownFrom))
       if (order.type !== 'job' && order.type !== 'demotion') this.notify(order)

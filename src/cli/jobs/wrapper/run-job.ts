@@ -8,7 +8,7 @@ import { environmentOfJob } from './environment.js'
 import type { JobLimit } from './job-limit.js'
 import type { JobLocks } from './job-locks.js'
 import type { OutputCopy } from './output-copy.js'
-import type { JobSupervisor } from './remote-job.js'
+import type { RemoteJob } from './remote-job.js'
 import { startJob } from './start.js'
 import type { Supervisors } from './supervisors.js'
 
@@ -110,7 +110,7 @@ function sendOtherSignalsTo(forward: (signal: NodeJS.Signals) => void): void {
 }
 
 /** Reports each new deadline of the lock, and its loss. Near the deadline it looks more often, so that a late renewal still counts. */
-function reportRenewals(held: JobLocks, supervisor: JobSupervisor): Timer {
+function reportRenewals(held: JobLocks, supervisor: RemoteJob): Timer {
   let reportedMs = 0
   let timer: Timer | undefined
   const poll = (): void => {

@@ -7,6 +7,8 @@ const PROGRAM = fileURLToPath(import.meta.resolve('#supervisor'))
 const START_MS_MAX = 30_000
 
 interface SupervisorListener {
+  /** While a demotion is owed, the supervisor outlives even an orderly exit. */
+  readonly isOwed?: boolean
   onReport(report: SupervisorReport): void
   /** It gets the orders that no report has reflected. */
   onEnded(unhandled: readonly SupervisorOrder[]): void
@@ -44,7 +46,8 @@ export class SupervisorProcess {
     return new Promise((resolve) => this.#pending.push({ order, resolve }))
   }
 
-  kill(): void {
+  dismiss(): void {
+    if ([...this.listeners].some(({ isOwed }) => isOwed)) return
     this.listeners.clear()
     this.#child?.kill('SIGKILL')
   }

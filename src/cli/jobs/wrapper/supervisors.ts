@@ -3,7 +3,7 @@ import { CliError, EXIT } from '../../exit-codes.js'
 import { newMark } from '../job-processes.js'
 import { processStat } from '../process-table.js'
 import { graceMs } from './margin.js'
-import { JobSupervisor } from './remote-job.js'
+import { RemoteJob } from './remote-job.js'
 import { SupervisorProcess } from './supervisor-process.js'
 
 /** The options that say how a job is stopped. */
@@ -26,8 +26,6 @@ export class NoSupervisorError extends CliError {
 
 /** Keeps one supervisor for all jobs and hooks of a wrapper. It is started before the wait for the lock, during which an upgrade may remove its files. */
 export class Supervisors implements Disposable {
-  /** While this is true, the supervisor outlives even an orderly exit. */
-  isDemotionOwed = false
   readonly #flags: JobFlags
   #process: SupervisorProcess | undefined
 
@@ -43,13 +41,13 @@ export class Supervisors implements Disposable {
   }
 
   /** Resolves with the owner of the next job. Rejects with a `NoSupervisorError`, or with the reason of `signal`. */
-  async take(signal: AbortSignal): Promise<JobSupervisor> {
+  async take(signal: AbortSignal): Promise<RemoteJob> {
     const process = this.prepare()
     await Promise.race([process.settled, untilAborted(signal)])
     signal.throwIfAborted()
     if (process.failure !== undefined) throw new NoSupervisorError(process.failure)
     const { ttl, leaveRunning = false, killAfter, signalAll = false } = this.#flags
-    return new JobSupervisor(process, {
+    return new RemoteJob(process, {
       mark: newMark(),
       startedAt: processStat('self')?.startedAt ?? 0,
       graceMs: graceMs(ttl),
@@ -60,6 +58,6 @@ export class Supervisors implements Disposable {
   }
 
   [Symbol.dispose](): void {
-    if (!this.isDemotionOwed) this.#process?.kill()
+    this.#process?.dismiss()
   }
 }
