@@ -45,7 +45,7 @@ export async function withSession<T>(
   use: (session: CliSession) => Promise<T>,
 ): Promise<T> {
   const { command, ttl: ttlMs, waitMs, target } = request
-  using supervisors = new Supervisors(request)
+  const supervisors = new Supervisors(request)
   const signals = new SignalForwarder(target)
   const { interrupted: signal } = signals
   let keeper: Keeper | undefined
@@ -66,7 +66,7 @@ export async function withSession<T>(
     signal.throwIfAborted()
     throw error
   } finally {
-    await close()
+    await close().finally(() => supervisors[Symbol.asyncDispose]())
     signals.close()
     await flushMessages()
   }

@@ -45,7 +45,7 @@ interface SidecarTerm {
 
 /** Resolves with the exit code. Rejects with a `ListenError` before any campaign. */
 export async function runSidecar(request: ElectRequest): Promise<number> {
-  using supervisors = new Supervisors(request)
+  await using supervisors = new Supervisors(request)
   return await new Sidecar(request, supervisors).run()
 }
 

@@ -1,10 +1,12 @@
 import { type ChildProcess, spawn } from 'node:child_process'
+import { once } from 'node:events'
 import { fileURLToPath } from 'node:url'
 import { newMark, SUPERVISOR } from '../job-processes.js'
 import { readJsonLines, type SupervisorOrder, type SupervisorReport, WITH_OUTPUT } from '../protocol.js'
 
 const PROGRAM = fileURLToPath(import.meta.resolve('#supervisor'))
 const START_MS_MAX = 30_000
+const EXIT_MS_MAX = 1_000
 
 interface SupervisorListener {
   /** While a demotion is owed, the supervisor outlives even an orderly exit. */
@@ -46,10 +48,12 @@ export class SupervisorProcess {
     return new Promise((resolve) => this.#pending.push({ order, resolve }))
   }
 
-  dismiss(): void {
+  /** Kills the process and collects it. As an orphan, it would stay a zombie where PID 1 collects none. */
+  async dismiss(): Promise<void> {
     if ([...this.listeners].some(({ isOwed }) => isOwed)) return
     this.listeners.clear()
-    this.#child?.kill('SIGKILL')
+    if (!this.#child?.kill('SIGKILL')) return
+    await once(this.#child, 'exit', { signal: AbortSignal.timeout(EXIT_MS_MAX) }).catch(() => {})
   }
 
   /** Rejects with the reason for which the process has ended, or has not started. */

@@ -25,7 +25,7 @@ export class NoSupervisorError extends CliError {
 }
 
 /** Keeps one supervisor for all jobs and hooks of a wrapper. It is started before the wait for the lock, during which an upgrade may remove its files. */
-export class Supervisors implements Disposable {
+export class Supervisors implements AsyncDisposable {
   readonly #flags: JobFlags
   #process: SupervisorProcess | undefined
 
@@ -57,7 +57,7 @@ export class Supervisors implements Disposable {
     })
   }
 
-  [Symbol.dispose](): void {
-    this.#process?.dismiss()
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#process?.dismiss()
   }
 }
