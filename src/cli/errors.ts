@@ -10,7 +10,7 @@ import { DataError } from '../platform/data-error.js'
 import { messageOf } from '../platform/error-message.js'
 import { ListenError } from '../platform/net/listen.js'
 import { CredentialsError } from '../platform/tls/credential-files.js'
-import { CliError, EXIT } from './exit-codes.js'
+import { CliError, EXIT, SkippedError } from './exit-codes.js'
 import { printError } from './printing/print.js'
 
 /**
@@ -20,6 +20,7 @@ import { printError } from './printing/print.js'
 export function reportError(error: unknown): number {
   // Its message has been printed.
   if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : EXIT.usage
+  if (error instanceof SkippedError) return error.exitCode
   const exitCode = exitCodeOf(error)
   printError(exitCode === undefined ? `unexpected error: ${inspect(error)}` : messageOf(error))
   return exitCode ?? EXIT.fatal

@@ -44,6 +44,13 @@ export class CliError extends Error {
   }
 }
 
+/** Another host has the lock, and the user has asked for no message about that. */
+export class SkippedError extends CliError {
+  constructor() {
+    super(EXIT.tempFail, 'the lock is taken')
+  }
+}
+
 /** 128 + n for signal n, as in a shell. */
 export function exitCodeOfSignal(signal: NodeJS.Signals): number {
   return 128 + constants.signals[signal]

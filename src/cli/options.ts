@@ -116,7 +116,7 @@ export function waitOption(): Option {
 }
 
 export function quietOption(): Option {
-  return new Option('--quiet', 'do not say why a wait takes longer than the TTL')
+  return new Option('--quiet', 'do not explain a long wait, nor that --wait 0 finds the name taken')
 }
 
 /** Every command that runs a job has these. */

@@ -2,7 +2,7 @@ import { type Command, Option } from 'commander'
 import { quote } from '../../client/errors.js'
 import type { Held, Permits } from '../../client/index.js'
 import { LIMITS } from '../../machine/commands/limits.js'
-import { CliError, EXIT } from '../exit-codes.js'
+import { CliError, EXIT, SkippedError } from '../exit-codes.js'
 import { hookTimeoutOption, shellLine } from '../hook-options.js'
 import { Demoter } from '../jobs/wrapper/demoter.js'
 import { demotionKey, EarlierDemotions } from '../jobs/wrapper/earlier-demotions.js'
@@ -21,7 +21,7 @@ import {
 } from '../options.js'
 import { duration, repeated, validName, wholeNumber } from '../parsers.js'
 import { exitCodesOfRunning } from '../printing/help.js'
-import { acquire } from '../running/acquire.js'
+import { acquire, areTaken, statesOf } from '../running/acquire.js'
 import { type CliSession, withSession } from '../running/session.js'
 
 /** Options that a semaphore does not have. */
@@ -83,6 +83,7 @@ interface LockFlags extends HoldFlags {
   readonly permits?: number
   readonly of?: number
   readonly wait?: number
+  readonly quiet?: boolean
   readonly priority: number
   readonly steal?: boolean
   readonly minHold: number
@@ -171,8 +172,9 @@ async function lockAndRun(name: string, command: string[], options: LockFlags, s
 async function acquireFree(
   { keeper, signals }: CliSession,
   names: readonly string[],
-  { count = 1, label, minHold: minHoldMs, lockDelay: lockDelayMs }: LockFlags & { readonly label: string },
+  options: LockFlags & { readonly label: string },
 ): Promise<JobLocks> {
+  const { count = 1, quiet, label, minHold: minHoldMs, lockDelay: lockDelayMs } = options
   const locks = await keeper.tryLockAny(names, {
     count,
     label,
@@ -180,8 +182,9 @@ async function acquireFree(
     lockDelayMs,
     signal: signals.interrupted,
   })
-  if (locks.length === 0) throw new CliError(EXIT.tempFail, `none of the ${names.length} locks is free`)
-  return heldTogether(locks)
+  if (locks.length > 0) return heldTogether(locks)
+  if (quiet && areTaken(await statesOf(keeper, names))) throw new SkippedError()
+  throw new CliError(EXIT.tempFail, `none of the ${names.length} locks is free`)
 }
 
 function acquireLock(

@@ -26,6 +26,8 @@ export interface CliSession {
   readonly signals: SignalForwarder
   /** Options for each wait: for the rest of the time, and until a signal. */
   readonly waiting: { readonly waitMs?: number; readonly signal: AbortSignal }
+  /** A name that is taken needs no message. */
+  readonly skipsQuietly: boolean
   /** Closes the session, unless it was abandoned. */
   close(): Promise<void>
   /** Leaves the session to expire, so that its lock delays apply. */
@@ -61,7 +63,8 @@ export async function withSession<T>(
     const tookMs = Math.round(systemClock.nowMs() - beganMs)
     const leftMs = waitMs === undefined || tookMs < CONNECT_MS_USUAL ? waitMs : Math.max(0, waitMs - tookMs)
     const waiting = leftMs === undefined ? { signal } : { signal, waitMs: leftMs }
-    return await use({ keeper, ttlMs, supervisors, signals, waiting, close, abandon })
+    const skipsQuietly = isQuietTry(request)
+    return await use({ keeper, ttlMs, supervisors, signals, waiting, skipsQuietly, close, abandon })
   } catch (error) {
     signal.throwIfAborted()
     throw error
@@ -70,6 +73,10 @@ export async function withSession<T>(
     signals.close()
     await flushMessages()
   }
+}
+
+export function isQuietTry({ quiet = false, waitMs }: SessionRequest): boolean {
+  return quiet && waitMs === 0
 }
 
 /** Rejects as `connect` does. */

@@ -10,7 +10,7 @@ import { messageOf } from '../../platform/error-message.js'
 import { RELEASE_MS, unconfirmedText } from '../jobs/wrapper/held-command.js'
 import { printInBackground } from '../printing/background.js'
 import { acquire } from '../running/acquire.js'
-import { openKeeper, type SessionRequest } from '../running/session.js'
+import { isQuietTry, openKeeper, type SessionRequest } from '../running/session.js'
 import type { ElectFlags } from './options.js'
 
 /** A failed connection has taken its time, and the sidecar should be back as soon as the cluster is. */
@@ -134,7 +134,7 @@ export class Campaigner {
       this.#hasStood = true
       if (leadership !== null) return leadership
     }
-    return await acquire({ keeper, waiting }, [name], () =>
+    return await acquire({ keeper, waiting, skipsQuietly: isQuietTry(this.#request) }, [name], () =>
       election.campaign(value, { ...options, ifAvailable: false }),
     )
   }

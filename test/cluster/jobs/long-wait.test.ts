@@ -35,3 +35,27 @@ it('a command that waits long says why, unless it is quiet, a standby or within 
     ],
   )
 })
+
+it('a quiet command that does not wait prints nothing if, and only if, the name is taken', async () => {
+  await using cluster = await LocalCluster.start({ nodes: 1 })
+  await using keeper = await connect(cluster.addresses)
+  await keeper.lock('held')
+  await (await keeper.lock('done', { minHoldMs: 3_600_000 })).release()
+  await keeper.lock('closed')
+  await keeper.suspend('closed')
+  const cases = [
+    ['lock held --wait 0 --quiet -- true', 75, /^$/],
+    ['lock done --and free --wait 0 --quiet -- true', 75, /^$/],
+    ['lock held --or done --quiet -- true', 75, /^$/],
+    ['lock held --wait 0 -- true', 75, /has been held by/],
+    ['lock held --wait 1ms --quiet -- true', 75, /has been held by/],
+    ['lock held --and closed --wait 0 --quiet -- true', 75, /"closed" is suspended/],
+    ['lock free --wait 0 --quiet -- source profile', 127, /not given to a shell.* sh -c/],
+  ] as const
+  for (const [line, expectedCode, expected] of cases) {
+    await using cli = new Cli(['--connect', cluster.addresses, ...line.split(' ')])
+    const { code, stderr } = await cli.ended()
+    assert.equal(code, expectedCode, `${line}: ${stderr}`)
+    assert.match(stderr, expected, line)
+  }
+})

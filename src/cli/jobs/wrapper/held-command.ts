@@ -21,6 +21,9 @@ import { type JobControls, type JobEnding, type JobWrapper, runJob } from './run
 /** A keeper that closes waits as long for the cluster. */
 export const RELEASE_MS = 2_000
 const CRASH_SIGNALS = ['SIGABRT', 'SIGBUS', 'SIGFPE', 'SIGILL', 'SIGSEGV']
+/** Matches an operator, an assignment, a keyword, or a builtin that usually begins a line. */
+const SHELL_SYNTAX =
+  /[\s;|&<>]|^\w+=|^([.:!{]|cd|pushd|source|export|unset|set|exec|eval|command|umask|ulimit|trap|read|wait|exit|time|if|for|while|until|case)$/
 const NOT_STOPPED =
   'Ctrl-Z is ignored, because the lock could not be renewed. Press Ctrl-C to end the command'
 
@@ -131,7 +134,7 @@ function report(
 }
 
 function explainNotFound(code: number, [program = '']: readonly string[]): void {
-  if (code === EXIT.notFound && /[\s;|&<>]/.test(program))
+  if (code === EXIT.notFound && SHELL_SYNTAX.test(program))
     printError(`the command is not given to a shell; ${SHELL_HINT}`)
 }
 
