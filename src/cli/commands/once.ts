@@ -47,7 +47,8 @@ more --ttl, and takes over with a greater LOCKKEEPER_TOKEN. The environment of
 the command is the same as with "lockkeeper lock".
 
 Use --strict for payments: once the command has started, it runs again only if
-it has exited with the code that you give as --not-done-code.
+it has exited with the code that you give as --not-done-code. After a request
+to stop, that code is ignored, because the signal may have caused it.
 
 ${exitCodesOfRunning({
   0: 'the command succeeded, now or earlier',
@@ -89,7 +90,7 @@ export function addOnce(program: Command): void {
     .addOption(
       new Option(
         '--not-done-code <code>',
-        'as --strict, but this exit code says that the command did nothing',
+        'as --strict, but this exit code says that the command did nothing; ignored after a request to stop',
       )
         .argParser(wholeNumber(1, TIMEOUT_CODE - 1))
         .implies({ strict: true }),
