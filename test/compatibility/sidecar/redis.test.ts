@@ -11,12 +11,12 @@ import { Program } from '../../support/harness/program.js'
 import { needs } from '../../support/needs.js'
 import { blocksOf } from '../../support/pages.js'
 
-it('the hooks of the manual leave one Redis primary after a kill, a freeze and a crash', {
-  skip: needs('redis-server'),
+it('the hooks of the manual leave one Redis primary after a kill, a freeze, a crash and a restart', {
+  skip: needs('redis-server', 'curl'),
 }, async (t) => {
   const cluster = await LocalCluster.start({ nodes: 1 })
   t.after(() => cluster.stop())
-  const ports = (await freeAddresses(2)).map((address) => address.split(':')[1]!)
+  const ports = (await freeAddresses(4)).map((address) => address.split(':')[1]!)
   const start = (line: string): Program => {
     const env = { LOCKKEEPER_ADDRESSES: cluster.addresses, NODE: process.execPath, MAIN }
     const program = new Program('sh', ['-c', `exec ${line}`], { env, cwd: cluster.directory })
@@ -24,13 +24,14 @@ it('the hooks of the manual leave one Redis primary after a kill, a freeze and a
     return program
   }
   // Against the advice of the page, each server starts as a primary, so only the hooks can demote it.
-  const serve = (host: number) =>
-    start(`redis-server --bind 127.0.0.1 --port ${ports[host]} --save '' --dbfilename ${host}.rdb`)
+  const serve = (host: number, more = '') =>
+    start(`redis-server --bind 127.0.0.1 --port ${ports[host]} --save '' --dbfilename ${host}.rdb ${more}`)
   const { code } = blocksOf('docs/use/sidecar.md', { heading: 'Run hooks' })[0]!
   const elect = (host: number) =>
     start(
       code
         .replace('lockkeeper', '"$NODE" "$MAIN"')
+        .replaceAll('8008', ports[2 + host]!)
         .replace('db-a', `db-${host}`)
         .replace('db-b 6379', `127.0.0.1 ${ports[1 - host]}`)
         .replaceAll('redis-cli', `redis-cli -p ${ports[host]}`),
@@ -38,9 +39,9 @@ it('the hooks of the manual leave one Redis primary after a kill, a freeze and a
   const roleAt = (port: string): string =>
     String(spawnSync('redis-cli', ['-p', port, 'role']).stdout).split('\n')[0] || 'down'
   const rolesBecome = (roles: string) =>
-    eventually(roles, SOON_MS, () => ports.map(roleAt).join(' ') === roles || undefined)
+    eventually(roles, SOON_MS, () => ports.slice(0, 2).map(roleAt).join(' ') === roles || undefined)
 
-  const [server] = [serve(0), serve(1)]
+  const [server, other] = [serve(0), serve(1)]
   const first = elect(0)
   await first.line(/elected/)
   const second = elect(1)
@@ -55,4 +56,8 @@ it('the hooks of the manual leave one Redis primary after a kill, a freeze and a
   await rolesBecome('down master')
   serve(0)
   await rolesBecome('slave master')
+  other.signal('SIGKILL')
+  await other.ended()
+  serve(1, `--replicaof 127.0.0.1 ${ports[0]}`)
+  await rolesBecome('master slave')
 })
