@@ -142,7 +142,9 @@ async function issueToClient(
 
 function hostNames(addresses: readonly string[], hosts: readonly string[]): Names {
   const own = addresses.filter((address) => !isWildcard(parseAddress(address)!)).map(hostOf)
-  const all = [...new Set([...own, ...hosts, 'localhost', '127.0.0.1', '::1'])]
+  // A certificate's names have no final dot, and Python matches none that has one.
+  const named = [...own, ...hosts].map((name) => name.replace(/(?<=.)\.$/, ''))
+  const all = [...new Set([...named, 'localhost', '127.0.0.1', '::1'])]
   return all.map((value) => ({ type: isIP(value) === 0 ? 'dns' : 'ip', value }))
 }
 

@@ -55,6 +55,11 @@ describe('certificates', () => {
     assert.equal((await stat(certs)).mode & 0o777, 0o700)
   })
 
+  it('have no final dot in a name', async () => {
+    await initCertificates(await config(1), certs, ['locks.example.'])
+    assert.match(of(join(certs, 'nodes/1/client')).subjectAltName!, /DNS:locks\.example,/)
+  })
+
   it('have the key identifiers that RFC 5280 demands, and files that can be joined', async () => {
     const admin = await initCertificates(await config(1), certs)
     for (const own of [admin, join(certs, 'nodes/1/peer'), join(certs, 'nodes/1/client')]) {
