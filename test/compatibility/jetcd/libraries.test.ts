@@ -35,7 +35,7 @@ function balancerConfig(cluster: LocalCluster, redis: string, etcd: string): str
   const config = readFileSync('cluster-configs/haproxy.cfg', 'utf8')
     .replace(/127\.0\.0\.1:([26])379/g, (_, digit) => (digit === '6' ? redis : etcd))
     .replace(
-      /10\.0\.0\.(\d):7401/g,
+      /10\.0\.0\.(\d):7401 port 7301/g,
       (_, id) => `${cluster.redisAddresses[id - 1]} port ${portOf(cluster.adminAddresses[id - 1])}`,
     )
     .replace(/10\.0\.0\.(\d):7101/g, (_, id) => cluster.clientAddresses[id - 1])
