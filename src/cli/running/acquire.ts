@@ -1,5 +1,5 @@
 import { quote } from '../../client/errors.js'
-import { type Keeper, type NameInfo, LockkeeperError, LockTimeoutError } from '../../client/index.js'
+import { type Keeper, LockkeeperError, LockTimeoutError, type NameInfo } from '../../client/index.js'
 import { CliError, EXIT, SkippedError } from '../exit-codes.js'
 import { formatDuration } from '../printing/durations.js'
 import { blockingReason } from '../printing/name.js'

@@ -127,12 +127,15 @@ async function writing<T>(file: string, work: () => Promise<T>): Promise<T> {
     return await work()
   } catch (cause) {
     if (!isSystemError(cause)) throw cause
-    const remedy =
-      cause.code === 'EPIPE'
-        ? 'the program that reads it has ended, and has no complete backup'
-        : 'give the path of a file in an existing directory, and check its permissions and the free space'
-    throw new CliError(EXIT.fatal, `cannot write ${file} (${cause.message}): ${remedy}`, { cause })
+    throw new CliError(EXIT.fatal, `cannot write ${file} (${cause.message}): ${remedyFor(cause)}`, { cause })
   }
+}
+
+function remedyFor({ code, syscall }: NodeJS.ErrnoException): string {
+  if (code === 'EPIPE') return 'the program that reads it has ended, and has no complete backup'
+  if (syscall === 'fsync' && (code === 'EINVAL' || code === 'ENOTSUP'))
+    return 'its file system cannot sync it or its directory, so write the backup to a local disk, and copy it'
+  return 'give the path of a file in an existing directory, and check its permissions and the free space'
 }
 
 export function isSystemError(error: unknown): error is NodeJS.ErrnoException {

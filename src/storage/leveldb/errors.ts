@@ -38,6 +38,8 @@ export class UnusableDirectoryError extends DataError {
 /** As LevelDB and Node.js write it. */
 const FULL = /No space left|ENOSPC/
 const FAILING = /Input\/output error|\bEIO\b/
+/** Node.js names the call that has failed, and LevelDB only the path. */
+const UNSYNCABLE = /\b(EINVAL|ENOTSUP)\b.*sync|IO error: .*: (Invalid argument|Operation not supported)/
 /** What LevelDB reports of the disk. Its other codes are about wrong calls. */
 const REPORTS: readonly unknown[] = ['LEVEL_CORRUPTION', 'LEVEL_IO_ERROR', 'LEVEL_LOCKED']
 /** What the process lacks, and not the disk: the next process may read what this one can't. */
@@ -76,6 +78,8 @@ export function unusable(directory: string, error: unknown): unknown {
 
 function remedyFor(text: string): string {
   if (FULL.test(text)) return 'make room on its disk'
+  if (UNSYNCABLE.test(text))
+    return 'its file system seems unable to sync a directory, as with some shared folders, so use a local disk'
   return FAILING.test(text)
     ? 'check its disk, or replace it by an empty one'
     : 'check its path and permissions'

@@ -30,6 +30,15 @@ describe('an error in the data directory', () => {
     await assert.rejects(IdentityFile.open(directory, 7), UnusableDirectoryError)
   })
 
+  it('blames the file system if that cannot sync a directory', async (t) => {
+    const refusal = Object.assign(new Error('EINVAL: invalid argument, fsync'), {
+      code: 'EINVAL',
+      errno: -22,
+    })
+    failing(t, 'readFile', refusal)
+    await assert.rejects(openNodeDisk(directory, IDENTITY), /file system seems unable to sync a directory/)
+  })
+
   it('that is a bug is passed on as it is', async (t) => {
     failing(t, 'readFile', BUG)
     await assert.rejects(openNodeDisk(directory, IDENTITY), BUG)
