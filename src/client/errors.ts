@@ -150,6 +150,13 @@ export class LockLostError extends LockkeeperError {
     return withOutcome(error, 'done', result)
   }
 
+  /** For a wrapper whose work has returned `result` after a closing keeper aborted its signal. */
+  static afterAbort(claim: NamesAndToken, result: unknown): LockLostError {
+    const reason = 'its keeper was closed during the work'
+    const message = `the work has returned after a shutdown aborted its signal, so it may be half done. It kept ${lockText(claim)} to the end. Check it before you repeat it, and give finishMs to let such work finish`
+    return withOutcome(new LockLostError(message, claim.token, reason), 'done', result)
+  }
+
   /** For a handle that is used after its release. */
   static released(claim: NamesAndToken): LockLostError {
     const message = `this program has released ${lockText(claim)}; acquire it again before you continue`

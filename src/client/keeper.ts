@@ -113,7 +113,7 @@ export class Keeper implements AsyncDisposable {
     )
     this.#reader = new Reader(ports, this.#route, connectTimeoutMs, address)
     const signals = new CloseSignals()
-    const services: Omit<ClientContext, 'closed' | 'closing'> = {
+    const services: Omit<ClientContext, 'closed'> = {
       clock: ports.clock,
       wallMs: ports.wallMs,
       random: ports.random,
@@ -416,10 +416,9 @@ export class Keeper implements AsyncDisposable {
 
   async #close(options: ShutdownOptions | undefined): Promise<void> {
     this.#reader.close()
-    this.#context.onClosing()
     const closed = new KeeperClosedError()
     if (options?.waitMs) {
-      const handles = this.#session?.abortAll(closed) ?? []
+      const handles = this.#session?.abortAll() ?? []
       this.#context.onClosed(closed)
       await waitForWork(this.#ports.clock, handles, options)
     }

@@ -6,7 +6,7 @@ import { callSafely, type Held, releaseQuietly } from '../primitives/held.js'
 import type { Lock } from '../primitives/locks/lock.js'
 import type { Jsonified } from '../primitives/once/jsonified.js'
 import { ONCE_OPTIONS, type OnceOptions } from '../primitives/once/once.js'
-import { isOutage } from '../primitives/repeat.js'
+import { hasGivenUp, isClosed, isOutage } from '../primitives/repeat.js'
 import { runInLockContext } from '../work/lock-context.js'
 import { mayHaveTakenEffect, outcomeOf, thrownByWork, withOutcome } from '../work/outcome.js'
 
@@ -27,7 +27,7 @@ export interface ConsumeOptions<Message> extends Omit<OnceOptions, 'fingerprint'
  *
  * Resolves whenever the message has been handled, so that it is acknowledged; with `undefined` if the result cannot be stored. Otherwise
  * it rejects as `keeper.once()` does: do not acknowledge the message then. A job of BullMQ that could not start because the
- * cluster is unavailable is delayed instead.
+ * cluster is unavailable is delayed instead, and so is one that gives up at a shutdown, unless it is `strict` or `atMostOnce`.
  */
 export function consumeOnce<Message, T>(
   keeper: Pick<Keeper, 'once'>,
@@ -38,16 +38,20 @@ export function consumeOnce<Message, T>(
   assertFunction('key', options.key, "(message) => 'invoices/' + message.id")
   const { key, onError = console.error, ...rest } = { ...options, ttl: toKeptMs('ttl', options.ttl) }
   return async (message, workerToken) => {
+    const delay =
+      isJob(message) && typeof workerToken === 'string'
+        ? (reason: unknown) => delayJob(message, workerToken, DELAY_MS, reason)
+        : undefined
     let hasStarted = false
     const work = (claim: Held): T | Promise<T> => {
       hasStarted = true
-      return handler(message, claim)
+      if (delay === undefined || rest.strict || rest.atMostOnce) return handler(message, claim)
+      return delayIfGivenUp(() => handler(message, claim), claim, delay)
     }
     try {
       return await keeper.once(key(message), work, rest)
     } catch (error) {
-      if (!hasStarted && isTemporary(error) && isJob(message) && typeof workerToken === 'string')
-        return await delayJob(message, workerToken, DELAY_MS, error)
+      if (delay !== undefined && !hasStarted && isTemporary(error)) return await delay(error)
       if (outcomeOf(error) !== 'done') throw error
       callSafely(() => onError(error))
       // Only a lost claim leaves a result that could have been stored.
@@ -70,7 +74,8 @@ export interface BullmqOptions<Job> {
 
 /**
  * A processor for a `Worker` of BullMQ that runs each job under a lock. If the lock is taken or the cluster is unavailable, the job is
- * delayed: it does not occupy the worker or use up an attempt, and later jobs may pass it. Write through a guard.
+ * delayed: it does not occupy the worker or use up an attempt, and later jobs may pass it. So is a job that gives up at a shutdown.
+ * Write through a guard.
  *
  * BullMQ repeats a job that fails. So a job that completes is not failed because its lock was lost, or because its result is not JSON. And
  * if the handler throws an error that says that a step may have taken effect, the job fails for good.
@@ -89,13 +94,28 @@ export function bullmqProcessor<Job extends BullmqJob, T>(
       .lock(options.name(job), { ifAvailable: true })
       .catch((error: unknown) => (isTemporary(error) ? delay(error) : Promise.reject(error)))
     if (lock === null) return await delay('its lock is taken')
+    const work = (): Promise<T> => delayIfGivenUp(() => handler(job, lock, signal), lock, delay)
     try {
-      return storable(await runInLockContext(lock, () => handler(job, lock, signal)))
+      return storable(await runInLockContext(lock, work))
     } catch (error) {
       throw mayHaveTakenEffect(error) ? unrecoverable(error) : thrownByWork(error)
     } finally {
       await releaseQuietly(lock)
     }
+  }
+}
+
+/** Another worker then starts the job again, as after a crash. This is a part of the work, so that the closing keeper waits for it. */
+async function delayIfGivenUp<T>(
+  handle: () => T | Promise<T>,
+  held: Held,
+  delay: (reason: unknown) => Promise<never>,
+): Promise<T> {
+  try {
+    return await handle()
+  } catch (error) {
+    if (isClosed(held.signal) && hasGivenUp(error, held.signal)) return await delay(error)
+    throw error
   }
 }
 

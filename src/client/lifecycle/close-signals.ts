@@ -2,19 +2,10 @@ import { setMaxListeners } from 'node:events'
 
 /** The signals of a keeper: see `ClientContext`. Most keepers need none, and they are a fifth of the cost of a short session. */
 export class CloseSignals {
-  readonly #closing = new LazyAborter()
   readonly #closed = new LazyAborter()
-
-  get closing(): AbortSignal {
-    return this.#closing.signal
-  }
 
   get closed(): AbortSignal {
     return this.#closed.signal
-  }
-
-  onClosing(): void {
-    this.#closing.abort(undefined)
   }
 
   onClosed(reason: Error): void {

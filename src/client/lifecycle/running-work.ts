@@ -47,5 +47,4 @@ export async function waitForWork(
         detail: 'Stop the work at lock.signal, or raise waitMs.',
       },
     )
-  for (const held of handles) held.stopKeeping()
 }

@@ -181,6 +181,7 @@ export class HeldClaim implements Held {
   /** The functions and `await using` blocks that run under this handle. */
   #works = 0
   #onUnused: (() => void) | undefined
+  #isCutOff = false
   /** The program has asked for the state after the loss, or had a listener for it. */
   #isLossKnown = false
   #limit: MaxHoldTimer | undefined
@@ -376,14 +377,20 @@ export class HeldClaim implements Held {
 
   /** True if its keeper is closing and has aborted it, but keeps the claim for its work. It can still be released with effects. */
   get isKeptForWork(): boolean {
-    return this.#onUnused !== undefined && this.#releasing === undefined
+    return this.#end?.error?.code === 'CLOSED' && !this.#isCutOff && this.#releasing === undefined
   }
 
-  stopKeeping(): void {
-    this.#onUnused = undefined
+  /** True if its session was closed before the program released it. */
+  get isCutOff(): boolean {
+    return this.#isCutOff
   }
 
-  /** Resolves when no work runs under this handle. It counts as kept until `stopKeeping()`. */
+  /** For the session, which is about to close. A release can still be sent. */
+  cutOff(): void {
+    this.#isCutOff = this.#releasing === undefined
+  }
+
+  /** Resolves when no work runs under this handle. */
   async keepForWork(): Promise<void> {
     if (this.#works === 0 || this.#releasing !== undefined) return
     await new Promise<void>((resolve) => {

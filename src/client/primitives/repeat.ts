@@ -2,6 +2,7 @@ import { backoffMs } from '../../platform/backoff.js'
 import { type ErrorCode, KeeperClosedError, LockkeeperError } from '../errors.js'
 import type { ClientContext } from '../session/context.js'
 import { pause } from '../time/pause.js'
+import { mayHaveTakenEffect, outcomeOf } from '../work/outcome.js'
 
 const RETRY_FIRST_MS = 100
 const RETRY_MAX_MS = 10_000
@@ -19,9 +20,25 @@ export function isOutage(error: unknown): boolean {
   return error instanceof LockkeeperError && OUTAGES.has(error.code)
 }
 
-/** True if work has thrown `error` because `signal` was aborted. The functions of Node.js wrap the reason of a signal. */
+/**
+ * True if work has thrown `error` because `signal` was aborted. The functions of Node.js wrap the reason of a signal. A closing keeper also
+ * aborts the inner locks of the work, each with a reason of its own.
+ */
 export function isAbort(error: unknown, signal: AbortSignal): boolean {
-  return signal.aborted && [error, (error as Error | undefined)?.cause].includes(signal.reason)
+  const isReason = (each: unknown): boolean =>
+    each === signal.reason || (isClosed(signal) && each instanceof KeeperClosedError)
+  return signal.aborted && [error, (error as Error | undefined)?.cause].some(isReason)
+}
+
+/** True if a closing keeper has aborted the signal. */
+export function isClosed(signal: AbortSignal): boolean {
+  return signal.reason instanceof KeeperClosedError
+}
+
+/** True if work has stopped with `error` after `signal` was aborted, and no step is reported that may have taken effect. */
+export function hasGivenUp(error: unknown, signal: AbortSignal): boolean {
+  const isStopped = isAbort(error, signal) || (signal.aborted && outcomeOf(error) === 'notDone')
+  return isStopped && !mayHaveTakenEffect(error)
 }
 
 /**

@@ -29,7 +29,7 @@ export class SessionClosing {
     this.#timer = clock.after(CLOSE_TIMEOUT_MS, () => listener.onTimeout())
   }
 
-  /** A close frees every name at once, so it must not pass the releases that leave a cooldown. `ahead` resolves when they are answered. */
+  /** A close frees every name at once, so it must not pass the releases that leave a cooldown or a result. `ahead` resolves when they are answered. */
   sendAfter(ahead: readonly (Promise<unknown> | undefined)[]): void {
     const send = (): void => {
       this.#isDue = true

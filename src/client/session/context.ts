@@ -17,8 +17,6 @@ export interface ClientContext {
   readonly wallMs: () => number
   /** Aborted, with a `KeeperClosedError`, when the keeper is closed. */
   readonly closed: AbortSignal
-  /** Aborted just before that, while releases can still be sent. */
-  readonly closing: AbortSignal
   readonly connectTimeoutMs: number
   /** The TTL of the keeper's sessions. */
   readonly ttlMs: number

@@ -88,6 +88,10 @@ export class Handles {
     for (const each of all) each.end('lost', loss.errorOf(each))
   }
 
+  get all(): HeldClaim[] {
+    return [...this.#stillLive()]
+  }
+
   checkLimits(): void {
     for (const held of this.#stillLive()) held.checkLimit()
   }
@@ -103,7 +107,7 @@ export class Handles {
 
   /** The session is over. Returns the handles. */
   endAll(state: 'lost' | 'released', error: (held: HeldClaim) => LockkeeperError): HeldClaim[] {
-    const all = [...this.#stillLive()]
+    const { all } = this
     for (const held of all) this.delete(held)
     for (const held of all) held.end(state, error(held))
     return all

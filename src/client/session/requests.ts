@@ -265,14 +265,14 @@ export class SessionRequests {
     }
   }
 
-  /** Takes the claims that wait out of their queues, and fails their callers. */
-  cancelClaims(error: LockkeeperError): void {
+  /** Takes the claims that wait out of their queues, and fails each caller with an error of its own. */
+  cancelClaims(newError: () => LockkeeperError): void {
     for (const pending of [...this.#pending]) {
       const { handlers, operation } = pending
       if (operation.$case !== 'acquire' && operation.$case !== 'acquireAny') continue
       if (handlers === undefined) continue
       this.cancel(pending)
-      handlers.onFailed(error)
+      handlers.onFailed(newError())
     }
   }
 

@@ -14,7 +14,7 @@ import type { Operation, OperationResponse } from '../../protocol/operations.js'
 import {
   ConnectError,
   describe,
-  type KeeperClosedError,
+  KeeperClosedError,
   LockkeeperError,
   LockLostError,
   RefusedError,
@@ -229,12 +229,16 @@ export class ClientSession implements HandleSession {
     })
   }
 
-  /** Ends all waits and handles, and returns the handles. The cluster keeps their claims until they are released, or until `close`. */
-  abortAll(closed: KeeperClosedError): HeldClaim[] {
+  /**
+   * Ends all waits and handles, and returns the handles. The cluster keeps their claims until they are released, or until `close`. They
+   * share no error, because a wrapper changes the outcome of the error that its work throws.
+   */
+  abortAll(): HeldClaim[] {
+    const newError = (): KeeperClosedError => new KeeperClosedError()
     this.#handles.checkLimits()
-    this.#requests.cancelClaims(closed)
-    this.#aborted = this.#handles.endAll('released', () => closed)
-    return this.#aborted
+    this.#requests.cancelClaims(newError)
+    this.#aborted = this.#handles.all
+    return this.#handles.endAll('released', newError)
   }
 
   /** For a process that exits while its keeper is closing. Returns undefined if the session is over, and null if it must expire. */
@@ -259,6 +263,7 @@ export class ClientSession implements HandleSession {
   close(closed: KeeperClosedError): Promise<void> {
     this.#handles.checkLimits()
     if (this.#closing !== undefined) return this.#closing.ended
+    for (const held of [...this.#aborted, ...this.#handles.all]) held.cutOff()
     if (this.isOver) return Promise.resolve()
     this.#handles.endAll('released', () => closed)
     const { overdue } = this.#releases
@@ -273,7 +278,7 @@ export class ClientSession implements HandleSession {
       send: () => this.#stream.send(this.#own.close()),
       onTimeout: () => this.#finish(closed, closed),
     })
-    if (!isUncertain) this.#closing.sendAfter([overdue.freed, this.#requests.answered(leavesCooldown)])
+    if (!isUncertain) this.#closing.sendAfter([overdue.freed, this.#requests.answered(leavesRecord)])
     return this.#closing.ended
   }
 
@@ -489,6 +494,6 @@ export class ClientSession implements HandleSession {
   }
 }
 
-function leavesCooldown({ $case, value }: Operation): boolean {
-  return $case === 'release' && value.cooldownMs > 0
+function leavesRecord({ $case, value }: Operation): boolean {
+  return $case === 'release' && (value.cooldownMs > 0 || value.resultTtlMs > 0)
 }

@@ -149,7 +149,7 @@ export async function runAndRelease<T>(
     throw thrownByWork(error)
   }
   // The work may have released the lock itself. Closing the keeper releases it, too, but aborts the signal.
-  const wasTaken = lock.state === 'released' && lock.signal.aborted
+  const wasAborted = lock.state === 'released' && lock.signal.aborted
   const isQueued = lock instanceof HeldClaim && lock.queueRelease()
   const releasing = lock.release()
   onReleasing?.()
@@ -157,6 +157,8 @@ export async function runAndRelease<T>(
   const release = await releasing.catch((error: unknown) => {
     throw withOutcome(error, 'done', result)
   })
-  if (release === 'released' && !wasTaken) return result
+  if (release === 'released' && !wasAborted) return result
+  if (release === 'released' && lock instanceof HeldClaim && !lock.isCutOff)
+    throw LockLostError.afterAbort(lock, result)
   throw LockLostError.afterWork(lock, 'before its release was confirmed, though the work had ended', result)
 }

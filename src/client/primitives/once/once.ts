@@ -8,6 +8,7 @@ import { runInLockContext } from '../../work/lock-context.js'
 import { mayHaveTakenEffect, thrownByWork, withOutcome } from '../../work/outcome.js'
 import { type HoldOptions, toAcquireRequest } from '../claim-options.js'
 import type { Held } from '../held.js'
+import { isClosed } from '../repeat.js'
 import type { WaitOptions } from '../wait-options.js'
 import type { Jsonified } from './jsonified.js'
 import { mayHaveLostReply } from './lost-reply.js'
@@ -141,7 +142,8 @@ function waitForStore(
       resolve(isStored)
     }
     const onAbort = (): void => {
-      if (signal?.aborted && held.signal.aborted) finish(false)
+      // A closing keeper ends `storing` itself, and may still store the result.
+      if (signal?.aborted && held.signal.aborted && !isClosed(held.signal)) finish(false)
     }
     const timer = clock.after(STORE_WAIT_MS, () => finish(false))
     for (const each of signals) each.addEventListener('abort', onAbort)

@@ -17,13 +17,35 @@ export function runningName(key: string): string {
   return key + KEY_SUFFIXES.running
 }
 
+/** The handle of that lock. */
+class RunningMark extends HeldClaim {
+  hasWorkBegun = false
+
+  /** Keeps later callers from running the work. */
+  leave(): void {
+    void this.releaseWith({ cooldownMs: this.request.lockDelayMs })
+  }
+
+  /** A closing keeper waits until the end of the work is recorded, which releases the mark. */
+  override keepForWork(): Promise<void> {
+    this.beginWork()
+    return super.keepForWork()
+  }
+
+  /** A session that is closed leaves no lock delay. */
+  override cutOff(): void {
+    if (this.hasWorkBegun) this.leave()
+    super.cutOff()
+  }
+}
+
 /** One caller's claims for a key of `once()`: `take` them, and then `store` or `giveUp`. */
 export class OnceTurn {
   readonly #context: ClientContext
   readonly #key: string
   readonly #ttlMs: number
   #request: ScopedRequest
-  #running: HeldClaim | null = null
+  #running: RunningMark | null = null
   /** True if the key has the marker `(unknown)`, and an operator has let the work run again. */
   #isRerun = false
 
@@ -61,6 +83,7 @@ export class OnceTurn {
             const { maxHoldMs } = held.signal.reason
             if (maxHoldMs !== undefined) this.#running?.endOverdue(maxHoldMs)
           })
+        this.#running!.hasWorkBegun = true
         return held
       }
     } catch (error) {
@@ -73,34 +96,28 @@ export class OnceTurn {
 
   /** Lets the next caller run the work. */
   async giveUp(held: HeldClaim): Promise<void> {
-    await Promise.all([this.#unmark(), releaseQuietly(held)])
+    await Promise.all([releaseQuietly(this.#running), releaseQuietly(held)])
   }
 
   /** Resolves as `storeResult` does, when the mark is released too: the process may exit or be frozen next. */
   async store(held: HeldClaim, data: string): Promise<boolean> {
     const storing = () => storeResult(this.#context, this.#request, held, data, this.#ttlMs)
-    if (!this.#isRerun) return await storing().finally(() => this.#unmark())
+    if (!this.#isRerun) {
+      const isStored = await storing()
+      // A closed keeper has stopped trying, so only the mark shows that the work has run.
+      if (!isStored && this.#context.closed.aborted) this.#running?.leave()
+      else await releaseQuietly(this.#running)
+      return isStored
+    }
     // The cooldown outlasts the key's marker, and unlike a second marker it can be settled again.
-    this.#leaveMark()
+    this.#running?.leave()
     return await (data === MARKERS.unknown ? releaseQuietly(held).then(() => true) : storing())
   }
 
   async #markRunning(): Promise<boolean> {
     const options = { ifAvailable: true }
     const request = toAcquireRequest(runningName(this.#key), options, { lockDelayMs: this.#ttlMs })
-    this.#running = heldOf(await this.#context.acquire(HeldClaim, request, options))
-    // A session that is closed leaves no lock delay.
-    this.#context.closing.addEventListener('abort', this.#leaveMark)
+    this.#running = heldOf(await this.#context.acquire(RunningMark, request, options))
     return this.#running !== null
-  }
-
-  readonly #leaveMark = (): void => {
-    this.#context.closing.removeEventListener('abort', this.#leaveMark)
-    void this.#running?.releaseWith({ cooldownMs: this.#ttlMs })
-  }
-
-  #unmark(): Promise<void> {
-    this.#context.closing.removeEventListener('abort', this.#leaveMark)
-    return releaseQuietly(this.#running)
   }
 }

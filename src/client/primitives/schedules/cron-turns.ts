@@ -1,6 +1,7 @@
 import { ScheduleMissedError } from '../../errors.js'
 import { pause } from '../../time/pause.js'
 import { outcomeOf } from '../../work/outcome.js'
+import type { HeldClaim } from '../held.js'
 import { once } from '../once/once.js'
 import { NoResultError } from '../once/stored-result.js'
 import { isOutage } from '../repeat.js'
@@ -78,23 +79,28 @@ export class CronTurns {
   }
 
   /** Announces the time for `ttlMs`; with 0, it only asks. */
-  #isAnnounced(timeMs: number, ttlMs: number): Promise<boolean> {
-    return this.#mark(`${this.#keyOf(timeMs)}#due`, ttlMs)
+  async #isAnnounced(timeMs: number, ttlMs: number): Promise<boolean> {
+    return (await this.#mark(`${this.#keyOf(timeMs)}#due`, ttlMs)) !== 'none'
   }
 
-  /** Resolves with whether the key is marked. A refusal, as by a full quota, must not keep the job from running. */
-  async #mark(key: string, ttlMs: number): Promise<boolean> {
+  /** Resolves with the mark that the key has now. A refusal, as by a full quota, must not keep the job from running. */
+  async #mark(key: string, ttlMs: number): Promise<'new' | 'earlier' | 'none'> {
     const { context, settings } = this.#job
     const options = { ttl: Math.max(1, ttlMs), lockDelayMs: 0, signal: settings.over }
     // A host that marks a key does not wait for another one that is doing the same.
     const waiting = ttlMs > 0 ? { waitMs: 0 } : {}
+    let mark: 'new' | 'earlier' = 'earlier'
+    const store = (): boolean => {
+      mark = 'new'
+      return ttlMs > 0
+    }
     try {
-      return await once(context, key, () => ttlMs > 0, { ...options, ...waiting })
+      return (await once(context, key, store, { ...options, ...waiting })) ? mark : 'none'
     } catch (error) {
       // A mark that the end of the schedule has cut short is not an error of the job.
       settings.over.throwIfAborted()
       if (isOutage(error)) throw error
-      return false
+      return 'none'
     }
   }
 
@@ -134,7 +140,7 @@ export class CronTurns {
     const job = this.#job
     const turn =
       this.#reasonToSkip(dueMs, nowMs) ??
-      (await (job.settings.whenLate === 'queue' ? job.wait(0) : job.take()).catch((problem: unknown) => {
+      (await this.#lock(dueMs).catch((problem: unknown) => {
         throw new StillDue('the lock was not granted', problem)
       }))
     if (typeof turn === 'string') {
@@ -148,6 +154,19 @@ export class CronTurns {
     })
     if (end === 'interrupted') throw new StillDue('the run was interrupted')
     return endedMs
+  }
+
+  /**
+   * The hold of `atLeast` skips the next time, but must only delay the repetition of an interrupted run. The first attempt at a time
+   * therefore marks `name@time#begun`, and later attempts wait for the lock.
+   */
+  async #lock(dueMs: number): Promise<HeldClaim | string> {
+    const job = this.#job
+    const waits =
+      job.settings.whenLate === 'queue' ||
+      (job.settings.request.minHoldMs > 0 &&
+        (await this.#mark(`${this.#keyOf(dueMs)}#begun`, this.#keptMs(dueMs))) === 'earlier')
+    return await (waits ? job.wait(0) : job.take())
   }
 
   #reasonToSkip(dueMs: number, nowMs: number): string | undefined {

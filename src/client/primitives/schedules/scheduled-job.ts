@@ -7,11 +7,11 @@ import { roughly, troubleReport } from '../../reports/report.js'
 import type { ClientContext } from '../../session/context.js'
 import { pause, untilAborted } from '../../time/pause.js'
 import { type CurrentLock, runInLockContext, toCurrentLock } from '../../work/lock-context.js'
-import { mayHaveTakenEffect, outcomeOf, thrownByWork, withOutcome } from '../../work/outcome.js'
+import { thrownByWork, withOutcome } from '../../work/outcome.js'
 import { heldOf } from '../acquire.js'
 import { releaseWithCooldown } from '../cooldown.js'
 import { HeldClaim } from '../held.js'
-import { isAbort } from '../repeat.js'
+import { hasGivenUp, isAbort, isClosed } from '../repeat.js'
 
 export interface JobSettings {
   readonly request: AcquireRequest
@@ -26,7 +26,7 @@ export interface JobSettings {
   readonly over: AbortSignal
 }
 
-/** `interrupted`: the work gave up because its session was lost. That is not its failure, so the run is still to be done. */
+/** `interrupted`: the work gave up because its session was lost or its keeper is closing. That is not its failure, so the run is still to be done. */
 type RunEnd = 'returned' | 'failed' | 'interrupted'
 
 /** A host that waits for its turn reads the state of the name after this long, and then once per period, within these bounds. */
@@ -87,7 +87,7 @@ export class ScheduledJob {
     void this.#reportSkippedRuns(working, overrun.signal)
     const end = await this.#atMost(working, overrun)
     const isLossReported = held.signal.aborted
-    if (await this.release(held, cooldownMs())) return { end, isCutShort: false }
+    if (await this.release(held, end === 'interrupted' ? 0 : cooldownMs())) return { end, isCutShort: false }
     if (!isLossReported && !this.context.closed.aborted && end === 'returned')
       this.settings.report(
         LockLostError.afterWork(held, 'before the end of its run was confirmed', undefined),
@@ -114,10 +114,9 @@ export class ScheduledJob {
       await runInLockContext(toCurrentLock(held, signal), work)
       return 'returned'
     } catch (error) {
-      const isAborted = isAbort(error, signal)
-      const hasGivenUp = (isAborted || outcomeOf(error) === 'notDone') && !mayHaveTakenEffect(error)
-      if (!isAborted) report(thrownByWork(error))
-      return hasGivenUp && hasLostSession(held) ? 'interrupted' : 'failed'
+      const isInterrupted = hasGivenUp(error, signal) && (isClosed(signal) || hasLostSession(held))
+      if (!isAbort(error, signal)) report(thrownByWork(error))
+      return isInterrupted ? 'interrupted' : 'failed'
     } finally {
       signal.removeEventListener('abort', onAbort)
     }
