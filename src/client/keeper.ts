@@ -6,10 +6,13 @@ import { CloseSignals } from './lifecycle/close-signals.js'
 import {
   type CloseOptions,
   FREE_AT_EXIT,
+  IS_FINISHING,
+  letWorkFinish,
   type ShutdownOptions,
   waitForWork,
 } from './lifecycle/running-work.js'
-import { assertFunction, type ConnectSettings } from './options.js'
+import { WorkCount } from './lifecycle/work-count.js'
+import { assertFunction, type ConnectSettings, toWholeMs } from './options.js'
 import type { Ports } from './ports.js'
 import { acquire, awaitGrant, heldOf, type SendClaim } from './primitives/acquire.js'
 import { Election } from './primitives/elections/election.js'
@@ -97,7 +100,11 @@ export class Keeper implements AsyncDisposable {
   readonly #acquireListeners: AcquireListeners
   /** With `lazy`, there is none before the first use. */
   #session: ClientSession | undefined
+  readonly #work = new WorkCount()
+  /** A keeper that is `finishing` is being closed, but still takes calls. */
+  #phase: 'open' | 'finishing' | 'closed' = 'open'
   #closing: Promise<void> | undefined
+  #onClosedAgain: (() => void) | undefined
 
   /** Users call `connect()`. Unless it is `lazy`, it begins to open a session at once: see `opened()`. */
   constructor(ports: Ports, addresses: readonly string[], settings: ConnectSettings) {
@@ -113,7 +120,7 @@ export class Keeper implements AsyncDisposable {
     )
     this.#reader = new Reader(ports, this.#route, connectTimeoutMs, address)
     const signals = new CloseSignals()
-    const services: Omit<ClientContext, 'closed'> = {
+    const services: Omit<ClientContext, 'finishing' | 'closed'> = {
       clock: ports.clock,
       wallMs: ports.wallMs,
       random: ports.random,
@@ -152,7 +159,7 @@ export class Keeper implements AsyncDisposable {
    * none, also after a failure or a loss.
    */
   async opened(): Promise<void> {
-    const mayOpen = this.#settings.lazy && this.#closing === undefined
+    const mayOpen = this.#settings.lazy && this.#phase !== 'closed'
     await (mayOpen || this.#session === undefined ? this.#currentSession() : this.#session).opened
   }
 
@@ -387,16 +394,26 @@ export class Keeper implements AsyncDisposable {
 
   /**
    * Releases all locks and ends the session. Waits two seconds at most for the cluster to confirm it; otherwise the session expires after
-   * its TTL. Repeated calls wait for the same confirmation. Never rejects. It waits for running work only with `waitMs`.
+   * its TTL. Repeated calls wait for the same confirmation. It waits for running work only with `finishMs` or `waitMs`, and rejects only if
+   * `finishMs` is invalid.
    */
   close(options?: CloseOptions): Promise<void> {
-    if (this.#closing !== undefined) return this.#closing
+    if (this.#closing !== undefined) {
+      this.#onClosedAgain?.()
+      return this.#closing
+    }
+    let finishMs: number
+    try {
+      finishMs = toWholeMs('finishMs', options?.finishMs ?? 0)
+    } catch (error) {
+      return Promise.reject(error)
+    }
     let settle!: (closing: Promise<void>) => void
     // It is set first, because the listeners of the aborted signals may use this keeper.
     this.#closing = new Promise((resolve) => {
       settle = resolve
     })
-    settle(this.#close(options))
+    settle(this.#close(finishMs, options))
     return this.#closing
   }
 
@@ -404,8 +421,13 @@ export class Keeper implements AsyncDisposable {
     return this.close()
   }
 
-  // It implements `FreedAtExit`.
+  // It implements `ClosingKeeper`.
   static {
+    Object.defineProperty(Keeper.prototype, IS_FINISHING, {
+      value(this: Keeper) {
+        return this.#phase === 'finishing'
+      },
+    })
     Object.defineProperty(Keeper.prototype, FREE_AT_EXIT, {
       value(this: Keeper) {
         const last = this.#session?.lastRequests()
@@ -414,7 +436,9 @@ export class Keeper implements AsyncDisposable {
     })
   }
 
-  async #close(options: ShutdownOptions | undefined): Promise<void> {
+  async #close(finishMs: number, options: ShutdownOptions | undefined): Promise<void> {
+    if (finishMs > 0) await this.#finish(finishMs, options!)
+    this.#phase = 'closed'
     this.#reader.close()
     const closed = new KeeperClosedError()
     if (options?.waitMs) {
@@ -431,8 +455,25 @@ export class Keeper implements AsyncDisposable {
     this.#emit({ kind: 'closed' })
   }
 
+  #finish(finishMs: number, { awaitsProgram, waitFor }: ShutdownOptions): Promise<void> {
+    // The program's own `close()` ends this work.
+    if (awaitsProgram) {
+      this.#work.add(1)
+      this.#onClosedAgain = () => {
+        this.#onClosedAgain = undefined
+        this.#work.add(-1)
+      }
+    }
+    this.#phase = 'finishing'
+    this.#context.onFinishing(new KeeperClosedError())
+    return letWorkFinish(this.#ports.clock, finishMs, () => {
+      if (waitFor === 'release') for (const held of this.#session?.handles ?? []) held.beginWork()
+      return this.#work.ended() ?? this.#session?.answered()
+    })
+  }
+
   #currentSession(): ClientSession {
-    if (this.#closing !== undefined) throw new KeeperClosedError()
+    if (this.#phase === 'closed') throw new KeeperClosedError()
     if (this.#session === undefined || this.#session.isOver) this.#session = this.#openSession()
     return this.#session
   }
@@ -445,6 +486,7 @@ export class Keeper implements AsyncDisposable {
 
   #openSession(): ClientSession {
     return new ClientSession(this.#ports, this.#route, this.#settings, {
+      work: this.#work,
       emit: (event) => this.#emit(event),
       get: (name) => this.#reader.get(name),
       report: (report) => this.#report(report),

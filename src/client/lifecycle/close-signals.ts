@@ -2,13 +2,23 @@ import { setMaxListeners } from 'node:events'
 
 /** The signals of a keeper: see `ClientContext`. Most keepers need none, and they are a fifth of the cost of a short session. */
 export class CloseSignals {
+  readonly #finishing = new LazyAborter()
   readonly #closed = new LazyAborter()
+
+  get finishing(): AbortSignal {
+    return this.#finishing.signal
+  }
 
   get closed(): AbortSignal {
     return this.#closed.signal
   }
 
+  onFinishing(reason: Error): void {
+    this.#finishing.abort(reason)
+  }
+
   onClosed(reason: Error): void {
+    this.#finishing.abort(reason)
     this.#closed.abort(reason)
   }
 }
@@ -29,7 +39,7 @@ class LazyAborter {
   }
 
   abort(reason: unknown): void {
-    this.#aborted = { reason }
+    this.#aborted ??= { reason }
     this.#controller?.abort(reason)
   }
 }

@@ -2,16 +2,24 @@ import type { Clock } from '../../platform/clock.js'
 import type { HeldClaim } from '../primitives/held.js'
 import { pause } from '../time/pause.js'
 
-/** Names a method of a keeper. It is registered, because the keeper may be of another copy of the client. */
+/** These name methods of a keeper. They are registered, because the keeper may be of another copy of the client. */
 export const FREE_AT_EXIT: unique symbol = Symbol.for('lockkeeper.freeAtExit')
+export const IS_FINISHING: unique symbol = Symbol.for('lockkeeper.isFinishing')
 
-/** The type `Keeper` omits this method, because the declarations of a program that stubs a keeper could not name it. */
-export interface FreedAtExit {
+/** The type `Keeper` omits these methods, because the declarations of a program that stubs a keeper could not name them. */
+export interface ClosingKeeper {
   /** See `Ports.sendAtExit`. */
   [FREE_AT_EXIT]?(): (() => boolean) | undefined
+  /** True during `finishMs`. */
+  [IS_FINISHING]?(): boolean
 }
 
 export interface CloseOptions {
+  /**
+   * How long work may go on, and take further locks, before its signal is aborted, in ms; 0 by default. `lead()` is told to stop at once, no
+   * campaign is won, and no scheduled run starts. The time ends early when no work runs and no call waits for a lock.
+   */
+  readonly finishMs?: number
   /** How long the locks are kept for work that still runs after its signal was aborted, in ms. */
   readonly waitMs?: number
   /**
@@ -23,8 +31,31 @@ export interface CloseOptions {
 
 /** How `releaseOnShutdown` closes a keeper. */
 export interface ShutdownOptions extends CloseOptions {
+  /** The program may have accepted requests that hold nothing yet, so `finishMs` ends early only after its own `close()`. */
+  readonly awaitsProgram?: boolean
   /** Runs after the session has ended, and before the program learns of that. */
   readonly beforeClosed?: () => Promise<void>
+}
+
+/**
+ * Resolves when no work is left, or after `finishMs`.
+ *
+ * @param running resolves when what runs now has ended; returns undefined if nothing runs
+ */
+export async function letWorkFinish(
+  clock: Clock,
+  finishMs: number,
+  running: () => Promise<unknown> | undefined,
+): Promise<void> {
+  const over = new AbortController()
+  const limit = pause(clock, finishMs, over.signal).then(() => over.abort())
+  while (!over.signal.aborted) {
+    // Work that takes one lock after another holds nothing in between.
+    await pause(clock, 0)
+    const ended = running()
+    if (ended === undefined) over.abort()
+    else await Promise.race([ended, limit])
+  }
 }
 
 /** Resolves when the work under these handles has ended, or after `waitMs`. */

@@ -3,7 +3,7 @@ import type { Keeper } from '../keeper.js'
 import { assertKnown } from '../known-options.js'
 import { toWholeMs } from '../options.js'
 import { ExitWatch, endBy, SIGNALS } from './exit-watch.js'
-import { type CloseOptions, FREE_AT_EXIT, type FreedAtExit, type ShutdownOptions } from './running-work.js'
+import { type CloseOptions, type ClosingKeeper, FREE_AT_EXIT, type ShutdownOptions } from './running-work.js'
 
 /** With the closing itself, this stays below the ten seconds after which Docker kills a process. */
 const WAIT_MS = 5_000
@@ -12,23 +12,26 @@ const NOT_FREED =
 const keepers = new Map<Keeper, CloseOptions>()
 
 /**
- * Closes the keeper at SIGINT or SIGTERM, so that others get its locks at once and not after the TTL. The signal of each lock is
- * aborted first, and running work has 5 s to end unless `waitMs` is given.
- * The process then ends as it would have, unless the program listens to that signal, too. If it exits during the wait, its names are freed then.
+ * Closes the keeper at SIGINT or SIGTERM, so that others get its locks at once and not after the TTL. Work has `finishMs` to finish.
+ * Then the signal of each lock is aborted, and running work has 5 s to end unless `waitMs` is given.
+ *
+ * The process then ends as it would have, unless the program listens to that signal, too. Such a program calls `keeper.close()` when it has
+ * answered its last request, so that `finishMs` can end early. If the process exits meanwhile, its names are freed then.
  */
 export function releaseOnShutdown(keeper: Keeper, options: CloseOptions): void
 export function releaseOnShutdown(keeper: Keeper): void
 export function releaseOnShutdown(keeper: Keeper, given?: CloseOptions): void {
   // `keepers.forEach(releaseOnShutdown)` passes an index or the keeper.
   const options: CloseOptions = typeof given === 'object' && given !== keeper ? given : {}
-  assertKnown(options, { waitMs: true, waitFor: true })
+  assertKnown(options, { finishMs: true, waitMs: true, waitFor: true })
   const { waitFor = 'work' } = options
   if (waitFor !== 'work' && waitFor !== 'release')
     throw new RefusedError('INVALID', `waitFor is '${waitFor}'; give 'work' or 'release'`)
+  const finishMs = toWholeMs('finishMs', options.finishMs ?? 0)
   const waitMs = toWholeMs('waitMs', options.waitMs ?? WAIT_MS)
   // Before the program's listeners: one that was added with `once` can't be counted after it has run.
   if (keepers.size === 0) for (const signal of SIGNALS) process.prependListener(signal, shutDown)
-  keepers.set(keeper, { waitMs, waitFor })
+  keepers.set(keeper, { finishMs, waitMs, waitFor })
   keeper.onEvent(({ kind }) => {
     if (kind === 'closed') forget(keeper)
   })
@@ -50,13 +53,13 @@ async function shutDown(signal: NodeJS.Signals): Promise<void> {
     if (--openCount === 0) await watch.stop()
   }
   await Promise.all(
-    open.map(([keeper, options]) => keeper.close({ ...options, beforeClosed } as ShutdownOptions)),
+    open.map(([keeper, options]) => keeper.close({ ...options, awaitsProgram: isHandled, beforeClosed } as ShutdownOptions)),
   )
   await watch.stop()
   if (!isHandled) endBy(signal)
 }
 
-function freeAtExit(closing: readonly (Keeper & FreedAtExit)[]): void {
+function freeAtExit(closing: readonly (Keeper & ClosingKeeper)[]): void {
   const sending = closing.map((keeper) => keeper[FREE_AT_EXIT]?.())
   if (sending.filter((wait) => wait?.() === false).length > 0) console.error(NOT_FREED)
 }

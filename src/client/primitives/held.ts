@@ -17,6 +17,7 @@ import { type LockkeeperError, LockLostError, quote } from '../errors.js'
 import type { KeeperEvent } from '../events.js'
 import { assertKnown } from '../known-options.js'
 import { AnySignal } from '../lifecycle/any-signal.js'
+import type { WorkCount } from '../lifecycle/work-count.js'
 import { toWholeMs } from '../options.js'
 import type { NameInfo } from '../reading/info.js'
 import type { LeaseState } from '../renewal/lease.js'
@@ -53,7 +54,7 @@ export interface Held extends AsyncDisposable, DeprecatedExpiry {
   readonly remainingMs: number
   /**
    * Aborted, with a `LockLostError`, before anyone else can hold it; when it is taken by force, as soon as that is known;
-   * or when the keeper is closed. Not aborted by `release()`. A blocked event loop delays it: before a write that
+   * or when the keeper is closed, after its `finishMs`. Not aborted by `release()`. A blocked event loop delays it: before a write that
    * matters, call `assertHeld()`.
    */
   readonly signal: AbortSignal
@@ -90,6 +91,7 @@ export interface AcquireHandlers<H> {
 
 /** What a session and its handles need of their keeper. */
 export interface SessionKeeper {
+  readonly work: WorkCount
   /** The listeners are called later, so they can't interfere with what the session does next. */
   emit(event: KeeperEvent): void
   report(report: TroubleReport): void
@@ -180,6 +182,7 @@ export class HeldClaim implements Held {
   #requestListeners: Set<(note: string) => void> | undefined
   /** The functions and `await using` blocks that run under this handle. */
   #works = 0
+  #isCounted = false
   #onUnused: (() => void) | undefined
   #isCutOff = false
   /** The program has asked for the state after the loss, or had a listener for it. */
@@ -317,12 +320,23 @@ export class HeldClaim implements Held {
   /** The work lasts until `endWork()` or the release. */
   beginWork(): void {
     this.#works++
+    this.#count(this.#releasing === undefined)
   }
 
   endWork(): void {
     if (--this.#works > 0) return
     this.#workWatch?.abort()
+    this.#unused()
+  }
+
+  #unused(): void {
+    this.#count(false)
     this.#onUnused?.()
+  }
+
+  #count(hasWork: boolean): void {
+    if (this.#isCounted !== hasWork) this.session.keeper.work.add(hasWork ? 1 : -1)
+    this.#isCounted = hasWork
   }
 
   /** The work was asked to end for this reason. It is reported if it still runs after a TTL, unless the keeper is closed by then. */
@@ -407,7 +421,7 @@ export class HeldClaim implements Held {
 
   /** The cluster may refuse the effects: the claim is then held as before. */
   releaseWith(effects?: ReleaseEffects, onSlow?: () => void): Promise<ReleaseOutcome> {
-    this.#onUnused?.()
+    this.#unused()
     if (this.#releasing !== undefined) return this.#releasing
     if (this.state === 'lost') {
       this.#workWatch?.abort()
@@ -435,6 +449,7 @@ export class HeldClaim implements Held {
   /** For the session: another claim has replaced this one. */
   replaced(): void {
     this.#releasing ??= Promise.resolve('released')
+    this.#unused()
     this.end('released', undefined)
   }
 

@@ -15,7 +15,9 @@ export interface ClientContext {
   readonly clock: Clock
   /** Milliseconds since 1970. */
   readonly wallMs: () => number
-  /** Aborted, with a `KeeperClosedError`, when the keeper is closed. */
+  /** Aborted, with a `KeeperClosedError`, when the keeper begins to close. No term of a leader and no scheduled run may start afterwards. */
+  readonly finishing: AbortSignal
+  /** Aborted in the same way after `finishMs`, when the keeper takes no more calls. */
   readonly closed: AbortSignal
   readonly connectTimeoutMs: number
   /** The TTL of the keeper's sessions. */

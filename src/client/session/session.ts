@@ -229,6 +229,15 @@ export class ClientSession implements HandleSession {
     })
   }
 
+  get handles(): readonly HeldClaim[] {
+    return this.#handles.all
+  }
+
+  /** Resolves when the calls in progress have their replies. Returns undefined if there are none. */
+  answered(): Promise<unknown> | undefined {
+    return this.#requests.answered((_, isAwaited) => isAwaited)
+  }
+
   /**
    * Ends all waits and handles, and returns the handles. The cluster keeps their claims until they are released, or until `close`. They
    * share no error, because a wrapper changes the outcome of the error that its work throws.
@@ -237,13 +246,15 @@ export class ClientSession implements HandleSession {
     const newError = (): KeeperClosedError => new KeeperClosedError()
     this.#handles.checkLimits()
     this.#requests.cancelClaims(newError)
-    this.#aborted = this.#handles.all
+    this.#aborted = [...this.#aborted, ...this.#handles.all]
     return this.#handles.endAll('released', newError)
   }
 
   /** For a process that exits while its keeper is closing. Returns undefined if the session is over, and null if it must expire. */
   lastRequests(): LastRequests | undefined | null {
     if (this.isOver || this.#id === 0) return undefined
+    // The process may exit during `finishMs`.
+    if (this.#closing === undefined) this.abortAll()
     if (this.#releases.overdue.isUncertain || this.#releases.overdue.isKeeping) return null
     // Work is cut off, but a session that is closed leaves no lock delay.
     for (const held of this.#closing === undefined ? this.#aborted : [])

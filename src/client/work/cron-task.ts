@@ -1,5 +1,6 @@
 import type { Keeper } from '../keeper.js'
 import { assertKnown } from '../known-options.js'
+import { type ClosingKeeper, IS_FINISHING } from '../lifecycle/running-work.js'
 import { toKeptMs } from '../options.js'
 import { type Lock, runAndRelease } from '../primitives/locks/lock.js'
 import type { Duration } from '../time/durations.js'
@@ -11,7 +12,7 @@ export interface CronTaskOptions {
 
 /**
  * Wraps a task for a scheduler that runs on every host, such as node-cron: one host runs it, and on the others it resolves with
- * `null`. The task rejects as `keeper.withLock()` does.
+ * `null`, as it does during the `finishMs` of its keeper. The task rejects as `keeper.withLock()` does.
  *
  * @throws RefusedError `INVALID` for invalid options
  */
@@ -24,6 +25,7 @@ export function cronTask<T>(
   assertKnown(options, { atLeast: true })
   const minHoldMs = toKeptMs('atLeast', options.atLeast)
   return async () => {
+    if ((keeper as ClosingKeeper)[IS_FINISHING]?.()) return null
     const lock = await keeper.tryLock(name, { minHoldMs })
     return lock === null ? null : await runAndRelease(lock, work)
   }

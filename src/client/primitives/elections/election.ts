@@ -1,4 +1,5 @@
 import { assertKnown } from '../../known-options.js'
+import { AnySignal } from '../../lifecycle/any-signal.js'
 import type { ClaimInfo } from '../../reading/info.js'
 import { type Subscriber, subscribe } from '../../reading/subscribe.js'
 import type { ChangeEvent, WatchOptions } from '../../reading/watch.js'
@@ -34,7 +35,7 @@ export class Election {
     this.name = name
   }
 
-  /** Resolves when this program leads. Rejects as `keeper.lock()` does; it is then not a candidate. */
+  /** Resolves when this program leads. Rejects as `keeper.lock()` does, and as soon as the keeper begins to close; it is then not a candidate. */
   campaign(
     value: string,
     options: CampaignOptions & { readonly ifAvailable: true },
@@ -46,7 +47,8 @@ export class Election {
     const { lockDelayMs = 0 } = options
     const request = toAcquireRequest(this.name, { ...options, data: value }, { lockDelayMs })
     request.usualHoldMs = Number.POSITIVE_INFINITY
-    return heldOf(await this.#context.acquire(HeldLeadership, request, options))
+    using over = new AnySignal(options.signal, this.#context.finishing)
+    return heldOf(await this.#context.acquire(HeldLeadership, request, { ...options, signal: over.signal }))
   }
 
   /**

@@ -22,7 +22,7 @@ export interface JobSettings {
   readonly work: (run: CurrentLock) => unknown
   /** Never throws. */
   readonly report: (error: unknown) => void
-  /** Aborted when the schedule is stopped, or the keeper is closed. */
+  /** Aborted when the schedule is stopped, or the keeper begins to close. */
   readonly over: AbortSignal
 }
 
