@@ -7,17 +7,20 @@ import {
 import type { DiscoveryService } from '@nestjs/core'
 import { RefusedError } from '../errors.js'
 import type { Keeper } from '../keeper.js'
+import type { CloseOptions } from '../lifecycle/running-work.js'
 import { jobsOf, type RunningJob } from './jobs.js'
 
 /** Starts the jobs of an application, and at its end stops them and closes the keeper. */
 export class KeeperLifecycle implements OnApplicationBootstrap, OnModuleDestroy, OnApplicationShutdown {
   readonly #keeper: Keeper
   readonly #discovery: DiscoveryService
+  readonly #closeOptions: CloseOptions
   readonly #jobs: RunningJob[] = []
 
-  constructor(keeper: Keeper, discovery: DiscoveryService) {
+  constructor(keeper: Keeper, discovery: DiscoveryService, closeOptions: CloseOptions) {
     this.#keeper = keeper
     this.#discovery = discovery
+    this.#closeOptions = closeOptions
   }
 
   onApplicationBootstrap(): void {
@@ -45,8 +48,11 @@ export class KeeperLifecycle implements OnApplicationBootstrap, OnModuleDestroy,
     await Promise.all(this.#jobs.map((job) => job.stop()))
   }
 
-  /** After the HTTP server has closed, so that requests in progress keep their locks. */
+  /**
+   * Nest has closed the HTTP server by now. Work may still run if its caller has hung up, or if it belongs to a module that Nest shuts
+   * down later.
+   */
   async onApplicationShutdown(): Promise<void> {
-    await this.#keeper.close()
+    await this.#keeper.close(this.#closeOptions)
   }
 }

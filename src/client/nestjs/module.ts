@@ -3,7 +3,8 @@ import { DiscoveryModule, DiscoveryService } from '@nestjs/core'
 import { connect } from '../connect.js'
 import { RefusedError } from '../errors.js'
 import type { Keeper } from '../keeper.js'
-import type { ConnectOptions } from '../options.js'
+import type { CloseOptions } from '../lifecycle/running-work.js'
+import { type ConnectOptions, toWholeMs } from '../options.js'
 import { type TroubleReport, WARNING_CODES } from '../reports/report.js'
 import { borrowingKeepers, KEEPER } from './keeper-token.js'
 import { KeeperLifecycle } from './lifecycle.js'
@@ -16,17 +17,23 @@ export interface LockkeeperModuleOptions extends ConnectOptions {
    * prefer the option of the method.
    */
   readonly borrow?: boolean
+  /** At a shutdown, how long work may go on before its signal is aborted, in ms; 4,000 by default. */
+  readonly finishMs?: number
+  /** How long its locks are kept after that, in ms; 3,000 by default. */
+  readonly waitMs?: number
 }
 
 export interface LockkeeperModuleAsyncOptions
   extends Pick<DynamicModule, 'imports'>,
     Pick<FactoryProvider<LockkeeperModuleOptions>, 'inject' | 'useFactory'> {}
 
+const closeOptionsOf = new WeakMap<Keeper, CloseOptions>()
+
 /** Import it once, in the root module. It connects while the application starts, which fails as `connect()` does, unless it is `lazy`. */
 // biome-ignore lint/complexity/noStaticOnlyClass: Nest identifies a module by its class
 export class LockkeeperModule {
   static forRoot(options: LockkeeperModuleOptions): DynamicModule {
-    return moduleOf({ useFactory: () => options }, options?.borrow)
+    return moduleOf({ useFactory: () => options }, options)
   }
 
   /** With options from other providers, such as a `ConfigService`. */
@@ -35,23 +42,26 @@ export class LockkeeperModule {
   }
 }
 
-/** @param isBorrowing also applies if a test replaces the keeper, so that `useFactory` is never called */
+/** @param known also applies if a test replaces the keeper, so that `useFactory` is never called */
 function moduleOf(
   { imports = [], inject = [], useFactory }: LockkeeperModuleAsyncOptions,
-  isBorrowing = false,
+  known: Partial<LockkeeperModuleOptions> = {},
 ): DynamicModule {
   const connectKeeper = async (...injected: unknown[]): Promise<Keeper> => {
-    const { addresses, borrow = false, ...options } = await useFactory(...injected)
+    const { addresses, borrow = false, finishMs, waitMs, ...options } = await useFactory(...injected)
+    const closeOptions = toCloseOptions(finishMs, waitMs)
     if (typeof borrow !== 'boolean') throw new RefusedError('INVALID', 'borrow must be true or false')
     // An environment variable that is not set gets the error for an empty list.
     const keeper = await connect(addresses ?? [], options)
+    closeOptionsOf.set(keeper, closeOptions)
     if (borrow) borrowingKeepers.add(keeper)
     if (options.logger === undefined) keeper.onReport(logReport)
     return keeper
   }
   const startLifecycle = (keeper: Keeper, discovery: DiscoveryService): KeeperLifecycle => {
-    if (isBorrowing) borrowingKeepers.add(keeper)
-    return new KeeperLifecycle(keeper, discovery)
+    if (known.borrow) borrowingKeepers.add(keeper)
+    const closeOptions = closeOptionsOf.get(keeper) ?? toCloseOptions(known.finishMs, known.waitMs)
+    return new KeeperLifecycle(keeper, discovery, closeOptions)
   }
   return {
     module: LockkeeperModule,
@@ -63,6 +73,11 @@ function moduleOf(
     ],
     exports: [KEEPER],
   }
+}
+
+/** With two seconds for the closing itself, the defaults stay below the ten after which Docker kills a process. */
+function toCloseOptions(finishMs = 4_000, waitMs = 3_000): CloseOptions {
+  return { finishMs: toWholeMs('finishMs', finishMs), waitMs: toWholeMs('waitMs', waitMs) }
 }
 
 /** The other topics are warnings of the process. */
