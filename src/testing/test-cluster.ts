@@ -26,7 +26,7 @@ export type ClientOrClaim = Keeper | Pick<Held, 'token'>
 export interface TestCluster extends AsyncDisposable {
   /** The virtual wall clock. */
   readonly now: Date
-  /** A client on a machine of its own. Without `waitMs`, its `close()` ends its faults, and needs no `advance()`. Rejects as `connect()` does. */
+  /** A client on a machine of its own. Without `finishMs` and `waitMs`, its `close()` ends its faults, and needs no `advance()`. Rejects as `connect()` does. */
   connect(options?: ConnectOptions): Promise<Keeper>
   /** Lets time pass, and runs everything that is due meanwhile. */
   advance(duration: Duration): Promise<void>

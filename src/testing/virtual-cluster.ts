@@ -81,7 +81,7 @@ class VirtualCluster implements TestCluster {
     let closing: Promise<void> | undefined
     keeper.close = (closeOptions) => {
       // Virtual time would race against the work, so the test advances it.
-      if (closeOptions?.waitMs) return close(closeOptions)
+      if (closeOptions?.finishMs || closeOptions?.waitMs) return close(closeOptions)
       host.thaw()
       host.reconnect()
       closing ??= this.#time.untilSettled('a client to close', LIMIT_MS, close())

@@ -60,7 +60,8 @@ function moduleOf(
   }
   const startLifecycle = (keeper: Keeper, discovery: DiscoveryService): KeeperLifecycle => {
     if (known.borrow) borrowingKeepers.add(keeper)
-    const closeOptions = closeOptionsOf.get(keeper) ?? toCloseOptions(known.finishMs, known.waitMs)
+    // The defaults would never end for a keeper of the test kit, whose time stands still.
+    const closeOptions = closeOptionsOf.get(keeper) ?? toCloseOptions(known.finishMs ?? 0, known.waitMs ?? 0)
     return new KeeperLifecycle(keeper, discovery, closeOptions)
   }
   return {

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { EventEmitter, once } from 'node:events'
 import { describe, it } from 'node:test'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { Controller, Get, Injectable, type Provider, Scope } from '@nestjs/common'
 import { ExpressAdapter } from '@nestjs/platform-express'
 import { Test } from '@nestjs/testing'
@@ -172,6 +173,70 @@ describe('@Lock', () => {
     await app.close()
     assert.equal(await response, '1')
     await assert.rejects(app.get(KEEPER).lock('a'), { code: 'CLOSED' })
+  })
+})
+
+describe('the shutdown of the module', () => {
+  class Jobs {
+    @Lock('job')
+    async run(work: (lock: CurrentLock) => Promise<unknown>): Promise<unknown> {
+      return await work(assertHeld())
+    }
+  }
+
+  for (const isFirst of [true, false])
+    it(`keeps the lock of a job that a module drains, which is imported ${isFirst ? 'first' : 'last'}`, async (context) => {
+      const node = await OneNode.start()
+      context.after(() => node.stop())
+      let running: Promise<unknown> | undefined
+      const queue = {
+        module: class {},
+        global: true,
+        providers: [{ provide: 'worker', useValue: { onApplicationShutdown: () => running } }],
+      }
+      const locks = LockkeeperModule.forRoot({ addresses: node.address, connectTimeoutMs: 60_000 })
+      const imports = isFirst ? [queue, locks] : [locks, queue]
+      const app = await (await Test.createTestingModule({ imports, providers: [Jobs] }).compile()).init()
+      let closed: Promise<void> | undefined
+      running = app.get(Jobs).run(async (lock) => {
+        closed = app.close()
+        await sleep(200)
+        lock.assertHeld()
+        return 'paid'
+      })
+      assert.equal(await running, 'paid')
+      await closed
+    })
+
+  it('aborts work after finishMs, and keeps its lock for waitMs', async (context) => {
+    const warn = context.mock.method(process, 'emitWarning', () => undefined)
+    await using t = await testCluster({ nodes: 1 })
+    const imports = [LockkeeperModule.forRoot({ addresses: '', finishMs: 2_000, waitMs: 1_000 })]
+    const module = Test.createTestingModule({ imports, providers: [Jobs] })
+    const app = await (await module.overrideProvider(KEEPER).useValue(await t.connect()).compile()).init()
+    const { signal } = await new Promise<CurrentLock>((begun) => {
+      void app.get(Jobs).run((lock) => new Promise(() => begun(lock)))
+    })
+    const [other, closed, seen] = [await t.connect(), app.close(), []]
+    for (const step of ['1900ms', '1s', '200ms']) {
+      await t.advance(step)
+      seen.push([signal.aborted, (await other.get('job')).holderCount, warn.mock.callCount()])
+    }
+    assert.deepEqual(seen, [[false, 1, 0], [true, 1, 0], [true, 0, 1]])
+    await closed
+  })
+
+  it('needs no virtual time by default, even if work hangs', async () => {
+    await using t = await testCluster({ nodes: 1 })
+    const app = await start(t, Jobs)
+    await new Promise((begun) => app.get(Jobs).run(() => new Promise(begun)))
+    await app.close()
+    assert.ok(await (await t.connect()).tryLock('job'))
+  })
+
+  it('refuses an invalid time before it connects', async () => {
+    const imports = [LockkeeperModule.forRoot({ addresses: '', finishMs: -1 })]
+    await assert.rejects(Test.createTestingModule({ imports }).compile(), /finishMs is -1/)
   })
 })
 
