@@ -53,7 +53,9 @@ async function shutDown(signal: NodeJS.Signals): Promise<void> {
     if (--openCount === 0) await watch.stop()
   }
   await Promise.all(
-    open.map(([keeper, options]) => keeper.close({ ...options, awaitsProgram: isHandled, beforeClosed } as ShutdownOptions)),
+    open.map(([keeper, options]) =>
+      keeper.close({ ...options, awaitsProgram: isHandled, beforeClosed } as ShutdownOptions),
+    ),
   )
   await watch.stop()
   if (!isHandled) endBy(signal)

@@ -20,6 +20,8 @@ export class Handles {
   readonly #owned = new Map<number, { handleCount: number; readonly lockDelayMs: number }>()
   /** How each token was lost, other than with the session: a repeated reply may grant what has been lost since. */
   readonly #losses = new Map<number, ClaimLoss>()
+  /** The handles whose claims are kept while the keeper waits for their work. */
+  #aborted: HeldClaim[] = []
 
   /** Returns undefined if the claim is held, and the error if it was lost before the grant arrived. */
   add(
@@ -103,6 +105,23 @@ export class Handles {
       for (const name of held.isMember ? [] : held.names)
         if (names.has(name) && !times.has(name)) times.set(name, held.entry.grantedMs)
     return times
+  }
+
+  /** The keeper is closing, and keeps the claims. Returns the handles. */
+  abortAll(error: () => LockkeeperError): HeldClaim[] {
+    this.#aborted = [...this.#aborted, ...this.all]
+    return this.endAll('released', error)
+  }
+
+  /** The session is about to close. */
+  cutOff(): void {
+    for (const held of [...this.#aborted, ...this.all]) held.cutOff()
+  }
+
+  /** The process exits during the work of the aborted handles. A session that is closed would leave no lock delay. */
+  leaveLockDelays(): void {
+    for (const held of this.#aborted)
+      if (held.entry.lockDelayMs > 0) void held.releaseWith({ cooldownMs: held.entry.lockDelayMs })
   }
 
   /** The session is over. Returns the handles. */

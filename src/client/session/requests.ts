@@ -197,7 +197,9 @@ export class SessionRequests {
 
   /** Resolves when none of these requests is in progress any more. Returns undefined if none is now. */
   answered(isWanted: (operation: Operation, isAwaited: boolean) => boolean): Promise<unknown> | undefined {
-    const wanted = [...this.#pending].filter(({ operation, handlers }) => isWanted(operation, handlers !== undefined))
+    const wanted = [...this.#pending].filter(({ operation, handlers }) =>
+      isWanted(operation, handlers !== undefined),
+    )
     const removal = (pending: Pending): Promise<void> =>
       new Promise((resolve) => {
         pending.onRemoved = [...(pending.onRemoved ?? []), resolve]

@@ -62,8 +62,6 @@ export class ClientSession implements HandleSession {
   readonly #handles = new Handles()
   readonly #releases: SessionReleases
   readonly #longWaits: LongWaits
-  /** The handles whose claims are kept while the keeper waits for their work. */
-  #aborted: HeldClaim[] = []
   #openTimeout: Timer | undefined
   opened: Promise<void>
   #settleOpened: { resolve: () => void; reject: (error: LockkeeperError) => void } | undefined
@@ -246,8 +244,7 @@ export class ClientSession implements HandleSession {
     const newError = (): KeeperClosedError => new KeeperClosedError()
     this.#handles.checkLimits()
     this.#requests.cancelClaims(newError)
-    this.#aborted = [...this.#aborted, ...this.#handles.all]
-    return this.#handles.endAll('released', newError)
+    return this.#handles.abortAll(newError)
   }
 
   /** For a process that exits while its keeper is closing. Returns undefined if the session is over, and null if it must expire. */
@@ -256,9 +253,7 @@ export class ClientSession implements HandleSession {
     // The process may exit during `finishMs`.
     if (this.#closing === undefined) this.abortAll()
     if (this.#releases.overdue.isUncertain || this.#releases.overdue.isKeeping) return null
-    // Work is cut off, but a session that is closed leaves no lock delay.
-    for (const held of this.#closing === undefined ? this.#aborted : [])
-      if (held.entry.lockDelayMs > 0) void held.releaseWith({ cooldownMs: held.entry.lockDelayMs })
+    if (this.#closing === undefined) this.#handles.leaveLockDelays()
     return {
       addresses: [...new Set([this.address ?? this.#route.next(), ...this.#route.seeds])],
       hello: this.hello(),
@@ -274,7 +269,7 @@ export class ClientSession implements HandleSession {
   close(closed: KeeperClosedError): Promise<void> {
     this.#handles.checkLimits()
     if (this.#closing !== undefined) return this.#closing.ended
-    for (const held of [...this.#aborted, ...this.#handles.all]) held.cutOff()
+    this.#handles.cutOff()
     if (this.isOver) return Promise.resolve()
     this.#handles.endAll('released', () => closed)
     const { overdue } = this.#releases

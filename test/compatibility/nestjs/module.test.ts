@@ -213,7 +213,12 @@ describe('the shutdown of the module', () => {
     await using t = await testCluster({ nodes: 1 })
     const imports = [LockkeeperModule.forRoot({ addresses: '', finishMs: 2_000, waitMs: 1_000 })]
     const module = Test.createTestingModule({ imports, providers: [Jobs] })
-    const app = await (await module.overrideProvider(KEEPER).useValue(await t.connect()).compile()).init()
+    const app = await (
+      await module
+        .overrideProvider(KEEPER)
+        .useValue(await t.connect())
+        .compile()
+    ).init()
     const { signal } = await new Promise<CurrentLock>((begun) => {
       void app.get(Jobs).run((lock) => new Promise(() => begun(lock)))
     })
@@ -222,7 +227,11 @@ describe('the shutdown of the module', () => {
       await t.advance(step)
       seen.push([signal.aborted, (await other.get('job')).holderCount, warn.mock.callCount()])
     }
-    assert.deepEqual(seen, [[false, 1, 0], [true, 1, 0], [true, 0, 1]])
+    assert.deepEqual(seen, [
+      [false, 1, 0],
+      [true, 1, 0],
+      [true, 0, 1],
+    ])
     await closed
   })
 

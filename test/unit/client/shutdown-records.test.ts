@@ -1,0 +1,174 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { bullmqProcessor, consumeOnce } from '../../../src/client/guards/index.js'
+import { NotDoneError, outcomeOf } from '../../../src/client/index.js'
+import { untilAborted } from '../../../src/client/time/pause.js'
+import { withOutcome } from '../../../src/client/work/outcome.js'
+import { testCluster } from '../../../src/testing/index.js'
+
+const STRICT = { ttl: '1h', strict: true } as const
+const thrower = (errorOf) => async (lock) => {
+  await untilAborted(lock.signal)
+  throw errorOf(lock.signal.reason)
+}
+/** The work for each ending, and whether it gives up. */
+const ENDINGS = {
+  'throws the reason': [thrower((reason) => reason), true],
+  'wraps the reason': [thrower((cause) => new Error('aborted', { cause })), true],
+  'throws an error that is notDone': [thrower(() => new NotDoneError('nothing was sent')), true],
+  'throws another error': [thrower(() => new Error('declined')), false],
+  'may have committed': [thrower((cause) => withOutcome(new Error('commit', { cause }), 'unknown')), false],
+  returns: [({ signal }) => untilAborted(signal), false],
+} as const
+
+async function twoHosts() {
+  const t = await testCluster({ nodes: 1, now: new Date('2030-01-01T01:59:58Z') })
+  return Object.assign(t, { old: await t.connect(), next: await t.connect() })
+}
+
+describe('a scheduled run at a shutdown', () => {
+  const SCHEDULES = {
+    every: { every: '1h' },
+    'every with atLeast': { every: '1h', atLeast: '5s' },
+    cron: { cron: '0 2 * * *' },
+    'cron with atLeast': { cron: '0 2 * * *', atLeast: '5s' },
+  } as const
+  const endings = { ...ENDINGS, 'is cut off': [() => new Promise(() => {}), true] } as const
+
+  for (const [kind, when] of Object.entries(SCHEDULES))
+    for (const [ending, [work, isRepeated]] of Object.entries(endings))
+      it(`of ${kind} is ${isRepeated ? '' : 'not '}repeated if it ${ending}`, async (context) => {
+        context.mock.method(process, 'emitWarning', () => undefined)
+        await using t = await twoHosts()
+        t.old.schedule('job', { ...when, onError() {} }, work)
+        await t.advance('3s')
+        const seen = []
+        t.next.schedule('job', { ...when, onError: (error) => seen.push(error) }, () => seen.push('run'))
+        await t.advanceUntil(t.old.close({ waitMs: 1_000 }))
+        if ('atLeast' in when) assert.deepEqual(seen, [])
+        await t.advance('10s')
+        assert.deepEqual(seen, isRepeated ? ['run'] : [])
+      })
+
+  it('is repeated if a wait inside of an inner lock is cancelled', async () => {
+    await using t = await twoHosts()
+    const options = { every: '1h', onError() {} } as const
+    await t.next.lock('taken')
+    t.old.schedule('job', options, () => t.old.withLock('inner', () => t.old.lock('taken')))
+    await t.advance('1s')
+    await t.advanceUntil(t.old.close({ waitMs: 1_000 }))
+    assert.ok(await t.next.tryLock('job'))
+  })
+
+  it('of cron with atLeast is repeated after a crash too', async () => {
+    await using t = await twoHosts()
+    const options = { cron: '0 2 * * *', atLeast: '30s', onError() {} } as const
+    let runs = 0
+    t.old.schedule('job', options, () => new Promise(() => {}))
+    await t.advance('3s')
+    t.next.schedule('job', options, () => runs++)
+    t.freeze(t.old)
+    await t.advance('45s')
+    assert.equal(runs, 1)
+  })
+})
+
+describe('a job of BullMQ at a shutdown', () => {
+  const once = (options) => (keeper, work) =>
+    consumeOnce(keeper, { key: () => 'job', ttl: '1h', ...options }, (_, claim) => work(claim))
+  const WRAPPERS = {
+    bullmqProcessor: (keeper, work) =>
+      bullmqProcessor(keeper, { name: () => 'job' }, (_, lock) => work(lock)),
+    consumeOnce: once({}),
+    strict: once({ strict: true }),
+    atMostOnce: once({ atMostOnce: true }),
+  }
+
+  for (const [wrapper, wrap] of Object.entries(WRAPPERS))
+    for (const [ending, [work, givesUp]] of Object.entries(ENDINGS)) {
+      const isDelayed = givesUp && ['bullmqProcessor', 'consumeOnce'].includes(wrapper)
+      it(`with ${wrapper} is ${isDelayed ? '' : 'not '}delayed if it ${ending}`, async (context) => {
+        await using t = await twoHosts()
+        const moveToDelayed = context.mock.fn(async () => undefined)
+        const ended = wrap(t.old, work)({ moveToDelayed }, 'worker').catch(({ name }) => name)
+        await t.advance('100ms')
+        await t.advanceUntil(t.old.close({ waitMs: 1_000 }))
+        assert.equal((await ended) === 'DelayedError', isDelayed)
+        assert.equal(moveToDelayed.mock.callCount(), Number(isDelayed))
+      })
+    }
+})
+
+describe('strict work at a shutdown', () => {
+  const again = (t) => t.advanceUntil(t.next.once('key', () => 'again', STRICT).catch(outcomeOf))
+
+  for (const [ending, [work]] of Object.entries(ENDINGS)) {
+    const expected = { 'throws an error that is notDone': 'again', returns: 'paid' }[ending] ?? 'unknown'
+    it(`frees its mark if it ${ending}, and the next caller gets "${expected}"`, async () => {
+      await using t = await twoHosts()
+      const ended = t.old
+        .once('key', (claim) => work(claim).then(() => 'paid'), STRICT)
+        .catch(() => undefined)
+      await t.advance('100ms')
+      await t.advanceUntil(t.old.close({ waitMs: 1_000 }))
+      assert.equal(await ended, ending === 'returns' ? 'paid' : undefined)
+      assert.equal((await t.next.get('key#running')).cooldownLeftMs, 0)
+      assert.equal(await again(t), expected)
+    })
+  }
+
+  for (const when of ['before', 'during'])
+    it(`stays unknown if its key is taken by force ${when} the wait, and it returns`, async () => {
+      await using t = await twoHosts()
+      let end: (result: string) => void
+      const ended = t.old
+        .once('key', () => new Promise((resolve) => (end = resolve)), STRICT)
+        .catch(outcomeOf)
+      await t.advance('100ms')
+      if (when === 'before') await t.next.forceRelease('key')
+      const closed = t.old.close({ waitMs: 1_000 })
+      if (when === 'during') await t.next.forceRelease('key')
+      end('paid')
+      await t.advanceUntil(closed)
+      assert.equal(await ended, 'done')
+      assert.equal(await again(t), 'unknown')
+    })
+
+  it('reports a stored result as stored, although its caller has hung up', async () => {
+    await using t = await twoHosts()
+    const caller = new AbortController()
+    const work = ({ signal }) => untilAborted(signal).then(() => caller.abort() ?? 'paid')
+    const ended = t.old.once('key', work, { ...STRICT, signal: caller.signal })
+    await t.advance('100ms')
+    await t.advanceUntil(t.old.close({ waitMs: 1_000 }))
+    assert.equal(await ended, 'paid')
+  })
+})
+
+describe('withLock() whose work returns after a shutdown has aborted its signal', () => {
+  for (const [what, meanwhile, message] of [
+    ['does not claim a loss if the lock was kept', () => {}, /^the work has returned after a shutdown/],
+    ['reports a release by force', (t) => t.next.forceRelease('job'), /was lost/],
+    ['reports that it was cut off', (t) => t.advance('2s'), /was lost/],
+  ] as const)
+    it(what, async (context) => {
+      context.mock.method(process, 'emitWarning', () => undefined)
+      await using t = await twoHosts()
+      let end: (result: number) => void
+      const ended = t.old.withLock('job', () => new Promise((resolve) => (end = resolve)))
+      await t.advance('100ms')
+      void t.old.close({ waitMs: 1_000 })
+      await meanwhile(t)
+      end(7)
+      await assert.rejects(ended, { name: 'LockLostError', outcome: 'done', result: 7, message })
+    })
+})
+
+it('keeps the outcome of a cancelled wait when other work throws the reason of its signal', async () => {
+  await using t = await twoHosts()
+  const working = t.old.withLock('job', ENDINGS['throws the reason'][0]).catch((error) => error)
+  const waiting = t.old.lock('job').catch((error) => error)
+  await t.advance('100ms')
+  await t.advanceUntil(t.old.close({ waitMs: 1_000 }))
+  assert.deepEqual([outcomeOf(await working), outcomeOf(await waiting)], ['unknown', 'notDone'])
+})
