@@ -26,17 +26,14 @@ const options = {
   atLeast: everyMs / 4,
   onError: (error: unknown) => console.error(`${host}: ${error}`),
 }
-const schedule = keeper.schedule('nightly', options, writeReport)
+keeper.schedule('nightly', options, writeReport)
 console.log(`${host} waits for its turn`)
 
-for (const signal of ['SIGINT', 'SIGTERM'] as const) {
-  process.once(signal, async () => {
-    await schedule.stop()
-    await keeper.close()
-  })
-}
+// A run in progress may finish. If it gives up at its signal instead, another host repeats it.
+for (const signal of ['SIGINT', 'SIGTERM'] as const)
+  process.once(signal, () => keeper.close({ finishMs: 4_000, waitMs: 3_000 }))
 
-/** The job. `signal` is aborted if the run was lost or takes too long. */
+/** The job. `signal` is aborted if the run was lost, takes too long or outlasts a shutdown. */
 async function writeReport({ token, signal }: ScheduledRun): Promise<void> {
   console.log(`${host} begins with token ${token}`)
   await sleep(everyMs / 10, undefined, { signal })

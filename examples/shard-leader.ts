@@ -16,7 +16,6 @@ import { type Candidate, connect, type Leadership } from 'lockkeeper'
 const ADDRESSES = process.env.LOCKKEEPER_ADDRESSES ?? '127.0.0.1:7101,127.0.0.1:7102,127.0.0.1:7103'
 
 const [host = hostname()] = process.argv.slice(2)
-const stopping = new AbortController()
 /** Set if this host leads, or has led. `leader` is the newest one that it knows. */
 let leadership: Leadership | undefined
 let leader: Candidate | undefined
@@ -44,12 +43,12 @@ const unfollow = election.onLeader({
   },
   onError,
 })
-for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => stopping.abort())
+for (const signal of ['SIGINT', 'SIGTERM'] as const)
+  process.once(signal, () => keeper.close({ finishMs: 4_000, waitMs: 3_000 }))
 
-await election.lead(serve, { value: url, signal: stopping.signal, onError })
+await election.lead(serve, { value: url, onError })
 unfollow()
 server.close()
-await keeper.close()
 
 /** Called for each term, which lasts until the leadership is lost, somebody asks for it, or this host stops. */
 function serve(term: Leadership): void {

@@ -8,7 +8,7 @@
  * Nodes: LOCKKEEPER_ADDRESSES, host:port with commas.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { connect, type Held, type Lock, LockkeeperError } from 'lockkeeper'
+import { connect, type Held, type Lock, LockkeeperError, releaseOnShutdown } from 'lockkeeper'
 
 const ADDRESSES = process.env.LOCKKEEPER_ADDRESSES ?? '127.0.0.1:7101,127.0.0.1:7102,127.0.0.1:7103'
 const SHARDS = Array.from({ length: 64 }, (_, number) => `orders/shard-${number}`)
@@ -17,6 +17,7 @@ const [host] = process.argv.slice(2)
 if (host === undefined) throw new Error('usage: shard-worker.js HOST')
 
 await using keeper = await connect(ADDRESSES, { label: host, ttlMs: 5_000 })
+releaseOnShutdown(keeper, { finishMs: 4_000, waitMs: 3_000 })
 const workers = keeper.group('orders/workers')
 let membership: Held | undefined
 let shards: Lock[] = []

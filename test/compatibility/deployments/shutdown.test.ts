@@ -127,10 +127,14 @@ describe('work on a host that is deployed', { skip: NO_POSTGRES || NO_REDIS, con
     }
     if (ending === 'gives up' && kind === 'queue job') assert.match(ledgerText, /next has used 0 attempts/)
     if (kind !== 'guarded transaction') return
+    // The guard keeps the next holder waiting until the old transaction has ended, whatever has happened to its lock.
+    assert.doesNotMatch(ledgerText, /next begins.*old ends/s)
+    const hasCommitted = /old gets (old|done)/.test(ledgerText)
+    assert.equal(hasCommitted, ending === 'returns in time' || ending === 'a forced release')
     const { rows } = await pool.query('select host from payments where name = $1 order by host', [name])
     assert.deepEqual(
       rows.map(({ host }) => host),
-      ending === 'returns in time' ? ['next', 'old'] : ['next'],
+      hasCommitted ? ['next', 'old'] : ['next'],
     )
   }
 
