@@ -9,6 +9,8 @@ export interface SlowConditions {
   readonly latencyMs: number
   /** This happens to the leader in the first half of the phase. */
   readonly leaderFate: LeaderFate | undefined
+  /** The voters change in this way, beginning in the first half of the phase. */
+  readonly voterChange: VoterChange | undefined
   /** The holders must keep their locks with this TTL. */
   readonly ttlMs: number
   readonly newTermsMax: number
@@ -22,6 +24,9 @@ interface SlowMachine {
 
 const LEADER_FATES = ['killed', 'frozen', 'stopped', 'transferred'] as const
 export type LeaderFate = (typeof LEADER_FATES)[number]
+
+const VOTER_CHANGES = ['added', 'removed', 'rejoined'] as const
+export type VoterChange = (typeof VOTER_CHANGES)[number]
 
 export const FAST_DISK: SyncMs = { min: 0.1, max: 3 }
 
@@ -52,6 +57,7 @@ export function drawConditions(random: Random): SlowConditions {
     machines,
     latencyMs: upTo(bounds.latencyMs),
     leaderFate: bounds.changesLeader ? random.pick(LEADER_FATES) : undefined,
+    voterChange: !bounds.changesLeader && random.chance(0.5) ? random.pick(VOTER_CHANGES) : undefined,
     ttlMs: bounds.ttlMs,
     newTermsMax: handoversMax(machines) + (bounds.changesLeader ? TERMS_OF_AN_ELECTION : 0),
   }

@@ -20,6 +20,7 @@ import type { SimulatedNode } from '../node.js'
 import { INTEGRITY, type SimulationOptions, type SimulationResult } from '../options.js'
 import { LEADER_WITHIN_MS } from '../time-limits.js'
 import { Upgrade } from '../upgrade.js'
+import { ChangingVoters } from './changing-voters.js'
 import { drawConditions, FAST_DISK, type LeaderFate, type SlowConditions } from './conditions.js'
 
 const DEFAULT_TUNING: NodeTuning = {
@@ -39,6 +40,7 @@ const REQUEST_WITHIN_MS = 10_000
 /** Our clients repeat a read after this time. */
 const READ_ATTEMPT_MS = 2_000
 const REST_MS = 500
+const CHANGE_WITHIN_MS = 120_000
 
 /**
  * Demands progress while machines stay slow (P10). The bounds of that promise are for the default settings, so this phase has a
@@ -53,7 +55,7 @@ export class SlowPhase {
   readonly #peerWeather: Weather = { latencyMs: 0.3, slowShare: 0 }
   readonly #network: ClientNetwork
   readonly #cluster: Cluster
-  readonly #counts = { slowRequests: 0, slowTerms: 0 }
+  readonly #counts = { slowRequests: 0, slowTerms: 0, slowVoterChanges: 0 }
 
   constructor({ seed, print }: Pick<SimulationOptions, 'seed' | 'print'>, conditions?: SlowConditions) {
     const random = new Random(seed, 6)
@@ -86,17 +88,25 @@ export class SlowPhase {
   }
 
   async run(): Promise<SimulationResult> {
-    const { leaderFate, ttlMs, newTermsMax } = this.#conditions
+    const { leaderFate, voterChange, machines, ttlMs, newTermsMax } = this.#conditions
     const cluster = this.#cluster
     for (const id of cluster.ids) cluster.start(id)
     await this.#until(LEADER_WITHIN_MS, () => isLed(cluster) && isAnnounced(cluster))
+    const change = voterChange && new ChangingVoters(voterChange, cluster, (ms) => this.#sleep(ms))
+    await this.#until(LEADER_WITHIN_MS, () => change?.prepare() ?? true)
     this.#startPrograms()
     await this.#until(WARM_UP_MS + REST_MS)
     const termBefore = this.#term
     this.#slowDown()
     if (leaderFate !== undefined)
       this.#world.plan(this.#random.between(0, ttlMs), () => this.#endLeadership(leaderFate))
-    await this.#until(ttlMs + 20_000)
+    if (change !== undefined) {
+      await this.#until(this.#random.between(0, 10_000))
+      void change.run(this.#random.pick(machines).syncMs).then(() => this.#counts.slowVoterChanges++)
+      await this.#until(CHANGE_WITHIN_MS, () => this.#counts.slowVoterChanges > 0)
+      if (this.#counts.slowVoterChanges === 0) this.#broken('a change of the voters completes', {})
+    }
+    await this.#until(ttlMs + (change === undefined ? 20_000 : 0))
     this.#counts.slowTerms = this.#term - termBefore
     if (this.#counts.slowTerms > newTermsMax) this.#broken('terms stop rising', this.#counts)
     cluster.checks.checkInvariants()
@@ -123,7 +133,8 @@ export class SlowPhase {
     for (const [k, id] of [leader!.id, ...ids.filter((id) => id !== leader!.id)].entries()) {
       const { syncMs, pauseMs } = machines[k]!
       this.#cluster.setSyncMs(id, syncMs)
-      if (pauseMs > 0) void this.#keepPausing(this.#cluster.node(id)!.process, pauseMs)
+      const process = this.#cluster.node(id)?.process
+      if (pauseMs > 0 && process !== undefined) void this.#keepPausing(process, pauseMs)
     }
   }
 
@@ -160,7 +171,7 @@ export class SlowPhase {
     // The timeouts of these callers are shorter than an election on slow disks.
     if (this.#conditions.leaderFate !== undefined) return
     void this.#visit()
-    for (const id of this.#cluster.ids) void this.#read(id)
+    for (const { id } of this.#cluster.running) void this.#read(id)
   }
 
   async #hold(name: string): Promise<void> {
@@ -197,7 +208,11 @@ export class SlowPhase {
     const { ttlMs } = this.#conditions
     const connector = this.#network.connector(process)
     const ports = { clock, wallMs: clock.nowMs, connector, random: this.#random.fork().next }
-    return connectWith(ports, this.#cluster.addresses, { ttlMs, connectTimeoutMs: ttlMs / 2, logger: SILENT })
+    return connectWith(
+      ports,
+      this.#cluster.running.map(({ id }) => addressOf(id)),
+      { ttlMs, connectTimeoutMs: ttlMs / 2, logger: SILENT },
+    )
   }
 
   #process(name: string): Process {
