@@ -49,6 +49,9 @@ export class PreferredLeader {
   #timer: Timer | undefined
   #round = 0
   #committedBefore: LogIndex = 0
+  #lastIndexBefore: LogIndex = 0
+  /** The last round in which an entry of the round before was still uncommitted, because the writes of every majority are slow. */
+  #slowCommitIn = Number.NEGATIVE_INFINITY
   #lastLeader: NodeId = 0
   /** Its chance is counted already. */
   #transferee: NodeId = 0
@@ -175,7 +178,10 @@ export class PreferredLeader {
   #observe(): void {
     this.#round++
     const current = this.#candidatesWith(this.#committedBefore)
-    this.#committedBefore = this.#parts.replica.status.commitIndex
+    const { commitIndex, lastIndex } = this.#parts.replica.status
+    if (commitIndex < this.#lastIndexBefore) this.#slowCommitIn = this.#round
+    this.#committedBefore = commitIndex
+    this.#lastIndexBefore = lastIndex
     for (const [id, peer] of this.#healthy) {
       peer.goodRounds = current.has(id) ? peer.goodRounds + 1 : 0
       if (this.#round - peer.reportedIn > REPORT_ROUNDS) this.#healthy.delete(id)
@@ -189,7 +195,7 @@ export class PreferredLeader {
     const { serving, transferring, term } = replica.status
     if (!serving || transferring || term === this.#chosenTerm || isChangingMembers()) return
     // On slow disks, an election could cost holders their locks.
-    if (replica.slowWriteMs !== undefined) return
+    if (replica.slowWriteMs !== undefined || this.#round - this.#slowCommitIn < PROBATION_ROUNDS) return
     const to = this.#bestAbove(ownPriority, (id, { goodRounds }) => goodRounds >= this.#probationOf(id))
     if (to === undefined) return
     this.#transferee = to

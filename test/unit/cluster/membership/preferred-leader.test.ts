@@ -13,7 +13,7 @@ import { FakeClock } from '../../../support/fake-clock.js'
 function leaderWith(priority: number | undefined, ...others: number[]) {
   const clock = new FakeClock()
   const config = { voters: [1, 2, 3], outgoing: [], learners: [] }
-  const status = { id: 1, leader: 1, term: 1, serving: true, commitIndex: 5, config }
+  const status = { id: 1, leader: 1, term: 1, serving: true, commitIndex: 5, lastIndex: 5, config }
   const peers = others.map((priority, k) => ({
     id: k + 2,
     priority,
@@ -53,13 +53,21 @@ function leaderWith(priority: number | undefined, ...others: number[]) {
     Object.assign(status, { leader, term: status.term + 1 })
     rule.onStatus()
   }
-  return { rule, clock, config, state, peers, diskSpeed, two: peers[0]!, sent, pass, elect }
+  return { rule, clock, status, config, state, peers, diskSpeed, two: peers[0]!, sent, pass, elect }
 }
 
 describe('a leader with priorities', () => {
   it('hands over to the best voter, and never to an equal or worse one', async () => {
     assert.deepEqual(await leaderWith(0, 1, 2).pass(10), ['3 in 10'])
     assert.deepEqual(await leaderWith(1, 1, 0).pass(30), [])
+  })
+
+  it('stays while the writes of a majority are slow, but still names a successor for its stop', async () => {
+    const { status, pass, rule } = leaderWith(0, 2, 1)
+    status.lastIndex++
+    assert.deepEqual([await pass(30), rule.successor()], [[], 2])
+    status.lastIndex--
+    assert.deepEqual(await pass(11), ['2 in 41'])
   })
 
   it('stays without them, and has no messages for older versions', async () => {
