@@ -28,6 +28,11 @@ export class Lag {
     return keepsUp ? 0 : Math.max(0, this.#committed - this.#appliedIndex())
   }
 
+  /** For how long this node has known of a committed entry that it has not applied; 0 if there is none. */
+  get behindForMs(): number {
+    return this.#appliedIndex() < this.#target.index ? this.#clock.nowMs() - this.#target.atMs : 0
+  }
+
   /** The greatest commit index that a leader has reported to this process; 0 before the first. */
   get committed(): LogIndex {
     return this.#committed

@@ -20,7 +20,10 @@ export interface ConnectedClient {
 /** The same, and whether it may make this call. */
 export interface Caller extends ConnectedClient {
   readonly permission: Permission
-  /** If this node knows a leader when `remainingMs` runs out, the cluster may only be slow. The call then waits this long in all. */
+  /**
+   * If this node knows a leader when `remainingMs` runs out, the cluster may only be slow. The call then waits this long in all, unless the
+   * cluster commits without this node.
+   */
   readonly slowCommitMs?: number
 }
 

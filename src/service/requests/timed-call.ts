@@ -8,6 +8,8 @@ import { queuedTimer } from './queued-timer.js'
 
 /** The part of the caller's time after which a refusal still reaches it. */
 const TIMEOUT_SHARE = 0.8
+/** If the cluster commits entries that this node cannot apply for this long, another node serves the caller sooner. */
+const BEHIND_MS_MAX = 250
 
 interface WaitingCall {
   readonly leave: () => void
@@ -42,11 +44,14 @@ export class TimedCall implements OpenCall {
     const limitMs = Math.max(0, Math.min(timeoutMs, caller.remainingMs * TIMEOUT_SHARE))
     const { context } = servedClients
     const { slowCommitMs = 0 } = caller
-    const onLimit = (): void => {
-      if (this.#waiting === undefined || slowCommitMs <= limitMs || context.replica.status.leader === 0)
-        return this.refuse(late(limitMs))
-      this.#waiting.timeout = queuedTimer(context, this.#connection, slowCommitMs - limitMs, () =>
-        this.refuse(late(slowCommitMs)),
+    const onLimit = (waitedMs = limitMs): void => {
+      const { status, lag } = context.replica
+      const isHopeless = (waitedMs === limitMs && status.leader === 0) || lag.behindForMs > BEHIND_MS_MAX
+      if (this.#waiting === undefined || waitedMs >= slowCommitMs || isHopeless)
+        return this.refuse(late(waitedMs))
+      const untilMs = Math.min(slowCommitMs, waitedMs + BEHIND_MS_MAX)
+      this.#waiting.timeout = queuedTimer(context, this.#connection, untilMs - waitedMs, () =>
+        onLimit(untilMs),
       )
     }
     this.#waiting = {

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import { once } from 'node:events'
 import { it } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Etcd3 } from 'etcd3'
@@ -7,6 +8,7 @@ import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect } from '../../../src/client/index.js'
 import { effort, fullTest } from '../../support/full-run.js'
 import { runCli } from '../../support/harness/cli.js'
+import { eventually } from '../../support/harness/eventually.js'
 import { NO_STRACE } from '../../support/harness/strace.js'
 
 const OPTIONS = { skip: NO_STRACE, timeout: 180_000 }
@@ -75,6 +77,30 @@ it('renews the lease of an etcd client while all syncs take 2 s', OPTIONS, async
     for (const disk of disks) await disk.recover()
   }
 })
+
+it(
+  'refuses that renewal after 2 s on a node whose disk is frozen, while the others commit',
+  OPTIONS,
+  async (t) => {
+    await using cluster = await LocalCluster.start()
+    const leader = await cluster.settled()
+    const client = new Etcd3({ hosts: cluster.clientAddresses[leader.id - 1]! })
+    t.after(() => client.close())
+    const { ID } = await client.leaseClient.leaseGrant({ TTL: 60 })
+    await using _frozen = await Disk.stall(leader.pid!)
+    const follows = async () => ![0, leader.id].includes((await cluster.status(leader.id))?.leaderId ?? 0)
+    await eventually(
+      'the frozen node follows another leader',
+      30_000,
+      async () => (await follows()) || undefined,
+    )
+    const stream = await client.leaseClient.leaseKeepAlive()
+    const sentMs = performance.now()
+    stream.write({ ID })
+    await once(stream, 'error')
+    assert.ok(performance.now() - sentMs < 4_000)
+  },
+)
 
 for (const delaysMs of [
   [1, 2_000, 2_000],
