@@ -16,7 +16,7 @@ export interface RecordStore {
    * installed instead, or the store is closed.
    */
   begin(start: LogStart): CheckpointDraft
-  /** A consistent view of the newest checkpoint, which must exist. Checkpoints may be written meanwhile. */
+  /** A consistent view of the newest checkpoint, which must exist. Checkpoints may be written meanwhile, and wait for no reader. */
   openSnapshot(): Promise<SnapshotSource>
   /** A place for a peer's snapshot of `start`, next to the checkpoint in force. One at a time. */
   openStaging(start: LogStart): Promise<Staging>

@@ -99,7 +99,7 @@ export class Backups {
     }
   }
 
-  /** A client that reads too slowly is cut off: until the end of the backup, what is replaced stays on disk. */
+  /** A client that reads too slowly is cut off: until the end of the backup, the node keeps a copy of its checkpoint. */
   #withDeadlines(put: PutPart): PutPart {
     const { clock } = this.#servedClients.context
     const { backupBytesPerSecondMin, backupLagMsMax } = NODE_LIMITS

@@ -59,6 +59,11 @@ export function lastChunk(start: LogStart, sequence: number, { count, sum }: Tot
   return { sequence, isLast: true, data: withChecksum(idOf(start), data) }
 }
 
+/** What is wrong with a chunk of this snapshot; undefined if it is intact. */
+export function chunkFault(snapshot: SnapshotId, data: Buffer): string | undefined {
+  return faultOf(idOf(snapshot), data, HEADER_BYTES)
+}
+
 /** Reads the chunks of one snapshot in order, and computes their totals. */
 export class ChunkReader {
   readonly #snapshot: SnapshotId
@@ -78,7 +83,7 @@ export class ChunkReader {
   /** The rows of the chunk; none if it is the last, undefined if it is not the next. Throws a `DamagedSnapshotError`. */
   read(chunk: Uint8Array): readonly SnapshotRow[] | undefined {
     const data = Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length)
-    const fault = faultOf(idOf(this.#snapshot), data, HEADER_BYTES)
+    const fault = chunkFault(this.#snapshot, data)
     if (fault !== undefined) throw damaged(this.#snapshot, `chunk ${this.#next}: ${fault}`)
     if (data.readUIntBE(CHECKSUM_BYTES, NUMBER_BYTES) !== this.#next) return undefined
     return data[HEADER_BYTES - 1] === 1 ? this.#readTotals(data) : this.#readRows(data)

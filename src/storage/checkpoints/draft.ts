@@ -52,12 +52,14 @@ export class LevelDraft implements CheckpointDraft {
     }
   }
 
-  async write(): Promise<void> {
+  /** No record changes until `unread` resolves. Pending changes are rows of their own, which the readers of records do not see. */
+  async write(unread?: Promise<void>): Promise<void> {
     assert(this.#isOpen, 'a draft is written once')
     this.#isOpen = false
     const hasPending = this.#pending !== undefined
     const checkpoint = { start: this.start, totals: this.#checksums.totals, hasPending }
     await this.#pending?.write()
+    await unread
     this.#batch.put(CHECKPOINT_KEY, encodeCheckpoint(checkpoint))
     await writeBatch(this.#batch)
     if (hasPending) await settlePending(this.#database, checkpoint)

@@ -9,7 +9,7 @@ import type { Checksums } from './checksums.js'
 import { generationsIn, openRecords, removeOthers } from './directories.js'
 import { LevelDraft } from './draft.js'
 import { loadRecords } from './load.js'
-import { LevelSnapshotSource } from './snapshot.js'
+import { SharedSnapshot } from './shared-snapshot.js'
 import { LevelStaging } from './staging.js'
 
 /** The checkpoints, in a LevelDB of their own: so the synced writes of the log do not queue behind a large one. */
@@ -23,6 +23,8 @@ export class LevelRecordStore implements RecordStore {
   #draft: LevelDraft | undefined
   /** The one that was opened last, until it comes into force. It may have been abandoned. */
   #staging: LevelStaging | undefined
+  /** The newest checkpoint, if it has been opened for reading. */
+  #snapshot: SharedSnapshot | undefined
   #writing = false
   /** Resolves when the last write is over. Meanwhile the records may be neither those of the old checkpoint nor of the new one. */
   #written: Promise<unknown> = Promise.resolve()
@@ -97,13 +99,19 @@ export class LevelRecordStore implements RecordStore {
         return draft.isFull
       },
       put: (changes) => draft.put(changes),
-      write: () => this.#write(draft),
+      write: () => {
+        const written = this.#write(draft)
+        this.#written = written.catch(() => undefined)
+        return written
+      },
     }
   }
 
   async openSnapshot(): Promise<SnapshotSource> {
-    await this.#written
-    return await LevelSnapshotSource.open(this.#database)
+    while (this.#writing) await this.#written
+    if (this.#snapshot === undefined || this.#snapshot.isClosed)
+      this.#snapshot = new SharedSnapshot(this.#database)
+    return await this.#snapshot.openReader()
   }
 
   async openStaging(start: LogStart): Promise<LevelStaging> {
@@ -120,6 +128,7 @@ export class LevelRecordStore implements RecordStore {
     await this.#database.close()
     this.#checksums = checksums
     this.#draft = undefined
+    this.#snapshot = undefined
     this.#start = start
     this.#generation = generation
     this.#database = database
@@ -134,10 +143,9 @@ export class LevelRecordStore implements RecordStore {
 
   async #write(draft: LevelDraft): Promise<void> {
     this.#writing = true
-    const written = draft.write()
-    this.#written = written.catch(() => undefined)
     try {
-      await written
+      await draft.write(this.#snapshot?.detach())
+      this.#snapshot = undefined
       this.#start = draft.start
       this.#draft = undefined
     } catch (error) {

@@ -2,7 +2,7 @@ import type { StateRecord } from '../../replica/ports/state-record.js'
 import { checksumOf } from '../leveldb/checksum.js'
 import type { Database } from '../leveldb/database.js'
 import { failedRead } from '../leveldb/errors.js'
-import { readRows } from '../leveldb/read-rows.js'
+import { rowsIn } from '../leveldb/read-rows.js'
 import { Checksums } from './checksums.js'
 import {
   CHECKPOINT_KEY,
@@ -16,8 +16,7 @@ import {
 import { settlePending } from './pending.js'
 import { areEqual, type Totals } from './totals.js'
 
-const READ_AHEAD_BYTES = 1024 * 1024
-const ROWS_PER_READ = 256
+const READ_SIZE = { rows: 256, bytes: 1024 * 1024 }
 
 export interface LoadedRecords {
   readonly checkpoint: Checkpoint | undefined
@@ -56,22 +55,16 @@ async function readAll(
   take: (records: readonly StateRecord[]) => void,
 ): Promise<Checksums> {
   const checksums = new Checksums()
-  const iterator = readRows(database, RECORD_ROWS, READ_AHEAD_BYTES)
-  try {
-    for (;;) {
-      const rows = await iterator.nextv(ROWS_PER_READ)
-      if (rows.length === 0) return checksums
-      take(
-        rows.map(([row, checksummed]) => {
-          const record = decodeRecord(recordKey(row), checksummed)
-          checksums.set(record.key, checksumOf(checksummed))
-          return record
-        }),
-      )
-    }
-  } finally {
-    await iterator.close()
+  for await (const rows of rowsIn(database, RECORD_ROWS, READ_SIZE)) {
+    take(
+      rows.map(([row, checksummed]) => {
+        const record = decodeRecord(recordKey(row), checksummed)
+        checksums.set(record.key, checksumOf(checksummed))
+        return record
+      }),
+    )
   }
+  return checksums
 }
 
 /** `found`: of the records that were read. Throws a `DamagedRecordsError`. */

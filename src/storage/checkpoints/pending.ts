@@ -1,6 +1,7 @@
 import type { Database, DatabaseBatch } from '../leveldb/database.js'
 import { failedDisk, failedRead } from '../leveldb/errors.js'
-import { readRows } from '../leveldb/read-rows.js'
+import { exclusively } from '../leveldb/exclusive.js'
+import { type Row, readRows } from '../leveldb/read-rows.js'
 import { takeBatch, writeBatch } from '../leveldb/reused-batches.js'
 import {
   CHECKPOINT_KEY,
@@ -18,8 +19,7 @@ export const BATCH_BYTES_MAX = 4 * 1024 * 1024
 const DELETED = Buffer.alloc(0)
 const PENDING_PREFIX = PENDING_ROWS.gt
 /** Read at a time: some milliseconds of work. */
-const PART_BYTES = 1024 * 1024
-const PART_ROWS = 1_024
+const PART_SIZE = { rows: 1_024, bytes: 1024 * 1024 }
 
 /** Pending changes of the checkpoint that is being prepared. Each batch is written as soon as it is full. */
 export class PendingChanges {
@@ -75,36 +75,29 @@ export async function settlePending(
   checkpoint: Checkpoint | undefined,
 ): Promise<Checkpoint | undefined> {
   const isComplete = checkpoint?.hasPending === true
-  const iterator = readRows(database, PENDING_ROWS, PART_BYTES)
-  try {
-    for (;;) {
-      const rows = await nextRows(iterator)
-      if (rows.length === 0) break
-      await settle(database, rows, isComplete)
-    }
-  } finally {
-    await iterator.close()
+  let rows = await pendingAfter(database, PENDING_PREFIX)
+  while (rows.length > 0) {
+    await settle(database, rows, isComplete)
+    rows = await pendingAfter(database, rows.at(-1)![0])
   }
   if (!isComplete) return checkpoint
   const settled = { ...checkpoint, hasPending: false }
-  await written(database.put(CHECKPOINT_KEY, encodeCheckpoint(settled), { sync: true }))
+  await written(
+    exclusively(database, () => database.put(CHECKPOINT_KEY, encodeCheckpoint(settled), { sync: true })),
+  )
   return settled
 }
 
-async function nextRows(iterator: ReturnType<typeof readRows>): Promise<[string, Buffer][]> {
+async function pendingAfter(database: Database, gt: string): Promise<Row[]> {
   try {
-    return await iterator.nextv(PART_ROWS)
+    return await readRows(database, { ...PENDING_ROWS, gt }, PART_SIZE)
   } catch (error) {
     throw failedRead(error, (what, options) => damaged(CHECKPOINT_KEY, what, options))
   }
 }
 
 /** Synced: LevelDB may otherwise lose this, and keep what comes after it, such as the checkpoint without `hasPending`. */
-async function settle(
-  database: Database,
-  rows: readonly [string, Buffer][],
-  isComplete: boolean,
-): Promise<void> {
+async function settle(database: Database, rows: readonly Row[], isComplete: boolean): Promise<void> {
   const batch = takeBatch(database)
   for (const [row, value] of rows) {
     const target = rowKey(recordKey(row))

@@ -1,14 +1,38 @@
 import type { Database } from './database.js'
+import { exclusively } from './exclusive.js'
+
+export type Row = [key: string, value: Buffer]
 
 interface RowRange {
   readonly gt?: string
+  readonly gte?: string
   readonly lt?: string
-  readonly lte?: string
-  readonly reverse?: boolean
-  readonly snapshot?: ReturnType<Database['snapshot']>
 }
 
-/** An iterator that reads about `bytesPerRead` at a time, past LevelDB's cache. */
-export function readRows(database: Database, range: RowRange, bytesPerRead: number) {
-  return database.iterator({ ...range, highWaterMarkBytes: bytesPerRead, fillCache: false })
+/** The most that one read returns. It may exceed `bytes` by one row. */
+interface ReadSize {
+  readonly rows: number
+  readonly bytes: number
+}
+
+/** The first rows of a range, read past LevelDB's cache; none only if the range is empty. No iterator stays open. */
+export function readRows(database: Database, range: RowRange, { rows, bytes }: ReadSize): Promise<Row[]> {
+  return exclusively(database, async () => {
+    const iterator = database.iterator({ ...range, highWaterMarkBytes: bytes, fillCache: false })
+    try {
+      return await iterator.nextv(rows)
+    } finally {
+      await iterator.close()
+    }
+  })
+}
+
+/** All rows of a range, one read at a time. The caller may write between two reads. */
+export async function* rowsIn(database: Database, range: RowRange, size: ReadSize): AsyncGenerator<Row[]> {
+  const { gte, ...rest } = range
+  let rows = await readRows(database, range, size)
+  while (rows.length > 0) {
+    yield rows
+    rows = await readRows(database, { ...rest, gt: rows.at(-1)![0] }, size)
+  }
 }

@@ -5,6 +5,7 @@
 
 import { assert } from '../../../raft/index.js'
 import type { Database, DatabaseBatch } from './database.js'
+import { exclusively } from './exclusive.js'
 
 /** The method with which an implementation of `abstract-level` writes a batch. Unlike `write`, it leaves the batch open. */
 interface BatchImplementation {
@@ -19,7 +20,11 @@ export function takeBatch(database: Database): DatabaseBatch {
 }
 
 /** Resolves when the batch will survive a power cut; rejects as its `write` does. The caller must not use it again. */
-export async function writeBatch(batch: DatabaseBatch): Promise<void> {
+export function writeBatch(batch: DatabaseBatch): Promise<void> {
+  return exclusively(batch.db, () => write(batch))
+}
+
+async function write(batch: DatabaseBatch): Promise<void> {
   const database = batch.db
   // On a closed database, `write` rejects, but `_write` would crash the process.
   if (database.status !== 'open') return await batch.write()

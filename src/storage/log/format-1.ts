@@ -7,7 +7,7 @@ import { assert } from '../../../raft/index.js'
 import type { Database } from '../leveldb/database.js'
 import { failedRead, UnusableDirectoryError } from '../leveldb/errors.js'
 import { syncDirectory } from '../leveldb/files.js'
-import { readRows } from '../leveldb/read-rows.js'
+import { rowsIn } from '../leveldb/read-rows.js'
 import {
   type DiskIdentity,
   damaged,
@@ -27,8 +27,7 @@ import { Segment } from './segment.js'
 import { SEGMENT_BYTES_MAX } from './segment-writer.js'
 import type { WriteCounter } from './write-counter.js'
 
-const READ_AHEAD_BYTES = 4 * 1024 * 1024
-const ROWS_PER_READ = 4096
+const READ_SIZE = { rows: 4096, bytes: 4 * 1024 * 1024 }
 const MIB = 1024 * 1024
 /** This covers the record of an entry, a copy of its row and the deletion of that row, all without the payload. */
 const ROOM_PER_ENTRY_BYTES = 200
@@ -89,7 +88,9 @@ async function checkRoom(directory: string, { entries }: LoadedLog): Promise<voi
 /** Frees the space of a log that has been converted. The hard state goes last, and until then shows that work is left. */
 export async function removeOldLog(database: Database): Promise<void> {
   if (!(await database.has(HARD_STATE_KEY))) return
-  await database.clear(OLD_ROWS)
+  // `clear` would write while its iterator is open.
+  for await (const rows of rowsIn(database, OLD_ROWS, READ_SIZE))
+    await database.batch(rows.map(([key]) => ({ type: 'del', key })))
   // In Node.js, `Level` is this class.
   await (database as unknown as ClassicLevel).compactRange(HARD_STATE_KEY, OLD_ROWS.lt)
   await database.del(HARD_STATE_KEY)
@@ -126,16 +127,11 @@ async function writeSegments(first: Segment, old: LoadedLog): Promise<void> {
  */
 async function readOldLog(database: Database): Promise<LoadedLog> {
   const reader = new LogReader()
-  const iterator = readRows(database, {}, READ_AHEAD_BYTES)
   try {
-    for (;;) {
-      const rows = await iterator.nextv(ROWS_PER_READ)
-      if (rows.length === 0) return reader.finish()
+    for await (const rows of rowsIn(database, {}, READ_SIZE))
       for (const [key, value] of rows) reader.take(key, value)
-    }
+    return reader.finish()
   } catch (error) {
     throw failedRead(error, (what, options) => damaged(reader.nextKey, what, options))
-  } finally {
-    await iterator.close()
   }
 }

@@ -1,0 +1,88 @@
+import { NoSuchChunkError, type SnapshotChunk, type SnapshotSource } from '../../replica/ports/snapshot.js'
+import type { Database } from '../leveldb/database.js'
+import { closedSnapshot, LevelSnapshotSource } from './snapshot.js'
+import { SnapshotCopy } from './snapshot-copy.js'
+
+/**
+ * One checkpoint, for all backups and peers that read it. They read the records themselves until the next checkpoint is to be
+ * written, and a copy from then on. So a checkpoint waits for the disk, and never for a reader.
+ */
+export class SharedSnapshot {
+  readonly #database: Database
+  readonly #source: Promise<LevelSnapshotSource>
+  #copy: SnapshotCopy | undefined
+  /** Why the copy lacks its remaining chunks. */
+  #failure: unknown
+  #readers = 0
+  #isClosed = false
+  #newest: Promise<unknown> = Promise.resolve()
+
+  constructor(database: Database) {
+    this.#database = database
+    this.#source = LevelSnapshotSource.open(database)
+    database.attachResource(this)
+  }
+
+  /** Its last reader has left, or its database is closed. */
+  get isClosed(): boolean {
+    return this.#isClosed
+  }
+
+  async openReader(): Promise<SnapshotSource> {
+    this.#readers++
+    let isOpen = true
+    const close = async (): Promise<void> => {
+      if (!isOpen) return
+      isOpen = false
+      if (--this.#readers === 0) await this.close()
+    }
+    try {
+      const source = await this.#source
+      const chunk = (sequence: number): Promise<SnapshotChunk> =>
+        isOpen ? this.#inOrder(() => this.#chunk(source, sequence)) : Promise.reject(closedSnapshot())
+      return { start: source.start, chunk, close }
+    } catch (error) {
+      await close()
+      throw error
+    }
+  }
+
+  /** Resolves when the records may change. Never rejects: a reader gets the error when it reaches the chunk that could not be read. */
+  async detach(): Promise<void> {
+    try {
+      const source = await this.#source
+      const copy = new SnapshotCopy(this.#database.location, source.start)
+      this.#copy = copy
+      while (!copy.isComplete) await this.#inOrder(async () => copy.add(await source.chunk(copy.length)))
+    } catch (error) {
+      this.#failure = error
+    }
+    // A read of the records may have been queued before the copy failed.
+    await this.#newest
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true
+    this.#database.detachResource(this)
+    await this.#newest
+    await this.#copy?.close()
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
+  }
+
+  async #chunk(source: LevelSnapshotSource, sequence: number): Promise<SnapshotChunk> {
+    const copy = this.#copy
+    if (copy !== undefined && sequence < copy.length) return await copy.chunk(sequence)
+    if (copy?.isComplete) throw new NoSuchChunkError(source.start, sequence)
+    if (this.#failure !== undefined) throw this.#failure
+    return await source.chunk(sequence)
+  }
+
+  #inOrder<T>(work: () => Promise<T>): Promise<T> {
+    const result = this.#newest.then(() => (this.#isClosed ? Promise.reject(closedSnapshot()) : work()))
+    this.#newest = result.catch(() => undefined)
+    return result
+  }
+}

@@ -1,0 +1,92 @@
+import { type FileHandle, open, rm, statfs } from 'node:fs/promises'
+import { join } from 'node:path'
+import { ClosedSnapshotError, type SnapshotChunk } from '../../replica/ports/snapshot.js'
+import { isDiskError } from '../leveldb/errors.js'
+import { chunkFault, type SnapshotId } from './chunks.js'
+
+/** A copy leaves this much of the disk free. That exceeds the reserve below which a leader hands over, with any `checkpointMiB`. */
+const FREE_BYTES_MIN = 512 * 1024 * 1024
+const FILE_NAME = 'snapshot-copy'
+
+interface FileRange {
+  readonly position: number
+  readonly length: number
+}
+
+/**
+ * The chunks of a snapshot, in a file that has no name, so that not even a crash leaves it behind. Chunks that the disk has no room
+ * for stay in memory, where a node reserves room for a second state. Calls must not overlap.
+ */
+export class SnapshotCopy {
+  readonly #directory: string
+  readonly #id: SnapshotId
+  readonly #chunks: (FileRange | Uint8Array)[] = []
+  #file: FileHandle | undefined
+  #fileBytes = 0
+  #isComplete = false
+
+  constructor(directory: string, id: SnapshotId) {
+    this.#directory = directory
+    this.#id = id
+  }
+
+  /** The number of chunks so far. */
+  get length(): number {
+    return this.#chunks.length
+  }
+
+  get isComplete(): boolean {
+    return this.#isComplete
+  }
+
+  async add({ data, isLast }: SnapshotChunk): Promise<void> {
+    this.#chunks.push((await this.#write(data)) ?? data)
+    this.#isComplete = isLast
+  }
+
+  /** Rejects with a `ClosedSnapshotError` if the file is unreadable: the checkpoint in force is intact, so the reader can start over. */
+  async chunk(sequence: number): Promise<SnapshotChunk> {
+    const stored = this.#chunks[sequence]!
+    const data = stored instanceof Uint8Array ? stored : await this.#read(stored)
+    return { sequence, isLast: this.#isComplete && sequence === this.length - 1, data }
+  }
+
+  async close(): Promise<void> {
+    this.#chunks.length = 0
+    // A delayed write may have failed, but nobody needs the content any more.
+    await this.#file?.close().catch(() => undefined)
+  }
+
+  /** Undefined if the disk does not take it. */
+  async #write(data: Uint8Array): Promise<FileRange | undefined> {
+    try {
+      const { bavail, bsize } = await statfs(this.#directory)
+      if (bavail * bsize - data.length < FREE_BYTES_MIN) return undefined
+      if (this.#file === undefined) {
+        const path = join(this.#directory, FILE_NAME)
+        this.#file = await open(path, 'w+', 0o600)
+        await rm(path)
+      }
+      const position = this.#fileBytes
+      const { bytesWritten: length } = await this.#file.write(data, 0, data.length, position)
+      if (length < data.length) return undefined
+      this.#fileBytes += length
+      return { position, length }
+    } catch (error) {
+      if (isDiskError(error)) return undefined
+      throw error
+    }
+  }
+
+  async #read({ position, length }: FileRange): Promise<Buffer> {
+    const data = Buffer.alloc(length)
+    try {
+      await this.#file!.read(data, 0, length, position)
+    } catch (cause) {
+      throw new ClosedSnapshotError("the copy of the checkpoint can't be read", { cause })
+    }
+    const fault = chunkFault(this.#id, data)
+    if (fault !== undefined) throw new ClosedSnapshotError(`the copy of the checkpoint is damaged: ${fault}`)
+    return data
+  }
+}
