@@ -1,5 +1,6 @@
 export { assert, InvariantError } from './assert.js'
 export { RAFT_DEFAULTS, type RaftConfig } from './config.js'
+export { entryBytes } from './entries.js'
 export { checkLog, checkState, checkTransition, type NodeView } from './invariants.js'
 export type {
   FollowerProgress,
@@ -14,7 +15,6 @@ export type {
   ViolationReason,
   Write,
 } from './io.js'
-export { entryBytes } from './log.js'
 export { isJoint, isValidConfiguration, isVoter, membersOf, NO_MEMBERS, quorumValue } from './membership.js'
 export type {
   AppendEntries,

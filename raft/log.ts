@@ -1,17 +1,11 @@
 import { assert } from './assert.js'
+import { Entries } from './entries.js'
 import { ConfigurationHistory } from './membership.js'
 import type { AppendEntries } from './message.js'
 import type { Entry, HardState, LogIndex, LogStart, Term } from './types.js'
 import { WriteTracker } from './write-tracker.js'
 
 const NONE: readonly Entry[] = Object.freeze([])
-/** Index, term, checksum and key: an empty entry is not free either. */
-const ENTRY_OVERHEAD_BYTES = 64
-
-/** What an entry takes on disk or in a message, approximately. */
-export function entryBytes({ payload }: Entry): number {
-  return payload.length + ENTRY_OVERHEAD_BYTES
-}
 
 /** What a node finds on its disk when it starts. */
 export interface RecoveredState {
@@ -29,13 +23,7 @@ export interface RecoveredState {
 /** The log in memory (§3.5) and its commit index. `writes` knows how much of it is on disk. */
 export class Log {
   #start: LogStart
-  readonly #entries: Entry[] = []
-  /**
-   * `#bytes[i]`: cumulative bytes up to `#entries[i]`, compacted entries included. The size of a range is one
-   * subtraction.
-   */
-  readonly #bytes: number[] = []
-  #bytesCompacted = 0
+  #entries: Entries
   #commitIndex: LogIndex
   /** Entries up to here were returned by `takeCommitted`. */
   #reportedIndex: LogIndex
@@ -44,6 +32,7 @@ export class Log {
 
   constructor({ start, entries, appliedIndex }: Omit<RecoveredState, 'hardState'>) {
     this.#start = start
+    this.#entries = new Entries(start.index)
     this.configurations = new ConfigurationHistory(start)
     for (const entry of entries) this.append(entry)
     assert(appliedIndex >= start.index && appliedIndex <= this.lastIndex, 'appliedIndex is in the log', {
@@ -53,6 +42,7 @@ export class Log {
     })
     this.#commitIndex = appliedIndex
     this.#reportedIndex = appliedIndex
+    this.#entries.onCommitted(appliedIndex)
     this.writes = new WriteTracker(this.lastIndex)
   }
 
@@ -66,11 +56,11 @@ export class Log {
   }
 
   get lastIndex(): LogIndex {
-    return this.#start.index + this.#entries.length
+    return this.#entries.lastIndex
   }
 
   get lastTerm(): Term {
-    return this.#entries.length === 0 ? this.#start.term : this.#entries[this.#entries.length - 1]!.term
+    return this.termAt(this.lastIndex)!
   }
 
   get commitIndex(): LogIndex {
@@ -79,12 +69,13 @@ export class Log {
 
   /** Undefined if the log has no such entry. */
   entryAt(index: LogIndex): Entry | undefined {
-    return this.#entries[index - this.firstIndex]
+    return this.#has(index) ? this.#entries.at(index) : undefined
   }
 
   /** Undefined if the log has no such entry. The term of the start is known, although its entry was compacted. */
   termAt(index: LogIndex): Term | undefined {
-    return index === this.#start.index ? this.#start.term : this.entryAt(index)?.term
+    if (index === this.#start.index) return this.#start.term
+    return this.#has(index) ? this.#entries.termAt(index) : undefined
   }
 
   /** The start of this log once it is compacted up to `index`. */
@@ -96,8 +87,7 @@ export class Log {
 
   /** The entries from `from` to `to`, both included; none if `to` is less than `from`. */
   slice(from: LogIndex, to: LogIndex): readonly Entry[] {
-    const { index } = this.#start
-    return from > to ? NONE : this.#entries.slice(from - index - 1, to - index)
+    return from > to ? NONE : this.#entries.slice(from, to)
   }
 
   /**
@@ -105,7 +95,7 @@ export class Log {
    */
   bytesBetween(after: LogIndex, upTo: LogIndex): number {
     if (after < this.#start.index) return Number.POSITIVE_INFINITY
-    return this.#bytesUpTo(upTo) - this.#bytesUpTo(after)
+    return this.#entries.bytesBetween(after, upTo)
   }
 
   /**
@@ -160,8 +150,7 @@ export class Log {
     const { lastIndex, lastTerm } = this
     assert(entry.index === lastIndex + 1, 'the log has no gap', { index: entry.index, last: lastIndex })
     assert(entry.term >= lastTerm, 'terms never decrease along the log', { term: entry.term, last: lastTerm })
-    this.#bytes.push((this.#bytes.at(-1) ?? this.#bytesCompacted) + entryBytes(entry))
-    this.#entries.push(entry)
+    this.#entries.append(entry)
     if (entry.config !== undefined) this.configurations.append(entry.index, entry.config)
   }
 
@@ -201,7 +190,9 @@ export class Log {
   takeCommitted(): readonly Entry[] {
     const from = this.#reportedIndex + 1
     this.#reportedIndex = this.#commitIndex
-    return this.slice(from, this.#commitIndex)
+    const committed = this.slice(from, this.#commitIndex)
+    this.#entries.onCommitted(this.#commitIndex)
+    return committed
   }
 
   /** Drops the entries up to `index`, which a checkpoint covers. */
@@ -212,9 +203,7 @@ export class Log {
       reported: this.#reportedIndex,
     })
     const start = this.startAt(index)
-    this.#bytesCompacted = this.#bytesUpTo(index)
-    this.#entries.splice(0, index - this.#start.index)
-    this.#bytes.splice(0, index - this.#start.index)
+    this.#entries.compact(index)
     this.#start = start
     this.configurations.onCompacted(start)
   }
@@ -231,8 +220,7 @@ export class Log {
   /** A peer's checkpoint has replaced the log on disk. */
   restore(start: LogStart): void {
     this.writes.onRestored(start.index)
-    this.#entries.length = 0
-    this.#bytes.length = 0
+    this.#entries = new Entries(start.index)
     this.#start = start
     this.#commitIndex = start.index
     this.#reportedIndex = start.index
@@ -248,13 +236,12 @@ export class Log {
       from,
       commit: this.#commitIndex,
     })
-    this.#entries.length = from - this.firstIndex
-    this.#bytes.length = this.#entries.length
+    this.#entries.truncate(from)
     this.configurations.onTruncated(from)
     this.writes.onTruncated(from)
   }
 
-  #bytesUpTo(index: LogIndex): number {
-    return index < this.firstIndex ? this.#bytesCompacted : this.#bytes[index - this.firstIndex]!
+  #has(index: LogIndex): boolean {
+    return index > this.#start.index && index <= this.lastIndex
   }
 }

@@ -69,7 +69,6 @@ const APPLIED_MAX = 4_096
 
 /**
  * Applies committed entries to the machine, in the order of the log. What one turn of the event loop has no time for waits for the next.
- * Waiting entries are in Raft's log as well, so they take no memory of their own.
  */
 export class Applier {
   readonly #clock: Clock

@@ -1,6 +1,7 @@
 import { type Entry, entryBytes, type LogIndex, type LogStart } from '../../raft/index.js'
 import type { CheckpointSource, ReadonlyMachine } from '../machine/readonly-machine.js'
 import type { Clock, Timer } from '../platform/clock.js'
+import { LOG_BUDGET } from './log-window.js'
 import type { NodeDisk } from './ports/node-disk.js'
 import type { CheckpointDraft } from './ports/record-store.js'
 import type { Backup } from './ports/snapshot.js'
@@ -101,7 +102,9 @@ export class Checkpointer {
   readonly #handlers: CheckpointerHandlers
   /** Bytes of entries applied since the last checkpoint was due. */
   #bytes = 0
-  /** With this many, the next one is due. */
+  /** The number of those entries. */
+  #entries = 0
+  /** With this many bytes, the next one is due. */
   #dueBytes: number
   #inProgress: CheckpointInProgress | undefined
   /** For the next checkpoint: the one in progress began before they were made. */
@@ -132,10 +135,12 @@ export class Checkpointer {
   /** On a slow disk, a checkpoint waits as long as it may, because dropping the log before it delays the next write by a sync. */
   onApplied(entry: Entry, machine: ReadonlyMachine, isDiskSlow = false): void {
     this.#bytes += entryBytes(entry)
+    this.#entries++
     if (this.#isAboutMembers(entry, machine)) this.#requestSoon()
-    const dueBytes = isDiskSlow ? INTERVALS_MAX * this.#intervalBytes : this.#dueBytes
-    if (this.#bytes < dueBytes || this.#inProgress !== undefined || this.#stopped) return
+    const isDue = isDiskSlow ? this.#bytes >= INTERVALS_MAX * this.#intervalBytes : this.#growth >= 1
+    if (!isDue || this.#inProgress !== undefined || this.#stopped) return
     this.#bytes = 0
+    this.#entries = 0
     this.#begin([])
   }
 
@@ -186,6 +191,7 @@ export class Checkpointer {
       this.#rejectAll('this node has received the snapshot of a peer')
       this.#inProgress = undefined
       this.#bytes = 0
+      this.#entries = 0
     }
     this.#writeIfReady()
     this.#beginIfRequested()
@@ -197,6 +203,12 @@ export class Checkpointer {
     this.#membersTimer?.cancel()
     this.#rejectAll('this node is stopping')
     return this.#settled
+  }
+
+  /** The growth of the log since the last checkpoint was due. At 1, the next one is. */
+  get #growth(): number {
+    const dueBytes = Math.min(this.#dueBytes, LOG_BUDGET.bytes)
+    return Math.max(this.#bytes / dueBytes, this.#entries / LOG_BUDGET.entries)
   }
 
   #has({ start }: MachineAtEntry): boolean {
@@ -274,7 +286,7 @@ export class Checkpointer {
   /** The log grows faster than this checkpoint proceeds, or more records have changed again than fit into a slice. */
   #isBehind({ machine: { dirtyRecords }, changes }: CheckpointInProgress): boolean {
     const done = changes / (changes + dirtyRecords.untaken)
-    return done < this.#bytes / (SHARE_OF_INTERVAL * this.#dueBytes) || dirtyRecords.overtaken > SLICE_RECORDS
+    return done < this.#growth / SHARE_OF_INTERVAL || dirtyRecords.overtaken > SLICE_RECORDS
   }
 
   /** Somebody waits for this checkpoint or the next. */

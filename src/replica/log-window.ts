@@ -2,6 +2,11 @@ import type { FollowerProgress, LogIndex, LogStart, NodeId, RaftNode } from '../
 
 /** This much of the log stays behind a checkpoint, in intervals: a follower that restarts needs no snapshot. */
 const WINDOW_INTERVALS = 8
+/**
+ * The window never exceeds this, and the next checkpoint is due when the log after the last one reaches it. The bytes limit the packed
+ * entries in memory. The count limits the heap at a start, when every entry is an object.
+ */
+export const LOG_BUDGET = { bytes: 16 * 1024 * 1024, entries: 50_000 } as const
 /** At most this much stays, even if followers that make progress, or receive a snapshot, will need more. */
 const WINDOW_INTERVALS_MAX = 64
 
@@ -37,13 +42,14 @@ export class LogWindow {
   /** Where the log is to begin, now that there is a checkpoint at `index`; undefined: no change. */
   startFor(index: LogIndex): LogStart | undefined {
     const { raft, intervalBytes, oldestSnapshot } = this.#parts
-    const leaving = (intervals: number): LogIndex => raft.compactionIndex(index, intervals * intervalBytes)
-    const window = leaving(WINDOW_INTERVALS)
+    const leaving = (bytes: number): LogIndex => raft.compactionIndex(index, bytes)
+    const windowBytes = Math.min(WINDOW_INTERVALS * intervalBytes, LOG_BUDGET.bytes)
+    const window = Math.max(leaving(windowBytes), index - LOG_BUDGET.entries)
     this.#recordProgress(index)
     // A follower without progress for a whole window, for example because its disk has stalled, does not count.
     const matches = [...this.#seen.values()].filter(({ since }) => since > window).map(({ match }) => match)
     const unneeded = Math.min(window, oldestSnapshot(), ...matches)
-    const last = Math.max(unneeded, leaving(WINDOW_INTERVALS_MAX))
+    const last = Math.max(unneeded, leaving(WINDOW_INTERVALS_MAX * intervalBytes))
     return last === leaving(Number.POSITIVE_INFINITY) ? undefined : raft.startAt(last)
   }
 

@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { FollowerProgress, RaftNode } from '../../../raft/index.js'
-import { LogWindow } from '../../../src/replica/log-window.js'
+import { LOG_BUDGET, LogWindow } from '../../../src/replica/log-window.js'
 import { leaderOne } from '../raft/one-node.js'
 
+const MIB = 1024 * 1024
 const ENTRIES = 200
 /** The size of one entry. */
 const INTERVAL_BYTES = 65
@@ -28,6 +29,18 @@ describe('the log behind a checkpoint', () => {
     assert.equal(startFor(100), 92)
     assert.equal(startFor(9), 1)
     assert.equal(startFor(8), undefined)
+  })
+
+  it('stays within its budget with the largest interval, except for a snapshot that is being sent', () => {
+    const keptOf = (count: number, payload: Uint8Array, oldest = Number.POSITIVE_INFINITY): number => {
+      const raft = leaderOne()
+      raft.step(Array.from({ length: count }, () => ({ kind: 'propose', payload })))
+      const parts = { raft, intervalBytes: 16 * MIB, followers: () => [], oldestSnapshot: () => oldest }
+      return count - new LogWindow(parts).startFor(count)!.index
+    }
+    assert.equal(keptOf(60_000, Uint8Array.of(1)), LOG_BUDGET.entries)
+    assert.equal(keptOf(60_000, Uint8Array.of(1), 5), 59_995)
+    assert.equal(keptOf(40, new Uint8Array(MIB)), LOG_BUDGET.bytes / MIB)
   })
 
   it('begins with what a follower still needs, even at checkpoints in quick succession', () => {

@@ -1,0 +1,47 @@
+const PAGE_BYTES = 64 * 1024
+/** Enough for what a usual checkpoint drops. */
+const SPARE_PAGES_MAX = 64
+
+/**
+ * Bytes that are appended at one end and dropped at the other. A position counts all bytes that were ever appended. Pages are used
+ * again, because the garbage collector would free them only in a full collection, and those are rare.
+ */
+export class ByteQueue {
+  readonly #pages: Uint8Array[] = []
+  readonly #spare: Uint8Array[] = []
+  #droppedPages = 0
+  #end = 0
+
+  append(bytes: Uint8Array): void {
+    for (let done = 0; done < bytes.length; ) {
+      const offset = this.#end % PAGE_BYTES
+      if (offset === 0) this.#pages.push(this.#spare.pop() ?? new Uint8Array(PAGE_BYTES))
+      const length = Math.min(bytes.length - done, PAGE_BYTES - offset)
+      this.#pages.at(-1)!.set(length === bytes.length ? bytes : bytes.subarray(done, done + length), offset)
+      done += length
+      this.#end += length
+    }
+  }
+
+  /** A copy of the bytes from position `from` up to, but without, position `to`. */
+  read(from: number, to: number): Uint8Array {
+    const bytes = new Uint8Array(to - from)
+    for (let position = from; position < to; ) {
+      const offset = position % PAGE_BYTES
+      const part = this.#pages[this.#pageOf(position)]!.subarray(offset, offset + to - position)
+      bytes.set(part, position - from)
+      position += part.length
+    }
+    return bytes
+  }
+
+  dropBefore(position: number): void {
+    const dropped = this.#pages.splice(0, this.#pageOf(position))
+    this.#droppedPages += dropped.length
+    this.#spare.push(...dropped.slice(0, SPARE_PAGES_MAX - this.#spare.length))
+  }
+
+  #pageOf(position: number): number {
+    return Math.floor(position / PAGE_BYTES) - this.#droppedPages
+  }
+}
