@@ -49,6 +49,8 @@ export interface ClusterParts {
   readonly tuning: NodeTuning
   /** Each start of a node draws another priority. */
   readonly hasPriorities: boolean
+  /** See `Scenario`. By default it is 0. */
+  readonly firstAt?: number
   readonly upgrade: Upgrade
   readonly busyness: number
   /** For every disk that no fault slows down. */
@@ -239,6 +241,7 @@ export class Cluster {
       preference: this.#parts.hasPriorities ? { priority: random.integer(0, 3), roundMs: 50 } : undefined,
       observer: this.checks,
       upgrade: this.#parts.upgrade,
+      firstAt: this.#parts.firstAt ?? 0,
     }).then(
       (node) => {
         // It has crashed meanwhile, because its disk was full.

@@ -1,7 +1,7 @@
 import type { LogIndex, NodeId } from '../../../raft/index.js'
 import type { EntryCommands } from '../../../src/machine/commands/command.js'
 import { checkMachine } from '../../../src/machine/inspection/invariants.js'
-import type { Machine } from '../../../src/machine/machine.js'
+import { Machine } from '../../../src/machine/machine.js'
 import type { Claim, LinkedClaims } from '../../../src/machine/names/queues.js'
 import type { ReadonlyMachine } from '../../../src/machine/readonly-machine.js'
 import { changeOf } from '../../../src/machine/records/records.js'
@@ -14,9 +14,14 @@ export class MachineChecks {
   readonly #history: History
   /** The content of each entry, and the digest of the first machine that applied it. */
   readonly #entries = new Map<LogIndex, { readonly entry: EntryCommands; readonly digest: number }>()
+  readonly #firstDigest: number
 
-  constructor(history: History) {
+  /** `firstAt`: see `Scenario`. */
+  constructor(history: History, firstAt = 0) {
     this.#history = history
+    const first = new Machine()
+    if (firstAt > 0) first.apply({ at: firstAt, commands: [] })
+    this.#firstDigest = first.digest
   }
 
   applied(node: NodeId, index: LogIndex, entry: EntryCommands, { digest }: ReadonlyMachine): void {
@@ -68,7 +73,7 @@ export class MachineChecks {
       const entry = this.#entries.get(at)
       if (entry !== undefined) return entry.digest
     }
-    return 0
+    return this.#firstDigest
   }
 }
 

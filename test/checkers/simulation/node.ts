@@ -13,6 +13,7 @@ import { createSimulatedNode, type NodeEnvironment } from '../../../src/testing/
 import { hostOf } from '../../../src/testing/simulated/peer-link.js'
 import type { Process } from '../../../src/testing/simulated/process.js'
 import { observeReplica } from '../../support/suites/observed-replica.js'
+import { wholeMachine } from '../../support/suites/whole-machine.js'
 import type { Upgrade } from './upgrade.js'
 
 /** Observes the parts of a node. */
@@ -46,6 +47,8 @@ export interface LoggedError {
 export interface SimulatedNodeParts extends Omit<NodeEnvironment, 'wallMs' | 'logger' | 'onFatal'> {
   readonly observer: NodeObserver
   readonly upgrade: Upgrade
+  /** See `Scenario`. */
+  readonly firstAt: number
 }
 
 const UNUSED_NUMBER = 999
@@ -120,6 +123,9 @@ export async function startNode(parts: SimulatedNodeParts): Promise<SimulatedNod
     onFatal: (error) => observer.fatal(self, error),
   })
   const { raft, replica } = node.parts
+  // Every machine that has applied nothing gets the same time, from which the first leader continues.
+  if (replica.machine.at < parts.firstAt)
+    wholeMachine(replica.machine).apply({ at: parts.firstAt, commands: [] })
   observeRaft(raft, observer)
   const continueUpgrade = parts.upgrade.holdBack(node, process.clock)
   observeReplica(replica, (ofNode) => ({

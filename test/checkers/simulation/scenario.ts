@@ -38,6 +38,8 @@ export interface Scenario {
   /** The part of the faults for which the cluster stays at feature level 1: see `Upgrade`. */
   readonly level1Share: number
   readonly hasPriorities: boolean
+  /** The cluster time at which the log begins. */
+  readonly firstAt: number
 }
 
 interface Workload {
@@ -53,6 +55,9 @@ const SMALL_LIMITS: ProposalLimits = { ...PROPOSAL_LIMITS, heldBytesMax: 64 * 10
 
 /** Many clients at once fill more than half of it; what is left when they have ended takes far less. */
 const SMALL_HEAP_BYTES = 120_000
+
+/** A cluster that has run for this long has a time that no longer fits into 32 bits. */
+const FIFTY_DAYS_MS = 2 ** 32
 
 const NAMES = ['alpha', 'beta', 'gamma', 'delta']
 /** A good disk, a spinning one, a shared one. */
@@ -101,6 +106,7 @@ export function drawScenario(random: Random, company: Random, machine: Random): 
     keyClients,
     etcdClients: machine.pick([0, 3]),
     hasPriorities: machine.chance(0.25),
+    firstAt: machine.chance(0.25) ? FIFTY_DAYS_MS - machine.integer(1, 5_000) : 0,
     tuning: { ...scenario.tuning, proposalLimits, heapBytes, workMax },
   }
 }

@@ -91,6 +91,7 @@ const EVENTS = [
   'shortages',
   'stoppedByFullDisk',
   'drainedClients',
+  'timesBeyond32Bits',
 ]
 const SEEDS = 20
 /** Then seeds are run for longer until the rare events have occurred, such as a node that rejoins without its disk. */

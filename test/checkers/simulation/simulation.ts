@@ -138,11 +138,12 @@ export class Simulation {
       certificates,
       tuning: scenario.tuning,
       hasPriorities: scenario.hasPriorities,
+      firstAt: scenario.firstAt,
       upgrade: this.#upgrade,
       busyness: scenario.busyness,
       syncMs: scenario.syncMs,
       createDisk: this.#seams.createDisk,
-      machines: new MachineChecks(this.#history),
+      machines: new MachineChecks(this.#history, scenario.firstAt),
       onApplied: (index, entry, applied) => this.#applied(index, entry, applied),
     })
     this.#history.note('seed', `${options.seed}: ${JSON.stringify(scenario)}`)
@@ -465,6 +466,7 @@ export class Simulation {
     const counts: Record<string, number> = {
       entries: this.#log.newestIndex,
       faults: faults.count,
+      timesBeyond32Bits: Number(this.#log.at >= 2 ** 32),
       ...this.#checks.counts,
       ...this.#cluster.counts,
       ...this.#maintenance.counts,
