@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect, type Keeper, type Lock } from '../../../src/client/index.js'
+import { agedCluster } from '../../support/harness/aged-cluster.js'
 import { agree } from '../../support/harness/agreement.js'
 import { eventually } from '../../support/harness/eventually.js'
 import { UnaryError, UnarySession } from '../../support/harness/unary-session.js'
@@ -21,12 +21,10 @@ const TAKERS = 256
 const SMALL_SESSIONS = 64
 const DATA = 'x'.repeat(8_000)
 
-test('nodes with a small heap refuse further locks in time, accept renewals and releases, and restart with all their locks', {
+test('aged nodes with a small heap refuse further locks in time, accept renewals and releases, and restart with all their locks', {
   timeout: 240_000,
 }, async (t) => {
-  await using cluster = await LocalCluster.create()
-  await Promise.all(cluster.nodes.map((node) => node.start(SMALL_HEAP)))
-  await cluster.leader()
+  await using cluster = await agedCluster({}, SMALL_HEAP)
   await using keeper = await connect(cluster.addresses, { ttlMs: TTL_MS })
   const small: Keeper[] = []
   await using _ = {
