@@ -52,6 +52,18 @@ def test_under_gevent_a_greenlet_of_the_application_logs_the_reports(program) ->
     assert program(script, gevent=True).communicate() == ("True\nTrue\n", "")
 
 
+def test_under_gevent_a_report_goes_to_stderr_while_a_c_call_blocks_the_hub(program) -> None:
+    script = """
+        import ctypes, logging
+        logging.basicConfig()
+        with keeper.lock(name, max_hold=0.5):
+            ctypes.CDLL(None).sleep(60)
+    """
+    line = program(script, gevent=True).stderr.readline()
+    assert line.startswith("lockkeeper: ")
+    assert "was lost" in line
+
+
 def test_renewals_go_on_during_and_after_frozen_time(program):
     script = """
         from freezegun import freeze_time

@@ -12,16 +12,20 @@ from contextlib import suppress
 
 from ._errors import log
 from ._lease import now
-from ._threads import start_in_application
+from ._threads import has_main_hub, start_in_application, start_native_thread, unpatched
 
 _LINES_MAX = 4096
 _INTERVAL_MAX = 3600
+_HUB_WAIT = 3
+
+_Start = Callable[[Callable[[], object]], None]
 
 
 class _Writer:
     """Has no mutex, because finalizers and signal handlers report too. Its thread ends when no line is left."""
 
-    def __init__(self) -> None:
+    def __init__(self, start: _Start) -> None:
+        self._start = start
         self._lines: deque[Callable[[], object]] = deque(maxlen=_LINES_MAX)
         self._turn = [True]
         self._pid = os.getpid()
@@ -30,7 +34,7 @@ class _Writer:
         self._lines.append(write)
         if self._take_turn():
             try:
-                start_in_application(self._drain)
+                self._start(self._drain)
             except BaseException:
                 self._turn[:] = [True]
                 raise
@@ -51,19 +55,39 @@ class _Writer:
             self.add(lambda: None)
 
 
-# The key is the process id, because a forked child has neither the thread nor the lines of its parent.
-_writers: dict[int, _Writer] = {}
+# The key has the process id, because a forked child has neither the thread nor the lines of its parent.
+_writers: dict[tuple[int, _Start], _Writer] = {}
 
 
-def write_soon(write: Callable[[], object]) -> None:
+def write_soon(write: Callable[[], object], start: _Start = start_in_application) -> None:
     with suppress(MemoryError):
-        (_writers.get(os.getpid()) or _writers.setdefault(os.getpid(), _Writer())).add(write)
+        key = (os.getpid(), start)
+        (_writers.get(key) or _writers.setdefault(key, _Writer(start))).add(write)
 
 
 def log_soon(level: int, message: str, *args: object) -> None:
     """Python prints a warning even if the program has configured no logging."""
-    if level >= log.getEffectiveLevel():
-        write_soon(lambda: log.log(level, message, *args))
+    if level < log.getEffectiveLevel():
+        return
+    is_taken = False
+    due_at = now() + _HUB_WAIT
+
+    def write() -> None:
+        nonlocal is_taken
+        is_taken = True
+        log.log(level, message, *args)
+
+    def write_to_stderr() -> None:
+        """A C call that hangs blocks gevent's hub. The handlers work only there, and get the line if it continues."""
+        if not is_taken:
+            unpatched("time", "sleep")(max(0, due_at - now()))
+        if not is_taken:
+            os.write(2, f"lockkeeper: {message % args if args else message}\n".encode(errors="replace"))
+
+    write_soon(write)
+    if has_main_hub():
+        with suppress(RuntimeError):  # The interpreter is shutting down.
+            write_soon(write_to_stderr, start_native_thread)
 
 
 def is_heard() -> bool:

@@ -64,6 +64,10 @@ def start_in_application(work: Callable[[], object]) -> None:
         start_or_run(work)
 
 
+def has_main_hub() -> bool:
+    return _main_hub is not None
+
+
 def note_main_hub() -> None:
     """Each call of the application does this, because gevent gives a thread only its own hub."""
     global _main_hub
