@@ -7,6 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { SignJWT } from 'jose'
 import { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
 import { connect } from '../../src/client/index.js'
+import { fullTest } from '../support/full-run.js'
 import { ClientDriver, connectOnce, scenario } from './driver.js'
 import { emptyFolder, NO_TOOLS, pathWithCommand, shell } from './tools.js'
 
@@ -130,6 +131,14 @@ describe('with TLS, every client', { skip: NO_TOOLS }, () => {
       env: { LOCKKEEPER_TLS: folder },
     })
     assert.ok((await client.call('lock', { name })) > 0)
+  })
+
+  fullTest('says in Java that an underscore in a host name is the cause', async () => {
+    const hosts = join(emptyFolder(), 'hosts')
+    writeFileSync(hosts, '127.0.0.1 shop_locks\n')
+    const env = { LOCKKEEPER_TLS: cluster.tls, JAVA_TOOL_OPTIONS: `-Djdk.net.hosts.file=${hosts}` }
+    const address = cluster.addresses.replace('127.0.0.1', 'shop_locks')
+    await assert.rejects(connectOnce('Java', address, { env, connectTimeoutMs: 5_000 }), /underscore/)
   })
 
   scenario('says what is wrong with its certificates', async (language) => {

@@ -100,6 +100,11 @@ final class Dialer {
     } catch (SSLException | SocketException error) {
       var problem = "TLS has failed (" + error.getMessage() + "); check that the node uses TLS";
       if (isClosedByPeer(error)) throw new IOException(problem + "; " + MAY_BE_FULL, error);
+      if (address.host().contains("_")) {
+        throw new IOException(
+            problem + "; Java refuses a host name with an underscore, so use an alias without one",
+            error);
+      }
       throw new IOException(
           problem
               + ", that its authority is trusted here, and that its certificate names "
