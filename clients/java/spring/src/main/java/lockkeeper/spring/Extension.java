@@ -48,6 +48,10 @@ final class Extension {
     return taken;
   }
 
+  void releaseAsync() {
+    var unused = held.map(Held::releaseAsync);
+  }
+
   void release() {
     held.ifPresent(Held::release);
   }

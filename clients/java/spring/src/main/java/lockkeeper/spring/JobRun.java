@@ -1,10 +1,13 @@
 package lockkeeper.spring;
 
 import static java.util.concurrent.TimeUnit.NANOSECONDS;
+import static java.util.concurrent.TimeUnit.SECONDS;
 
 import java.time.Duration;
 import java.util.Collections;
 import java.util.List;
+import java.util.concurrent.Future;
+import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.atomic.AtomicReference;
 import lockkeeper.ErrorCode;
 import lockkeeper.Held;
@@ -22,6 +25,9 @@ final class JobRun {
   private static final System.Logger LOG = System.getLogger("lockkeeper");
   private static final Duration DELAY_MAX = Duration.ofDays(31);
 
+  /** All runs share this timer, so its tasks never wait for the cluster. */
+  private static final ScheduledThreadPoolExecutor TIMER = newTimer();
+
   final Held held;
   final Thread owner = Thread.currentThread();
   private final Extension extension;
@@ -33,6 +39,8 @@ final class JobRun {
   private Duration atLeast = Duration.ZERO;
 
   private boolean hasEnded;
+  private Future<?> expiry;
+  private Runnable onEnd;
 
   /** The job has ended, and the transaction of this thread keeps its lock. */
   private volatile Thread keptBy;
@@ -55,44 +63,43 @@ final class JobRun {
     return job.getLockAtMostFor().compareTo(DELAY_MAX) < 0 ? job.getLockAtMostFor() : DELAY_MAX;
   }
 
-  /** Starts a thread that cleans up when the lock ends. */
+  /** Ends the run at its limit, or when the lock is lost. */
   void watch(Runnable onEnd) {
+    synchronized (this) {
+      this.onEnd = onEnd;
+      scheduleExpiry();
+    }
     held.onLost(
         error -> {
-          end();
-          reportFreed();
-          warnOfLoss(error.getMessage());
+          if (end()) cleanUpAfterLoss(error.getMessage());
         });
-    Runnable watch =
-        () -> {
-          if (awaitExpiry()) {
-            held.release();
-            extension.release();
-            reportFreed();
-            warnOfLoss(held + " has reached lockAtMostFor");
-          }
-          extension.release();
-          onEnd.run();
-        };
-    var thread = new Thread(null, watch, "lockkeeper-job", 0, false);
-    thread.setDaemon(true);
-    thread.start();
   }
 
-  synchronized boolean extend(LockConfiguration job) {
+  boolean extend(LockConfiguration job) {
     if (job.getLockAtLeastFor().compareTo(DELAY_MAX) > 0)
       throw Errors.refusal(ErrorCode.INVALID, "lockAtLeastFor is longer than 31 days");
-    if (hasEnded || !held.isHeld() || timeUntil(atMost).isZero()) return false;
     try {
-      if (!extension.record(delayOf(job))) return false;
-      held.coolDownAtClose(delayOf(job));
+      if (!isInForce() || !extension.record(delayOf(job))) return false;
     } catch (InterruptedException | LockkeeperException error) {
       if (error instanceof InterruptedException) Thread.currentThread().interrupt();
       throw new LockException(held + " was not extended: " + error, error);
     }
+    if (moveLimits(job)) return true;
+    extension.release();
+    return false;
+  }
+
+  /** Returns false if the run has ended during the wait for the cluster. */
+  private synchronized boolean moveLimits(LockConfiguration job) {
+    if (!isInForce()) return false;
+    try {
+      held.coolDownAtClose(delayOf(job));
+    } catch (LockkeeperException lostJustNow) {
+      return false;
+    }
     atMost = age().plus(job.getLockAtMostFor());
     atLeast = Collections.max(List.of(atLeast, age().plus(job.getLockAtLeastFor())));
-    notifyAll();
+    scheduleExpiry();
     return true;
   }
 
@@ -136,25 +143,54 @@ final class JobRun {
     if (listener != null) listener.run();
   }
 
-  private static void warnOfLoss(String reason) {
-    LOG.log(System.Logger.Level.WARNING, "a job continues without its lock: " + reason);
+  private synchronized void scheduleExpiry() {
+    if (expiry != null) expiry.cancel(false);
+    expiry = TIMER.schedule(this::expire, NANOSECONDS.convert(timeUntil(atMost)), NANOSECONDS);
   }
 
-  private synchronized void end() {
+  private synchronized void expire() {
+    if (!timeUntil(atMost).isZero() || !end()) return;
+    var unused =
+        held.releaseAsync().thenRun(() -> cleanUpAfterLoss(held + " has reached lockAtMostFor"));
+  }
+
+  private void cleanUpAfterLoss(String reason) {
+    extension.releaseAsync();
+    reportFreed();
+    var subject =
+        keptBy == null
+            ? "a job continues without its lock: "
+            : "the lock of a finished job has ended before its transaction: ";
+    LOG.log(System.Logger.Level.WARNING, subject + reason);
+  }
+
+  private synchronized boolean isInForce() {
+    return !hasEnded && held.isHeld() && !timeUntil(atMost).isZero();
+  }
+
+  /** Returns false if the run had ended before. */
+  private synchronized boolean end() {
+    if (hasEnded) return false;
     hasEnded = true;
-    notifyAll();
+    expiry.cancel(false);
+    onEnd.run();
+    return true;
   }
 
-  /** Returns false if the run has ended in time. */
-  private synchronized boolean awaitExpiry() {
-    while (!hasEnded && !timeUntil(atMost).isZero()) {
-      try {
-        NANOSECONDS.timedWait(this, NANOSECONDS.convert(timeUntil(atMost)));
-      } catch (InterruptedException ignored) {
-        // The job still runs, so its lock stays.
-      }
-    }
-    return !hasEnded;
+  /** The timer has a thread only while a lock is held. */
+  private static ScheduledThreadPoolExecutor newTimer() {
+    var timer =
+        new ScheduledThreadPoolExecutor(
+            1,
+            work -> {
+              var thread = new Thread(null, work, "lockkeeper-jobs", 0, false);
+              thread.setDaemon(true);
+              return thread;
+            });
+    timer.setRemoveOnCancelPolicy(true);
+    timer.setKeepAliveTime(1, SECONDS);
+    timer.allowCoreThreadTimeOut(true);
+    return timer;
   }
 
   private Duration timeUntil(Duration time) {

@@ -83,7 +83,7 @@ public final class KeeperLockProvider implements ExtensibleLockProvider, AutoClo
     int left = running.close(shutdownTimeout);
     if (left > 0) {
       Reports.warn(
-          "%d jobs still run %s after the shutdown began; if the keeper is closed first, all hosts skip them for lockAtMostFor"
+          "%d jobs or their transactions still run %s after the shutdown began; if the keeper is closed first, all hosts skip them for lockAtMostFor"
               .formatted(left, Reports.duration(shutdownTimeout.toMillis())));
     }
   }
