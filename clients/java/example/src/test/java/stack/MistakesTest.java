@@ -26,10 +26,12 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.springframework.jdbc.datasource.DataSourceTransactionManager;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
+import org.springframework.transaction.PlatformTransactionManager;
 import org.springframework.transaction.TransactionDefinition;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 import org.springframework.transaction.support.TransactionTemplate;
+import org.springframework.util.ClassUtils;
 import stack.Requests.Step;
 
 /**
@@ -228,8 +230,86 @@ class MistakesTest {
         () -> Application.jdbc().execute("set transaction isolation level repeatable read");
     assertNoticed("snapshot may be older", transaction(snapshot, kept(name)));
     assertNoticed(OLD_ENTITIES, transaction(this::load, kept(name)));
-    assertAccepted(2, transaction(kept(name), kept(name + "/second")));
     assertAccepted(1, locked(lock -> transaction(snapshot, this::deposit).run()));
+  }
+
+  @Test
+  void warnsOnceOfEntitiesFromBetweenTwoLocksAndCommits() throws Exception {
+    Step second = kept(name + "/second");
+    var registry = new KeeperLockRegistry(keeper).holdingUntilTransactionEnds();
+    assertAccepted(1, transaction(() -> registry.executeLocked(name, () -> {}), second));
+    try (var warnings = new Warnings()) {
+      all(transaction(kept(name), second), transaction(kept(name), second)).run();
+      assertEquals(1, warnings.count("between its first lock and"));
+    }
+    assertEquals(1005, Application.balance(id));
+  }
+
+  @Test
+  void acceptsOneClaimOnBothAccountsAroundATransfer() throws Exception {
+    long payer = Application.newAccount();
+    assertAccepted(1, () -> pay(payer, id));
+    assertEquals(999, Application.balance(payer));
+  }
+
+  private void pay(long from, long to) throws Exception {
+    var both = Claim.exclusive("accounts/" + from, "accounts/" + to);
+    keeper.runWithLock(both, lock -> transfer(lock, from, to));
+  }
+
+  private void transfer(Held lock, long from, long to) throws Exception {
+    var accounts = bean(Application.Accounts.class);
+    Step debit = () -> accounts.findById(from).orElseThrow().balance--;
+    Step credit = () -> accounts.findById(to).orElseThrow().balance++;
+    transaction(() -> fence.join(lock), debit, credit).run();
+  }
+
+  @Test
+  void acceptsAKeptLockButNoJoinInAReadOnlyTransaction() throws Exception {
+    var report = transactions();
+    report.setReadOnly(true);
+    report.setIsolationLevel(TransactionDefinition.ISOLATION_REPEATABLE_READ);
+    var registry = new KeeperLockRegistry(keeper).holdingUntilTransactionEnds();
+    assertAccepted(0, () -> in(report, all(this::load, () -> registry.executeLocked(1, () -> {}))));
+    Step join = locked(lock -> in(report, () -> fence.join(lock)));
+    assertThrows(LockkeeperException.class, join::run);
+  }
+
+  @Test
+  void acceptsALockButNoJoinInAStepOfSpringBatch() throws Exception {
+    var step = new TransactionTemplate(resourcelessManager());
+    Step queries = all(() -> Application.balance(id), () -> bean(EntityManager.class).clear());
+    assertAccepted(1, () -> in(step, all(queries, locked(this::joinAndDeposit))));
+    assertThrows(LockkeeperException.class, locked(lock -> in(step, () -> fence.join(lock)))::run);
+    assertNoticed(EARLY_RELEASE, () -> in(step, transaction(locked(lock -> deposit()))));
+  }
+
+  private static PlatformTransactionManager resourcelessManager() throws Exception {
+    var type = "org.springframework.batch.%ssupport.transaction.ResourcelessTransactionManager";
+    var infix = ClassUtils.isPresent(type.formatted(""), null) ? "" : "infrastructure.";
+    var manager = Class.forName(type.formatted(infix)).asSubclass(PlatformTransactionManager.class);
+    return manager.getConstructor().newInstance();
+  }
+
+  @Test
+  void keepsManyJobsWithoutAThreadForEachAndDoesNotLogThemAsRunning() throws Exception {
+    try (var lenient = Application.newLenientKeeper();
+        var warnings = new Warnings()) {
+      var provider = new KeeperLockProvider(lenient);
+      Step jobs =
+          () -> {
+            int threads = Thread.activeCount();
+            for (int k = 0; k <= 50; k++) {
+              var limit = k < 50 ? HOUR : Duration.ofSeconds(3);
+              var job = new LockConfiguration(Instant.now(), name + "/" + k, limit, Duration.ZERO);
+              provider.lock(job).orElseThrow().unlock();
+            }
+            assertTrue(Thread.activeCount() < threads + 25);
+            while (warnings.count("has reached lockAtMostFor") == 0) Thread.sleep(20);
+          };
+      transaction(jobs).run();
+      assertEquals(1, warnings.count("the lock of a finished job"));
+    }
   }
 
   @Test

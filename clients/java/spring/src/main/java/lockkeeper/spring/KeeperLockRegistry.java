@@ -36,7 +36,7 @@ public final class KeeperLockRegistry implements LockRegistry<KeeperLock> {
   /**
    * Returns a registry that keeps a lock which is unlocked inside a Spring transaction until that
    * has ended. So the next holder sees what was committed, if it has the isolation level read
-   * committed and has loaded no entity before its lock.
+   * committed and has read nothing before its lock. With JPA, lock around the transaction instead.
    */
   public KeeperLockRegistry holdingUntilTransactionEnds() {
     return new KeeperLockRegistry(keeper, prefix, locals, true);

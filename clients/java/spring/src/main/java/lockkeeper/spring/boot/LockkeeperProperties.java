@@ -69,7 +69,7 @@ public record LockkeeperProperties(
    *
    * @param prefix Text before each key.
    * @param holdUntilTransactionEnds Whether a lock that is unlocked inside a transaction is kept
-   *     until that has ended.
+   *     until that has ended. This is not recommended with JPA.
    */
   public record Registry(
       @DefaultValue("") String prefix, @DefaultValue("false") boolean holdUntilTransactionEnds) {}

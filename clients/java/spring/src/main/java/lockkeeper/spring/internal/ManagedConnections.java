@@ -36,6 +36,10 @@ public final class ManagedConnections {
             each.getConnection().getTransactionIsolation() > Connection.TRANSACTION_READ_COMMITTED);
   }
 
+  static boolean exist() {
+    return any(each -> true);
+  }
+
   static boolean mayWriteOutside(DataSource source) {
     var own = TransactionSynchronizationManager.getResource(source);
     return any(each -> !each.equals(own) && !each.getConnection().isReadOnly());

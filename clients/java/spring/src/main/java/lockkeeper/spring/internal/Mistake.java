@@ -8,11 +8,15 @@ enum Mistake {
       "the persistence context has entities from before the lock %s, so the transaction may"
           + " overwrite what an earlier holder has committed; set spring.jpa.open-in-view=false,"
           + " lock around the transaction, and load entities after join"),
+  LATER_LOCK(
+      "a transaction has loaded entities between its first lock and the lock %s, so it may"
+          + " overwrite what an earlier holder has committed, also with lockkeeper.strict; take all"
+          + " names in one claim around the transaction"),
   EARLY_RELEASE(
       "the lock %s was released inside a transaction, so the next holder may not see its writes;"
           + " lock around the transaction. A registry can also keep its locks"
           + " (lockkeeper.registry.hold-until-transaction-ends), which is safe only at the"
-          + " isolation level read committed, and if no entity was loaded before the lock"),
+          + " isolation level read committed, and without JPA"),
   OLD_SNAPSHOT(
       "the lock %s was taken inside a transaction whose snapshot may be older than it; lock around"
           + " the transaction (for a job, with @EnableSchedulerLock(order = 0)), or use the"

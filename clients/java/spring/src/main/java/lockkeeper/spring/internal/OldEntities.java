@@ -35,6 +35,10 @@ final class OldEntities {
     return newerLocks().stream().map(Hold::of).anyMatch(hold::equals);
   }
 
+  static boolean exist() {
+    return contexts().stream().anyMatch(OldEntities::hasEntities);
+  }
+
   static List<Held> newerLocks() {
     List<Held> newer = new ArrayList<>();
     for (var context : contexts()) {
@@ -60,6 +64,15 @@ final class OldEntities {
       if (resource instanceof EntityManagerHolder context) contexts.add(context);
     }
     return contexts;
+  }
+
+  /** A context that does not answer counts as a match. */
+  static boolean isInTransaction(EntityManagerHolder context) {
+    try {
+      return context.getEntityManager().isJoinedToTransaction();
+    } catch (IllegalStateException closedOrStateless) {
+      return true;
+    }
   }
 
   /** JPA itself has no call for this. */

@@ -18,13 +18,18 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
 public final class OpenTransaction implements TransactionSynchronization {
   private final boolean isReadOnly =
       TransactionSynchronizationManager.isCurrentTransactionReadOnly();
+
+  /** A transaction that stores nothing cannot overwrite anything, so it makes no mistake. */
+  private final boolean mayWrite = !isReadOnly && !ResourcelessTransaction.isCurrent();
+
   private final List<Held> required = new ArrayList<>();
   private final List<Runnable> unlocks = new ArrayList<>();
   private final List<Held> takenInside = new ArrayList<>();
   private final List<Held> newerThanEntities = new ArrayList<>();
+  private final List<Held> laterThanEntities = new ArrayList<>();
   private Held releasedEarly;
 
-  /** What a transaction loads under its first lock does not count against its later ones. */
+  /** What a transaction loads under its first lock may be unrelated to its later ones. */
   private boolean hasLock;
 
   private boolean hasCommitted;
@@ -60,12 +65,15 @@ public final class OpenTransaction implements TransactionSynchronization {
   }
 
   void onBegun() {
-    if (!isReadOnly) newerThanEntities.addAll(OldEntities.newerLocks());
+    if (mayWrite) newerThanEntities.addAll(OldEntities.newerLocks());
   }
 
   void onAcquired(Held lock) {
     takenInside.add(lock);
-    if (hasLock) return;
+    if (hasLock) {
+      if (OldEntities.exist()) laterThanEntities.add(lock);
+      return;
+    }
     hasLock = true;
     OldEntities.onAcquired(lock);
     if (OldEntities.precede(lock)) newerThanEntities.add(lock);
@@ -73,7 +81,7 @@ public final class OpenTransaction implements TransactionSynchronization {
 
   void onReleasing(Held lock) {
     takenInside.remove(lock);
-    if (!isReadOnly && (releasedEarly == null || isStrict(lock))) releasedEarly = lock;
+    if (mayWrite && (releasedEarly == null || isStrict(lock))) releasedEarly = lock;
   }
 
   /** If this throws, the caller must prevent the commit. */
@@ -101,11 +109,14 @@ public final class OpenTransaction implements TransactionSynchronization {
 
   /** The work under the locks has run by now, and may have had effects outside the transaction. */
   void reportMistakes() {
+    if (!mayWrite) return;
     // These were released by another thread, or while this transaction was suspended.
     takenInside.stream().filter(OpenTransaction::wasReleased).toList().forEach(this::onReleasing);
     if (releasedEarly != null) report(Mistake.EARLY_RELEASE, releasedEarly, Outcome.UNKNOWN);
     for (var lock : takeHeld(newerThanEntities))
       report(Mistake.OLD_ENTITIES, lock, Outcome.UNKNOWN);
+    // Hibernate cannot tell who has changed a row since, so a refusal would hit correct programs.
+    for (var lock : takeHeld(laterThanEntities)) warn(Mistake.LATER_LOCK, lock);
     var kept = takeHeld(takenInside);
     if (!kept.isEmpty() && TransactionObserver.HAS_JDBC && ManagedConnections.mayReadSnapshot()) {
       for (var lock : kept) report(Mistake.OLD_SNAPSHOT, lock, Outcome.UNKNOWN);
