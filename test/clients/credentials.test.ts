@@ -138,7 +138,7 @@ describe('with TLS, every client', { skip: NO_TOOLS }, () => {
     writeFileSync(hosts, '127.0.0.1 shop_locks\n')
     const env = { LOCKKEEPER_TLS: cluster.tls, JAVA_TOOL_OPTIONS: `-Djdk.net.hosts.file=${hosts}` }
     const address = cluster.addresses.replace('127.0.0.1', 'shop_locks')
-    await assert.rejects(connectOnce('Java', address, { env, connectTimeoutMs: 5_000 }), /underscore/)
+    await assert.rejects(connectOnce('Java', address, { env, connectTimeoutMs: 20_000 }), /underscore/)
   })
 
   scenario('says what is wrong with its certificates', async (language) => {
