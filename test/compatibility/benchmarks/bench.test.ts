@@ -11,6 +11,7 @@ import { measureLargeState } from '../../../scripts/measure/bench/large-state.js
 import { withKeepers } from '../../../scripts/measure/bench/load.js'
 import { sweepChart } from '../../../scripts/measure/bench/peers/chart.js'
 import { compare, isWithinCapacity, SERVICES } from '../../../scripts/measure/bench/peers/compare.js'
+import { Contestant } from '../../../scripts/measure/bench/peers/contestant.js'
 import { type CycleTimes, isSustained, summarize } from '../../../scripts/measure/bench/peers/figures.js'
 import { RunningDriver } from '../../../scripts/measure/bench/peers/measure.js'
 import { comparisonReport, median } from '../../../scripts/measure/bench/peers/report.js'
@@ -19,6 +20,7 @@ import { WORKLOADS } from '../../../scripts/measure/bench/peers/workloads.js'
 import { measureTwoBuilds } from '../../../scripts/measure/bench/two-builds.js'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { socketsTo } from '../../chaos/processes.js'
+import { fullTest } from '../../support/full-run.js'
 import { NO_REDIS } from '../guards/database-server.js'
 
 const NO_PEERS =
@@ -50,6 +52,20 @@ test('the comparison runs each workload on the services that can run it', { skip
   assert.ok(rows[0]!.rounds[0]!.followerCpu > 0)
   assert.match(comparisonReport(rows), /\| redis +\| [\d,.]+ +\| \S+ +\| \d+\.\d\d /)
   assert.throws(() => sweepChart(rows), /no service has run the sweep/)
+})
+
+fullTest('aged nodes have 3,000 cycles in a round', async () => {
+  const workload = { ...WORKLOADS.aged!, agedBy: 100 }
+  const contestant = new Contestant('lockkeeper', SERVICES.lockkeeper!, ONE_ROUND)
+  try {
+    await contestant.prepare(workload)
+    const round = await contestant.runRound(workload)
+    assert.equal(workload.rate! * workload.measuredMsMin!, 3_000 * 1_000)
+    assert.ok(round.cyclesPerSecond > 0 && round.leaderMiB > 0)
+    assert.match(comparisonReport([{ workload, service: 'lockkeeper', rounds: [round] }]), /p99 range/)
+  } finally {
+    await contestant.stop()
+  }
 })
 
 test('the clients for Go and Java are compared', { skip: NO_PEERS }, async () => {

@@ -23,6 +23,7 @@ const WITH_ETCD = ['lockkeeper', 'etcd']
 /** Services take turns only within one comparison, so a ratio never has its two figures from different ones. */
 const COMPARISONS = {
   speed: { services: [...WITH_ETCD, 'zookeeper'], workloads: ['1', 'hot', '256', '256x256', 'sweep'] },
+  aged: { services: WITH_ETCD, workloads: ['aged', 'aged-idle-1000', 'aged-256x256'] },
   queued: { services: ['lockkeeper-queued', 'lockkeeper'], workloads: ['1'] },
   etcdClient: { services: ['lockkeeper-etcd', 'etcd'], workloads: ['256'] },
   redisClient: { services: ['lockkeeper-redis', 'redis'], workloads: ['256'] },

@@ -44,13 +44,21 @@ export const PAGE_TABLES: Readonly<Record<string, (figures: PageFigures) => stri
   speed: ({ comparisons: { speed } }) =>
     table(
       ['', ...THREE, 'Lockkeeper ÷ etcd, by round'],
+      Object.entries(AT_FULL_SPEED).map(([name, title]) => [
+        `cycles/s of ${title}`,
+        ...medians(only(speed, name), 'cyclesPerSecond'),
+        ratios(only(speed, name)),
+      ]),
+    ),
+
+  aged: ({ comparisons: { aged } }) =>
+    table(
+      ['', ...TWO],
       [
-        ...Object.entries(AT_FULL_SPEED).map(([name, title]) => [
-          `cycles/s of ${title}`,
-          ...medians(only(speed, name), 'cyclesPerSecond'),
-          ratios(only(speed, name)),
-        ]),
-        ["the leader's MiB with those 256 clients", ...memory(only(speed, '256x256')), ''],
+        ['p50 / p99 in ms at 100 cycles/s', ...medians(only(aged, 'aged'), 'p50Ms', 'p99Ms')],
+        ["the leader's MiB at 100 cycles/s", ...memory(only(aged, 'aged'))],
+        ["the leader's MiB with 1,000 idle sessions", ...memory(only(aged, 'aged-idle-1000'))],
+        ["the leader's MiB with 256 clients at full speed", ...memory(only(aged, 'aged-256x256'))],
       ],
     ),
 
@@ -88,13 +96,12 @@ export const PAGE_TABLES: Readonly<Record<string, (figures: PageFigures) => stri
       'lockkeeper-quiet': 'Lockkeeper, allowing 5 s',
     }
     return table(
-      ['sessions', 'service', 'GB a day for each node', '% of a core, leader / follower', "the leader's MiB"],
+      ['sessions', 'service', 'GB a day for each node', '% of a core, leader / follower'],
       [...oneSession, ...idle].map((row) => [
         count(row.workload.idleSessions!),
         names[row.service] ?? row.service,
         gigabytes(row),
         ...medians([row], 'leaderCpu', 'followerCpu'),
-        ...memory([row]),
       ]),
     )
   },

@@ -23,6 +23,7 @@ export class Contestant {
   readonly #options: ContestantOptions
   #deployment: Deployment | undefined
   #roundTripMs: number | undefined
+  #isAged = false
   #driver: RunningDriver | undefined
 
   constructor(
@@ -73,14 +74,23 @@ export class Contestant {
     await this.stopDriver()
     await this.#deployment?.[Symbol.asyncDispose]()
     this.#deployment = undefined
+    this.#isAged = false
   }
 
   async #startDriver(workload: Workload): Promise<RunningDriver> {
     const deployment = this.#deployment ?? (await this.#startServers(workload))
+    if (workload.agedBy !== undefined && !this.#isAged) await this.#age(deployment, workload.agedBy)
     this.#driver = new RunningDriver(deployment.driver, await deployment.servers(), workload)
     if (workload.newNodesAfter !== undefined) await this.#driver.runCycles(workload.newNodesAfter)
     else if (!hasOwnPace(workload)) await this.#driver.warmUp(this.#options.warmUpCycles)
     return this.#driver
+  }
+
+  async #age(deployment: Deployment, cycles: number): Promise<void> {
+    const program = deployment.warmUpDriver ?? deployment.driver
+    await using driver = new RunningDriver(program, await deployment.servers(), WORKLOADS['1']!)
+    await driver.warmUp(cycles)
+    this.#isAged = true
   }
 
   async #startServers({ roundTripMs, newNodesAfter }: Workload): Promise<Deployment> {

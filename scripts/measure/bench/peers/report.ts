@@ -54,7 +54,7 @@ const TABLES: readonly ReportTable[] = [
     legend: `Of the first ${format(FIRST_CYCLES)} cycles of a round.`,
   },
   {
-    shows: ({ steps }) => steps === 'rates',
+    shows: ({ steps, agedBy, rate }) => steps === 'rates' || (agedBy !== undefined && Boolean(rate)),
     columns: {
       'loss %': medianOf('lossPercent'),
       ...TIMES_AT_RATE,

@@ -23,6 +23,8 @@ export interface Workload {
   readonly steps?: keyof WorkloadSteps
   /** Each round has new servers and a new client, which get no warm-up but this many cycles of the workload. */
   readonly newNodesAfter?: number
+  /** Before it, one worker runs this many cycles on the servers, once. That fills their logs with small entries, as a day of real traffic does. */
+  readonly agedBy?: number
   /** A round lasts at least this long. */
   readonly measuredMsMin?: number
   /** Sessions with a TTL of 10 s and one lock each, which are only renewed. */
@@ -50,14 +52,12 @@ const CYCLES_PER_ROUND_MIN = 100
 const RENEWAL_MS = 3_333
 const ONE_WORKER = { cycle: 'own', workers: 1, clients: 1 } as const
 /** Linux counts CPU time in steps of 10 ms, and an idle node needs about one of them in a second. */
-const IDLE = {
-  cycle: 'own',
-  workers: 0,
-  clients: 0,
-  rate: 0,
-  newNodesAfter: 0,
-  measuredMsMin: 15_000,
-} as const
+const NO_WORKERS = { cycle: 'own', workers: 0, clients: 0, rate: 0, measuredMsMin: 15_000 } as const
+const IDLE = { ...NO_WORKERS, newNodesAfter: 0 } as const
+/** These are 100,000 entries, which is twice what Lockkeeper keeps behind a checkpoint, and twenty times what etcd does. */
+const AGED = { agedBy: 50_000 } as const
+/** A round has 3,000 cycles, so that no single pause decides its p99. */
+const LIGHT_LOAD = { cycle: 'own', workers: 1_024, clients: 64, rate: 100, measuredMsMin: 30_000 } as const
 /** All services reach this rate. It has enough workers that a slow cycle does not delay the next. */
 const FIXED_RATE = { cycle: 'own', workers: 256, clients: 1, rate: 500 } as const
 const FAILOVER = { ...FIXED_RATE, clients: 64, killsLeader: true, measuredMsMin: 10_000 } as const
@@ -121,6 +121,21 @@ export const WORKLOADS: Readonly<Record<string, Workload>> = {
     ...FAILOVER,
     ...DATA_CENTRES,
     rate: 100,
+  },
+  aged: { title: 'aged, 100 cycles/s', ...LIGHT_LOAD, ...AGED },
+  'aged-idle-1000': {
+    title: 'aged, idle, 1,000 independent sessions',
+    ...NO_WORKERS,
+    ...AGED,
+    idleSessions: 1_000,
+    spreadMs: RENEWAL_MS,
+  },
+  'aged-256x256': {
+    title: 'aged, 256 workers, 256 clients',
+    cycle: 'own',
+    workers: 256,
+    clients: 256,
+    ...AGED,
   },
 }
 
