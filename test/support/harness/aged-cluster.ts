@@ -11,7 +11,7 @@ const ENTRY_EVERY_MS = 350
 
 /**
  * Starts a cluster that has written a day's small entries, in a few seconds. The entries are added to the logs of the stopped
- * nodes, which then start with `env`, and apply them as usual.
+ * nodes, which apply them and write checkpoints as usual. Then they restart with `env`.
  */
 export async function agedCluster(
   options: LocalClusterOptions = {},
@@ -22,6 +22,9 @@ export async function agedCluster(
     await cluster.settled()
     await Promise.all(cluster.nodes.map((node) => node.kill()))
     await addEntries(cluster, options.clusterId ?? 'local')
+    await Promise.all(cluster.nodes.map((node) => node.start()))
+    await cluster.settled()
+    await Promise.all(cluster.nodes.map((node) => node.stop()))
     await Promise.all(cluster.nodes.map((node) => node.start(env)))
     await cluster.settled()
     return cluster
