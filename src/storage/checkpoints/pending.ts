@@ -1,7 +1,7 @@
 import type { Database, DatabaseBatch } from '../leveldb/database.js'
 import { failedDisk, failedRead } from '../leveldb/errors.js'
 import { exclusively } from '../leveldb/exclusive.js'
-import { type Row, readRows } from '../leveldb/read-rows.js'
+import { type LevelRow, readRows } from '../leveldb/read-rows.js'
 import { takeBatch, writeBatch } from '../leveldb/reused-batches.js'
 import {
   CHECKPOINT_KEY,
@@ -88,7 +88,7 @@ export async function settlePending(
   return settled
 }
 
-async function pendingAfter(database: Database, gt: string): Promise<Row[]> {
+async function pendingAfter(database: Database, gt: string): Promise<LevelRow[]> {
   try {
     return await readRows(database, { ...PENDING_ROWS, gt }, PART_SIZE)
   } catch (error) {
@@ -97,7 +97,7 @@ async function pendingAfter(database: Database, gt: string): Promise<Row[]> {
 }
 
 /** Synced: LevelDB may otherwise lose this, and keep what comes after it, such as the checkpoint without `hasPending`. */
-async function settle(database: Database, rows: readonly Row[], isComplete: boolean): Promise<void> {
+async function settle(database: Database, rows: readonly LevelRow[], isComplete: boolean): Promise<void> {
   const batch = takeBatch(database)
   for (const [row, value] of rows) {
     const target = rowKey(recordKey(row))

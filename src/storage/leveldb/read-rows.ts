@@ -1,7 +1,7 @@
 import type { Database } from './database.js'
 import { exclusively } from './exclusive.js'
 
-export type Row = [key: string, value: Buffer]
+export type LevelRow = [key: string, value: Buffer]
 
 interface RowRange {
   readonly gt?: string
@@ -16,7 +16,11 @@ interface ReadSize {
 }
 
 /** The first rows of a range, read past LevelDB's cache; none only if the range is empty. No iterator stays open. */
-export function readRows(database: Database, range: RowRange, { rows, bytes }: ReadSize): Promise<Row[]> {
+export function readRows(
+  database: Database,
+  range: RowRange,
+  { rows, bytes }: ReadSize,
+): Promise<LevelRow[]> {
   return exclusively(database, async () => {
     const iterator = database.iterator({ ...range, highWaterMarkBytes: bytes, fillCache: false })
     try {
@@ -28,7 +32,11 @@ export function readRows(database: Database, range: RowRange, { rows, bytes }: R
 }
 
 /** All rows of a range, one read at a time. The caller may write between two reads. */
-export async function* rowsIn(database: Database, range: RowRange, size: ReadSize): AsyncGenerator<Row[]> {
+export async function* rowsIn(
+  database: Database,
+  range: RowRange,
+  size: ReadSize,
+): AsyncGenerator<LevelRow[]> {
   const { gte, ...rest } = range
   let rows = await readRows(database, range, size)
   while (rows.length > 0) {

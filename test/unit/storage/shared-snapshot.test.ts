@@ -55,21 +55,21 @@ function mockDisk(t: TestContext, freeBytes: number): () => Promise<files.FileHa
   return () => Promise.all(open.mock.calls.map(({ result }) => result!))
 }
 
-type Methods = Record<string, (...args: unknown[]) => Promise<void> & Methods>
+type LevelMethods = Record<string, (...args: unknown[]) => Promise<void> & LevelMethods>
 
 /** Counts LevelDB's writes, and those of them that overlap with one of its snapshots or iterators. */
 function watchLevel(t: TestContext): { writes: number; overlaps: number } {
   const counts = { writes: 0, overlaps: 0 }
   let [reading, writing] = [0, 0]
-  const level = ClassicLevel.prototype as unknown as Methods
-  const around = (target: Methods, method: string, begin: () => void, end: () => void): void => {
+  const level = ClassicLevel.prototype as unknown as LevelMethods
+  const around = (target: LevelMethods, method: string, begin: () => void, end: () => void): void => {
     const original = target[method]
     t.mock.method(target, method, function (this: unknown, ...args: unknown[]) {
       begin()
       return original.apply(this, args).finally(end)
     })
   }
-  const onCreated = (method: string, watch: (created: Methods) => void): void => {
+  const onCreated = (method: string, watch: (created: LevelMethods) => void): void => {
     const original = level[method]
     t.mock.method(level, method, function (this: unknown, ...args: unknown[]) {
       const created = original.apply(this, args)
@@ -77,7 +77,7 @@ function watchLevel(t: TestContext): { writes: number; overlaps: number } {
       return created
     })
   }
-  const watchReader = (reader: Methods): void => {
+  const watchReader = (reader: LevelMethods): void => {
     reading++
     counts.overlaps += writing
     around(
