@@ -42,6 +42,14 @@ groups:
         annotations:
           summary: "The node at {{ $labels.instance }} does not reply. A cluster of three survives the loss of one."
           runbook: docs/operate/troubleshooting.md#lockkeepernodedown
+      - alert: LockkeeperNodeRestarts
+        # Each start resets the `for` of the other alerts. An upgrade, its rollback and a second attempt are three restarts.
+        expr: changes(process_start_time_seconds{job="lockkeeper"}[30m]) > 3
+        labels:
+          severity: warning
+        annotations:
+          summary: "The node at {{ $labels.instance }} has restarted {{ $value }} times in half an hour."
+          runbook: docs/operate/troubleshooting.md#lockkeepernoderestarts
       - alert: LockkeeperRefusesNewLocks
         expr: max by (cluster) (lockkeeper_refuses_new_locks) == 1
         for: 1m

@@ -112,6 +112,17 @@ tests:
           - { labels: '{alertname="LockkeeperUnknownOutcome"}', value: 1 }
           - { labels: '{alertname="LockkeeperLongSuspension"}', value: 1 }
 
+  - name: one node crashes every minute, and another takes part in three rolling restarts
+    interval: 1m
+    input_series:
+      - { series: 'up{job="lockkeeper",instance="a"}', values: "1x20" }
+      - { series: 'process_start_time_seconds{job="lockkeeper",instance="a"}', values: "0+60x20" }
+      - { series: 'process_start_time_seconds{job="lockkeeper",instance="b"}', values: "0x3 200x3 500x3 700x9" }
+    promql_expr_test:
+      - expr: 'count by (alertname, instance) (ALERTS{alertstate="firing"})'
+        eval_time: 20m
+        exp_samples: [{ labels: '{alertname="LockkeeperNodeRestarts",instance="a"}', value: 1 }]
+
   - name: all pods are gone
     interval: 1m
     input_series:

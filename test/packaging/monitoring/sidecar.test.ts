@@ -3,10 +3,12 @@ import { spawnSync } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { it } from 'node:test'
+import { parse } from 'yaml'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { ask, SidecarProcess, SOON_MS } from '../../cluster/jobs/sidecar-process.js'
 import { eventually } from '../../support/harness/eventually.js'
 import { needs } from '../../support/needs.js'
+import { blocksOf } from '../../support/pages.js'
 
 /** Resolves with /metrics as soon as it has these values for the leadership, the check and the failed demotion. */
 function scrape({ address }: SidecarProcess, values: string): Promise<string> {
@@ -16,8 +18,8 @@ function scrape({ address }: SidecarProcess, values: string): Promise<string> {
   })
 }
 
-/** The scrapes stay the same for `minutes`, and the alerts are evaluated after twenty. */
-function ruleTest(scrapes: readonly string[], alerts: readonly string[], minutes = 20): object {
+/** The scrapes stay the same for `minutes`, and the alerts are evaluated `at` that time. */
+function ruleTest(scrapes: readonly string[], alerts: readonly string[], minutes = 20, at = '20m'): object {
   return {
     interval: '1m',
     input_series: scrapes.flatMap((body, host) =>
@@ -29,7 +31,7 @@ function ruleTest(scrapes: readonly string[], alerts: readonly string[], minutes
     promql_expr_test: [
       {
         expr: 'count by (alertname) (ALERTS{alertstate="firing"})',
-        eval_time: '20m',
+        eval_time: at,
         exp_samples: alerts.map((alert) => ({ labels: `{alertname="LockkeeperSidecar${alert}"}`, value: 1 })),
       },
     ],
@@ -56,12 +58,18 @@ it('the alerts for sidecars fire if nobody leads, and if a demotion has failed',
   writeFileSync(sickFile('b'), '')
   const tests = [
     ruleTest([leader, standby], []),
-    ruleTest([leader, standby], ['NoLeader'], 5),
+    ruleTest([leader, standby], ['Absent', 'NoLeader'], 5),
+    ruleTest([leader, standby], ['Absent'], 5, '90m'),
     ruleTest([failed, successor], ['DemotionFailed']),
     ruleTest([failed, await scrape(b, '0 0 0')], ['DemotionFailed', 'NoLeader']),
   ]
   const file = join(cluster.directory, 'rules.yaml')
-  writeFileSync(file, JSON.stringify({ rule_files: [resolve('cluster-configs/sidecar/alerts.yaml')], tests }))
+  const [{ code }] = blocksOf('docs/reference/sidecar.md', { heading: 'Metrics and alerts' })
+  const ofPage = join(cluster.directory, 'absent.yaml')
+  const rules = parse(code.replace('db/primary', 'the \\"db\\"'))
+  writeFileSync(ofPage, JSON.stringify({ groups: [{ name: 'page', rules }] }))
+  const ruleFiles = [resolve('cluster-configs/sidecar/alerts.yaml'), ofPage]
+  writeFileSync(file, JSON.stringify({ rule_files: ruleFiles, tests }))
   for (const { status, stdout, stderr } of [
     spawnSync('promtool', ['test', 'rules', file]),
     spawnSync('promtool', ['check', 'metrics'], { input: leader }),
