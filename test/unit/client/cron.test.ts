@@ -135,6 +135,12 @@ describe('a cron schedule', () => {
     for (const time of ['00:30', '01:10']) assert.match(after(`2030-10-27T${time}Z`), /^2030-10-28T01:30/)
   })
 
+  it('runs on the days that match either day field, even if one has a step', () => {
+    const times = new CronTimes('0 0 */2 * 1', 'UTC', 0)
+    const dayAfter = (day: number): number => new Date(times.after(Date.UTC(2030, 0, day))).getUTCDate()
+    assert.deepEqual([11, 13, 14, 15].map(dayAfter), [13, 14, 15, 17])
+  })
+
   it('refuses times that make no sense', async () => {
     const keeper = await served.connect()
     const crons = ['nightly', '0 25 * * *', '0 0 30 2 *', '2099-01-01T00:00:00', 5 as never].map((cron) => ({
