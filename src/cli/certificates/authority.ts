@@ -22,6 +22,7 @@ import { COMMON_NAME_MAX } from '../../platform/tls/certificate-names.js'
 import { CREDENTIAL_FILES, pemOf } from '../../platform/tls/credential-files.js'
 import { CliError, EXIT } from '../exit-codes.js'
 import { readCertificates, readPrivateKey, replaceFiles } from './credential-directory.js'
+import { keepAsReplaced } from './replaced-certificates.js'
 
 const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' } as const
 const DAY_MS = 24 * 60 * 60 * 1_000
@@ -126,11 +127,14 @@ export class Authority {
 
   /** Replaces the certificate and the key in `directory` by ones of this authority, with the same names and roles. */
   async reissue(directory: string): Promise<void> {
-    const old = new X509Certificate(readCertificates(directory, CREDENTIAL_FILES.cert)[0]!.toString())
+    const current = readCertificates(directory, CREDENTIAL_FILES.cert)[0]!
+    const old = new X509Certificate(current.toString())
     const extensions = old.extensions.filter(
       (each) => each instanceof SubjectAlternativeNameExtension || each instanceof ExtendedKeyUsageExtension,
     )
-    replaceFiles(directory, await this.#certificateFor(old.subjectName, extensions))
+    const files = await this.#certificateFor(old.subjectName, extensions)
+    keepAsReplaced(directory, current)
+    replaceFiles(directory, files)
   }
 
   /** The key comes first: if a replacement is interrupted, the certificate shows that it has to be repeated. */

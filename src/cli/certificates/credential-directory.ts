@@ -44,11 +44,21 @@ export function readPrivateKey(directory: string, name: string): KeyObject {
 export function replaceFiles(directory: string, files: Readonly<Record<string, string>>): void {
   const paths = Object.entries(files).map(([name, text]) => {
     const path = realpathSync(join(directory, name))
-    const { uid, gid, mode } = statSync(path)
-    writeFileSync(`${path}.next`, text, { mode: 0o600, flush: true })
-    chownSync(`${path}.next`, uid, gid)
-    chmodSync(`${path}.next`, mode)
+    writeNext(path, path, text)
     return path
   })
   for (const path of paths) renameSync(`${path}.next`, path)
+}
+
+/** Creates or replaces the file at once, with the owner and the mode of `model`. */
+export function writeLike(model: string, path: string, text: string): void {
+  writeNext(model, path, text)
+  renameSync(`${path}.next`, path)
+}
+
+function writeNext(model: string, path: string, text: string): void {
+  const { uid, gid, mode } = statSync(model)
+  writeFileSync(`${path}.next`, text, { mode: 0o600, flush: true })
+  chownSync(`${path}.next`, uid, gid)
+  chmodSync(`${path}.next`, mode)
 }

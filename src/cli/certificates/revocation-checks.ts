@@ -4,6 +4,7 @@ import { memberName, numberOf } from '../../platform/member-id.js'
 import { nodesIn } from '../../platform/tls/certificate-names.js'
 import type { AccessPolicy } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import { CliError, EXIT } from '../exit-codes.js'
+import { isOfClient } from './replaced-certificates.js'
 import type { RevocationTarget } from './revocation-targets.js'
 
 export interface RevocationFacts {
@@ -30,9 +31,13 @@ export function checkAbsentMembers(
 
 /** Says why a revocation may not do what was meant. */
 export function doubtsAbout(
-  { selector, certificate }: RevocationTarget,
+  { selector, owner, certificate, inDirectory }: RevocationTarget,
   { absent, policy }: RevocationFacts,
 ): string[] {
+  if (inDirectory === 'current' && owner !== '' && isOfClient(certificate!))
+    return [
+      `a directory may lack earlier keys: releases before 0.8.0 kept none. Only "name:${owner}" covers every key. That also refuses future certificates with this name, and leaves tokens valid`,
+    ]
   if (certificate !== undefined || isNodeSelector(selector)) return []
   const ofMembers = absent.map(
     (id) =>

@@ -8,12 +8,15 @@ import { CREDENTIAL_FILES } from '../../platform/tls/credential-files.js'
 import { CliError, EXIT } from '../exit-codes.js'
 import { path } from '../parsers.js'
 import { readCertificates } from './credential-directory.js'
+import { replacedCertificates } from './replaced-certificates.js'
 
 export interface RevocationTarget {
   readonly selector: string
   /** The name in the certificate; '' if only the selector was given. */
   readonly owner: string
   readonly certificate?: X509Certificate
+  /** Set if the argument was a directory: whether that has the key now, or had it before a renewal. */
+  readonly inDirectory?: 'current' | 'replaced'
 }
 
 /** Names are compared exactly, so these would match nothing. "Doe, Jo" and "*.example.com" are usual common names. */
@@ -50,7 +53,8 @@ export function targetsIn(text: string, isLiteral: boolean): RevocationTarget[] 
 /** The authorities in a chain are left out. */
 function targetsInFile(text: string): RevocationTarget[] {
   const file = path(text)
-  const all = statSync(file, { throwIfNoEntry: false })?.isDirectory()
+  const isDirectory = statSync(file, { throwIfNoEntry: false })?.isDirectory()
+  const all = isDirectory
     ? readCertificates(file, CREDENTIAL_FILES.cert)
     : readCertificates(dirname(file), basename(file))
   const leaves = all.filter(({ ca }) => !ca)
@@ -59,9 +63,13 @@ function targetsInFile(text: string): RevocationTarget[] {
       EXIT.usage,
       `${text} is an authority; replace it with "lockkeeper certs rotate", or revoke only its own key as ${keySelectorOf(all[0]!)}`,
     )
-  return leaves.map((certificate) => ({
-    selector: keySelectorOf(certificate),
-    owner: ownerOf(certificate).name,
-    certificate,
-  }))
+  if (!isDirectory) return leaves.map(targetOf)
+  return [
+    ...leaves.map((each) => ({ ...targetOf(each), inDirectory: 'current' as const })),
+    ...replacedCertificates(file).map((each) => ({ ...targetOf(each), inDirectory: 'replaced' as const })),
+  ]
+}
+
+function targetOf(certificate: X509Certificate): RevocationTarget {
+  return { selector: keySelectorOf(certificate), owner: ownerOf(certificate).name, certificate }
 }

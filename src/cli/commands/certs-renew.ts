@@ -9,6 +9,8 @@ Examples:
 
 The new certificates have the same names and roles, and are valid for a year.
 Copy them to the machines that use them: nothing has to be restarted.
+A client's earlier keys stay valid. Their certificates are kept in replaced.crt
+until they expire, for "certs revoke".
 
 The directory of a client that has only ca.crt and a token is skipped. If a
 directory fails, the others are still renewed.

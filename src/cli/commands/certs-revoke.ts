@@ -13,11 +13,13 @@ Examples:
   lockkeeper certs revoke node:4           those of a node that is not a member
   lockkeeper certs revoke name:billing --undo
 
-A directory or a file stands for the keys in all its certificates, except those
-of authorities. All nodes refuse these keys from now on, and close their
-connections. Their sessions end with their TTL. You can't revoke the certificate
-with which you connect, or one that a member uses. It needs the permission
-"admin".
+A file stands for the keys in all its certificates, except those of authorities.
+A directory stands for its tls.crt, and for the keys that "certs renew" and
+"certs rotate" have replaced there; --undo accepts only the current key again.
+
+All nodes refuse these keys from now on, and close their connections. Their
+sessions end with their TTL. You can't revoke the certificate with which you
+connect, or one that a member uses. It needs the permission "admin".
 
 ${exitCodesOfConnecting({ 0: 'done', 66: 'a certificate is missing' })}`
 
@@ -46,9 +48,13 @@ async function revoke(
   { note, undo = false, literal = false }: RevokeFlags,
   self: Command,
 ): Promise<void> {
-  const targets = certificates.flatMap((text) => targetsIn(text, literal || undo))
+  const named = certificates.flatMap((text) => targetsIn(text, literal || undo))
   using cluster = new ClusterCalls(addressesOf(self))
   const facts = await factsOf(cluster)
+  // A replaced key may be revoked because it was stolen. That revocation stays, and so does its note.
+  const stays = ({ inDirectory, selector }: RevocationTarget): boolean =>
+    inDirectory === 'replaced' && facts.revoked.has(selector)
+  const targets = named.filter((each) => !stays(each) && !(undo && each.inDirectory === 'replaced'))
   if (!undo) for (const target of targets) checkAbsentMembers(target, facts)
   for (const [k, target] of targets.entries()) {
     const { selector, owner } = target
@@ -64,6 +70,9 @@ async function revoke(
     else if (!facts.revoked.has(selector))
       printError('warning: it was not revoked before either: see "lockkeeper certs revoked"')
   }
+  for (const target of named.filter(stays))
+    if (!targets.some(({ selector }) => selector === target.selector))
+      printEscaped(`${labelOf(target)} was replaced, and stays revoked.`)
 }
 
 function labelOf({ selector, owner }: RevocationTarget): string {

@@ -149,6 +149,35 @@ describe('a revocation', () => {
     await call(certs('renewed'), 'getStatus')
   })
 
+  it('of a directory covers the keys that it had before, and undoing it restores only the current one', async () => {
+    const tls = await addClientCertificate('ann', certs())
+    const earlier = [certs('ann-first'), certs('ann-second')]
+    for (const copy of earlier) {
+      cpSync(tls, copy, { recursive: true })
+      await renewCertificate(tls, certs())
+    }
+    assert.doesNotMatch(readFileSync(join(tls, 'replaced.crt'), 'utf8'), /KEY/)
+    await lockkeeper(0, 'certs', 'revoke', join(tls, 'tls.crt'))
+    for (const copy of earlier) await call(copy, 'getStatus')
+
+    await lockkeeper(0, 'certs', 'revoke', earlier[0], '--note', 'left on a train')
+    assert.match(await lockkeeper(0, 'certs', 'revoke', tls), /Only "name:ann" covers .* future .* tokens/)
+    assert.match(await lockkeeper(0, 'certs', 'revoked'), /left on a train/)
+    assert.equal((await lockkeeper(0, 'certs', 'revoke', tls, '--undo')).match(/stays revoked/g)?.length, 2)
+    await call(tls, 'getStatus')
+    for (const copy of earlier) await assert.rejects(call(copy, 'getStatus'), REVOKED)
+  })
+
+  it('ends a watch whose files are still those of the revoked key', async () => {
+    const tls = await addClientCertificate('watcher', certs())
+    await using keeper = await connect(cluster.clientAddress(1), { tls, ttlMs: TTL_MS })
+    const watch = keeper.watch('watched')[Symbol.asyncIterator]()
+    await watch.next()
+    const ended = assert.rejects(watch.next(), REVOKED)
+    await lockkeeper(0, 'certs', 'revoke', tls)
+    await within('the watch ends', WITHIN_MS, ended)
+  })
+
   it('shuts out neither its administrator nor a member', async () => {
     assert.match(await lockkeeper(64, 'certs', 'revoke', cluster.tls), /certificate of this connection/)
     for (const key of ['1/peer', '2/peer', '1/client', '2/client'])

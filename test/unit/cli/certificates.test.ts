@@ -1,3 +1,5 @@
+// runner: own-process
+
 import 'reflect-metadata'
 import assert from 'node:assert/strict'
 import { mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises'
@@ -15,10 +17,13 @@ import {
   initCertificates,
   renewCertificate,
 } from '../../../src/cli/certificates/certificates.js'
+import { targetsIn } from '../../../src/cli/certificates/revocation-targets.js'
+import { rotate } from '../../../src/cli/certificates/rotation.js'
 import { CliError, EXIT } from '../../../src/cli/exit-codes.js'
 import { ConfigError } from '../../../src/platform/config/config-error.js'
 import { otherNodeProblem, ownerOf } from '../../../src/platform/tls/certificate-names.js'
 import { CredentialFiles } from '../../../src/platform/tls/credential-files.js'
+import { DAY_MS } from '../platform/tls/pki.js'
 
 describe('certificates', () => {
   let root: string
@@ -105,6 +110,23 @@ describe('certificates', () => {
     }
     await initCertificates(await config(2), join(root, 'other'))
     await assert.rejects(renewCertificate(admin, join(root, 'other')), /is not of an authority in/)
+  })
+
+  it('of a client are kept after a renewal or a rotation, until they expire', async (t) => {
+    const admin = await initCertificates(await config(1), certs)
+    const kept = (own: string) => targetsIn(own, false).map(({ certificate }) => certificate!.serialNumber)
+    const [first] = kept(admin)
+    t.mock.timers.enable({ apis: ['Date'], now: Date.now() + 300 * DAY_MS })
+    await renewCertificate(admin, certs)
+    const [second] = kept(admin)
+    for (const step of ['trust', 'issue'] as const) await rotate(step, certs)
+    assert.deepEqual(kept(admin).slice(1), [first, second])
+    assert.equal(kept(join(certs, 'nodes/1/client')).length, 1)
+
+    t.mock.timers.tick(100 * DAY_MS)
+    assert.deepEqual(kept(admin).slice(1), [second])
+    await renewCertificate(admin, certs)
+    assert.equal((await readFile(join(admin, 'replaced.crt'), 'utf8')).match(/BEGIN/g)?.length, 2)
   })
 
   it('need a configuration and an authority', async () => {

@@ -1,0 +1,34 @@
+/** A client may go on using a key that was replaced. So its directory keeps the certificate, by which that key can be revoked. */
+import type { X509Certificate } from 'node:crypto'
+import { existsSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
+import { nodesIn } from '../../platform/tls/certificate-names.js'
+import { CREDENTIAL_FILES, pemOf } from '../../platform/tls/credential-files.js'
+import { readCertificates, writeLike } from './credential-directory.js'
+
+const REPLACED = 'replaced.crt'
+
+export function isOfClient({ subjectAltName }: X509Certificate): boolean {
+  return nodesIn(subjectAltName).length === 0
+}
+
+/** Returns those that have not expired, oldest first. Throws a `CliError`. */
+export function replacedCertificates(directory: string): X509Certificate[] {
+  return existsSync(join(directory, REPLACED))
+    ? readCertificates(directory, REPLACED).filter(isUnexpired)
+    : []
+}
+
+/** Call this before the certificate in `directory` is replaced. It can be repeated. */
+export function keepAsReplaced(directory: string, current: X509Certificate): void {
+  if (!isOfClient(current)) return
+  const earlier = replacedCertificates(directory).filter(({ raw }) => !raw.equals(current.raw))
+  const kept = [...earlier, current].filter(isUnexpired)
+  const path = join(directory, REPLACED)
+  if (kept.length === 0) rmSync(path, { force: true })
+  else writeLike(join(directory, CREDENTIAL_FILES.cert), path, pemOf(kept))
+}
+
+function isUnexpired({ validTo }: X509Certificate): boolean {
+  return Date.parse(validTo) >= Date.now()
+}
