@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
 
 	"lockkeeper"
 	"lockkeeper/internal/fencing"
@@ -25,7 +26,8 @@ func (d database) Begin(ctx context.Context, isForWork bool) (transaction, error
 		options.IsoLevel = d.Isolation
 	}
 	tx, err := d.DB.BeginTx(ctx, options)
-	return transaction{tx}, err
+	_, isOfPool := d.DB.(interface{ Stat() *pgxpool.Stat })
+	return transaction{tx, isOfPool}, err
 }
 
 func (d database) Tokens(ctx context.Context, query string, args ...any) (fencing.Tokens, error) {
@@ -47,7 +49,10 @@ func (d database) checkIdle() error {
 	return nil
 }
 
-type transaction struct{ inner pgx.Tx }
+type transaction struct {
+	inner    pgx.Tx
+	isOfPool bool
+}
 
 func (t transaction) Exec(ctx context.Context, query string, args ...any) error {
 	_, err := t.inner.Exec(ctx, query, args...)
@@ -65,6 +70,12 @@ func (t transaction) Rollback(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 	defer cancel()
 	t.inner.Rollback(ctx)
+}
+
+func (t transaction) Discard(ctx context.Context) {
+	if t.isOfPool {
+		t.inner.Conn().Close(ctx)
+	}
 }
 
 func tokensIn(rows pgx.Rows, err error) (fencing.Tokens, error) {

@@ -3,6 +3,8 @@ package sqlguard
 import (
 	"context"
 	"database/sql"
+	"database/sql/driver"
+	"errors"
 
 	"lockkeeper/internal/fencing"
 )
@@ -14,15 +16,33 @@ func (d database) Begin(ctx context.Context, isForWork bool) (transaction, error
 	if isForWork {
 		options.Isolation = d.Isolation
 	}
-	tx, err := d.DB.BeginTx(ctx, &options)
-	return transaction{tx}, err
+	// Only a Conn can be discarded. Unlike a DB, it does not skip the connections that broke while they were idle.
+	for left := d.DB.Stats().Idle + 1; ; left-- {
+		conn, err := d.DB.Conn(ctx)
+		if err != nil {
+			return transaction{}, err
+		}
+		tx, err := conn.BeginTx(ctx, &options)
+		if err == nil {
+			return transaction{tx, conn}, nil
+		}
+		discard(conn) // It may lead to a standby, which refuses to begin a serializable transaction.
+		if left == 0 || !errors.Is(err, driver.ErrBadConn) {
+			return transaction{}, err
+		}
+	}
 }
+
+func discard(conn *sql.Conn) { conn.Raw(func(any) error { return driver.ErrBadConn }) }
 
 func (d database) Tokens(ctx context.Context, query string, args ...any) (fencing.Tokens, error) {
 	return tokensIn(d.DB.QueryContext(ctx, query, args...))
 }
 
-type transaction struct{ inner *sql.Tx }
+type transaction struct {
+	inner *sql.Tx
+	conn  *sql.Conn
+}
 
 func (t transaction) Exec(ctx context.Context, query string, args ...any) error {
 	_, err := t.inner.ExecContext(ctx, query, args...)
@@ -35,7 +55,15 @@ func (t transaction) Tokens(ctx context.Context, query string, args ...any) (fen
 
 func (t transaction) Commit(context.Context) error { return t.inner.Commit() }
 
-func (t transaction) Rollback(context.Context) { t.inner.Rollback() }
+func (t transaction) Rollback(context.Context) {
+	t.inner.Rollback()
+	t.conn.Close()
+}
+
+func (t transaction) Discard(context.Context) {
+	t.inner.Rollback()
+	discard(t.conn)
+}
 
 func tokensIn(rows *sql.Rows, err error) (fencing.Tokens, error) {
 	if err != nil {

@@ -24,6 +24,9 @@ const (
 	forbidCommit = "declare lockkeeper_guard cursor with hold for select current_setting('lockkeeper.only_the_guard_may_commit')"
 	allowCommit  = "close lockkeeper_guard"
 	noSuchCursor = "34000"
+	// This fails on a read-only server. The work could hide the same error of its own statements.
+	requireWritable = "select from lockkeeper_fences where false for share"
+	readOnly        = "25006"
 )
 
 var (
@@ -50,7 +53,10 @@ type Tx interface {
 	Reader
 	Exec(ctx context.Context, query string, args ...any) error
 	Commit(context.Context) error
+	// Rollback is always called last, also after Commit or Discard.
 	Rollback(context.Context)
+	// Discard closes the connection if it was taken from a pool.
+	Discard(context.Context)
 }
 
 // Database adapts a pool of a library.
@@ -112,7 +118,7 @@ func (g Guard[T]) attempt(ctx context.Context, rows fences, work func(T, *Gate) 
 		return notDone(err) // Whatever became of the token, the work has not begun.
 	}
 	return g.run(ctx, true, func(tx T) error {
-		if err := tx.Exec(ctx, forbidCommit); err != nil {
+		if err := tx.Exec(ctx, requireWritable+"; "+forbidCommit); err != nil {
 			return err
 		}
 		var gate Gate
@@ -157,6 +163,9 @@ func (g Guard[T]) run(ctx context.Context, isForWork bool, body func(T) error) e
 		return notDone(err)
 	}
 	if err := cmp.Or(body(tx), ctx.Err()); err != nil {
+		if stateOf(err) == readOnly { // After a failover, a new connection may lead to the new primary.
+			tx.Discard(ctx)
+		}
 		return notDone(err)
 	}
 	switch err := tx.Commit(ctx); {

@@ -1,10 +1,13 @@
 import type { StatementGate } from './statement-gate.js'
 
-type Admitting = Pick<StatementGate, 'admit'> & Partial<Pick<StatementGate, 'sentEnding' | 'noteEnd'>>
+type Admitting = Pick<StatementGate, 'admit'> &
+  Partial<Pick<StatementGate, 'sentEnding' | 'noteEnd' | 'noteError'>>
 type HandleMethod = (...args: unknown[]) => unknown
 
 /** Their first argument is a statement: a string, or an object with `text` (pg) or `sql` (mysql2). */
 const TAKES_SQL = /^(query|execute|exec|prepare)$/
+/** These send a statement, and report its end to a callback or by a promise. */
+const SENDS = /^(query|execute)$/
 /** The methods of mysql2 that end a transaction. */
 const ENDS = /^(commit|rollback|beginTransaction|changeUser|reset)$/
 const SENDS_NOTHING = /^(promise|escape\w*|format|on|once|off|emit|(add|remove)Listener)$/
@@ -30,6 +33,7 @@ export function behindGate<Handle>(handle: Handle, gate: Admitting, takesSql = t
     }
     if (gate.sentEnding !== undefined && !SENDS_NOTHING.test(key))
       return observe(method.bind(self), args, (error) => gate.noteEnd?.(error))
+    if (SENDS.test(key)) return observe(method.bind(self), args, (error) => gate.noteError?.(error))
     const wrap = (value: unknown) => behindGate(value, gate, key === 'promise')
     const callback = args.at(-1)
     if (key === 'prepare' && typeof callback === 'function')
@@ -56,17 +60,27 @@ export function behindGate<Handle>(handle: Handle, gate: Admitting, takesSql = t
   return view
 }
 
-/** Calls a method that has a callback or returns a promise, and reports its end before its caller learns of it. */
+/** Calls a method. If it has a callback or returns a promise, this reports its end before its caller learns of it. */
 function observe(method: HandleMethod, args: unknown[], onEnd: (error?: unknown) => void): unknown {
   const callback = args.at(-1)
   if (typeof callback === 'function')
-    return method(...args.slice(0, -1), (error: unknown, ...results: unknown[]) => {
+    return method(...args.slice(0, -1), function (this: unknown, error: unknown, ...results: unknown[]) {
       onEnd(error)
-      return callback(error, ...results)
+      return callback.call(this, error, ...results)
     })
-  const result = method(...args)
-  Promise.resolve(result).then(() => onEnd(), onEnd)
-  return result
+  const result = method(...args) as PromiseLike<unknown> | undefined
+  // Without a callback, mysql2 returns an emitter whose `then` throws.
+  if (typeof result?.then !== 'function' || 'emit' in result) return result
+  return result.then(
+    (value) => {
+      onEnd()
+      return value
+    },
+    (error) => {
+      onEnd(error)
+      throw error
+    },
+  )
 }
 
 /** A tagged template is a statement for any method. */
@@ -79,7 +93,7 @@ function textOf(argument: unknown, takesSql: boolean): string | undefined {
 /** Reports the error in the way that the caller expects: to its callback, by a rejected promise, or else by throwing it. */
 function refuse(handle: object, key: string, args: unknown[], error: unknown): unknown {
   const callback = args.at(-1)
-  if (!/^(query|execute)$/.test(key) && !ENDS.test(key)) throw error
+  if (!SENDS.test(key) && !ENDS.test(key)) throw error
   if (typeof callback === 'function') return process.nextTick(callback, error)
   const returnsStream = 'promise' in handle || 'submit' in Object(args[0])
   if (returnsStream) throw error

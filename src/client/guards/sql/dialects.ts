@@ -119,6 +119,11 @@ export function isConflict(dialect: Dialect, error: unknown): boolean {
   return codesOf(error).some((code) => dialect.conflict.test(code))
 }
 
+/** True if the server takes no writes, as an old primary after a failover. These are the codes of PostgreSQL and of MySQL. */
+export function isReadOnly(error: unknown): boolean {
+  return codesOf(error).some((code) => /^(25006|1290|1792|1836)$/.test(code))
+}
+
 /** True if the database has replied to a commit by refusing it: after a conflict, or because of a deferred constraint or trigger. */
 export function isRefusedCommit(dialect: Dialect, error: unknown): boolean {
   const refusal = /^((22|23|P0)[0-9A-Z]{3}|SQLITE_CONSTRAINT.*|constraint failed)$/

@@ -57,7 +57,7 @@ export function postgresGuard<Client extends PostgresClient>(
           run: (sql) => client.query(sql),
           begin: [isolation === undefined ? 'begin' : `begin isolation level ${isolation}`],
           work: () => work(behindGate(client, gate)),
-          release: (isBroken) => client.release(isBroken),
+          release: (isBroken) => client.release(isBroken || gate.isDirty),
         })
       },
     },

@@ -1,5 +1,5 @@
 import { RefusedError } from '../../errors.js'
-import { DIALECTS, type DialectName, isRefusedCommit } from './dialects.js'
+import { DIALECTS, type DialectName, isReadOnly, isRefusedCommit } from './dialects.js'
 import { kindOf, statementsOf } from './statement-kinds.js'
 
 type TransactionEnding = 'commit' | 'rollback'
@@ -29,7 +29,7 @@ export class StatementGate {
   hasEnded = false
   /** True if the library has given up before it sent its commit. */
   isCommitUnsent = false
-  /** True if the guard could not restore the settings of the connection. */
+  /** True if the connection must not be reused: the guard could not restore its settings, or its server is read-only. */
   isDirty = false
   /** The longest time between two statements. */
   longestPauseMs = 0
@@ -55,8 +55,14 @@ export class StatementGate {
     this.#notePause()
   }
 
+  /** Call this with the error of any statement, because the work may catch it. */
+  noteError(error: unknown): void {
+    if (isReadOnly(error)) this.isDirty = true
+  }
+
   /** Call this with the error of the statement that is `sentEnding`, if it has one. */
   noteEnd(error?: unknown): void {
+    this.noteError(error)
     this.hasEnded = !error || isRefusedCommit(DIALECTS[this.dialect], error)
   }
 

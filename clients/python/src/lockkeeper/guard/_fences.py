@@ -71,7 +71,8 @@ class Fences:
     def prepare(self, backend_pid: int) -> Script:
         """Runs in a transaction of its own, before that of the work."""
         yield "set transaction isolation level read committed"
-        stored = yield from self._read(locking="")
+        # The work's transaction would override a read-only server's default. Here it has no token, and can't store one.
+        stored = yield from self._read("and current_setting('transaction_read_only') = 'off'")
         if all(stored.get(own) == self._token and name in stored for name, own, _ in self._fences):
             self._compare(stored)
         else:
@@ -79,8 +80,10 @@ class Fences:
         # A block that ends our transaction past the gate then finds the session read-only. A pooler would pass the
         # setting on to other clients, so it is left out if the process id that the driver knows is not the server's.
         is_direct = f"pg_backend_pid() = {backend_pid} and current_setting('{_READ_ONLY}') = 'off'"
-        if (yield f"select set_config('{_READ_ONLY}', 'on', false) where {is_direct}"):
-            self.restoring = f"set {_READ_ONLY} = off"
+        reset, change = (f"set_config('{_READ_ONLY}', {value}, false)" for value in ("null", "'on'"))
+        for default, _ in (yield f"select {reset}, {change} where {is_direct}"):
+            # A session that keeps a value of its own would not notice that its server is made read-only.
+            self.restoring = f"reset {_READ_ONLY}" if default == "off" else f"set {_READ_ONLY} = off"
 
     def _raise_token(self) -> Script:
         """Stores the token unless a greater one is stored, and checks it."""
@@ -123,9 +126,9 @@ class Fences:
                 gone = f"the token of {fence.name!r} is gone from lockkeeper_fences"
                 raise RefusedError(f"{gone}; do not delete rows that are in use", code="CONFLICT")
 
-    def _read(self, locking: str = "for share") -> Generator[str, Rows, dict[str, int]]:
+    def _read(self, clause: str = "order by name for share") -> Generator[str, Rows, dict[str, int]]:
         keys = ", ".join(map(_literal, self._keys))
-        rows = yield f"select name, token from lockkeeper_fences where name in ({keys}) order by name {locking}"
+        rows = yield f"select name, token from lockkeeper_fences where name in ({keys}) {clause}"
         return {name: int(token) for name, token in rows}
 
 

@@ -8,7 +8,7 @@ from typing import Any
 from ._drivers import driver_of
 from ._fences import Rows
 from ._gate import Gate
-from ._transaction import READ_WRITE, Adapter, Attempt, check_usable, is_a
+from ._transaction import READ_WRITE, Adapter, Attempt, check_usable, is_a, is_read_only
 
 
 class SqlAlchemyConnection(Adapter):
@@ -76,9 +76,14 @@ class SqlAlchemySession(SqlAlchemyConnection):
         if bind.dialect.is_async:  # There, the use of an expired attribute raises instead of loading it.
             states = map(import_module("sqlalchemy").inspect, self._session)
             self._loaded = [(state.object, set(state.attrs.keys()) - state.unloaded) for state in states]
-        lent = nullcontext(bind) if is_a(bind, "sqlalchemy.engine.Connection") else bind.connect()
-        with lent as self._connection, super().connected():
-            yield
+        is_callers = is_a(bind, "sqlalchemy.engine.Connection")
+        with nullcontext(bind) if is_callers else bind.connect() as self._connection, super().connected():
+            try:
+                yield
+            except Exception as error:
+                if is_read_only(error) and not is_callers:
+                    self.discard()
+                raise
 
     @contextmanager
     def begin(self) -> Iterator[None]:

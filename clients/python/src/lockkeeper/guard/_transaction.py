@@ -22,6 +22,7 @@ READ_WRITE = "set transaction read write"
 # The database refuses a commit with these states: after a conflict, or for a deferred constraint or trigger.
 _REFUSED_COMMIT = ("40001", "40P01", "22", "23", "P0")
 _NO_SUCH_CURSOR = "34000"
+_READ_ONLY = "25006"
 
 
 def is_a(value: object, class_path: str) -> bool:
@@ -75,6 +76,11 @@ class Attempt:
             message = "the block has ended the transaction, so its later statements were not fenced"
             return LockkeeperError(message, outcome="unknown")
         return None
+
+
+def is_read_only(error: BaseException) -> bool:
+    """Returns True if the server takes no writes, as an old primary after a failover."""
+    return _sql_state(error) == _READ_ONLY
 
 
 def _sql_state(error: BaseException) -> str:

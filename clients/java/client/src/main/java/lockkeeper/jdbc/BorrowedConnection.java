@@ -5,20 +5,29 @@ import java.sql.SQLException;
 import javax.sql.DataSource;
 
 /** A connection that returns to its pool only if it is provably as it was. */
-final class BorrowedConnection implements AutoCloseable {
+final class BorrowedConnection {
   private static final System.Logger LOG = System.getLogger("lockkeeper");
   private static final String HIKARI = "com.zaxxer.hikari.HikariDataSource";
   private static final String SHARING_PROXY =
       "org.springframework.jdbc.datasource.TransactionAwareDataSourceProxy";
+  private static final String SINGLE_CONNECTION =
+      "org.springframework.jdbc.datasource.SingleConnectionDataSource";
   private static final String OWN_LOCKS =
       "select from pg_locks where pid = pg_backend_pid() and locktype <> 'virtualxid'"
           + " and relation is distinct from 'pg_locks'::regclass";
 
+  interface Steps<T> {
+    T run(BorrowedConnection borrowed) throws SQLException;
+  }
+
   final Connection connection;
+  private final DataSource source;
   private final boolean hadAutoCommit;
+  private boolean isReadOnly;
 
   /** An unknown pool is refused without a statement, after which it would roll back its set-up. */
   BorrowedConnection(DataSource source, long ownWaitMs) throws SQLException {
+    this.source = source;
     connection =
         SpringTransactions.mayWriteTo(source)
             ? PoolWait.borrow(source, ownWaitMs)
@@ -60,13 +69,28 @@ final class BorrowedConnection implements AutoCloseable {
     }
   }
 
+  /**
+   * Runs the steps, and closes this. If they find the server read-only, the pool loses the
+   * connection: after a failover, a new one may lead to the new primary.
+   */
+  <T> T use(Steps<T> steps) throws SQLException {
+    try {
+      return steps.run(this);
+    } catch (SQLException | RuntimeException error) {
+      isReadOnly = Failure.isCausedBy(error, "25006");
+      throw error;
+    } finally {
+      close();
+    }
+  }
+
   /** Never throws, because the outcome of the work is decided by now. */
-  @Override
-  public void close() {
+  private void close() {
     try (connection) {
       try {
         connection.rollback();
         connection.setAutoCommit(hadAutoCommit);
+        if (isReadOnly && !mayBeCallers(source)) connection.abort(Runnable::run);
       } catch (SQLException | RuntimeException unclean) {
         connection.abort(Runnable::run);
       }
@@ -90,10 +114,15 @@ final class BorrowedConnection implements AutoCloseable {
   private boolean isSetUpOfHikari(DataSource source) throws SQLException {
     if (source.getClass().getName().equals(HIKARI)) return true;
     if (!wraps(source, HIKARI)) return false;
-    if (wraps(source, SHARING_PROXY) && SpringTransactions.sharesConnections()) return false;
+    if (mayBeCallers(source)) return false;
     try (var statement = connection.createStatement()) {
       return !statement.executeQuery(OWN_LOCKS).next();
     }
+  }
+
+  private static boolean mayBeCallers(DataSource source) {
+    return wraps(source, SINGLE_CONNECTION)
+        || (wraps(source, SHARING_PROXY) && SpringTransactions.sharesConnections());
   }
 
   private static boolean wraps(DataSource source, String className) {

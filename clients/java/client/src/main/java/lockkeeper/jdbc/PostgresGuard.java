@@ -26,6 +26,10 @@ public final class PostgresGuard {
       "declare lockkeeper_guard cursor with hold for select"
           + " current_setting('lockkeeper.only_the_guard_may_commit')";
 
+  /** This fails on a read-only server. The work could hide the same error of its statements. */
+  private static final String REQUIRE_WRITABLE =
+      "select from lockkeeper_fences where false for share";
+
   private static final String ENDED_BY_WORK = "the work has ended the transaction itself";
   private static final String CONFLICTS = "40001|40P01";
 
@@ -70,20 +74,25 @@ public final class PostgresGuard {
    * create tables.
    */
   public void install() {
-    try (var borrowed = borrow()) {
-      borrowed.execute(
-          """
-          do $$ begin
-            if to_regclass('lockkeeper_fences') is null then
-              perform pg_advisory_xact_lock(hashtext('lockkeeper_fences'));
-              create table if not exists lockkeeper_fences (name text primary key, token bigint not null);
-            end if;
-          end $$\
-          """);
-      borrowed.connection.commit();
+    try {
+      borrow().use(PostgresGuard::createTable);
     } catch (SQLException error) {
       throw Failure.of(Outcome.NOT_DONE, "lockkeeper_fences may be missing", error);
     }
+  }
+
+  private static Void createTable(BorrowedConnection borrowed) throws SQLException {
+    borrowed.execute(
+        """
+        do $$ begin
+          if to_regclass('lockkeeper_fences') is null then
+            perform pg_advisory_xact_lock(hashtext('lockkeeper_fences'));
+            create table if not exists lockkeeper_fences (name text primary key, token bigint not null);
+          end if;
+        end $$\
+        """);
+    borrowed.connection.commit();
+    return null;
   }
 
   /**
@@ -116,8 +125,8 @@ public final class PostgresGuard {
   public void raise(Held held) {
     requireExclusive(held, source);
     held.assertHeld();
-    try (var borrowed = borrow()) {
-      commitToken(borrowed, new Fences(borrowed.connection, held), limitsFor(true));
+    try {
+      borrow().use(borrowed -> commitToken(borrowed, held, limitsFor(true)));
     } catch (SQLException error) {
       throw Failure.notDone("the token may not be raised", error);
     }
@@ -158,31 +167,37 @@ public final class PostgresGuard {
   }
 
   private <T> T attempt(Held held, Work<T> work, String setLimits) {
-    try (var borrowed = borrow()) {
-      var fences = new Fences(borrowed.connection, held);
-      commitToken(borrowed, fences, setLimits);
-      borrowed.execute(setLimits + "; " + FORBID_COMMITS);
-      // The driver's option cleanupSavepoints would release one that is part of a longer text.
-      borrowed.execute("savepoint lockkeeper_guard");
-      T result = run(work, borrowed);
-      borrowed.execute("close lockkeeper_guard");
-      fences.check();
-      commit(borrowed.connection);
-      return result;
+    try {
+      return borrow().use(borrowed -> runFenced(borrowed, held, work, setLimits));
     } catch (SQLException error) {
       if (hasState(error, "34000")) throw Failure.of(Outcome.UNKNOWN, ENDED_BY_WORK, error);
       throw Failure.notDone("nothing was committed", error);
     }
   }
 
+  private static <T> T runFenced(
+      BorrowedConnection borrowed, Held held, Work<T> work, String setLimits) throws SQLException {
+    var fences = commitToken(borrowed, held, setLimits + "; " + REQUIRE_WRITABLE);
+    borrowed.execute(setLimits + "; " + FORBID_COMMITS);
+    // The driver's option cleanupSavepoints would release one that is part of a longer text.
+    borrowed.execute("savepoint lockkeeper_guard");
+    T result = run(work, borrowed);
+    borrowed.execute("close lockkeeper_guard");
+    fences.check();
+    commit(borrowed.connection);
+    return result;
+  }
+
   /** Once the token is committed, no earlier holder can change what the work reads. */
-  private static void commitToken(BorrowedConnection borrowed, Fences fences, String setLimits)
+  private static Fences commitToken(BorrowedConnection borrowed, Held held, String setUp)
       throws SQLException {
+    var fences = new Fences(borrowed.connection, held);
     borrowed.beginReadCommitted();
-    borrowed.execute(setLimits);
+    borrowed.execute(setUp);
     // Two transactions that first shared the rows and then raised them would deadlock.
     if (!fences.seemToHaveToken()) fences.raise();
     borrowed.connection.commit();
+    return fences;
   }
 
   private BorrowedConnection borrow() throws SQLException {
