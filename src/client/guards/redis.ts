@@ -57,6 +57,7 @@ const NOT_RUN =
 /**
  * Lets only the newest holder of a lock use Redis. Each method rejects with a `StaleTokenError` if a later holder has used a guard, and with a
  * `LockLostError` if the lock is known to be lost. The outcome of a broken connection or a failed script is `unknown`: Redis has no rollback.
+ * The client must not send a command again: give ioredis `maxRetriesPerRequest: 0`, and its `Cluster` also `retryDelayOnFailover: 0`.
  * In a Redis cluster, the name of the lock and all keys need the same hash tag: `{42}`.
  */
 export class RedisGuard implements FenceStore {

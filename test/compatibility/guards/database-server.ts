@@ -24,6 +24,18 @@ export const NO_MARIADB = missing('mariadbd')
 export const NO_REDIS = missing('redis-server')
 export const NO_S3 = missing('weed', 'version')
 
+export const S3_KEY = { accessKeyId: 'shop', secretAccessKey: 'secret' }
+
+/** The file `s3.json` of SeaweedFS, in which `S3_KEY` is allowed this action. */
+export function s3Identities(action: 'Admin' | 'Read'): string {
+  const credentials = [{ accessKey: S3_KEY.accessKeyId, secretKey: S3_KEY.secretAccessKey }]
+  const identities = [
+    { name: 'anonymous', actions: ['Admin'] },
+    { name: 'shop', credentials, actions: [action] },
+  ]
+  return JSON.stringify({ identities })
+}
+
 /** A real server with an empty database, in a directory of its own. */
 export class DatabaseServer implements AsyncDisposable {
   readonly url: string
@@ -32,6 +44,7 @@ export class DatabaseServer implements AsyncDisposable {
   readonly #directory = mkdtempSync(join(tmpdir(), 'lockkeeper-database-'))
   readonly #processes: { child: ChildProcess; signal: NodeJS.Signals; ended: Promise<unknown> }[] = []
   #output = ''
+  #startAgain: ((extra: string[]) => Promise<void>) | undefined
 
   private constructor(url: (directory: string) => string) {
     this.url = url(this.#directory)
@@ -86,14 +99,14 @@ export class DatabaseServer implements AsyncDisposable {
   static async redis(isCluster = false): Promise<DatabaseServer> {
     const [port, busPort] = await freePorts(2)
     const server = new DatabaseServer(() => `redis://${HOST}:${port}`)
-    const args = ['--port', port!, '--bind', HOST, '--save', '']
+    const args = ['--port', port!, '--bind', HOST, '--save', '', '--repl-diskless-sync-delay', '0']
     if (isCluster)
       args.push('--cluster-enabled', 'yes', '--cluster-port', busPort!, '--cluster-announce-ip', HOST)
     await server.#start('redis-server', args, /Ready to accept/)
     return server
   }
 
-  /** A bucket of SeaweedFS, which takes requests without a signature. */
+  /** A bucket of SeaweedFS, which takes requests without a signature, and those with `S3_KEY`. */
   static async s3(): Promise<DatabaseServer> {
     const flags = ['s3', 'master', 'volume', 'filer'].flatMap((part) => [
       `-${part}.port`,
@@ -101,7 +114,7 @@ export class DatabaseServer implements AsyncDisposable {
     ])
     const ports = await freePorts(flags.length)
     const server = new DatabaseServer(() => `http://${HOST}:${ports[0]}/shop`)
-    const config = server.#write('s3.json', '{"identities": [{"name": "anonymous", "actions": ["Admin"]}]}')
+    const config = server.#write('s3.json', s3Identities('Admin'))
     const args = [
       ...['-logtostderr', 'server', '-s3', '-dir=.', `-ip=${HOST}`, `-ip.bind=${HOST}`, '-master.peers=none'],
       ...['-master.telemetry=false', '-s3.port.iceberg=0', '-volume.minFreeSpace=0', '-volume.max=100'],
@@ -119,14 +132,27 @@ export class DatabaseServer implements AsyncDisposable {
     return server
   }
 
+  /** Ends the server, and starts it on the same data, with these further arguments and files. */
+  async restart(args: string[] = [], files: Record<string, string> = {}): Promise<void> {
+    // MariaDB can't recover a new data directory that it has never closed.
+    await this.#stop(this.url.startsWith('mysql') ? 'SIGTERM' : undefined)
+    this.#output = ''
+    for (const [name, text] of Object.entries(files)) this.#write(name, text)
+    await this.#startAgain!(args)
+  }
+
   async [Symbol.asyncDispose](): Promise<void> {
-    for (const { child, signal, ended } of this.#processes) {
-      child.kill(signal)
+    await this.#stop()
+    rmSync(this.#directory, { recursive: true, force: true })
+  }
+
+  async #stop(instead?: NodeJS.Signals): Promise<void> {
+    for (const { child, signal, ended } of this.#processes.splice(0)) {
+      child.kill(instead ?? signal)
       await ended
     }
     // SeaweedFS has no option for the place of these.
     for (const [socket] of this.#output.matchAll(/\S+\/seaweedfs-\S+\.sock/g)) rmSync(socket, { force: true })
-    rmSync(this.#directory, { recursive: true, force: true })
   }
 
   #write(name: string, text: string): string {
@@ -160,7 +186,7 @@ export class DatabaseServer implements AsyncDisposable {
       'max_connections=200',
     ]
     // With SIGQUIT, it ends its children and frees its shared memory.
-    await this.#start(join(folder, 'postgres'), args, /ready to accept connections/, 'SIGQUIT')
+    await this.#start(join(folder, 'postgres'), args, /ready to accept (read.only )?connections/, 'SIGQUIT')
   }
 
   async #start(
@@ -169,6 +195,7 @@ export class DatabaseServer implements AsyncDisposable {
     ready: { test(output: string): boolean | Promise<boolean> },
     signal: NodeJS.Signals = 'SIGKILL',
   ): Promise<void> {
+    this.#startAgain ??= (extra) => this.#start(program, [...args, ...extra], ready, signal)
     const child = spawn(program, args, { ...user, cwd: this.#directory })
     reaper.watch(child)
     this.#processes.push({ child, signal, ended: once(child, 'exit') })

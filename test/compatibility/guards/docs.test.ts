@@ -92,6 +92,15 @@ const EXAMPLES: Record<string, { readonly server?: keyof typeof SKIPS; readonly 
       ${block('RedisGuard')}
       assert.deepEqual([await redis.get('stock'), await redis.lPop('buyers')], ['4', 'ann'])`,
   },
+  ioredis: {
+    server: 'redis',
+    code: `
+      import { RedisGuard } from 'lockkeeper/guards'
+      const [url, nodes] = [process.env.SERVER_URL, [process.env.SERVER_URL]]
+      ${block('retryDelayOnFailover')}
+      cluster.disconnect()
+      assert.equal(await new RedisGuard((args) => single.call(...args)).call(lock, 'incr', 'sold'), 1)`,
+  },
   Express: {
     code: `
       import { guard, pay } from './payments.mjs'
@@ -131,7 +140,8 @@ const EXAMPLES: Record<string, { readonly server?: keyof typeof SKIPS; readonly 
         await updateObject(await keeper.lock(lock.name, { steal: true }), url, () => 'next')
         return 'late'
       })
-      await assert.rejects(late, StaleTokenError)
+      await assert.rejects(late, /it is unknown/)
+      await assert.rejects(updateObject(lock, url, assert.fail), StaleTokenError)
       assert.equal((await (await fetch(url)).json()).value, 'next')`,
   },
   'idempotency keys': {

@@ -126,7 +126,7 @@ describe('a guard for Redis', { skip: NO_REDIS, timeout: 120_000, concurrency: t
     using admin = closing(new Redis(node.url))
     await admin.call('cluster', 'addslotsrange', 0, 16_383)
     await until(async () => String(await admin.call('cluster', 'info')).includes('cluster_state:ok'), 60_000)
-    using ioredis = closing(new Cluster([node.url]))
+    using ioredis = closing(new Cluster([node.url], { retryDelayOnFailover: 0 }))
     const cluster = await createCluster({ rootNodes: [{ url: node.url }] }).connect()
     using _ = { [Symbol.dispose]: () => cluster.destroy() }
     const guards = [guardOf(ioredis), new RedisGuard((args) => cluster.sendCommand(args[3], false, args))]

@@ -5,24 +5,32 @@ import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 export class Relay implements Disposable {
   url = ''
   accepted = 0
-  #losesReplyTo: RegExp | undefined
+  lostReplies = 0
+  #port = 0
+  /** The statements that must pass in this order. The last one gets no reply. */
+  #losesReplyTo: RegExp[] = []
   #interrupt: { left: number; readonly action: (() => Promise<unknown>) | undefined } | undefined
   readonly #sockets = new Set<Socket>()
   readonly #server = createServer({ noDelay: true })
 
   static async to(url: string): Promise<Relay> {
     const [relay, target] = [new Relay(), new URL(url)]
-    const port = Number(target.port)
-    relay.#server.on('connection', (client) => relay.#forward(client, port)).listen(0, '127.0.0.1')
+    relay.redirect(url)
+    relay.#server.on('connection', (client) => relay.#forward(client)).listen(0, '127.0.0.1')
     await once(relay.#server, 'listening')
     target.port = String((relay.#server.address() as AddressInfo).port)
     relay.url = target.href
     return relay
   }
 
-  /** The server runs the next such statement, and the connection breaks instead of delivering the reply. */
-  loseReplyTo(statement: RegExp): void {
-    this.#losesReplyTo = statement
+  /** New connections lead to this server, as after a change in DNS. */
+  redirect(url: string): void {
+    this.#port = Number(new URL(url).port)
+  }
+
+  /** The server runs the next such statements, and the connection breaks instead of delivering the reply to the last one. */
+  loseReplyTo(...statements: RegExp[]): void {
+    this.#losesReplyTo = statements
   }
 
   /** Lets so many requests and replies pass. The next one waits for `action`, or without one is lost with its connection. */
@@ -53,13 +61,16 @@ export class Relay implements Disposable {
     to.write(data)
   }
 
-  #forward(client: Socket, port: number): void {
-    const server = connect({ host: '127.0.0.1', port, noDelay: true })
+  #forward(client: Socket): void {
+    const server = connect({ host: '127.0.0.1', port: this.#port, noDelay: true })
     this.accepted++
     let losesReply = false
     client.on('data', (data) => {
-      losesReply ||= this.#losesReplyTo?.test(data.toString('latin1')) ?? false
-      if (losesReply) this.#losesReplyTo = undefined
+      if (this.#losesReplyTo[0]?.test(data.toString('latin1'))) {
+        this.#losesReplyTo.shift()
+        losesReply = this.#losesReplyTo.length === 0
+        if (losesReply) this.lostReplies++
+      }
       void this.#pass(data, client, server)
     })
     server.on('data', (data) => (losesReply ? server.destroy() : this.#pass(data, server, client)))
