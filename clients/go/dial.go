@@ -1,14 +1,17 @@
 package lockkeeper
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
 	"net"
 	"os"
 	"strings"
+	"time"
 )
 
 const preface = "LOCKKEEPER/1\r\n\r\n"
@@ -42,7 +45,7 @@ func (k *Keeper) dial(ctx context.Context, address string) (*connection, error) 
 		stream = tls.Client(socket, secure)
 	}
 	stop := context.AfterFunc(ctx, func() { socket.Close() })
-	err = handshake(stream)
+	err = handshake(stream, secure)
 	if !stop() {
 		err = context.Cause(ctx)
 	}
@@ -76,10 +79,30 @@ func isClosedByPeer(err error) bool {
 	return errors.Is(err, io.EOF) || errors.As(err, &ofSocket)
 }
 
-func handshake(stream net.Conn) error {
+// ownExpiry explains a refusal, for which a node gives no reason. It returns nil unless the certificate has expired.
+func ownExpiry(config *tls.Config) error {
+	if config == nil || len(config.Certificates) == 0 {
+		return nil
+	}
+	own, err := x509.ParseCertificate(config.Certificates[0].Certificate[0])
+	if err != nil || time.Now().Before(own.NotAfter) {
+		return nil
+	}
+	return fmt.Errorf("the certificate of this client expired at %s; renew it", own.NotAfter.Format(time.RFC3339))
+}
+
+func hasExpired(err error) bool {
+	var invalid x509.CertificateInvalidError
+	return errors.As(err, &invalid) && invalid.Reason == x509.Expired && time.Now().After(invalid.Cert.NotAfter)
+}
+
+func handshake(stream net.Conn, config *tls.Config) error {
 	hint := "if the node uses TLS, set Config.TLS or LOCKKEEPER_TLS"
 	if secure, ok := stream.(*tls.Conn); ok {
 		if err := secure.Handshake(); err != nil {
+			if hasExpired(err) {
+				return fmt.Errorf("the certificate of the node, or its authority, has expired; renew it, or check the clock (%w)", err)
+			}
 			if isClosedByPeer(err) {
 				return fmt.Errorf("TLS failed (%w); check that the port uses TLS; %s", err, mayBeFull)
 			}
@@ -91,7 +114,7 @@ func handshake(stream net.Conn) error {
 		hint = "the node may have refused the certificate of this client"
 	}
 	if _, err := io.WriteString(stream, preface); err != nil {
-		return fmt.Errorf("%w; %s; %s", err, hint, mayBeFull)
+		return cmp.Or(ownExpiry(config), fmt.Errorf("%w; %s; %s", err, hint, mayBeFull))
 	}
 	const tlsAlert = "\x15\x03"
 	reply := make([]byte, len(preface))
@@ -100,7 +123,7 @@ func handshake(stream net.Conn) error {
 	case string(reply) == preface:
 		return nil
 	case n == 0 || strings.HasPrefix(string(reply), tlsAlert):
-		return fmt.Errorf("the new connection was closed; %s; %s. Otherwise %w", hint, mayBeFull, errNotNative)
+		return cmp.Or(ownExpiry(config), fmt.Errorf("the new connection was closed; %s; %s. Otherwise %w", hint, mayBeFull, errNotNative))
 	}
 	return errNotNative
 }

@@ -1,14 +1,19 @@
 import assert from 'node:assert/strict'
 import { createPrivateKey, generateKeyPairSync } from 'node:crypto'
+import { once } from 'node:events'
 import { appendFileSync, copyFileSync, cpSync, readFileSync, writeFileSync } from 'node:fs'
+import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
-import { after, before, describe } from 'node:test'
+import { after, before, describe, it } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { createServer } from 'node:tls'
 import { SignJWT } from 'jose'
+import { addClientCertificate, renewCertificate } from '../../src/cli/certificates/certificates.js'
 import { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
 import { connect } from '../../src/client/index.js'
 import { fullTest } from '../support/full-run.js'
-import { ClientDriver, connectOnce, scenario } from './driver.js'
+import { certificate, writeCredentials } from '../unit/platform/tls/pki.js'
+import { ClientDriver, connectAll, connectOnce, scenario } from './driver.js'
 import { emptyFolder, NO_TOOLS, pathWithCommand, shell } from './tools.js'
 
 /** A node accepts a token for this long after it has expired. */
@@ -103,6 +108,59 @@ describe('with TLS, every client', { skip: NO_TOOLS }, () => {
     assert.equal(await client.call('release', { token }), 'released')
     assert.ok((await next) > token)
     await client.event(/leader b/)
+  })
+
+  const lockkeeper = (args: string, tls = cluster.tls): Promise<string> =>
+    shell(`lockkeeper ${args}`, {
+      PATH: pathWithCommand(),
+      LOCKKEEPER_ADDRESSES: cluster.addresses,
+      LOCKKEEPER_TLS: tls,
+    })
+
+  it('keeps its lock and its watch when the key that it has replaced is revoked', async () => {
+    const certs = join(cluster.directory, 'certs')
+    const tls = await addClientCertificate('renewed', certs, ['work'])
+    await using clients = await connectAll(cluster.addresses, { env: { LOCKKEEPER_TLS: tls } })
+    const tokens = await Promise.all(clients.map((client, k) => client.call('lock', { name: `kept/${k}` })))
+    for (const client of clients) void client.call('observe', { name: 'renewal' })
+    for (const client of clients) await client.event(/leader none/)
+    await renewCertificate(tls, certs)
+    await lockkeeper(`certs revoke '${tls}/replaced.crt'`)
+    await clients[0]!.call('campaign', { name: 'renewal', value: 'a' })
+    for (const [k, client] of clients.entries()) {
+      await client.event(/leader a/)
+      assert.equal(await client.call('state', { token: tokens[k]! }), 'held')
+    }
+
+    const [forAdmin, forOthers] = await Promise.all([
+      lockkeeper('sessions'),
+      lockkeeper('sessions --json', tls),
+    ])
+    assert.equal(forAdmin.match(/ renewed$/gm)?.length, clients.length)
+    assert.match(forOthers, /"heldCount":1/)
+    assert.doesNotMatch(forOthers, /"user"/)
+  })
+
+  scenario('says whose certificate has expired', async (language) => {
+    const root = await certificate('CN=root')
+    const names = [{ type: 'ip', value: '127.0.0.1' }] as const
+    const attempt = async (nodeDays: number, clientDays: number): Promise<void> => {
+      const node = await certificate('CN=node', { issuer: root, days: nodeDays, names: [...names] })
+      const own = await certificate('CN=client', { issuer: root, days: clientDays })
+      // A real node does not start with an expired certificate. Like one, this refuses a client without a reason.
+      const options = { cert: node.pem, key: node.key, ca: root.pem, requestCert: true }
+      const server = createServer(options).listen(0, '127.0.0.1')
+      using _ = { [Symbol.dispose]: () => server.close() }
+      await once(server, 'listening')
+      await connectOnce(language, `127.0.0.1:${(server.address() as AddressInfo).port}`, {
+        env: { LOCKKEEPER_TLS: await writeCredentials(emptyFolder(), [root], [own]) },
+        connectTimeoutMs: 5_000,
+      })
+    }
+    await Promise.all([
+      assert.rejects(attempt(-1, 1), /certificate of the node, or its authority, has expired/),
+      assert.rejects(attempt(1, -1), /certificate of this client expired at|tls\.crt expired on/),
+    ])
   })
 
   scenario('reads a key in the form that cert-manager writes', async (language, name) => {

@@ -28,7 +28,8 @@ export class NodeConnector implements Connector {
 
   constructor(settings: ConnectorSettings) {
     this.#settings = settings
-    this.#owner = { tokens: new TokenSource(settings.token), calls: new Set() }
+    const { token, credentials } = settings
+    this.#owner = { tokens: new TokenSource(token), credentials, calls: new Set() }
   }
 
   attach(address: string, { onFrame, onClosed }: LinkHandlers): Link {

@@ -1,6 +1,8 @@
 import type { Timer } from '../../platform/clock.js'
+import type { ClientCredentials } from '../../platform/tls/credential-files.js'
 import { AttachResponse } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import type { RequestTo, ResponseOf } from '../../protocol/methods.js'
+import { CERTIFICATE_REVOKED } from '../../protocol/refusal.js'
 import { MESSAGE_BYTES_MAX, SESSION_BUDGET_SETTING } from '../../protocol/request-limits.js'
 import { RefusedError, UnreachableError } from '../errors.js'
 import type { Problem, RenewalChannel } from '../ports.js'
@@ -30,6 +32,7 @@ export interface CallHandlers<M extends CallName> {
 /** What the calls of one connector share. */
 export interface CallOwner {
   readonly tokens: TokenSource
+  readonly credentials?: ClientCredentials | undefined
   /** Each call is in here until its end. */
   readonly calls: Set<OutgoingCall<CallName>>
 }
@@ -135,11 +138,19 @@ export class OutgoingCall<M extends CallName> implements ConnectionUser, CallRec
 
   onEnd(problem: Problem | undefined): void {
     if (problem === undefined) return this.#finish()?.onEnd(undefined)
+    if (this.#isOfReplacedKey(problem)) return this.onEnd(new UnreachableError(problem.message))
     const isOfNode = problem instanceof UnreachableError || isTransient(problem)
     // Released clients look for this text in the refusal, so nodes must keep it.
     if (isOfNode && !problem.message.includes(SESSION_BUDGET_SETTING)) this.connection.retire()
     const isSecondAttempt = this.#isSecondAttempt && !this.#isAnswered
     this.#finish()?.onEnd(this.#owner.tokens.problemFor(problem, isSecondAttempt))
+  }
+
+  /** True if the key of this connection is revoked, and a new connection would use other files. The call can then be repeated. */
+  #isOfReplacedKey({ code, message }: Problem): boolean {
+    if (code !== 'UNAUTHENTICATED' || !message.includes(CERTIFICATE_REVOKED)) return false
+    const newest = this.#owner.credentials?.current(0)
+    return newest !== undefined && newest !== this.connection.destination.credentials
   }
 
   #open(transport: CallTransport, authorization: string): void {

@@ -15,6 +15,7 @@ const CLOSED_EARLY = new RegExp(`${CLOSED_AT_ONCE}|Failed to connect|(read|write
 const CLOSED_BEFORE_TLS = /disconnected before secure TLS connection/
 /** OpenSSL's reasons for not trusting a node. */
 const UNTRUSTED = /self.signed certificate|certificate signature failure|unable to (get|verify)/
+const NODE_EXPIRED = /certificate has expired/
 const NOT_TLS = /wrong version number|packet length too long/
 const OTHER_ALPN = /no application protocol/
 const TLS_ALERT = '\x15\x03'
@@ -23,6 +24,8 @@ const TLS_ALERT = '\x15\x03'
 export function explained(details: string, credentials: OwnCredentials): string {
   if (UNTRUSTED.test(details))
     return `${details}; the authority of the node's certificate is not in the ca.crt of this client`
+  if (NODE_EXPIRED.test(details))
+    return 'the certificate of the node, or its authority, has expired; renew it, or check the clock'
   if (NOT_TLS.test(details)) return 'this client uses TLS, and that port does not'
   if (OTHER_ALPN.test(details))
     return `that port serves neither gRPC nor the native protocol; ${NOT_FOR_CLIENTS}`

@@ -21,7 +21,7 @@ const BASE64URL_PARTS = /^[\w.-]*$/
 const DEFAULT_ROLES_CLAIM = 'roles'
 const UNKNOWN_KEY = 'the token is not signed with a key that this cluster accepts'
 const NO_KEYS =
-  "this node does not know the key of the token, and can't ask the issuer now; try again later, and see the log of the node"
+  'the token is not signed with a key that this node knows; if the key is new, try again in a few seconds, and otherwise check the token and the log of the node'
 const NOT_A_JWT = 'the token is not a valid JWT'
 /** Memory of the verified tokens that are remembered: enough for some 15,000 with a short name and a few roles. */
 const REMEMBERED_BYTES_MAX = 8 * 1024 * 1024
@@ -49,7 +49,7 @@ class InvalidTokenError extends Error {
   override readonly name = 'InvalidTokenError'
 }
 
-/** The token may be valid, but its key is unknown and the issuer can't be asked now. The client may try again. */
+/** The token may be valid, but its key is unknown, and the keys were fetched too recently or can't be fetched. The client may try again. */
 class KeysUnavailableError extends Error {
   override readonly name = 'KeysUnavailableError'
 }

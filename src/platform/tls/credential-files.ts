@@ -66,15 +66,15 @@ export class CredentialFiles {
   }
 
   /** The same object until the files change. */
-  current(): Credentials {
-    return this.#files.current()
+  current(ageMsMax?: number): Credentials {
+    return this.#files.current(ageMsMax)
   }
 }
 
 /** What a client needs to connect. */
 export interface ClientCredentials {
   /** The same object until the files change. */
-  current(): Pick<Credentials, 'context'> & Partial<Pick<Credentials, 'chain'>>
+  current(ageMsMax?: number): Pick<Credentials, 'context'> & Partial<Pick<Credentials, 'chain'>>
 }
 
 /** If the directory has no certificate, the client shows none: it has a token. Throws a `CredentialsError`. */

@@ -1,4 +1,4 @@
-/** Files are read again at most this often. */
+/** By default, files are read again at most this often. */
 export const FRESH_MS = 1_000
 
 /**
@@ -26,9 +26,9 @@ export class Reloaded<T> {
     this.#value = read(undefined)
   }
 
-  /** The same object until the files change. */
-  current(): T {
-    if (performance.now() - this.#readMs > FRESH_MS) this.#refresh()
+  /** The same object until the files change. They are read again if that was last done more than `ageMsMax` ago. */
+  current(ageMsMax = FRESH_MS): T {
+    if (performance.now() - this.#readMs > ageMsMax) this.#refresh()
     return this.#value
   }
 

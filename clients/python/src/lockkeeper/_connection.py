@@ -25,6 +25,7 @@ _HEADER = struct.Struct(">IBI")
 _PAYLOAD_BYTES_MAX = 64 << 20
 _PREFACE = b"LOCKKEEPER/1\r\n\r\n"
 _TLS_ALERT = b"\x15\x03"
+_CERT_HAS_EXPIRED = 10  # OpenSSL has this code for a failed verification.
 _MAY_BE_FULL = "a node also closes new connections when it is full"
 _NOT_NATIVE = (
     "it does not speak the native protocol, so it may be an HTTP/2 proxy, a node of release 0.1, or not the port "
@@ -35,8 +36,8 @@ _NOT_NATIVE = (
 async def dial(settings: Settings, address: str) -> Connection:
     """Sends no token to a server that has not replied in the native protocol."""
     try:
-        authorization, tls, (name, endpoints) = await in_thread(
-            lambda: (settings.authorization(), settings.load_tls(), resolve(address))
+        authorization, tls, expiry_problem, (name, endpoints) = await in_thread(
+            lambda: (settings.authorization(), settings.load_tls(), settings.expiry_problem(), resolve(address))
         )
     except Exception as error:
         raise UnavailableError(str(error) or repr(error)) from error
@@ -50,10 +51,12 @@ async def dial(settings: Settings, address: str) -> Connection:
             problem = f"the new connection was closed ({error!r}); {_MAY_BE_FULL}"
         except ssl.SSLError as error:
             problem = f"TLS failed ({error}); check that the port uses TLS, and that ca.crt has its authority"
+            if isinstance(error, ssl.SSLCertVerificationError) and error.verify_code == _CERT_HAS_EXPIRED:
+                problem = "the certificate of the node, or its authority, has expired; renew it, or check the clock"
         except (OSError, ValueError) as error:
             problem = f"{type(error).__name__}: {error}"
         else:
-            await connection.handshake()
+            await connection.handshake(expiry_problem)
             return connection
     raise UnavailableError(problem)
 
@@ -72,7 +75,7 @@ class Connection(asyncio.Protocol):
         self.history = 0
         """Is the same for two connections only if the revisions of one mean the same at the other."""
 
-    async def handshake(self) -> None:
+    async def handshake(self, expiry_problem: str | None = None) -> None:
         try:
             if self._tls and self._tls.selected_alpn_protocol() == "h2":
                 raise UnavailableError(_NOT_NATIVE)
@@ -83,7 +86,7 @@ class Connection(asyncio.Protocol):
                 if self._tls:
                     hint = "the node may have refused the certificate of this client"
                 raise UnavailableError(
-                    f"the new connection was closed; {hint}; {_MAY_BE_FULL}. Otherwise {_NOT_NATIVE}"
+                    expiry_problem or f"the new connection was closed; {hint}; {_MAY_BE_FULL}. Otherwise {_NOT_NATIVE}"
                 )
             if reply != _PREFACE:
                 raise UnavailableError(_NOT_NATIVE)

@@ -5,7 +5,11 @@ import re
 import socket
 import ssl
 import sys
+import time
+from base64 import b64decode
 from collections.abc import Callable, Iterable
+from contextlib import suppress
+from datetime import datetime
 
 from ._addresses import parse_addresses
 from ._errors import InvalidError, UnavailableError
@@ -14,6 +18,8 @@ from ._input import DAY, Duration, checked_text, expand_path, read_ascii, to_ms,
 Token = str | Callable[[], str]
 
 _DEV_ADDRESSES = "127.0.0.1:7101,127.0.0.1:7102,127.0.0.1:7103"
+# The period of a certificate in DER. An end after 2049 has another form.
+_VALIDITY = re.compile(rb"\x30\x1e\x17\x0d\d{12}Z\x17\x0d(\d{12}Z)")
 
 
 class Settings:
@@ -76,6 +82,16 @@ class Settings:
         except (OSError, ValueError) as error:
             raise InvalidError(f"can't read {reading} in {self._tls} as unencrypted PEM: {error}") from None
         return context
+
+    def expiry_problem(self) -> str | None:
+        """Blocks. A node does not say why it refuses a certificate, and module ssl can't read one."""
+        with suppress(OSError, ValueError, IndexError):
+            if self._tls:
+                own = read_ascii(self._tls / "tls.crt").split("-----BEGIN CERTIFICATE-----")[1].split("-")[0]
+                end = datetime.strptime(_VALIDITY.findall(b64decode(own))[0].decode(), "%y%m%d%H%M%S%z")
+                if end.timestamp() < time.time():
+                    return f"the certificate of this client expired at {end.isoformat()}; renew it"
+        return None
 
 
 def _environment_token() -> Token:

@@ -10,6 +10,9 @@ import java.net.Proxy;
 import java.net.Socket;
 import java.net.SocketException;
 import java.net.SocketTimeoutException;
+import java.security.cert.CertificateExpiredException;
+import java.security.cert.X509Certificate;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -27,6 +30,8 @@ final class Dialer {
   private static final String OTHER_PROTOCOL =
       "it does not speak the native protocol; it may be an HTTP/2 proxy, a node of release 0.1, or"
           + " a node that needs TLS with a certificate or a token (see LOCKKEEPER_TLS)";
+  private static final String NODE_EXPIRED =
+      "the certificate of the node, or its authority, has expired; renew it, or check the clock";
   private static final String MAY_BE_FULL = "a node also closes new connections when it is full";
 
   private Socket plain;
@@ -40,6 +45,7 @@ final class Dialer {
     socket.setTcpNoDelay(true);
     socket.setSoTimeout(limitMs);
     if (context != null) socket = secure(socket, address, context);
+    var own = socket instanceof SSLSocket ssl ? ssl.getSession().getLocalCertificates() : null;
     try {
       socket.getOutputStream().write(PREFACE);
       var input = socket.getInputStream();
@@ -49,6 +55,8 @@ final class Dialer {
     } catch (SocketTimeoutException silence) {
       throw new IOException("no reply within " + limitMs + " ms", silence);
     } catch (IOException error) {
+      // A node does not say why it refuses a certificate.
+      if (own != null) requireUnexpired((X509Certificate) own[0], error);
       throw new IOException(error.getMessage() + ": " + OTHER_PROTOCOL + "; " + MAY_BE_FULL, error);
     }
     socket.setSoTimeout(0);
@@ -98,6 +106,7 @@ final class Dialer {
     try {
       socket.startHandshake();
     } catch (SSLException | SocketException error) {
+      if (hasExpired(error)) throw new IOException(NODE_EXPIRED, error);
       var problem = "TLS has failed (" + error.getMessage() + "); check that the node uses TLS";
       if (isClosedByPeer(error)) throw new IOException(problem + "; " + MAY_BE_FULL, error);
       if (address.host().contains("_")) {
@@ -112,6 +121,18 @@ final class Dialer {
           error);
     }
     return socket;
+  }
+
+  private static void requireUnexpired(X509Certificate own, IOException cause) throws IOException {
+    var end = own.getNotAfter().toInstant();
+    if (end.isBefore(Instant.now()))
+      throw new IOException(
+          "the certificate of this client expired at " + end + "; renew it", cause);
+  }
+
+  private static boolean hasExpired(Throwable error) {
+    return error != null
+        && (error instanceof CertificateExpiredException || hasExpired(error.getCause()));
   }
 
   private static boolean isClosedByPeer(IOException error) {
