@@ -10,6 +10,8 @@ Examples:
   lockkeeper sessions
   lockkeeper sessions --json | jq -r 'select(.heldCount > 100).label'
 
+With the permission "admin", you also see the user of each session.
+
 ${exitCodesOfConnecting({ 0: 'listed, even if there are none' })}`
 
 export function addSessions(program: Command): void {

@@ -12,6 +12,9 @@ export const SESSIONS: readonly Column<SessionState>[] = [
   { title: 'WAITING', align: 'right', cell: ({ waitingCount }) => String(waitingCount) },
 ]
 
+const USER: Column<SessionState> = { title: 'USER', cell: ({ user = '' }) => user }
+
 export function sessionsText(sessions: readonly SessionState[]): string {
-  return sessions.length === 0 ? 'No sessions are open.' : renderTable(SESSIONS, sessions)
+  if (sessions.length === 0) return 'No sessions are open.'
+  return renderTable(sessions.some(({ user }) => user) ? [...SESSIONS, USER] : SESSIONS, sessions)
 }

@@ -63,6 +63,8 @@ export type ClaimListKind = 'holders' | 'waiters' | 'members'
 export interface SessionView {
   readonly session: SessionId
   readonly label: string
+  /** '' for a client without a credential. */
+  readonly user: string
   readonly ttlMs: number
   /** Cluster clock. */
   readonly openedAt: number
@@ -137,6 +139,7 @@ export function viewSession(session: Session, state: State): SessionView {
   return {
     session: session.id,
     label: session.label,
+    user: session.principal.name,
     ttlMs: session.ttlMs,
     openedAt: session.openedAt,
     expiresAt: session.expiry.at,

@@ -123,9 +123,10 @@ export class Inspection {
         throw new RefusalError('BUSY', message)
       },
       (views, hasMore) => {
-        const now = this.#servedClients.context.replica.clusterNow()
+        const { replica } = this.#servedClients.context
+        const isAdmin = replica.machine.access.rules.authorize(caller.principal, 'admin', '').isAllowed
         return ListSessionsResponse.encode({
-          sessions: views.map((view) => sessionState(view, now)),
+          sessions: views.map((view) => sessionState(view, replica.clusterNow(), isAdmin)),
           hasMore,
         })
       },

@@ -139,8 +139,8 @@ const LEAVE_REASONS = {
   storedResult: LeaveReason.STORED_RESULT,
 } as const
 
-export function sessionState(view: SessionView, now: number): SessionState {
-  const { session: id, label, ttlMs, openedAt, expiresAt, claimCount, heldCount } = view
+export function sessionState(view: SessionView, now: number, showsUser: boolean): SessionState {
+  const { session: id, label, user, ttlMs, openedAt, expiresAt, claimCount, heldCount } = view
   return {
     id,
     label,
@@ -149,6 +149,7 @@ export function sessionState(view: SessionView, now: number): SessionState {
     ageMs: Math.max(0, now - openedAt),
     heldCount,
     waitingCount: claimCount - heldCount,
+    user: showsUser && user !== '' ? user : undefined,
   }
 }
 

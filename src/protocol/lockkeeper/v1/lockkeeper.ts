@@ -783,6 +783,8 @@ export interface SessionState {
   /** How many claims it holds, and with how many it waits. */
   heldCount: number;
   waitingCount: number;
+  /** The name of the client that has opened it. Set only if it has one, and the caller has the permission `admin`. */
+  user?: string | undefined;
 }
 
 export interface WatchRequest {
@@ -5962,7 +5964,7 @@ export const NameUsage: MessageFns<NameUsage> = {
 };
 
 function createBaseSessionState(): SessionState {
-  return { id: 0, label: "", ttlMs: 0, ttlLeftMs: 0, ageMs: 0, heldCount: 0, waitingCount: 0 };
+  return { id: 0, label: "", ttlMs: 0, ttlLeftMs: 0, ageMs: 0, heldCount: 0, waitingCount: 0, user: undefined };
 }
 
 export const SessionState: MessageFns<SessionState> = {
@@ -5987,6 +5989,9 @@ export const SessionState: MessageFns<SessionState> = {
     }
     if (message.waitingCount !== 0) {
       writer.uint32(56).uint32(message.waitingCount);
+    }
+    if (message.user !== undefined) {
+      writer.uint32(66).string(message.user);
     }
     return writer;
   },
@@ -6058,6 +6063,14 @@ export const SessionState: MessageFns<SessionState> = {
             }
 
             message.waitingCount = reader.uint32();
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.user = reader.string();
             continue;
           }
         }
