@@ -157,10 +157,8 @@ describe('with TLS, every client', { skip: NO_TOOLS }, () => {
         connectTimeoutMs: 5_000,
       })
     }
-    await Promise.all([
-      assert.rejects(attempt(-1, 1), /certificate of the node, or its authority, has expired/),
-      assert.rejects(attempt(1, -1), /certificate of this client expired at|tls\.crt expired on/),
-    ])
+    await assert.rejects(attempt(-1, 1), /certificate of the node, or its authority, has expired/)
+    await assert.rejects(attempt(1, -1), /certificate of this client expired at|tls\.crt expired on/)
   })
 
   scenario('reads a key in the form that cert-manager writes', async (language, name) => {

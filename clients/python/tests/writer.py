@@ -51,7 +51,9 @@ async def main():
             try:
                 if command["op"] == "increment":
                     if lend is None:
-                        lend, _ = await stack.enter_async_context((BLOCKING | ASYNC)[POOL](urlsplit(command["url"]).port))
+                        lend, _ = await stack.enter_async_context(
+                            (BLOCKING | ASYNC)[POOL](urlsplit(command["url"]).port)
+                        )
                     await increment(lend, command["name"])
             except Exception as error:
                 outcome = error.outcome if isinstance(error, lockkeeper.LockkeeperError) else "not done"
