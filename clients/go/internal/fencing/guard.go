@@ -25,7 +25,8 @@ const (
 	allowCommit  = "close lockkeeper_guard"
 	noSuchCursor = "34000"
 	// This fails on a read-only server. The work could hide the same error of its own statements.
-	requireWritable = "select from lockkeeper_fences where false for share"
+	// The rollback frees the table, so that the transaction still locks it after those of the work.
+	requireWritable = "savepoint lockkeeper; select from lockkeeper_fences where false for share; rollback to lockkeeper; release lockkeeper"
 	readOnly        = "25006"
 )
 

@@ -33,7 +33,8 @@ export function behindGate<Handle>(handle: Handle, gate: Admitting, takesSql = t
     }
     if (gate.sentEnding !== undefined && !SENDS_NOTHING.test(key))
       return observe(method.bind(self), args, (error) => gate.noteEnd?.(error))
-    if (SENDS.test(key)) return observe(method.bind(self), args, (error) => gate.noteError?.(error))
+    if (gate.noteError !== undefined && SENDS.test(key))
+      return observe(method.bind(self), args, (error) => gate.noteError?.(error))
     const wrap = (value: unknown) => behindGate(value, gate, key === 'promise')
     const callback = args.at(-1)
     if (key === 'prepare' && typeof callback === 'function')

@@ -142,9 +142,9 @@ export class CheckedTransaction<Transaction, T> {
         'INVALID',
         'the guard cannot see the statements of this version of the database library; report the version to Lockkeeper',
       )
-    this.#result = await gate.openDuring(() =>
-      work(this.#isGated ? transaction : behindGate(transaction, gate)),
-    )
+    // The results of a user's driver are not observed: they may be builders that run when they are awaited.
+    const view = this.#isGated ? transaction : behindGate(transaction, { admit: (sql) => gate.admit(sql) })
+    this.#result = await gate.openDuring(() => work(view))
     if (gate.failure !== undefined) throw gate.failure.error
   }
 
