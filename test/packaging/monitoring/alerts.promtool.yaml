@@ -117,7 +117,10 @@ tests:
     input_series:
       - { series: 'up{job="lockkeeper",instance="a"}', values: "1x20" }
       - { series: 'process_start_time_seconds{job="lockkeeper",instance="a"}', values: "0+60x20" }
-      - { series: 'process_start_time_seconds{job="lockkeeper",instance="b"}', values: "0x3 200x3 500x3 700x9" }
+      - {
+          series: 'process_start_time_seconds{job="lockkeeper",instance="b"}',
+          values: "0x3 200x3 500x3 700x9",
+        }
     promql_expr_test:
       - expr: 'count by (alertname, instance) (ALERTS{alertstate="firing"})'
         eval_time: 20m
