@@ -296,7 +296,7 @@ apiVersion: batch/v1
 kind: Job
 metadata:
   # A Job runs once and can't be changed, so each revision has its own.
-  name: lockkeeper-members-1e4b886e
+  name: lockkeeper-members-ca41e677
   labels:
     app.kubernetes.io/name: lockkeeper-job
     app.kubernetes.io/instance: lockkeeper
@@ -382,7 +382,7 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: lockkeeper-join-a7994c1c
+  name: lockkeeper-join-f833f802
   labels:
     app.kubernetes.io/name: lockkeeper-job
     app.kubernetes.io/instance: lockkeeper
