@@ -53,19 +53,21 @@ export function drawConditions(random: Random): SlowConditions {
     syncMs: random.chance(slowShare) ? (sharedDisk ?? drawDisk()) : FAST_DISK,
     pauseMs: random.chance(0.5) ? upTo(bounds.pauseMs) : 0,
   }))
+  const latencyMs = upTo(bounds.latencyMs)
+  const voterChange = !bounds.changesLeader && random.chance(0.5) ? random.pick(VOTER_CHANGES) : undefined
   return {
     machines,
-    latencyMs: upTo(bounds.latencyMs),
+    latencyMs,
     leaderFate: bounds.changesLeader ? random.pick(LEADER_FATES) : undefined,
-    voterChange: !bounds.changesLeader && random.chance(0.5) ? random.pick(VOTER_CHANGES) : undefined,
+    voterChange,
     ttlMs: bounds.ttlMs,
-    newTermsMax: handoversMax(machines) + (bounds.changesLeader ? TERMS_OF_AN_ELECTION : 0),
+    newTermsMax: handoversMax(machines, voterChange === undefined ? 0 : 1) + (bounds.changesLeader ? TERMS_OF_AN_ELECTION : 0),
   }
 }
 
-/** A leader may hand over if the disks of a majority can be four times as fast as its own. */
-function handoversMax(machines: readonly SlowMachine[]): number {
+/** A leader may hand over if the disks of a majority can be four times as fast as its own. A change of the voters may bring a fast disk. */
+function handoversMax(machines: readonly SlowMachine[], newDisks: number): number {
   const canBeOutpaced = ({ syncMs: { max } }: SlowMachine): boolean =>
-    2 * machines.filter(({ syncMs: { min } }) => 4 * min < max).length > machines.length
+    2 * (machines.filter(({ syncMs: { min } }) => 4 * min < max).length + newDisks) > machines.length
   return machines.some(canBeOutpaced) ? 1 : 0
 }
