@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import { GetObjectCommand, PutObjectCommand, S3Client } from '@aws-sdk/client-s3'
-import { StaleTokenError } from '../../../src/client/guards/index.js'
-import { outcomeOf } from '../../../src/client/index.js'
+import { bullmqProcessor, StaleTokenError } from '../../../src/client/guards/index.js'
+import { LockkeeperError, outcomeOf } from '../../../src/client/index.js'
+import { testCluster } from '../../../src/testing/index.js'
 import { fullTest } from '../../support/full-run.js'
 import { blocksOf } from '../../support/pages.js'
 import { DatabaseServer, NO_S3, S3_KEY, s3Identities } from './database-server.js'
@@ -10,10 +11,12 @@ import { Relay } from './relay.js'
 
 const { code } = blocksOf('docs/use/fencing-stores.md').find(({ code }) => code.includes('updateObject'))!
 const recipeWith = (send: unknown) =>
-  new Function('fetch', 'StaleTokenError', `${code.replace(/^import .*/, '')} return updateObject`)(
-    send,
-    StaleTokenError,
-  )
+  new Function(
+    'fetch',
+    'LockkeeperError',
+    'StaleTokenError',
+    `${code.replace(/^import .*/gm, '')} return updateObject`,
+  )(send, LockkeeperError, StaleTokenError)
 const lock = (token: number) => ({ name: 'account', token })
 
 describe('the recipe for S3, with the defaults of the AWS SDK', { skip: NO_S3, timeout: 300_000 }, () => {
@@ -77,6 +80,18 @@ describe('the recipe for S3, with the defaults of the AWS SDK', { skip: NO_S3, t
       )
       assert.equal(await read(key), 200)
     })
+
+  it('keeps BullMQ from repeating the job if the write cannot be confirmed', async () => {
+    await using t = await testCluster({ nodes: 1 })
+    const updateObject = recipeWith(async (url, options) => {
+      const reply = await throughSdk(url, options)
+      return /"value":/.test(await reply.clone().text()) ? new Response(null, { status: 503 }) : reply
+    })
+    const work = () => updateObject(lock(7), 'unconfirmed', payAndLoseReply)
+    const processor = bullmqProcessor(await t.connect(), { name: () => 'account' }, work)
+    await assert.rejects(processor({}), { name: 'UnrecoverableError' })
+    assert.equal(await read('unconfirmed'), 100)
+  })
 
   fullTest('writes nothing while the store is read-only, and recovers after its restart', async () => {
     const update = () => recipeWith(throughSdk)(lock(7), 'restarted', pay)
