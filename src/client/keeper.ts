@@ -5,6 +5,7 @@ import { assertKnown } from './known-options.js'
 import { CloseSignals } from './lifecycle/close-signals.js'
 import {
   type CloseOptions,
+  countAsWork,
   FREE_AT_EXIT,
   IS_FINISHING,
   letWorkFinish,
@@ -455,9 +456,9 @@ export class Keeper implements AsyncDisposable {
     this.#emit({ kind: 'closed' })
   }
 
-  #finish(finishMs: number, { awaitsProgram, waitFor }: ShutdownOptions): Promise<void> {
+  #finish(finishMs: number, options: ShutdownOptions): Promise<void> {
     // The program's own `close()` ends this work.
-    if (awaitsProgram) {
+    if (options.awaitsProgram) {
       this.#work.add(1)
       this.#onClosedAgain = () => {
         this.#onClosedAgain = undefined
@@ -467,7 +468,7 @@ export class Keeper implements AsyncDisposable {
     this.#phase = 'finishing'
     this.#context.onFinishing(new KeeperClosedError())
     return letWorkFinish(this.#ports.clock, finishMs, () => {
-      if (waitFor === 'release') for (const held of this.#session?.handles ?? []) held.beginWork()
+      countAsWork(this.#session?.handles ?? [], options)
       return this.#work.ended() ?? this.#session?.answered()
     })
   }

@@ -29,12 +29,19 @@ export interface CloseOptions {
   readonly waitFor?: 'work' | 'release'
 }
 
-/** How `releaseOnShutdown` closes a keeper. */
+/** How `releaseOnShutdown` and the module for NestJS close a keeper. */
 export interface ShutdownOptions extends CloseOptions {
+  /** With `waitFor: 'release'`, only the release of these handles is awaited. */
+  readonly isAwaited?: (held: HeldClaim) => boolean
   /** The program may have accepted requests that hold nothing yet, so `finishMs` ends early only after its own `close()`. */
   readonly awaitsProgram?: boolean
   /** Runs after the session has ended, and before the program learns of that. */
   readonly beforeClosed?: () => Promise<void>
+}
+
+/** With `waitFor: 'release'`, a handle counts as work until it is released. */
+export function countAsWork(handles: readonly HeldClaim[], { waitFor, isAwaited }: ShutdownOptions): void {
+  if (waitFor === 'release') for (const held of handles) if (isAwaited?.(held) ?? true) held.beginWork()
 }
 
 /**
@@ -62,9 +69,10 @@ export async function letWorkFinish(
 export async function waitForWork(
   clock: Clock,
   handles: readonly HeldClaim[],
-  { waitMs = 0, waitFor }: CloseOptions,
+  options: ShutdownOptions,
 ): Promise<void> {
-  if (waitFor === 'release') for (const held of handles) held.beginWork()
+  const { waitMs = 0 } = options
+  countAsWork(handles, options)
   const ended = new AbortController()
   void Promise.all(handles.map((held) => held.keepForWork())).then(() => ended.abort())
   await pause(clock, waitMs, ended.signal)

@@ -7,7 +7,7 @@ import {
 import type { DiscoveryService } from '@nestjs/core'
 import { RefusedError } from '../errors.js'
 import type { Keeper } from '../keeper.js'
-import type { CloseOptions } from '../lifecycle/running-work.js'
+import type { CloseOptions, ShutdownOptions } from '../lifecycle/running-work.js'
 import { jobsOf, type RunningJob } from './jobs.js'
 
 /** Starts the jobs of an application, and at its end stops them and closes the keeper. */
@@ -53,6 +53,9 @@ export class KeeperLifecycle implements OnApplicationBootstrap, OnModuleDestroy,
    * down later.
    */
   async onApplicationShutdown(): Promise<void> {
-    await this.#keeper.close(this.#closeOptions)
+    // A lock may be released in a `finally` block. Leaderships and memberships are held until the end.
+    const isAwaited: ShutdownOptions['isAwaited'] = (held) => !held.isMember && !('isLeader' in held)
+    const options: ShutdownOptions = { ...this.#closeOptions, waitFor: 'release', isAwaited }
+    await this.#keeper.close(options)
   }
 }

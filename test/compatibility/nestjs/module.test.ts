@@ -235,6 +235,21 @@ describe('the shutdown of the module', () => {
     await closed
   })
 
+  it('waits for a lock that is released in a finally block, and for no leadership or membership', async () => {
+    await using t = await testCluster({ nodes: 1 })
+    const keeper = await t.connect()
+    const imports = [LockkeeperModule.forRoot({ addresses: '', finishMs: 60_000, waitMs: 60_000 })]
+    const module = Test.createTestingModule({ imports }).overrideProvider(KEEPER).useValue(keeper)
+    const app = await (await module.compile()).init()
+    await Promise.all([keeper.election('leader').campaign(''), keeper.group('hosts').join('')])
+    const lock = await keeper.lock('job')
+    const closed = app.close()
+    await t.advance('5s')
+    lock.assertHeld()
+    await lock.release()
+    await closed
+  })
+
   it('needs no virtual time by default, even if work hangs', async () => {
     await using t = await testCluster({ nodes: 1 })
     const app = await start(t, Jobs)
