@@ -47,6 +47,7 @@ describe('views of the machine', () => {
     assert.deepEqual(machine.session(2), {
       session: 2,
       label: 'client 102',
+      user: '',
       ttlMs: 10_000,
       openedAt: 1_000,
       expiresAt: 11_000,

@@ -154,7 +154,14 @@ describe('inspection', () => {
       [...ids].sort((a, b) => a - b),
     )
     const { ttlLeftMs, ageMs: openMs, ...rest } = all.at(-1)!
-    assert.deepEqual(rest, { id: session!.id, label: 'cron', ttlMs: 20_000, heldCount: 1, waitingCount: 1 })
+    assert.deepEqual(rest, {
+      id: session!.id,
+      label: 'cron',
+      ttlMs: 20_000,
+      heldCount: 1,
+      waitingCount: 1,
+      user: undefined,
+    })
     assert.ok(ttlLeftMs > 0 && ttlLeftMs <= 20_000 && openMs < 10_000)
     const first = await node.call('listSessions', { after: 0, pageSize: 1 })
     assert.deepEqual([first.sessions.map(({ id }) => id), first.hasMore], [ids.slice(0, 1), true])
