@@ -88,7 +88,8 @@ it(
     t.after(() => client.close())
     const { ID } = await client.leaseClient.leaseGrant({ TTL: 60 })
     await using _frozen = await Disk.stall(leader.pid!)
-    const follows = async () => ![0, leader.id].includes((await cluster.status(leader.id))?.leaderId ?? 0)
+    const follows = async () =>
+      ![0, leader.id].includes((await cluster.status(leader.id))?.topology?.leaderId ?? 0)
     await eventually(
       'the frozen node follows another leader',
       30_000,
