@@ -229,10 +229,6 @@ export class Simulation {
       TIDY_WITHIN_MS,
       () => this.#leftBehind() === undefined,
     )
-    // Sessions whose welcome came too late can fill a small heap until they expire.
-    await this.#demand('P10 availability: a shortage ends', this.#ttlMsMax * 1.1, () =>
-      this.#members.every(({ shortage }) => shortage === undefined),
-    )
     await this.#visitAll()
     const [mortal, ...others] = this.#clients
     let closed = 0
@@ -274,6 +270,10 @@ export class Simulation {
   }
 
   async #visitAll(): Promise<void> {
+    // Sessions whose welcome came too late can fill a small heap until they expire.
+    await this.#demand('P10 availability: a shortage ends', this.#ttlMsMax * 1.1, () =>
+      this.#members.every(({ shortage }) => shortage === undefined),
+    )
     let visited = false
     const visitor = this.#startClient(0, 4_000)
     void visitor.visitAll(VISIT_WITHIN_MS).then(() => {

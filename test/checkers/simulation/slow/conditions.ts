@@ -61,7 +61,9 @@ export function drawConditions(random: Random): SlowConditions {
     leaderFate: bounds.changesLeader ? random.pick(LEADER_FATES) : undefined,
     voterChange,
     ttlMs: bounds.ttlMs,
-    newTermsMax: handoversMax(machines, voterChange === undefined ? 0 : 1) + (bounds.changesLeader ? TERMS_OF_AN_ELECTION : 0),
+    newTermsMax:
+      handoversMax(machines, voterChange === undefined ? 0 : 1) +
+      (bounds.changesLeader ? TERMS_OF_AN_ELECTION : 0),
   }
 }
 
