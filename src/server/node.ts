@@ -49,7 +49,7 @@ export async function createNode(settings: NodeSettings, ports: NodePorts): Prom
   const consensus = await createConsensus(settings, ports)
   const { replica } = consensus
   // Random, so that a reply to an earlier process of this node is never taken for one to this process.
-  const firstNumber = randomKey(ports)
+  const firstNumber = randomId(ports)
   const proposals = new Proposals({ self, replica, transport, clock, firstNumber, limits })
   const attachments = new Attachments(replica.machine.hashSeed)
   const reserves = createReserves(settings, ports, replica)
@@ -324,7 +324,7 @@ function createMembership(
   const loggedDisks = new LoggedDisks(raft, replica)
   const directory = new Directory(self, [...contacts, ...nodes, ...loggedAddresses], replica)
   const clusterStart = new ClusterStart({
-    foundingId: randomKey(ports),
+    foundingId: randomId(ports),
     wallMs,
     tokensFromClock,
     onClockBehind: onFatal,
@@ -462,8 +462,8 @@ function createServedClients(
   })
 }
 
-/** A whole number from 1 to 2^52, which JSON and protobuf can carry. */
-function randomKey({ random }: NodePorts): number {
+/** A whole number from 1 to 2^52. JSON and protobuf can carry it, also after a node has counted up from it. */
+function randomId({ random }: NodePorts): number {
   return 1 + Math.floor(random() * 2 ** 52)
 }
 
