@@ -1,5 +1,5 @@
 import { type Command, Option } from 'commander'
-import { untilAborted } from '../../client/time/pause.js'
+import { untilAborted } from '../../platform/pause.js'
 import type { LocalCluster } from '../local-cluster/local-cluster.js'
 import { duration, wholeNumber } from '../parsers.js'
 import { exitCodes } from '../printing/help.js'

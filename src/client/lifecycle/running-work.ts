@@ -1,6 +1,6 @@
 import type { Clock } from '../../platform/clock.js'
+import { pause } from '../../platform/pause.js'
 import type { HeldClaim } from '../primitives/held.js'
-import { pause } from '../time/pause.js'
 
 /** These name methods of a keeper. They are registered, because the keeper may be of another copy of the client. */
 export const FREE_AT_EXIT: unique symbol = Symbol.for('lockkeeper.freeAtExit')

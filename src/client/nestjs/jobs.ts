@@ -1,8 +1,8 @@
 import { Logger } from '@nestjs/common'
+import { untilAborted } from '../../platform/pause.js'
 import type { Keeper } from '../keeper.js'
 import { assertKnown } from '../known-options.js'
 import type { ScheduleOptions } from '../primitives/schedules/schedule.js'
-import { untilAborted } from '../time/pause.js'
 import type { CurrentLock } from '../work/lock-context.js'
 import { runAsJob } from './lent-lock.js'
 

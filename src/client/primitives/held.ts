@@ -1,6 +1,7 @@
 import { getEventListeners } from 'node:events'
 import type { Linked } from '../../collections/linked-list.js'
 import type { Clock } from '../../platform/clock.js'
+import { pause } from '../../platform/pause.js'
 import {
   type AcquireRequest,
   type AcquireResponse,
@@ -23,7 +24,6 @@ import type { NameInfo } from '../reading/info.js'
 import type { LeaseState } from '../renewal/lease.js'
 import { roughly, type TroubleReport, troubleReport } from '../reports/report.js'
 import { type OnLimit, type ReleaseEffects, UNNUMBERED } from '../session/requests.js'
-import { pause } from '../time/pause.js'
 import { assertText, type ScopedRequest } from './claim-options.js'
 import type { ExportedLock, ExportOptions } from './locks/exported-lock.js'
 import { MaxHoldTimer } from './max-hold-timer.js'

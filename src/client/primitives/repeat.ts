@@ -1,7 +1,7 @@
 import { backoffMs } from '../../platform/backoff.js'
+import { pause } from '../../platform/pause.js'
 import { type ErrorCode, KeeperClosedError, LockkeeperError } from '../errors.js'
 import type { ClientContext } from '../session/context.js'
-import { pause } from '../time/pause.js'
 import { mayHaveTakenEffect, outcomeOf } from '../work/outcome.js'
 
 const RETRY_FIRST_MS = 100

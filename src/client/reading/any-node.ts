@@ -1,9 +1,9 @@
 import { backoffMs } from '../../platform/backoff.js'
+import { pause } from '../../platform/pause.js'
 import { ConnectError } from '../errors.js'
 import type { ReaderPorts } from '../ports.js'
 import { Failures } from '../session/failures.js'
 import type { Route } from '../session/route.js'
-import { pause } from '../time/pause.js'
 
 /** Longer than an election: most reads need one node only. */
 export const CALL_TIMEOUT_MS = 2_000

@@ -1,4 +1,5 @@
 import { backoffMs } from '../../platform/backoff.js'
+import { pause } from '../../platform/pause.js'
 import { ConnectError, UnreachableError } from '../errors.js'
 import { assertKnown } from '../known-options.js'
 import { AnySignal } from '../lifecycle/any-signal.js'
@@ -7,7 +8,6 @@ import { callSafely } from '../primitives/held.js'
 import type { RepeatedFailure } from '../reports/repeated-failure.js'
 import { Failures } from '../session/failures.js'
 import type { Route } from '../session/route.js'
-import { pause } from '../time/pause.js'
 import { CALL_TIMEOUT_MS } from './any-node.js'
 import { eventsIn, type WatchEvent, type WatchOptions } from './watch.js'
 

@@ -1,8 +1,8 @@
 import type { Clock } from '../../platform/clock.js'
+import { pause } from '../../platform/pause.js'
 import type { Operation } from '../../protocol/operations.js'
 import type { LockkeeperError } from '../errors.js'
 import { releaseWithCooldown } from '../primitives/cooldown.js'
-import { pause } from '../time/pause.js'
 import { isClaimGone } from './refusals.js'
 import { releaseOf, type SessionRequests } from './requests.js'
 

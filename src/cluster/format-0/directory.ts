@@ -1,7 +1,7 @@
 import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { OtherFormatError } from '../../platform/other-format-error.js'
-import { exists } from '../../storage/leveldb/files.js'
+import { exists } from '../../storage/files/directory.js'
 import { LOG_DATABASE, WRITE_COUNTER } from '../../storage/log/index.js'
 import { REPLACEMENT } from '../../storage/node-disk/replace.js'
 

@@ -9,8 +9,8 @@ import { OtherFormatError } from '../../platform/other-format-error.js'
 import { encodeMigrated, isMigrated, MigratedEntries } from '../../replica/migrated-entry.js'
 import type { RecoveredDisk } from '../../replica/ports/node-disk.js'
 import { MachineRestorer } from '../../replica/record-codec.js'
-import { inDirectory } from '../../storage/leveldb/errors.js'
-import { exists, syncDirectory } from '../../storage/leveldb/files.js'
+import { exists, syncDirectory } from '../../storage/files/directory.js'
+import { inDirectory } from '../../storage/files/errors.js'
 import {
   IdentityFile,
   type LevelNodeDisk,

@@ -1,4 +1,4 @@
-import { CHECKSUM_BYTES, formatOf } from '../../storage/leveldb/checksum.js'
+import { CHECKSUM_BYTES, formatOf } from '../../storage/files/checksum.js'
 
 /** Values of format 0 have today's checksum, after this first byte. */
 const FIRST_BYTE = 2

@@ -1,8 +1,8 @@
 import { Operator } from '../../client/reading/operator.js'
-import { pause } from '../../client/time/pause.js'
 import { systemClock } from '../../platform/clock.js'
 import type { NodeConfig } from '../../platform/config/config.js'
 import type { Logger } from '../../platform/log/logger.js'
+import { pause } from '../../platform/pause.js'
 import { othersOf, tlsOf } from './other-nodes.js'
 import { findLeader } from './repair.js'
 

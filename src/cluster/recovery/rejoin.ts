@@ -1,10 +1,10 @@
 import { LockkeeperError, RefusedError } from '../../client/errors.js'
 import { type LeaderView, Operator } from '../../client/reading/operator.js'
-import { pause } from '../../client/time/pause.js'
 import { systemClock } from '../../platform/clock.js'
 import type { NodeConfig } from '../../platform/config/config.js'
 import type { Logger } from '../../platform/log/logger.js'
 import { memberName, numberOf } from '../../platform/member-id.js'
+import { pause } from '../../platform/pause.js'
 import { othersOf, tlsOf } from './other-nodes.js'
 
 const RETRY_MS = 500

@@ -1,7 +1,7 @@
 /** The last resort for a damaged disk that no peer can repair: what is intact becomes a new cluster, as a backup would. */
 import { membersOf, NOBODY } from '../../../raft/index.js'
 import { DataError } from '../../platform/data-error.js'
-import { makeDirectory } from '../../storage/leveldb/files.js'
+import { makeDirectory } from '../../storage/files/directory.js'
 import {
   contactsIn,
   RecoverableDisk,

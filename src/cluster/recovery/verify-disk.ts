@@ -10,7 +10,7 @@ import { DamagedDiskError, FailedDiskError } from '../../replica/ports/disk-erro
 import type { RecoveredDisk } from '../../replica/ports/node-disk.js'
 import type { RecordStore } from '../../replica/ports/record-store.js'
 import { MachineRestorer } from '../../replica/record-codec.js'
-import { LockedDirectoryError, UnusableDirectoryError } from '../../storage/leveldb/errors.js'
+import { LockedDirectoryError, UnusableDirectoryError } from '../../storage/files/errors.js'
 import { openNodeDisk, openReadOnlyCopy, ownerOf } from '../../storage/node-disk/index.js'
 import { refuseOldDirectory } from '../format-0/directory.js'
 

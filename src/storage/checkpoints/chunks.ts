@@ -1,6 +1,6 @@
 import type { LogStart } from '../../../raft/index.js'
 import { DamagedSnapshotError, type SnapshotChunk } from '../../replica/ports/snapshot.js'
-import { CHECKSUM_BYTES, checksumOf, faultOf, withChecksum } from '../leveldb/checksum.js'
+import { CHECKSUM_BYTES, checksumOf, faultOf, withChecksum } from '../files/checksum.js'
 import { areEqual, NO_RECORDS, plus, type Totals } from './totals.js'
 
 /**

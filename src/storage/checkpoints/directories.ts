@@ -1,7 +1,7 @@
 import { open, readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
+import { syncDirectory } from '../files/directory.js'
 import { type Database, openDatabase } from '../leveldb/database.js'
-import { syncDirectory } from '../leveldb/files.js'
 import { damaged } from './format.js'
 
 const PREFIX = 'records-'

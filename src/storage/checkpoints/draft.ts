@@ -1,7 +1,7 @@
 import { assert, type LogStart } from '../../../raft/index.js'
 import type { CheckpointDraft } from '../../replica/ports/record-store.js'
 import type { StateRecordChange } from '../../replica/ports/state-record.js'
-import { checksumOf } from '../leveldb/checksum.js'
+import { checksumOf } from '../files/checksum.js'
 import type { Database, DatabaseBatch } from '../leveldb/database.js'
 import { takeBatch, writeBatch } from '../leveldb/reused-batches.js'
 import type { Checksums } from './checksums.js'

@@ -1,7 +1,7 @@
 import type { LogStart } from '../../../raft/index.js'
 import { DamagedRecordsError } from '../../replica/ports/disk-errors.js'
 import type { StateRecord } from '../../replica/ports/state-record.js'
-import { CHECKSUM_BYTES, damageOf, withChecksum } from '../leveldb/checksum.js'
+import { CHECKSUM_BYTES, damageOf, withChecksum } from '../files/checksum.js'
 import type { Totals } from './totals.js'
 
 /**

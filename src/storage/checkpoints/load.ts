@@ -1,7 +1,7 @@
 import type { StateRecord } from '../../replica/ports/state-record.js'
-import { checksumOf } from '../leveldb/checksum.js'
+import { checksumOf } from '../files/checksum.js'
+import { failedRead } from '../files/errors.js'
 import type { Database } from '../leveldb/database.js'
-import { failedRead } from '../leveldb/errors.js'
 import { rowsIn } from '../leveldb/read-rows.js'
 import { Checksums } from './checksums.js'
 import {

@@ -1,5 +1,5 @@
+import { failedDisk, failedRead } from '../files/errors.js'
 import type { Database, DatabaseBatch } from '../leveldb/database.js'
-import { failedDisk, failedRead } from '../leveldb/errors.js'
 import { exclusively } from '../leveldb/exclusive.js'
 import { type LevelRow, readRows } from '../leveldb/read-rows.js'
 import { takeBatch, writeBatch } from '../leveldb/reused-batches.js'

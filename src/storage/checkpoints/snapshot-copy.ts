@@ -1,7 +1,7 @@
 import { type FileHandle, open, rm, statfs } from 'node:fs/promises'
 import { join } from 'node:path'
 import { ClosedSnapshotError, type SnapshotChunk } from '../../replica/ports/snapshot.js'
-import { isDiskError } from '../leveldb/errors.js'
+import { isDiskError } from '../files/errors.js'
 import { chunkFault, type SnapshotId } from './chunks.js'
 
 /** A copy leaves this much of the disk free. That exceeds the reserve below which a leader hands over, with any `checkpointMiB`. */

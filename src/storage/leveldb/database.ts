@@ -1,9 +1,9 @@
 import { rename } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Level } from 'level'
-import { codeOf, isDiskError, textOf, unusable } from './errors.js'
-import { exists, makeDirectory, syncDirectory } from './files.js'
-import { UnreadableFileError } from './read-file.js'
+import { exists, makeDirectory, syncDirectory } from '../files/directory.js'
+import { codeOf, isDiskError, textOf, unusable } from '../files/errors.js'
+import { UnreadableFileError } from '../files/read-file.js'
 import { faultInLogs } from './recoverable-rows.js'
 import { faultInTables } from './tables.js'
 

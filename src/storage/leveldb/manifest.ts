@@ -1,7 +1,7 @@
 import { join } from 'node:path'
-import { codeOf } from './errors.js'
+import { codeOf } from '../files/errors.js'
+import { readStored } from '../files/read-file.js'
 import { GAP, recordsIn } from './log-file.js'
-import { readStored } from './read-file.js'
 import { Varints } from './varints.js'
 
 /** The fields of an edit. (db/version_edit.cc of LevelDB) */

@@ -1,8 +1,8 @@
 import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
+import { readRemains, readStored } from '../files/read-file.js'
 import { GAP, recordsIn } from './log-file.js'
 import { liveTables } from './manifest.js'
-import { readRemains, readStored } from './read-file.js'
 import { PUT, type RecoverableRow, rowsOfTable, tableName } from './tables.js'
 import { Varints } from './varints.js'
 

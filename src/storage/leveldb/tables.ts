@@ -1,9 +1,9 @@
 import { join } from 'node:path'
+import { codeOf } from '../files/errors.js'
+import { readStored } from '../files/read-file.js'
 import { crc32c, unmasked } from './crc32c.js'
-import { codeOf } from './errors.js'
 import { GAP } from './log-file.js'
 import { liveTables } from './manifest.js'
-import { readStored } from './read-file.js'
 import { Varints } from './varints.js'
 
 /**

@@ -1,7 +1,7 @@
 import type { LogIndex } from '../../../raft/index.js'
 import { DamagedLogError } from '../../replica/ports/disk-errors.js'
 import type { LogPosition } from '../../replica/ports/log-store.js'
-import { codeOf, failedDisk } from '../leveldb/errors.js'
+import { codeOf, failedDisk } from '../files/errors.js'
 import { decodeEntry, type LoggedEntry, logKey } from './format.js'
 import { firstIndexOf } from './log-record.js'
 import type { Segment } from './segment.js'

@@ -4,9 +4,9 @@ import { statfs } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import type { ClassicLevel } from 'classic-level'
 import { assert } from '../../../raft/index.js'
+import { syncDirectory } from '../files/directory.js'
+import { failedRead, UnusableDirectoryError } from '../files/errors.js'
 import type { Database } from '../leveldb/database.js'
-import { failedRead, UnusableDirectoryError } from '../leveldb/errors.js'
-import { syncDirectory } from '../leveldb/files.js'
 import { rowsIn } from '../leveldb/read-rows.js'
 import {
   type DiskIdentity,

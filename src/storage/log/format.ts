@@ -1,7 +1,7 @@
 import type { Configuration, Entry, HardState, LogIndex, LogStart, Term } from '../../../raft/index.js'
 import { writeUnsigned } from '../../protocol/schema/big-endian.js'
 import { DamagedLogError } from '../../replica/ports/disk-errors.js'
-import { CHECKSUM_BYTES, damageOf, withChecksum } from '../leveldb/checksum.js'
+import { CHECKSUM_BYTES, damageOf, withChecksum } from '../files/checksum.js'
 
 /**
  * The values of the log. Each begins with a checksum that also covers its key (`checksum.ts`). The identity and the marker are

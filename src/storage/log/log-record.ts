@@ -16,7 +16,7 @@
 import { crc32 } from 'node:zlib'
 import type { HardState, LogIndex } from '../../../raft/index.js'
 import { writeUnsigned } from '../../protocol/schema/big-endian.js'
-import { damageOf } from '../leveldb/checksum.js'
+import { damageOf } from '../files/checksum.js'
 import { decodeHardState, encodeHardState, HARD_STATE_BYTES, HARD_STATE_KEY, type Head } from './format.js'
 import { bytesBeforeZeroSector, isZeros, paddingAfter } from './sectors.js'
 import { bytesOf } from './synced-file.js'

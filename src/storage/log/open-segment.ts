@@ -1,4 +1,4 @@
-import { syncDirectory } from '../leveldb/files.js'
+import { syncDirectory } from '../files/directory.js'
 import type { LogRecord } from './log-record.js'
 import { paddingAfter } from './sectors.js'
 import type { Segment } from './segment.js'

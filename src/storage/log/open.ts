@@ -2,9 +2,9 @@ import { randomInt } from 'node:crypto'
 import { join } from 'node:path'
 import { NOBODY } from '../../../raft/index.js'
 import { incarnationOf, memberName, numberOf } from '../../platform/member-id.js'
+import { exists, makeDirectory } from '../files/directory.js'
+import { ForeignDataError, failedRead, unusable } from '../files/errors.js'
 import { type Database, isDatabase, openDatabase } from '../leveldb/database.js'
-import { ForeignDataError, failedRead, unusable } from '../leveldb/errors.js'
-import { exists, makeDirectory } from '../leveldb/files.js'
 import {
   type DiskIdentity,
   damaged,

@@ -1,5 +1,5 @@
-import { syncDirectory } from '../leveldb/files.js'
-import type { OwnedFile } from '../leveldb/owned-file.js'
+import { syncDirectory } from '../files/directory.js'
+import type { OwnedFile } from '../files/owned-file.js'
 import type { LogRecord } from './log-record.js'
 import { OpenSegment } from './open-segment.js'
 import type { FoundSegment } from './replay.js'

@@ -1,8 +1,8 @@
 import { readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { LogIndex } from '../../../raft/index.js'
-import { OwnedFile } from '../leveldb/owned-file.js'
-import { readStored } from '../leveldb/read-file.js'
+import { OwnedFile } from '../files/owned-file.js'
+import { readStored } from '../files/read-file.js'
 import {
   decodeSegment,
   encodeLogRecord,

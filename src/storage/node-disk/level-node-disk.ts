@@ -4,7 +4,7 @@ import type { IntactParts, NodeDisk, RecoveredDisk } from '../../replica/ports/n
 import type { SnapshotSource, Staging } from '../../replica/ports/snapshot.js'
 import type { StateRecord } from '../../replica/ports/state-record.js'
 import { LevelRecordStore, LevelStaging } from '../checkpoints/index.js'
-import { inDirectory } from '../leveldb/errors.js'
+import { inDirectory } from '../files/errors.js'
 import {
   type DiskIdentity,
   type Identity,

@@ -1,8 +1,8 @@
 import { readdir, rename, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { isRecordsName } from '../checkpoints/index.js'
-import { makeDirectory, syncDirectory } from '../leveldb/files.js'
-import { readRemains } from '../leveldb/read-file.js'
+import { makeDirectory, syncDirectory } from '../files/directory.js'
+import { readRemains } from '../files/read-file.js'
 import { LOG_DATABASE, WRITE_COUNTER } from '../log/index.js'
 
 /** In the data directory: the databases that were replaced last, for people to examine. */

@@ -2,10 +2,10 @@ import { mkdir, mkdtemp, readdir, rm, symlink, writeFile } from 'node:fs/promise
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { isRecordsName } from '../checkpoints/index.js'
+import { exists } from '../files/directory.js'
+import { inDirectory, unusable } from '../files/errors.js'
+import { type FileReader, readStored } from '../files/read-file.js'
 import { type Database, openLevel } from '../leveldb/database.js'
-import { inDirectory, unusable } from '../leveldb/errors.js'
-import { exists } from '../leveldb/files.js'
-import { type FileReader, readStored } from '../leveldb/read-file.js'
 import { LOG_DATABASE, SEGMENT_NAME, WRITE_COUNTER } from '../log/index.js'
 
 const LOCK = 'LOCK'

@@ -1,7 +1,7 @@
 import { readdir, rename, rm, rmdir } from 'node:fs/promises'
 import { join } from 'node:path'
-import { inDirectory } from '../leveldb/errors.js'
-import { exists, syncDirectory } from '../leveldb/files.js'
+import { exists, syncDirectory } from '../files/directory.js'
+import { inDirectory } from '../files/errors.js'
 import { LOG_DATABASE } from '../log/index.js'
 import { quarantine } from './quarantine.js'
 

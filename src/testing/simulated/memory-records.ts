@@ -10,7 +10,7 @@ import type { StateRecord } from '../../replica/ports/state-record.js'
 import { ChunkBuilder, ChunkReader, lastChunk, type SnapshotRow } from '../../storage/checkpoints/chunks.js'
 import { decodeRecord, encodeRecord } from '../../storage/checkpoints/format.js'
 import { NO_RECORDS, plus } from '../../storage/checkpoints/totals.js'
-import { checksumOf } from '../../storage/leveldb/checksum.js'
+import { checksumOf } from '../../storage/files/checksum.js'
 
 export interface MemoryCheckpoint {
   readonly start: LogStart

@@ -8,7 +8,7 @@ import { restoreDisk } from '../../../src/cluster/recovery/from-peers/restore-di
 import { RecoveryPeerError } from '../../../src/cluster/transport/index.js'
 import { DamagedLogError, DamagedRecordsError } from '../../../src/replica/ports/disk-errors.js'
 import type { IntactParts } from '../../../src/replica/ports/node-disk.js'
-import { ForeignDataError } from '../../../src/storage/leveldb/errors.js'
+import { ForeignDataError } from '../../../src/storage/files/errors.js'
 import { type LevelNodeDisk, openNodeDisk, RecoverableDisk } from '../../../src/storage/node-disk/index.js'
 import { flipByteOf, flipByteOfLog } from '../../support/harness/damage.js'
 import { writeCheckpoint } from '../../support/suites/checkpoint.js'

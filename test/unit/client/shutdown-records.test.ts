@@ -2,8 +2,8 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { bullmqProcessor, consumeOnce } from '../../../src/client/guards/index.js'
 import { NotDoneError, outcomeOf } from '../../../src/client/index.js'
-import { untilAborted } from '../../../src/client/time/pause.js'
 import { withOutcome } from '../../../src/client/work/outcome.js'
+import { untilAborted } from '../../../src/platform/pause.js'
 import { testCluster } from '../../../src/testing/index.js'
 
 const STRICT = { ttl: '1h', strict: true } as const

@@ -7,7 +7,7 @@ import { afterEach, beforeEach, describe, it, type TestContext } from 'node:test
 import { setImmediate as turn } from 'node:timers/promises'
 import type { Clock } from '../../../src/platform/clock.js'
 import { FailedDiskError } from '../../../src/replica/ports/disk-errors.js'
-import { UnusableDirectoryError } from '../../../src/storage/leveldb/errors.js'
+import { UnusableDirectoryError } from '../../../src/storage/files/errors.js'
 import { DirectoryCheck, IdentityFile, openNodeDisk } from '../../../src/storage/node-disk/index.js'
 import { write } from '../../support/suites/log-store-suite.js'
 

@@ -13,7 +13,7 @@ import {
   ForeignDataError,
   LockedDirectoryError,
   UnusableDirectoryError,
-} from '../../../src/storage/leveldb/errors.js'
+} from '../../../src/storage/files/errors.js'
 import { type Identity, openLog } from '../../../src/storage/log/index.js'
 import { MemoryDisk } from '../../../src/testing/simulated/memory-disk.js'
 import { needsLinux } from '../../support/needs.js'

@@ -1,7 +1,7 @@
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Entry } from '../../../raft/index.js'
-import { withChecksum } from '../../../src/storage/leveldb/checksum.js'
+import { withChecksum } from '../../../src/storage/files/checksum.js'
 import { openLevel } from '../../../src/storage/leveldb/database.js'
 import { encodeEntry, encodeHardState, encodeIdentity, logKey } from '../../../src/storage/log/format.js'
 

@@ -7,7 +7,7 @@ import { encodeCheckpoint, encodeRecord, PENDING_ROWS } from '../../../src/stora
 import { loadRecords } from '../../../src/storage/checkpoints/load.js'
 import { BATCH_BYTES_MAX } from '../../../src/storage/checkpoints/pending.js'
 import { NO_RECORDS, plus } from '../../../src/storage/checkpoints/totals.js'
-import { checksumOf } from '../../../src/storage/leveldb/checksum.js'
+import { checksumOf } from '../../../src/storage/files/checksum.js'
 import { startAt } from '../../support/suites/log-store-suite.js'
 import { until } from '../service/one-node.js'
 import { testDatabase } from './test-database.js'

@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, describe, it, mock } from 'node:test'
 import { verifyDisk } from '../../../src/cluster/recovery/verify-disk.js'
 import { DamagedDiskError } from '../../../src/replica/ports/disk-errors.js'
-import { readRemains } from '../../../src/storage/leveldb/read-file.js'
+import { readRemains } from '../../../src/storage/files/read-file.js'
 import {
   IdentityFile,
   openNodeDisk,

@@ -7,7 +7,7 @@ import { it } from 'node:test'
 import { promisify } from 'node:util'
 import { Level } from 'level'
 
-const ERRORS = new URL('../../../src/storage/leveldb/errors.js', import.meta.url).href
+const ERRORS = new URL('../../../src/storage/files/errors.js', import.meta.url).href
 const LEVEL = import.meta.resolve('level')
 
 it('a process without a free file descriptor does not report an intact disk as damaged', async () => {

@@ -1,6 +1,6 @@
 import { setTimeout } from 'node:timers/promises'
-import { untilAborted } from '../../../client/time/pause.js'
 import { hostMs, systemClock, type Timer } from '../../../platform/clock.js'
+import { untilAborted } from '../../../platform/pause.js'
 import { EXIT } from '../../exit-codes.js'
 import { InterruptedError, type SignalForwarder } from '../../running/signals.js'
 import { isLoss, type JobState } from '../state.js'

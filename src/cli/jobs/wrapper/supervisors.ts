@@ -1,4 +1,4 @@
-import { untilAborted } from '../../../client/time/pause.js'
+import { untilAborted } from '../../../platform/pause.js'
 import { CliError, EXIT } from '../../exit-codes.js'
 import { newMark } from '../job-processes.js'
 import { processStat } from '../process-table.js'

@@ -5,6 +5,7 @@
  */
 
 import { backoffMs } from '../../../platform/backoff.js'
+import { pause } from '../../../platform/pause.js'
 import { randomKey } from '../../../platform/random.js'
 import {
   type AcquireRequest,
@@ -17,7 +18,6 @@ import { toWholeMs } from '../../options.js'
 import type { ClientContext } from '../../session/context.js'
 import { isSessionOver } from '../../session/refusals.js'
 import { releaseOf } from '../../session/requests.js'
-import { pause } from '../../time/pause.js'
 import { heldOf } from '../acquire.js'
 import { toAcquireRequest } from '../claim-options.js'
 import { type HandleClass, type HeldClaim, releaseQuietly } from '../held.js'

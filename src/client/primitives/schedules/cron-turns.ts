@@ -1,5 +1,5 @@
+import { pause } from '../../../platform/pause.js'
 import { ScheduleMissedError } from '../../errors.js'
-import { pause } from '../../time/pause.js'
 import { outcomeOf } from '../../work/outcome.js'
 import type { HeldClaim } from '../held.js'
 import { once } from '../once/once.js'

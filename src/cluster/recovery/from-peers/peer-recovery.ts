@@ -5,7 +5,7 @@ import { ListenError } from '../../../platform/net/listen.js'
 import { DamagedDiskError, FailedDiskError } from '../../../replica/ports/disk-errors.js'
 import type { IntactParts } from '../../../replica/ports/node-disk.js'
 import { DamagedSnapshotError } from '../../../replica/ports/snapshot.js'
-import { LockedDirectoryError, UnusableDirectoryError } from '../../../storage/leveldb/errors.js'
+import { LockedDirectoryError, UnusableDirectoryError } from '../../../storage/files/errors.js'
 import { RecoverableDisk } from '../../../storage/node-disk/index.js'
 import {
   PeerIdentity,

@@ -1,7 +1,7 @@
 import type { NodeConfig } from '../../../platform/config/config.js'
 import { memberName, numberOf } from '../../../platform/member-id.js'
 import type { IntactParts } from '../../../replica/ports/node-disk.js'
-import { ForeignDataError } from '../../../storage/leveldb/errors.js'
+import { ForeignDataError } from '../../../storage/files/errors.js'
 import type { Identity } from '../../../storage/log/index.js'
 import { type RecoverableDisk, restoreNodeDisk } from '../../../storage/node-disk/index.js'
 import { type RecoveryBase, type RestoredLog, restoreLog, UnrestorableError } from './restoration.js'

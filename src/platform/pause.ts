@@ -1,4 +1,4 @@
-import type { Clock } from '../../platform/clock.js'
+import type { Clock } from './clock.js'
 
 /** Resolves after the delay, or as soon as the signal is aborted. */
 export function pause(clock: Clock, delayMs: number, signal?: AbortSignal): Promise<void> {
