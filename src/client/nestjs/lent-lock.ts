@@ -1,5 +1,6 @@
 /** A `@Lock` method would wait for ever for a name that its caller holds. So jobs and `@Lock` methods lend their locks to what they await. */
 import type { Keeper } from '../keeper.js'
+import type { ScheduledRun } from '../primitives/schedules/scheduled-job.js'
 import { type CurrentLock, enclosingLocks, runInLockContext, toCurrentLock } from '../work/lock-context.js'
 import { AwaitingFrame } from './awaiting.js'
 
@@ -57,8 +58,9 @@ export class LentLock {
 /** Runs `work` so that the `@Lock` methods that it awaits borrow `held`. */
 export async function runAsJob(
   keeper: Keeper,
-  held: CurrentLock,
+  held: ScheduledRun,
   work: (lock: CurrentLock) => unknown,
 ): Promise<void> {
-  await new LentLock(keeper, toCurrentLock(held), false).lendDuring(work)
+  const run = { ...toCurrentLock(held), ...(held.due && { due: held.due }) }
+  await new LentLock(keeper, run, false).lendDuring(work)
 }

@@ -6,7 +6,7 @@ import { Controller, Get, Injectable, type Provider, Scope } from '@nestjs/commo
 import { ExpressAdapter } from '@nestjs/platform-express'
 import { Test } from '@nestjs/testing'
 import { freeAddresses } from '../../../src/cli/local-cluster/free-ports.js'
-import { assertHeld, type CurrentLock, LockLostError } from '../../../src/client/index.js'
+import { assertHeld, type CurrentLock, LockLostError, type ScheduledRun } from '../../../src/client/index.js'
 import {
   Elected,
   KEEPER,
@@ -266,22 +266,22 @@ describe('the shutdown of the module', () => {
 
 describe('@Scheduled', () => {
   class Payouts {
-    runs = 0
+    readonly runs: unknown[] = []
 
     @Scheduled('payouts', { cron: '0 2 * * *', timeZone: 'Europe/Berlin' })
-    pay(): void {
-      this.runs++
+    pay({ due }: ScheduledRun): void {
+      this.runs.push(due)
     }
   }
 
   it('runs on one of all instances at its time', async () => {
     await using t = await testCluster({ now: new Date('2026-01-01T00:59:50Z') })
     const apps = [await start(t, Payouts), await start(t, Payouts)]
-    const runs = () => apps.map((app) => app.get(Payouts).runs).sort()
+    const runs = () => apps.flatMap((app) => app.get(Payouts).runs)
     await t.advance('9s')
-    assert.deepEqual(runs(), [0, 0])
+    assert.deepEqual(runs(), [])
     await t.advance('9s')
-    assert.deepEqual(runs(), [0, 1])
+    assert.deepEqual(runs(), [new Date('2026-01-01T01:00:00Z')])
   })
 
   it('refuses to start on a provider that is not a singleton', async () => {

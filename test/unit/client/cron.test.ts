@@ -1,7 +1,12 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { processPorts } from '../../../src/client/connect.js'
-import { connectWith, type Keeper, type ScheduleOptions } from '../../../src/client/index.js'
+import {
+  connectWith,
+  type Keeper,
+  type ScheduledRun,
+  type ScheduleOptions,
+} from '../../../src/client/index.js'
 import { CronTimes } from '../../../src/client/primitives/schedules/cron-times.js'
 import { Served, until, waiting } from './served.js'
 
@@ -24,7 +29,7 @@ describe('a cron schedule', () => {
 
     static async start(
       name: string,
-      work: () => unknown,
+      work: (run: ScheduledRun) => unknown,
       options: Partial<ScheduleOptions> = {},
     ): Promise<Host> {
       const host = new Host()
@@ -77,19 +82,19 @@ describe('a cron schedule', () => {
     assert.deepEqual([runs, ahead.errors, behind.errors], [['ahead'], [], []])
   })
 
-  it('is taken over by another host if its own ends during the run', async () => {
-    let runs = 0
-    await using first = await Host.start('crash', () => new Promise(() => runs++), {
+  it('is taken over by another host if its own ends during the run, with the same due time', async () => {
+    const runs: unknown[] = []
+    await using first = await Host.start('crash', ({ due }) => new Promise(() => runs.push(due)), {
       onError: () => undefined,
     })
-    await using second = await Host.start('crash', () => runs++)
-    first.wallMs = DUE_MS
-    await until(() => runs === 1)
-    second.wallMs = DUE_MS
+    await using second = await Host.start('crash', ({ due }) => runs.push(due))
+    first.wallMs = DUE_MS + 5
+    await until(() => runs.length === 1)
+    second.wallMs = DUE_MS + 60_000
     await waiting(second.keeper, `crash@${DUE}`, 1)
     await first.keeper.close()
     await until(async () => (await second.keeper.get(`crash@${DUE}`)).storedResult !== undefined)
-    assert.equal(runs, 2)
+    assert.deepEqual(runs, [new Date(DUE), new Date(DUE)])
   })
 
   it('is not repeated by its own host if the cluster has not recorded the run', async () => {
@@ -125,6 +130,15 @@ describe('a cron schedule', () => {
     assert.deepEqual([runs, late.errors], [['late'], []])
     assert.match(tooLate.errors.join(), /^ScheduleMissedError: .* within an hour/)
     assert.ok((await late.keeper.get('late@2030-01-04T17:00:00.000Z')).storedResult)
+  })
+
+  it('gives a run that makes up for several times the latest one, and a run with every none', async () => {
+    const runs: unknown[] = []
+    await using host = await Host.start('latest', ({ due }) => runs.push(due))
+    await host.reach(DUE_MS + 3 * DAY_MS + 60_000)
+    host.keeper.schedule('period', { every: '1h', onError }, ({ due }) => runs.push(due))
+    await until(() => runs.length === 2)
+    assert.deepEqual(runs, [new Date(DUE_MS + 3 * DAY_MS), undefined])
   })
 
   it('has one time on the days on which daylight saving time begins and ends', () => {

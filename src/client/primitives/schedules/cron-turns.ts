@@ -148,10 +148,11 @@ export class CronTurns {
       return 0
     }
     let endedMs = 0
-    const { end } = await job.run(turn, () => {
+    const noteEnd = (): number => {
       endedMs = job.context.wallMs()
       return 0
-    })
+    }
+    const { end } = await job.run(turn, noteEnd, new Date(dueMs))
     if (end === 'interrupted') throw new StillDue('the run was interrupted')
     return endedMs
   }

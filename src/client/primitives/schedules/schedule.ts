@@ -4,14 +4,13 @@ import { AnySignal } from '../../lifecycle/any-signal.js'
 import { KEPT_MS_MAX, toKeptMs, toWholeMs } from '../../options.js'
 import type { ClientContext } from '../../session/context.js'
 import type { Duration } from '../../time/durations.js'
-import type { CurrentLock } from '../../work/lock-context.js'
 import { toAcquireRequest } from '../claim-options.js'
 import { callSafely } from '../held.js'
 import { repeat } from '../repeat.js'
 import { CronTimes } from './cron-times.js'
 import { CronTurns } from './cron-turns.js'
 import { PeriodTurns } from './period-turns.js'
-import { ScheduledJob } from './scheduled-job.js'
+import { ScheduledJob, type ScheduledRun } from './scheduled-job.js'
 
 export interface ScheduleOptions {
   /** From the start of one run to the start of the next; up to 31 days. Give this or `cron`. */
@@ -36,9 +35,6 @@ export interface ScheduleOptions {
   /** Gets the errors of runs, lost claims, overruns, outages, and the reason for each run that is skipped or held up. The schedule goes on. */
   readonly onError: (error: unknown) => void
 }
-
-/** One run. `signal` is aborted when the claim is lost, and when the run has taken too long. */
-export type ScheduledRun = CurrentLock
 
 const SCHEDULE_OPTIONS = {
   every: true,

@@ -13,13 +13,22 @@ import { releaseWithCooldown } from '../cooldown.js'
 import { HeldClaim } from '../held.js'
 import { hasGivenUp, isAbort, isClosed } from '../repeat.js'
 
+/** One run. `signal` is aborted when the claim is lost, and when the run has taken too long. */
+export interface ScheduledRun extends CurrentLock {
+  /**
+   * The time of `cron` that this run is for. It is the same if the run starts late or is repeated, on any host, so it can be part of a key of
+   * `once`. A run that makes up for several missed times has the latest. Undefined with `every`.
+   */
+  readonly due?: Date
+}
+
 export interface JobSettings {
   readonly request: AcquireRequest
   readonly atMostMs: number | undefined
   /** The time from a run that starts now until the next one. */
   readonly periodMs: () => number
   readonly whenLate: 'skip' | 'queue'
-  readonly work: (run: CurrentLock) => unknown
+  readonly work: (run: ScheduledRun) => unknown
   /** Never throws. */
   readonly report: (error: unknown) => void
   /** Aborted when the schedule is stopped, or the keeper begins to close. */
@@ -79,10 +88,11 @@ export class ScheduledJob {
   async run(
     held: HeldClaim,
     cooldownMs: () => number,
+    due?: Date,
   ): Promise<{ readonly end: RunEnd; readonly isCutShort: boolean }> {
     const overrun = new AbortController()
     held.beginWork()
-    const working = this.#work(held, AbortSignal.any([held.signal, overrun.signal]))
+    const working = this.#work(held, AbortSignal.any([held.signal, overrun.signal]), due)
     this.working = working
     void this.#reportSkippedRuns(working, overrun.signal)
     const end = await this.#atMost(working, overrun)
@@ -106,12 +116,12 @@ export class ScheduledJob {
   }
 
   /** Reports what the work throws, and the loss of its claim. */
-  async #work(held: HeldClaim, signal: AbortSignal): Promise<RunEnd> {
+  async #work(held: HeldClaim, signal: AbortSignal, due: Date | undefined): Promise<RunEnd> {
     const { work, report } = this.settings
     const onAbort = (): void => report(withOutcome(signal.reason, 'unknown'))
     signal.addEventListener('abort', onAbort)
     try {
-      await runInLockContext(toCurrentLock(held, signal), work)
+      await runInLockContext({ ...toCurrentLock(held, signal), ...(due && { due }) }, work)
       return 'returned'
     } catch (error) {
       const isInterrupted = hasGivenUp(error, signal) && (isClosed(signal) || hasLostSession(held))
