@@ -1,7 +1,16 @@
 import { valuesOf } from './claims/claim-values.js'
-import type { MachineEvent } from './commands/command.js'
+import type { MachineEvent, SessionId } from './commands/command.js'
 import type { EndReason, NameChange } from './names/name-change.js'
 import type { Claim } from './names/queues.js'
+import type { Session } from './sessions/sessions.js'
+
+/** A session that still had claims when it expired. The session itself may be gone at the end of the entry. */
+export interface Expiry {
+  readonly session: SessionId
+  readonly label: string
+  readonly user: string
+  readonly claims: number
+}
 
 /** The events and changes of one entry, in the order in which they take effect. */
 export class EntryEvents {
@@ -11,6 +20,7 @@ export class EntryEvents {
   #changes: NameChange[] = []
   #otherNames: string[] = []
   #refusedNames: string[] = []
+  #expiries: Expiry[] = []
 
   get events(): readonly MachineEvent[] {
     return this.#events
@@ -28,7 +38,12 @@ export class EntryEvents {
     return this.#refusedNames
   }
 
+  get expiries(): readonly Expiry[] {
+    return this.#expiries
+  }
+
   beginEntry(): void {
+    this.#expiries = []
     this.#refusedNames = []
     this.#otherNames = []
     this.#events = []
@@ -52,6 +67,10 @@ export class EntryEvents {
   /** A claim that may not wait was refused these names. */
   noteRefusal(names: readonly string[]): void {
     this.#refusedNames.push(...names)
+  }
+
+  noteExpiry({ id, label, principal, claims }: Session): void {
+    this.#expiries.push({ session: id, label, user: principal.name, claims: claims.size })
   }
 
   /** One for each name of the claim. */

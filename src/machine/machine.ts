@@ -45,7 +45,7 @@ import { remembersRefusal, validateCommand } from './commands/validate.js'
 import { checkTtlsAt } from './commands/validate-swap.js'
 import { Deadlines } from './deadlines.js'
 import { Digest } from './digest.js'
-import { EntryEvents } from './entry-events.js'
+import { EntryEvents, type Expiry } from './entry-events.js'
 import * as views from './inspection/views.js'
 import { AdapterRequests } from './keys/adapter-requests.js'
 import { KeyViews } from './keys/key-views.js'
@@ -71,6 +71,8 @@ export interface EntryResult {
   readonly otherNames: readonly string[]
   /** Names that were not free for a claim that may not wait. */
   readonly refusedNames: readonly string[]
+  /** These are for the node's log. Unlike events, they are not in the digest. */
+  readonly expiries: readonly Expiry[]
 }
 
 const CLOSED: CommandReply = { kind: 'closed' }
@@ -195,9 +197,9 @@ export class Machine {
     this.#entryEvents.beginEntry()
     this.#backlog.beginEntry()
     const replies = entry.commands.map((command) => this.#perform(command))
-    const { events, changes, otherNames, refusedNames } = this.#entryEvents
+    const { events, changes, otherNames, refusedNames, expiries } = this.#entryEvents
     this.#digestStep(replies, events)
-    return { replies, events, changes, otherNames, refusedNames }
+    return { replies, events, changes, otherNames, refusedNames, expiries }
   }
 
   /**

@@ -7,6 +7,7 @@ import {
   type Term,
 } from '../../raft/index.js'
 import type { Command, CommandReply, MachineEvent } from '../machine/commands/command.js'
+import type { Expiry } from '../machine/entry-events.js'
 import type { Machine } from '../machine/machine.js'
 import type { NameChange } from '../machine/names/name-change.js'
 import type { Clock } from '../platform/clock.js'
@@ -40,6 +41,7 @@ export interface AppliedEntry {
   /** See `EntryResult`. */
   readonly otherNames: readonly string[]
   readonly refusedNames: readonly string[]
+  readonly expiries: readonly Expiry[]
   /** To decode and apply it, on this node. */
   readonly tookMs: number
 }
@@ -203,7 +205,8 @@ export class Applier {
     const commands = commandsOf(batches, this.#machine.level, ({ origin }, op) =>
       this.#handlers.onForbidden(origin, op),
     )
-    const { replies, events, changes, otherNames, refusedNames } = this.#machine.apply({ at, commands })
+    const result = this.#machine.apply({ at, commands })
+    const { replies, events, changes, otherNames, refusedNames, expiries } = result
     this.#divergence.onApplied(index, before, at, this.#machine.digest)
     this.#appliedAtMs = this.#clock.nowMs()
     let start = 0
@@ -219,6 +222,7 @@ export class Applier {
       changes,
       otherNames,
       refusedNames,
+      expiries,
       tookMs: this.#appliedAtMs - beganMs,
     })
     return replies.length

@@ -21,6 +21,7 @@ export class BacklogSteps {
     // An adapter session expires whenever it is not in use, and nobody loses anything.
     if (session.use === 'adapter') return
     entryEvents.event({ kind: 'sessionEnded', session: session.id, reason, lateMs })
+    if (reason === 'expired' && session.claims.size > 0) entryEvents.noteExpiry(session)
   }
 
   /** Ends the session, and removes it as far as the budget goes, usually all at once. */

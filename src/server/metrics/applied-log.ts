@@ -1,21 +1,23 @@
 import { isDeepStrictEqual } from 'node:util'
+import type { Expiry } from '../../machine/entry-events.js'
 import type { Intervention } from '../../machine/records/generated.js'
 import type { Logger } from '../../platform/log/logger.js'
+import { RepeatedWarnings } from '../../platform/log/repeated-warnings.js'
 import type { AppliedEntry } from '../../replica/applier.js'
 import type { Replica } from '../../replica/replica.js'
 
-/** In one line of the log. */
-const SESSIONS_MAX = 20
+const EXPIRED = 'a session expired with claims: its client did not renew it'
 /**
  * Lines in one second of cluster time. One request can take a name from thousands of holders, and a client can repeat its requests until
  * the lines fill the disk.
  */
 const INTERVENTIONS_MAX = 32
 
-/** Logs what operators look for afterwards: sessions that expired, and interventions. Every node logs the same. */
+/** Logs what operators look for afterwards: sessions that expired, and interventions. Every node logs them. */
 export class AppliedLog {
   readonly #logger: Logger
   readonly #replica: Pick<Replica, 'machine'>
+  readonly #expiries = new RepeatedWarnings(() => this.#replica.machine.at)
   #last: Intervention | undefined
   /** The second of the last intervention, and how many there were in it. */
   #counted = { second: 0, count: 0 }
@@ -31,18 +33,15 @@ export class AppliedLog {
     this.#last = this.#replica.machine.interventions.all.at(-1)
   }
 
-  onApplied({ events }: AppliedEntry): void {
-    const expired = events.flatMap((event) =>
-      event.kind === 'sessionEnded' && event.reason === 'expired' ? [event.session] : [],
-    )
-    if (expired.length > 0) {
-      const sessions = expired.slice(0, SESSIONS_MAX)
-      this.#logger.info(
-        { count: expired.length, sessions },
-        'sessions expired: their clients did not renew them',
-      )
-    }
+  onApplied({ expiries }: AppliedEntry): void {
+    for (const expiry of expiries) this.#logExpiry(expiry)
     this.#logInterventions()
+  }
+
+  /** Each program gets one line a minute. A session without claims gets none: it has lost nothing, and its client may simply have exited. */
+  #logExpiry(expiry: Expiry): void {
+    const repeated = this.#expiries.next(JSON.stringify([expiry.user, expiry.label]))
+    if (repeated !== undefined) this.#logger.info(repeated === 0 ? expiry : { ...expiry, repeated }, EXPIRED)
   }
 
   #logInterventions(): void {

@@ -3,6 +3,16 @@ import { describe, it } from 'node:test'
 import { acquire, close, granted, keepAlive, machineWith, open, outcome, queued } from './commands.js'
 
 describe('a session', () => {
+  it('is reported for the log only if it expires with claims', () => {
+    const machine = machineWith(3)
+    machine.do(acquire(2))
+    machine.do(acquire(3))
+    assert.deepEqual(machine.apply({ at: 2_000, commands: [close(3)] }).expiries, [])
+    assert.deepEqual(machine.pass(11_000).expiries, [
+      { session: 2, label: 'client 102', user: '', claims: 1 },
+    ])
+  })
+
   it('expires at its deadline, and not a millisecond earlier (fault 33)', () => {
     const machine = machineWith(1)
     assert.equal(machine.nextDeadline(), 11_000)
