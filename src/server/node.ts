@@ -5,7 +5,7 @@ import { DiskRegistration } from '../cluster/membership/disk-registration.js'
 import { DiskSpeed } from '../cluster/membership/disk-speed.js'
 import { DurableIndexGossip } from '../cluster/membership/durable-index-gossip.js'
 import { FeatureLevel } from '../cluster/membership/feature-level.js'
-import { Fencing } from '../cluster/membership/fencing.js'
+import { FencedOffError, Fencing } from '../cluster/membership/fencing.js'
 import { KnownDisks } from '../cluster/membership/known-disks.js'
 import { knownFoundingId } from '../cluster/membership/known-founding-id.js'
 import { LeaderRequests } from '../cluster/membership/leader-requests.js'
@@ -468,6 +468,7 @@ function randomId({ random }: NodePorts): number {
 }
 
 function fail({ logger, onFatal }: NodePorts, error: unknown): void {
-  logger.fatal({ err: error }, 'stopped')
+  // A node that was fenced off does not end: the repair logs what follows.
+  if (!(error instanceof FencedOffError)) logger.fatal({ err: error }, 'stopped')
   onFatal(error instanceof Error ? error : new Error(String(error)))
 }

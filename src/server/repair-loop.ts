@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
+import { FencedOffError, logLevelOf } from '../cluster/membership/fencing.js'
 import { isIdentityLost, rejoin, repair, watchFencedOff } from '../cluster/recovery/index.js'
 import type { NodeConfig } from '../platform/config/config.js'
 import { messageOf } from '../platform/error-message.js'
@@ -11,6 +12,10 @@ import { type RunningNode, startNode } from './start-node.js'
 
 /** How long a node that stops because of an error may take to close its files. */
 const CLOSE_MS = 5_000
+
+const OTHER_DISK =
+  'this node is on another disk than before: it rejoins by itself, and fetches its data from the others'
+const DATA_LOST = 'this node has lost data and cannot continue as the same member'
 
 interface NodeRun {
   readonly config: NodeConfig
@@ -38,10 +43,8 @@ export async function runAndRepair(stop: AbortSignal, run: NodeRun): Promise<voi
       await gateway.drain()
       const cause = error instanceof StoppedItselfError ? error.cause : error
       if (!isIdentityLost(cause)) throw error
-      logger.error(
-        { reason: messageOf(cause) },
-        'this node has lost data and cannot continue as the same member',
-      )
+      const level = cause instanceof FencedOffError ? logLevelOf(cause.fenceReason) : 'error'
+      logger[level]({ reason: messageOf(cause) }, level === 'warn' ? OTHER_DISK : DATA_LOST)
       await repairUntil(stop, cause, config, logger)
       if (stop.aborted) return
     }

@@ -65,7 +65,7 @@ export async function startNode(config: NodeConfig, processPorts: ProcessPorts):
   warnOfHashFlooding(logger)
   if (isEmpty(config.data)) await gateway.started
   await refuseOldDirectory(config.data)
-  await prepare(config, logger)
+  if (isEmpty(config.data)) await checkPorts(config)
   const disk = await openNodeDisk(config.data, { clusterId: config.clusterId, nodeId: config.id }, (torn) =>
     logger.warn(
       torn,
@@ -113,17 +113,10 @@ function warnOfHashFlooding(logger: Logger): void {
 }
 
 /** A node that has founded a cluster stays in it, with or without --join: so it founds none if it can't listen. */
-async function prepare(config: NodeConfig, logger: Logger): Promise<void> {
-  const { data, joins } = config
-  if (isEmpty(data)) {
-    const { peer, client } = listenAddresses(config)
-    await tryListening(peer, 'peers')
-    await tryListening(client, 'clients')
-  } else if (joins)
-    logger.info(
-      { data },
-      'this data directory is not empty: the node continues as the same member, and --join has no effect; if it was not to found a cluster of its own, stop it, empty the directory, and start it again',
-    )
+async function checkPorts(config: NodeConfig): Promise<void> {
+  const { peer, client } = listenAddresses(config)
+  await tryListening(peer, 'peers')
+  await tryListening(client, 'clients')
 }
 
 function settingsOf(config: NodeConfig, disk: LevelNodeDisk, { heap }: NodePorts): NodeSettings {

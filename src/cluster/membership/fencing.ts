@@ -12,7 +12,7 @@ const LOST: Readonly<Record<FenceReason, string>> = {
 }
 
 const REPORTED =
-  'a peer reports that this node has lost acknowledged data: it is fenced off, and restarts with an empty disk once enough peers have reported it'
+  'a peer reports that this node no longer has its disk: it is fenced off, and rejoins by itself once enough peers have reported it'
 const CONTRADICTED =
   'a peer knows this node on another disk, but the log of this node has the present one: is this data directory a copy, or are there two clusters of this name?'
 
@@ -20,11 +20,19 @@ const CONTRADICTED =
 export class FencedOffError extends DataError {
   override readonly name = 'FencedOffError'
 
-  constructor(fenceReason: FenceReason, reason: string) {
+  constructor(
+    readonly fenceReason: FenceReason,
+    reason: string,
+  ) {
     super(
-      `${LOST[fenceReason]}, so acknowledged data is lost (${reason}); it can only rejoin, through the other nodes in its configuration`,
+      `${LOST[fenceReason]} (${reason}); it can only rejoin, through the other nodes in its configuration`,
     )
   }
+}
+
+/** Replacing a disk is routine, and the node rejoins by itself. Going back to an earlier copy of a disk is always a mistake. */
+export function logLevelOf(fenceReason: FenceReason): 'warn' | 'error' {
+  return fenceReason === 'other_disk' ? 'warn' : 'error'
 }
 
 export interface FencingParts {
@@ -39,7 +47,7 @@ export interface FencingParts {
   readonly identity: IdentityStore
   /** From now on nothing may be sent to peers, and nothing accepted from them. */
   readonly fence: () => void
-  readonly logger: Pick<Logger, 'error'>
+  readonly logger: Pick<Logger, 'warn' | 'error'>
   /** With a `FencedOffError` the disk is lost; with any other error a report could not be saved. */
   readonly onFatal: (error: unknown) => void
 }
@@ -117,7 +125,7 @@ export class Fencing {
 
   #saved({ node: peer, fenceReason, reason }: FenceReport): void {
     const [reports, needed] = [this.#reports.length, this.#needed]
-    this.#parts.logger.error({ peer, fenceReason, reason, reports, needed }, REPORTED)
+    this.#parts.logger[logLevelOf(fenceReason)]({ peer, fenceReason, reason, reports, needed }, REPORTED)
     if (reports >= needed) this.#lose(fenceReason, reason)
   }
 

@@ -27,8 +27,12 @@ export async function watchFencedOff(
 ): Promise<void> {
   while (!signal.aborted) {
     await pause(systemClock, INTERVAL_MS, signal)
-    const others = !signal.aborted && node.isFencedOff() ? await othersOf(config) : []
-    if (others.length === 0) continue
+    if (signal.aborted || !node.isFencedOff()) continue
+    const others = await othersOf(config)
+    if (others.length === 0) {
+      logger.error({ reason: 'it knows no other node' }, 'this node is fenced off, and cannot rejoin')
+      continue
+    }
     using operator = new Operator(others, tlsOf(config))
     const seen = await findLeader(operator, logger)
     if (seen !== undefined && !signal.aborted) node.othersLead()

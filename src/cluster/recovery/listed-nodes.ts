@@ -1,4 +1,4 @@
-import { membersOf } from '../../../raft/index.js'
+import { membersOf, type NodeId } from '../../../raft/index.js'
 import { createConnector } from '../../client/connector.js'
 import type { Connector } from '../../client/ports.js'
 import { systemClock } from '../../platform/clock.js'
@@ -13,6 +13,8 @@ import { tlsOf } from './other-nodes.js'
 
 const INTERVAL_MS = 5_000
 const REPLY_MS = 2_000
+/** A node that rejoins is not a member for a moment, between two incarnations. */
+const REJOIN_MS = 30_000
 
 const NOT_MEMBERS =
   'the configuration names nodes that are not members of this cluster: add them with "lockkeeper members add", or remove them from the file'
@@ -34,6 +36,7 @@ export async function watchListedNodes(
   logger: Logger,
   signal: AbortSignal,
 ): Promise<void> {
+  const nonMembers = nonMembersOf(config.nodes.filter(({ id }) => id !== config.id))
   const logNonMembers = onChange((nodes) => logger.warn({ nodes }, NOT_MEMBERS))
   const logOtherCluster = onChange((nodes) => logger.error({ nodes }, TWO_CLUSTERS))
   const isOfOtherCluster = async (address: string): Promise<boolean> => {
@@ -49,15 +52,29 @@ export async function watchListedNodes(
       connector?.close()
     }
   }
+  const findNonMembers = (): NodeConfig['nodes'] =>
+    nonMembers(membersOf(replica.status.config), systemClock.nowMs())
+  // This notes the members at the start.
+  findNonMembers()
   for (;;) {
     await pause(systemClock, INTERVAL_MS, signal)
     if (signal.aborted) return
     if (replica.status.leader === 0 || !replica.hasAppliedTerm) continue
-    const members = membersOf(replica.status.config).map(numberOf)
-    const others = config.nodes.filter(({ id }) => id !== config.id && !members.includes(id))
+    const others = findNonMembers()
     logNonMembers(others)
     const verdicts = await Promise.all(others.map(clientAddressForNodes).map(isOfOtherCluster))
     logOtherCluster(others.filter((_, k) => verdicts[k]))
+  }
+}
+
+/** Returns a function that selects the listed nodes that are not among `members`, and were not a short while ago. */
+export function nonMembersOf<Node extends { readonly id: number }>(
+  listed: readonly Node[],
+): (members: readonly NodeId[], nowMs: number) => Node[] {
+  const seenAtMs = new Map<number, number>()
+  return (members, nowMs) => {
+    for (const member of members) seenAtMs.set(numberOf(member), nowMs)
+    return listed.filter(({ id }) => nowMs - (seenAtMs.get(id) ?? Number.NEGATIVE_INFINITY) >= REJOIN_MS)
   }
 }
 

@@ -27,7 +27,7 @@ export async function beginNextIncarnation(
   await reinitialiseNodeDisk(data, { clusterId, nodeId, votes })
   logger.warn(
     { member: memberName(nodeId), quarantine: join(data, QUARANTINE) },
-    'the data of this node is lost: it restarts with an empty disk, as its next incarnation',
+    'this node restarts with an empty disk, as its next incarnation',
   )
   return true
 }

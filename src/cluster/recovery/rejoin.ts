@@ -8,6 +8,8 @@ import { pause } from '../../platform/pause.js'
 import { othersOf, tlsOf } from './other-nodes.js'
 
 const RETRY_MS = 500
+/** A node is usually a member again within a few seconds. */
+const STUCK_MS = 30_000
 
 export interface RejoiningNode {
   readonly member: number
@@ -31,7 +33,7 @@ export async function rejoin(
   using operator = new Operator([...(await othersOf(config)), config.client], tlsOf(config))
   const rejoining = new Rejoin(operator, config, node)
   const member = memberName(node.member)
-  let reported = ''
+  const beganMs = systemClock.nowMs()
   while (!signal.aborted) {
     try {
       const outcome = await rejoining.step()
@@ -41,9 +43,8 @@ export async function rejoin(
       if (outcome !== undefined) return
     } catch (error) {
       if (!(error instanceof LockkeeperError)) throw error
-      const reason = error.message
-      if (reason !== reported) logger.warn({ reason }, 'the node has not rejoined the cluster yet; retrying')
-      reported = reason
+      const level = rejoining.isStuckAfter(systemClock.nowMs() - beganMs) ? 'error' : 'warn'
+      logger[level]({ reason: error.message }, 'the node has not rejoined the cluster yet; retrying')
     }
     await pause(systemClock, RETRY_MS, signal)
   }
@@ -69,6 +70,11 @@ export class Rejoin {
     this.#member = member
     this.#votes = votes
     this.#wasMember = wasMember
+  }
+
+  /** Whether an operator must look. A learner is not stuck: it may need long to fetch a large state. */
+  isStuckAfter(elapsedMs: number): boolean {
+    return elapsedMs >= STUCK_MS && !this.#isMember && !this.#wasMember()
   }
 
   /** Undefined: there is more to do. */

@@ -15,6 +15,8 @@ const ELECTION_MS = 5_000
 /** Before the leader is asked again. */
 const RETRY_MS = 500
 
+const NO_LEADER = 'the other nodes have no leader that this node could rejoin: see docs/operate/disks.md'
+
 /** Whether the node has lost acknowledged data: it must not vote as the same member. */
 export function isIdentityLost(error: unknown): boolean {
   return error instanceof DamagedDiskError || error instanceof FencedOffError
@@ -73,7 +75,7 @@ export async function findLeader(operator: Operator, logger: Logger): Promise<Le
     return await operator.members(ELECTION_MS)
   } catch (error) {
     if (!(error instanceof LockkeeperError)) throw error
-    logger.warn({ reason: error.message }, 'the other nodes have no leader that this node could rejoin')
+    logger.error({ reason: error.message }, NO_LEADER)
     return undefined
   }
 }

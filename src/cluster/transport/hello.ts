@@ -1,5 +1,5 @@
 import type { LogIndex, NodeId } from '../../../raft/index.js'
-import { memberName, numberOf } from '../../platform/member-id.js'
+import { incarnationOf, memberName, numberOf } from '../../platform/member-id.js'
 import { parseAddress } from '../../platform/net/address.js'
 import type { FenceReason } from '../../replica/ports/identity-store.js'
 import { decode, pack, unpack } from './frame.js'
@@ -122,6 +122,10 @@ export function refusal(hello: Hello, receiver: Receiver): HelloRefusal | undefi
     )
   }
   if (addresses.has(hello.from) || !addresses.has(self) || mayBeAhead(hello, receiver)) return undefined
+  if (incarnationOf(hello.from) > 0)
+    return refused(
+      `node ${from} is not a member as far as node ${own} knows: it rejoins by itself, unless it was removed`,
+    )
   return refused(
     `node ${from} is not a member as far as node ${own} knows: stop it if it was removed; if it is new, start it with --join and add it with "lockkeeper members add"; otherwise use the same list of nodes everywhere`,
   )
@@ -210,6 +214,6 @@ function lostDisk(
   }
   const known = disks.get(from)
   if (known === undefined ? later === undefined : known === disk) return undefined
-  const reason = `node ${memberName(from)} was on another disk before: what it acknowledged there is lost, and it can't continue as the same member`
+  const reason = `node ${memberName(from)} was on another disk before, so it can't continue as the same member`
   return { reason, fenceReason: 'other_disk' }
 }

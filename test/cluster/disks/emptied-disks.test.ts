@@ -8,6 +8,7 @@ import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect } from '../../../src/client/index.js'
 import { effort, fullTest } from '../../support/full-run.js'
 import { eventually } from '../../support/harness/eventually.js'
+import { assertLogged } from '../../support/harness/logged.js'
 import { areVoters } from '../../support/harness/voters.js'
 
 const ROUNDS = effort(1, 2)
@@ -38,6 +39,35 @@ test('a node on an emptied disk does not elect a node that restarted with it and
     t.diagnostic(`round ${round}: tokens up to ${first}, ${second}, then ${third}`)
     assert.ok(third > second, `token ${third} after ${second}: what was acknowledged is lost`)
   }
+})
+
+test('a planned replacement of a disk logs no error and no advice', { timeout: 120_000 }, async () => {
+  await using cluster = await LocalCluster.start()
+  await acquired(cluster, 'before', LOCKS)
+  await cluster.settled()
+  await cluster.node(1).stop()
+  await cluster.node(1).start({ LOCKKEEPER_JOIN: '1' })
+  await replaceDisk(cluster, 3)
+  await assertLogged(cluster.node(3), /rejoins by itself.*has rejoined the cluster/s)
+  for (const node of cluster.nodes)
+    assert.doesNotMatch(
+      node.output(),
+      /"level":"(error|fatal)"|"stack"|is lost|members add|empty the directory/,
+    )
+})
+
+fullTest('a node on a new disk logs an error if it cannot rejoin', { timeout: 120_000 }, async () => {
+  await using cluster = await LocalCluster.start()
+  await acquired(cluster, 'before', LOCKS)
+  await cluster.settled()
+  await cluster.node(1).stop()
+  await replaceDisk(cluster, 3)
+  await eventually(
+    'node 3 logs an error',
+    60_000,
+    () =>
+      /"level":"error".*no leader that this node could rejoin/.exec(cluster.node(3).output()) ?? undefined,
+  )
 })
 
 fullTest(
@@ -104,4 +134,11 @@ async function acquired(cluster: LocalCluster, prefix: string, count: number): P
   await using keeper = await connect(cluster.addresses)
   const locks = await Promise.all(Array.from({ length: count }, (_, k) => keeper.lock(`${prefix}/${k}`)))
   return Math.max(...locks.map(({ token }) => token))
+}
+
+/** Follows "A node's disk has died" in docs/operate/disks.md. */
+async function replaceDisk(cluster: LocalCluster, id: number): Promise<void> {
+  await cluster.node(id).stop()
+  await rm(cluster.dataDirectory(id), { recursive: true })
+  await cluster.node(id).start({ LOCKKEEPER_JOIN: '1' })
 }

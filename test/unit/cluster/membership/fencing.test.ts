@@ -29,6 +29,7 @@ class Fenced {
   readonly machine = new Machine()
   readonly logged = new Map<number, number>()
   readonly notes: string[] = []
+  readonly levels: string[] = []
   voters: readonly number[] = [1, 2, 3]
   fencing = this.start()
   readonly #syncs: (() => void)[] = []
@@ -48,13 +49,17 @@ class Fenced {
       },
       identity,
       fence: () => this.notes.push('fenced'),
-      logger: {
-        error: ({ peer, reports, needed }: Record<string, unknown>) =>
-          this.notes.push(peer === undefined ? 'contradicted' : `${peer} reports, ${reports} of ${needed}`),
-      },
+      logger: { warn: this.#log('warn'), error: this.#log('error') },
       onFatal: (error) => this.notes.push((error as Error).message),
     })
     return this.fencing
+  }
+
+  #log(level: string) {
+    return ({ peer, reports, needed }: Record<string, unknown>): void => {
+      this.levels.push(level)
+      this.notes.push(peer === undefined ? 'contradicted' : `${peer} reports, ${reports} of ${needed}`)
+    }
   }
 
   async sync(): Promise<void> {
@@ -86,8 +91,9 @@ describe('a node that may have lost acknowledged data', () => {
     assert.deepEqual(node.take(), [
       '2 reports, 2 of 2',
       'fenced',
-      'the disk of this node is an earlier copy of itself, so acknowledged data is lost (it had more); it can only rejoin, through the other nodes in its configuration',
+      'the disk of this node is an earlier copy of itself (it had more); it can only rejoin, through the other nodes in its configuration',
     ])
+    assert.deepEqual(node.levels, ['warn', 'error'], 'only an earlier copy is an error')
   })
 
   it('is still fenced off after a restart, with the reports so far', async () => {

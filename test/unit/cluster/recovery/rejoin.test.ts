@@ -63,3 +63,12 @@ describe('a node that rejoins as its next incarnation', () => {
     assert.equal(await restarted.step([1, 2]), 'removed')
   })
 })
+
+it('a node counts as stuck if it is not a member after half a minute, but not while it catches up', () => {
+  const operator = {} as ConstructorParameters<typeof Rejoin>[0]
+  const rejoining = (wasMember: boolean): Rejoin =>
+    new Rejoin(operator, CONFIG, { member: 1_003, votes: true, wasMember: () => wasMember })
+  assert.equal(rejoining(false).isStuckAfter(29_000), false)
+  assert.equal(rejoining(false).isStuckAfter(30_000), true)
+  assert.equal(rejoining(true).isStuckAfter(600_000), false)
+})

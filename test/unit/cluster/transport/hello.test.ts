@@ -130,6 +130,7 @@ describe('a hello', () => {
   it('of an unknown node is refused unless it knows a newer configuration and this node has no leader', () => {
     const unknown = { from: 7, configIndex: 6 }
     assertRefused(refusalOf(unknown), /node 7 is not a member as far as node 1 knows/)
+    assertRefused(refusalOf({ ...unknown, from: 1_007 }), /: it rejoins by itself, unless it was removed$/)
     assert.equal(refusalOf(unknown, { isLed: false }), undefined)
     assertRefused(refusalOf({ ...unknown, configIndex: 5 }, { isLed: false }), /not a member/)
     assertRefused(refusalOf({ ...unknown, configIndex: 4 }, { isLed: false }), /not a member/)
