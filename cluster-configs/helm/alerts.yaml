@@ -86,7 +86,12 @@ groups:
           summary: "Writes to the log of node {{ $labels.node }} of cluster {{ $labels.cluster }} take {{ $value | humanizeDuration }}."
           runbook: docs/operate/troubleshooting.md#lockkeeperdiskstalls
       - alert: LockkeeperLeaderChanges
-        expr: max by (cluster) (increase(lockkeeper_leader_changes_total[10m])) > 3
+        # A node that stops hands over its leadership, so each restarted node excuses one change. `increase` extrapolates, hence the half.
+        expr: |
+          max by (cluster) (increase(lockkeeper_leader_changes_total[10m])) > 3.5
+          unless
+          max by (cluster) (increase(lockkeeper_leader_changes_total[10m]))
+            <= 3.5 + count by (cluster) (changes(process_start_time_seconds{job="lockkeeper"}[10m]) > 0)
         labels:
           severity: warning
         annotations:
@@ -161,6 +166,18 @@ groups:
         annotations:
           summary: "Node {{ $labels.node }} of cluster {{ $labels.cluster }} reacts {{ $value | humanizeDuration }} late."
           runbook: docs/operate/troubleshooting.md#lockkeepereventloopblocked
+      - alert: LockkeeperPermissionsDenied
+        # A single refusal has left the window before the alert fires. Unlike a range, the offset also works with one scrape a minute.
+        expr: |
+          max by (cluster) (
+            lockkeeper_refusals_total{code="PERMISSION_DENIED"} - lockkeeper_refusals_total{code="PERMISSION_DENIED"} offset 1m
+          ) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Cluster {{ $labels.cluster }} has refused {{ $value }} requests in a minute, because no role allows them."
+          runbook: docs/operate/troubleshooting.md#lockkeeperpermissionsdenied
       - alert: LockkeeperLocksLost
         expr: sum by (cluster, prefix) (max by (cluster, prefix, reason) (increase(lockkeeper_lock_ended_total{state="held",reason="expired"}[15m]))) > 0
         labels:

@@ -112,8 +112,10 @@ export class NodeMetrics {
   }
 
   onStatus({ leader }: Status): void {
-    if (leader !== 0 && leader !== this.#leader) this.#leaderChanges.inc()
-    if (leader !== 0) this.#leader = leader
+    if (leader === 0) return
+    // The first leader that a node sees after its start may have led all along.
+    if (this.#leader !== 0 && leader !== this.#leader) this.#leaderChanges.inc()
+    this.#leader = leader
   }
 
   onSnapshot(): void {

@@ -126,6 +126,42 @@ tests:
         eval_time: 20m
         exp_samples: [{ labels: '{alertname="LockkeeperNodeRestarts",instance="a"}', value: 1 }]
 
+  - name: the leader changes at each step of a rolling restart, and once more for a new disk
+    interval: 15s
+    input_series:
+      - { series: 'up{job="lockkeeper",instance="a"}', values: "1x60" }
+      - { series: 'lockkeeper_leader_changes_total{cluster="c",node="1"}', values: "5x20 6 0x3 1x3 2x3 3x30" }
+      - { series: 'process_start_time_seconds{job="lockkeeper",cluster="c",node="1"}', values: "0x21 320x40" }
+      - { series: 'process_start_time_seconds{job="lockkeeper",cluster="c",node="2"}', values: "0x26 400x7 520x30" }
+      - { series: 'process_start_time_seconds{job="lockkeeper",cluster="c",node="3"}', values: "0x30 460x30" }
+    promql_expr_test:
+      - { expr: "count_over_time(ALERTS[15m])", eval_time: 15m, exp_samples: [] }
+
+  - name: the leader changes four times without a restart, or every minute with one
+    interval: 15s
+    input_series:
+      - { series: 'up{job="lockkeeper",instance="a"}', values: "1x40" }
+      - { series: 'lockkeeper_leader_changes_total{cluster="c",node="1"}', values: "0x20 1 2 3 4x20" }
+      - { series: 'process_start_time_seconds{job="lockkeeper",cluster="c",node="1"}', values: "0x40" }
+      - { series: 'lockkeeper_leader_changes_total{cluster="d",node="1"}', values: "0+0.25x40" }
+      - { series: 'process_start_time_seconds{job="lockkeeper",cluster="d",node="2"}', values: "0x20 300x20" }
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 10m
+        exp_samples: [{ labels: '{alertname="LockkeeperLeaderChanges"}', value: 2 }]
+
+  - name: a role is wrong for a minute in one cluster, and another refuses a single request
+    interval: 15s
+    input_series:
+      - { series: 'up{job="lockkeeper",instance="a"}', values: "1x40" }
+      - { series: 'lockkeeper_refusals_total{cluster="c",code="PERMISSION_DENIED"}', values: "0x8 1 2 3 4x30" }
+      - { series: 'lockkeeper_refusals_total{cluster="d",code="PERMISSION_DENIED"}', values: "0x8 1x33" }
+    promql_expr_test:
+      - expr: 'group by (alertname, cluster) (count_over_time(ALERTS{alertstate="firing"}[10m]))'
+        eval_time: 10m
+        exp_samples: [{ labels: '{alertname="LockkeeperPermissionsDenied",cluster="c"}', value: 1 }]
+      - { expr: "ALERTS", eval_time: 5m, exp_samples: [] }
+
   - name: all pods are gone
     interval: 1m
     input_series:
