@@ -13,6 +13,7 @@ const CHECKS = [
   'MYPYPATH=python/src PYTHONPATH= mypy --config-file examples/mypy.ini examples',
   'cd examples/service; go vet . lockkeeper/pgxguard',
   'cd examples/service; staticcheck . lockkeeper/pgxguard',
+  'cd examples/payout; go vet .; staticcheck .',
   'cd conformance/providers; go vet .',
   'go vet go/clock_other.go',
   'cd conformance; staticcheck . lockkeeper/...',
