@@ -17,13 +17,21 @@ export interface Readers {
 
 /** A name that this client may not read counts as absent, so a key that it cannot check is shown as unknown. */
 export function examine(reader: Reader, state: NameInfo): Promise<ExaminedName> {
-  return examined(state, (name) =>
-    reader.get(name).catch((error: unknown) => {
-      if (error instanceof RefusedError && ['PERMISSION_DENIED', 'INVALID', 'LIMIT'].includes(error.code))
-        return undefined
-      throw error
-    }),
+  const list = async (prefix: string): Promise<NameInfo[]> => {
+    const names: NameInfo[] = []
+    for await (const found of reader.list(prefix, 0)) names.push(found)
+    return names
+  }
+  return examined(
+    state,
+    (name) => reader.get(name).catch(unlessUnreadable),
+    (prefix) => list(prefix).catch(unlessUnreadable),
   )
+}
+
+function unlessUnreadable(error: unknown): undefined {
+  if (!(error instanceof RefusedError && ['PERMISSION_DENIED', 'INVALID', 'LIMIT'].includes(error.code)))
+    throw error
 }
 
 /** Reads without a session, which writes nothing to the log. Rejects as the client does. */

@@ -9,6 +9,7 @@ import {
   ReleaseRequest,
   type SessionCredentials,
 } from '../protocol/lockkeeper/v1/lockkeeper.js'
+import { descriptionIn, KEY_SUFFIXES } from '../protocol/once-keys.js'
 import { ClusterCalls } from './cluster-calls.js'
 import { CliError, EXIT } from './exit-codes.js'
 import { sessionLabel } from './running/session.js'
@@ -72,6 +73,7 @@ export class KeySettlement implements AsyncDisposable {
       await resume('not settled').catch(ignore)
       throw error
     }
+    await this.#clearDescriptions().catch(ignore)
     await resume('settled').catch(ignore)
   }
 
@@ -87,10 +89,20 @@ export class KeySettlement implements AsyncDisposable {
     const { leftMs, token, isMarkLeft } = await this.#inspect()
     if (result !== undefined) return await this.#release({ token: settled, result, resultTtlMs: leftMs })
     const permission = token === undefined ? 0 : await this.#hold(notDoneName(this.#key, token))
-    // Only a steal ends a cooldown.
-    if (isMarkLeft)
-      await this.#release({ token: await this.#acquire({ names: [runningName(this.#key)], steal: true }) })
+    if (isMarkLeft) await this.#endCooldown(runningName(this.#key))
     if (permission > 0) await this.#release({ token: permission, result: 'true', resultTtlMs: leftMs })
+  }
+
+  async #clearDescriptions(): Promise<void> {
+    const prefix = this.#key + KEY_SUFFIXES.about
+    const { names } = await this.#calls.call('listNames', { prefix, after: '', pageSize: 0 })
+    for (const { name, cooldownLeftMs } of names)
+      if (cooldownLeftMs > 0 && descriptionIn(name)?.key === this.#key) await this.#endCooldown(name)
+  }
+
+  /** Only a steal does that. */
+  async #endCooldown(name: string): Promise<void> {
+    await this.#release({ token: await this.#acquire({ names: [name], steal: true }) })
   }
 
   /** Rejects unless the outcome is unknown. */
@@ -138,5 +150,5 @@ export class KeySettlement implements AsyncDisposable {
 /** It decodes to a message with default values. */
 const EMPTY = new Uint8Array()
 
-/** The session and the suspension also end by themselves. */
+/** The session, the suspension and descriptions also end by themselves. */
 function ignore(): void {}

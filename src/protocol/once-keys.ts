@@ -3,8 +3,13 @@
 /** Markers are not JSON, so that no client mistakes one for a result. The cluster stores `done` itself if a result exceeds its quota. */
 export const MARKERS = { done: '(done)', unknown: '(unknown)' } as const
 
-/** These follow the key in the names that belong to it. A token follows `notDone`. */
-export const KEY_SUFFIXES = { running: '#running', settled: '#settled', notDone: '#not-done-' } as const
+/** These follow the key in the names that belong to it. A token follows `notDone`. A token, a dash and a description follow `about`. */
+export const KEY_SUFFIXES = {
+  running: '#running',
+  settled: '#settled',
+  notDone: '#not-done-',
+  about: '#about-',
+} as const
 
 /** What a name has that matters to the outcome of a key. */
 export interface KeyFacts {
@@ -17,6 +22,24 @@ const SUFFIX = /#(running|settled|not-done-\d+)$/
 /** The keys to which the name may belong: it may be one itself, even if it ends like the name of another key's mark. */
 export function onceKeysOf(name: string): string[] {
   return SUFFIX.test(name) ? [name, name.replace(SUFFIX, '')] : [name]
+}
+
+/** What the caller with this token has said about the work for a key. */
+export interface KeyDescription {
+  readonly key: string
+  readonly token: number
+  readonly text: string
+}
+
+/** Returns undefined unless the name carries a description. */
+export function descriptionIn(name: string): KeyDescription | undefined {
+  const [, key, token, encoded] = /^(.+)#about-(\d+)-([^#]+)$/s.exec(name) ?? []
+  if (key === undefined) return undefined
+  try {
+    return { key, token: Number(token), text: decodeURIComponent(encoded!) }
+  } catch {
+    return undefined
+  }
 }
 
 /**

@@ -12,7 +12,7 @@ import { noLocksText } from '../printing/no-locks.js'
 import { printError } from '../printing/print.js'
 import { type Column, renderTable } from '../printing/table.js'
 import { TOP } from '../printing/top.js'
-import type { ExaminedName } from '../printing/unknown-keys.js'
+import { type ExaminedName, isShown } from '../printing/unknown-keys.js'
 import { examine, withReaders } from '../reader.js'
 
 const HELP = `
@@ -69,8 +69,15 @@ const UNKNOWN_COLUMNS: readonly Column<ExaminedName>[] = [
   },
 ]
 
+const DESCRIPTION: Column<ExaminedName> = {
+  title: 'DESCRIPTION',
+  cell: ({ description = '-' }) => description,
+}
+
 function unknownTable(names: readonly ExaminedName[]): string {
-  return names.length === 0 ? 'No key needs settling.' : renderTable(UNKNOWN_COLUMNS, names)
+  if (names.length === 0) return 'No key needs settling.'
+  const isDescribed = names.some(({ description }) => description !== undefined)
+  return renderTable(isDescribed ? [...UNKNOWN_COLUMNS, DESCRIPTION] : UNKNOWN_COLUMNS, names)
 }
 
 interface LockRow {
@@ -102,11 +109,13 @@ const COLUMNS: readonly Column<LockRow>[] = [
 /** With a row for each holder. */
 export function locksTable(names: readonly NameInfo[], prefix = '', isPartial = false): string {
   if (names.length === 0) return noLocksText(prefix, isPartial)
-  const rows = names.flatMap((state): LockRow[] =>
-    state.holders.length === 0
-      ? [{ state, holder: undefined }]
-      : state.holders.map((holder) => ({ state, holder })),
-  )
+  const rows = names
+    .filter(isShown)
+    .flatMap((state): LockRow[] =>
+      state.holders.length === 0
+        ? [{ state, holder: undefined }]
+        : state.holders.map((holder) => ({ state, holder })),
+    )
   return renderTable(COLUMNS, rows)
 }
 

@@ -63,7 +63,7 @@ function headingText(state: ExaminedName): string {
   const lines = [`"${name}": ${counts.join(', ')}`]
   if (state.capacity !== undefined) lines.push(`Resized to ${formatCount(state.capacity, 'permit')}.`)
   if (reason !== undefined) lines.push(`Not granted: ${reason}.`)
-  if (state.unknownKey !== undefined) lines.push(unknownText(state.unknownKey))
+  if (state.unknownKey !== undefined) lines.push(unknownText(state.unknownKey, state.description))
   else if (hasUnknownMarker(state)) lines.push('Its outcome was unknown, and has been settled.')
   else if (storedResult !== undefined)
     lines.push(

@@ -8,7 +8,7 @@ import { healthOf } from './health.js'
 import { averageWaitMs, conditionOf, kindOf, longestHoldMs, longestWaitMs, waitToneOf } from './kinds.js'
 import { noLocksText } from './no-locks.js'
 import { type Column, painted, printable, renderTable } from './table.js'
-import { type ExaminedName, withUnknownKeys } from './unknown-keys.js'
+import { type ExaminedName, isShown, withUnknownKeys } from './unknown-keys.js'
 
 /** Where `top` is shown. */
 export interface TopScreen {
@@ -31,6 +31,7 @@ export function topText(
   if (names.length === 0) return `${status}\n\n${noLocksText('', isPartial)}`
   const linesMax = Math.max(2, screen.rows - status.split('\n').length - 1)
   const rows = withUnknownKeys(names)
+    .filter(isShown)
     .sort(byUrgency)
     .slice(0, linesMax - 1)
   // In a narrow terminal, a row takes more than one line.

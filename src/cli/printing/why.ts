@@ -18,8 +18,10 @@ export function mayExplain(name: string, other: NameInfo): boolean {
 /** The holders of a name, what they wait for themselves, and so on. `names`: at least all that `mayExplain` it, with all waiters. */
 export function whyText(name: string, names: readonly NameInfo[]): string {
   const state = names.find((each) => each.name === name)
-  const unknown = withUnknownKeys(names).flatMap(({ unknownKey }) =>
-    unknownKey !== undefined && onceKeysOf(name).includes(unknownKey) ? unknownText(unknownKey) : [],
+  const unknown = withUnknownKeys(names).flatMap(({ unknownKey, description }) =>
+    unknownKey !== undefined && onceKeysOf(name).includes(unknownKey)
+      ? unknownText(unknownKey, description)
+      : [],
   )
   if (state === undefined) return printable(unknown[0] ?? `"${name}" is not in use.`)
   const lines = [

@@ -30,7 +30,11 @@ export function Name({ nodes, name }: NameProps) {
     const names = await namesIn(nodes, '')
     // This is read last, so that the history has nothing newer.
     const read = async (name: string) => toNameInfo((await nodes.call(CALLS.getName, { name })).name!)
-    const state = await examined(await read(name), (other) => read(other).catch(unlessUnreadable))
+    const state = await examined(
+      await read(name),
+      (other) => read(other).catch(unlessUnreadable),
+      (prefix) => namesIn(nodes, prefix).catch(unlessUnreadable),
+    )
     const nowMs = Date.now()
     claimHistory.record([state], nowMs)
     return { state, names, nowMs, spans: claimHistory.of(name) }
@@ -114,7 +118,7 @@ function Details({ state }: { readonly state: ExaminedName }) {
     <>
       {state.unknownKey !== undefined && (
         <Panel title="Unknown outcome">
-          <p class="note">{printable(unknownText(state.unknownKey))}</p>
+          <p class="note">{printable(unknownText(state.unknownKey, state.description))}</p>
         </Panel>
       )}
       {storedResult && !hasUnknownMarker(state) && (

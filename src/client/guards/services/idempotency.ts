@@ -5,6 +5,7 @@ import { type LockkeeperError, RefusedError } from '../../errors.js'
 import type { Keeper } from '../../keeper.js'
 import { assertKnown } from '../../known-options.js'
 import { assertFunction, toKeptMs } from '../../options.js'
+import { DESCRIPTION } from '../../primitives/once/description.js'
 import { NotDoneError } from '../../primitives/once/not-done.js'
 import type { OnceOptions } from '../../primitives/once/once.js'
 import { NoResultError } from '../../primitives/once/stored-result.js'
@@ -22,6 +23,12 @@ export interface IdempotencyOptions<Request> extends HandlerLimits {
    * scope can get each other's responses, so include the authenticated user.
    */
   readonly scope: (request: Request) => string
+  /**
+   * Tells operators what the request is about, such as `order 17`. `lockkeeper locks --unknown` shows it, and everybody who may read the
+   * scope can see it. It is cut to fit into a name: to about 420 bytes less the scope. If it fails, `onError` is called, and the handler runs
+   * all the same. It has no effect with `atMostOnce: false`.
+   */
+  readonly describe?: (request: Request) => string
   /** How long a response is stored; '24h' by default, up to 31 days. */
   readonly ttl?: Duration
   /** Replies 400 to a request without a key, unless its method is GET, HEAD or OPTIONS. */
@@ -31,12 +38,13 @@ export interface IdempotencyOptions<Request> extends HandlerLimits {
    * the handler detects a repetition itself.
    */
   readonly atMostOnce?: boolean
-  /** Called if a handler has run, but its claim was lost or its response could not be stored. `console.error` by default. */
+  /** Called if a handler has run, but its claim was lost or no response could be stored. `console.error` by default. */
   readonly onError?: (error: unknown) => void
 }
 
 const OPTIONS = {
   scope: true,
+  describe: true,
   ttl: true,
   required: true,
   atMostOnce: true,
@@ -73,7 +81,9 @@ export function idempotencyMiddleware<Request extends MiddlewareRequest>(
 ): Middleware<Request> {
   assertKnown(options, OPTIONS)
   assertFunction('scope', options.scope, "(request) => 'payments/' + request.user.id")
-  const { scope, required = false, atMostOnce = true, onError = console.error } = options
+  if (options.describe !== undefined)
+    assertFunction('describe', options.describe, "(request) => 'order ' + request.body.order")
+  const { scope, describe = () => '', required = false, atMostOnce = true, onError = console.error } = options
   const { waitMs, abandonMs } = toHandlerLimits(options)
   const ttl = toKeptMs('ttl', options.ttl ?? '24h')
 
@@ -85,20 +95,14 @@ export function idempotencyMiddleware<Request extends MiddlewareRequest>(
   ): Promise<void> {
     const handler = HttpHandler.of(response)
     let hasRun = false
-    const work = async (): Promise<RecordedResponse> => {
+    const work = async (name: string): Promise<RecordedResponse> => {
       // A timeout has replied while the request was waiting.
       if (response.writableEnded) throw new NotDoneError('the request has a reply already')
       hasRun = true
-      const run = handler.run(abandonMs)
-      LateReply.allow(response, run, abandonMs)
-      const recording = record(response, run)
-      handler.start(next)
-      const recorded = await recording
-      if (!retryable.has(response)) return recorded
-      // A handler that says so has nothing left to do, whatever its status.
-      handler.skip()
-      await run.ended
-      throw new NotDoneError('the handler allows a retry')
+      const recorded = await runHandler(response, next, abandonMs)
+      // As a result, the missing response would count as done, and no operator could find or settle it.
+      if (atMostOnce && recorded.status === undefined) throw new NoResultError(name, 'unknown')
+      return recorded
     }
     const signal = closeSignal(response)
     try {
@@ -107,7 +111,13 @@ export function idempotencyMiddleware<Request extends MiddlewareRequest>(
       // Release 0.1.0 took the quotes for a part of the key.
       const earlier =
         spelling === key ? undefined : await findStored(keeper, nameOf(prefix, spelling), waiting)
-      const recorded = earlier ?? (await keeper.once(nameOf(prefix, key), work, { ...waiting, atMostOnce }))
+      const name = nameOf(prefix, key)
+      const running = {
+        ...waiting,
+        atMostOnce,
+        [DESCRIPTION]: descriptionOf(() => describe(request), onError),
+      }
+      const recorded = earlier ?? (await keeper.once(name, () => work(name), running))
       if (hasRun) return
       handler.skip()
       replay(response, recorded)
@@ -134,6 +144,37 @@ export function idempotencyMiddleware<Request extends MiddlewareRequest>(
         'the body was not parsed; check its Content-Type, and that a body parser runs before idempotencyMiddleware',
       )
     void handleOnce(request, response, next, header)
+  }
+}
+
+/** Rejects with a `NotDoneError` if the handler allows a retry. */
+async function runHandler(
+  response: ServerResponse,
+  next: () => void,
+  abandonMs: number,
+): Promise<RecordedResponse> {
+  const handler = HttpHandler.of(response)
+  const run = handler.run(abandonMs)
+  LateReply.allow(response, run, abandonMs)
+  const recording = record(response, run)
+  handler.start(next)
+  const recorded = await recording
+  if (!retryable.has(response)) return recorded
+  // A handler that says so has nothing left to do, whatever its status.
+  handler.skip()
+  await run.ended
+  throw new NotDoneError('the handler allows a retry')
+}
+
+/** A description only helps operators, so no request fails because of it. */
+function descriptionOf(describe: () => unknown, onError: (error: unknown) => void): string {
+  try {
+    const text = describe()
+    if (typeof text === 'string') return text
+    throw new RefusedError('INVALID', `describe returned a value of the type ${typeof text}; return a string`)
+  } catch (error) {
+    onError(error)
+    return ''
   }
 }
 

@@ -10,6 +10,7 @@ import { type HoldOptions, toAcquireRequest } from '../claim-options.js'
 import type { Held } from '../held.js'
 import { isClosed } from '../repeat.js'
 import type { WaitOptions } from '../wait-options.js'
+import { DESCRIPTION, type Described } from './description.js'
 import type { Jsonified } from './jsonified.js'
 import { mayHaveLostReply } from './lost-reply.js'
 import { acceptDeclaration } from './not-done.js'
@@ -88,7 +89,7 @@ export async function once<T>(
   const atMostOnce = Boolean(options.atMostOnce || strict)
   const request = toAcquireRequest(key, options, { mode: ClaimMode.ONCE, fingerprint, lockDelayMs })
   if (usualHoldMs !== undefined) request.usualHoldMs = usualHoldMs
-  const turn = new OnceTurn(context, request, ttlMs)
+  const turn = new OnceTurn(context, request, ttlMs, (options as Described)[DESCRIPTION])
   const held = await turn.take(atMostOnce, options)
   if (typeof held === 'string') return decodeResult<T>(key, held)
   const store = (data: string): Promise<boolean> =>

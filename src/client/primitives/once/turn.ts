@@ -1,10 +1,12 @@
 import { KEY_SUFFIXES } from '../../../protocol/once-keys.js'
+import { RefusedError } from '../../errors.js'
 import type { ClientContext } from '../../session/context.js'
 import { abortErrorOf } from '../../work/outcome.js'
 import { heldOf } from '../acquire.js'
 import { type ScopedRequest, toAcquireRequest } from '../claim-options.js'
 import { HeldClaim, releaseQuietly } from '../held.js'
 import type { WaitOptions } from '../wait-options.js'
+import { descriptionName } from './description.js'
 import { storeResult, takeTurn } from './once-claim.js'
 import { lookUp, notDoneName, settledName } from './settlement.js'
 import { MARKERS } from './stored-result.js'
@@ -21,9 +23,13 @@ export function runningName(key: string): string {
 class RunningMark extends HeldClaim {
   hasWorkBegun = false
 
-  /** Keeps later callers from running the work. */
-  leave(): void {
-    void this.releaseWith({ cooldownMs: this.request.lockDelayMs })
+  get hasDescription(): boolean {
+    return this.names.length > 1
+  }
+
+  /** Keeps later callers from running the work. Never rejects: if the cluster has no room for the cooldown, the mark is still held. */
+  async leave(): Promise<void> {
+    await this.releaseWith({ cooldownMs: this.request.lockDelayMs }).catch(() => undefined)
   }
 
   /** A closing keeper waits until the end of the work is recorded, which releases the mark. */
@@ -34,7 +40,7 @@ class RunningMark extends HeldClaim {
 
   /** A session that is closed leaves no lock delay. */
   override cutOff(): void {
-    if (this.hasWorkBegun) this.leave()
+    if (this.hasWorkBegun) void this.leave()
     super.cutOff()
   }
 }
@@ -44,16 +50,18 @@ export class OnceTurn {
   readonly #context: ClientContext
   readonly #key: string
   readonly #ttlMs: number
+  readonly #description: string
   #request: ScopedRequest
   #running: RunningMark | null = null
   /** True if the key has the marker `(unknown)`, and an operator has let the work run again. */
   #isRerun = false
 
-  constructor(context: ClientContext, request: ScopedRequest, ttlMs: number) {
+  constructor(context: ClientContext, request: ScopedRequest, ttlMs: number, description = '') {
     this.#context = context
     this.#key = request.names[0]!
     this.#request = request
     this.#ttlMs = ttlMs
+    this.#description = description
   }
 
   /** Resolves with the claim for the work, or with a stored result or marker. Rejects as `keeper.lock()` does. */
@@ -72,7 +80,7 @@ export class OnceTurn {
     const { held } = turn
     if (!atMostOnce && !this.#isRerun) return held
     try {
-      const isMarked = await this.#markRunning()
+      const isMarked = await this.#markRunning(held.token)
       // If the marker has expired meanwhile, another caller may have run the work.
       if (isMarked && (!marker || (await lookUp(context, first, waiting))?.token === marker.token)) {
         held.assertHeld()
@@ -105,18 +113,34 @@ export class OnceTurn {
     if (!this.#isRerun) {
       const isStored = await storing()
       // A closed keeper has stopped trying, so only the mark shows that the work has run.
-      if (!isStored && this.#context.closed.aborted) this.#running?.leave()
-      else await releaseQuietly(this.#running)
+      if (!isStored && this.#context.closed.aborted) void this.#running?.leave()
+      else {
+        // The marker has no text, so the cooldown keeps the description.
+        if (data === MARKERS.unknown && this.#running?.hasDescription) await this.#running.leave()
+        await releaseQuietly(this.#running)
+      }
       return isStored
     }
     // The cooldown outlasts the key's marker, and unlike a second marker it can be settled again.
-    this.#running?.leave()
+    void this.#running?.leave()
     return await (data === MARKERS.unknown ? releaseQuietly(held).then(() => true) : storing())
   }
 
-  async #markRunning(): Promise<boolean> {
+  async #markRunning(token: number): Promise<boolean> {
+    const mark = runningName(this.#key)
+    const description = descriptionName(this.#key, token, this.#description)
+    try {
+      if (description !== undefined) return await this.#acquireMark([mark, description])
+    } catch (error) {
+      // A quota or a role may allow the mark alone. The work matters more than its description.
+      if (!(error instanceof RefusedError && ['LIMIT', 'PERMISSION_DENIED'].includes(error.code))) throw error
+    }
+    return await this.#acquireMark([mark])
+  }
+
+  async #acquireMark(names: readonly string[]): Promise<boolean> {
     const options = { ifAvailable: true }
-    const request = toAcquireRequest(runningName(this.#key), options, { lockDelayMs: this.#ttlMs })
+    const request = toAcquireRequest(names, options, { lockDelayMs: this.#ttlMs })
     this.#running = heldOf(await this.#context.acquire(RunningMark, request, options))
     return this.#running !== null
   }
