@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Callable, Iterator
 from contextlib import closing, contextmanager
 from functools import partial
@@ -10,10 +11,15 @@ from typing import Any
 
 from .._errors import InvalidError
 from ._gate import Gate
-from ._transaction import is_a
 
 # These are libpq's transaction states.
 _IDLE, _BROKEN = 0, 4
+
+
+def is_a(value: object, class_path: str) -> bool:
+    """Imports nothing: a library that is not loaded has no instances."""
+    module, _, name = class_path.rpartition(".")
+    return isinstance(value, getattr(sys.modules.get(module), name, ()))
 
 
 class Driver:

@@ -7,9 +7,10 @@ from typing import Any, TypeVar
 
 from .._errors import InvalidError
 from ._django import Django
+from ._drivers import is_a
 from ._psycopg import AsyncPsycopg, Psycopg2, Psycopg3
 from ._sqlalchemy import AsyncSqlAlchemy, SqlAlchemyConnection, SqlAlchemySession
-from ._transaction import Adapter, is_a
+from ._transaction import Adapter
 
 A = TypeVar("A")
 

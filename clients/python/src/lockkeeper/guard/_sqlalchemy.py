@@ -5,10 +5,10 @@ from contextlib import AsyncExitStack, asynccontextmanager, contextmanager, null
 from importlib import import_module
 from typing import Any
 
-from ._drivers import driver_of
+from ._drivers import driver_of, is_a
 from ._fences import Rows
 from ._gate import Gate
-from ._transaction import READ_WRITE, Adapter, Attempt, check_usable, is_a, is_read_only
+from ._transaction import READ_WRITE, Adapter, Attempt, check_usable, is_read_only
 
 
 class SqlAlchemyConnection(Adapter):

@@ -2,33 +2,23 @@
 
 from __future__ import annotations
 
-import sys
 from abc import ABC, abstractmethod
 from collections.abc import Iterator
 from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
-from typing import TYPE_CHECKING
 
 from .._caller import is_from_signal_handler
 from .._errors import InvalidError, LockkeeperError
 from .._failures import Failures
 from .._input import Duration
+from ._drivers import Driver, is_a
 from ._fences import Fenced, Fences, Rows, Script, create_table
 from ._gate import Gate
-
-if TYPE_CHECKING:
-    from ._drivers import Driver
 
 READ_WRITE = "set transaction read write"
 # The database refuses a commit with these states: after a conflict, or for a deferred constraint or trigger.
 _REFUSED_COMMIT = ("40001", "40P01", "22", "23", "P0")
 _NO_SUCH_CURSOR = "34000"
 _READ_ONLY = "25006"
-
-
-def is_a(value: object, class_path: str) -> bool:
-    """Imports nothing: a library that is not loaded has no instances."""
-    module, _, name = class_path.rpartition(".")
-    return isinstance(value, getattr(sys.modules.get(module), name, ()))
 
 
 def check_usable(*, is_in_transaction: bool, database: str = "postgresql") -> None:
