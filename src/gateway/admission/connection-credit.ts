@@ -150,8 +150,9 @@ export class ConnectionCredit implements CreditSink {
   #update(): void {
     if (this.#isClosed && this.#backlog.bytes === 0) this.#link.connections.delete(this.number)
     if (!this.#backlog.isFull) this.#unrefusedBytes = 0
-    if (this.#isPaused === this.#unrefusedBytes > NODE_LIMITS.unrefusedBytesMax) return
-    this.#isPaused = !this.#isPaused
+    const mustPause = this.#unrefusedBytes > NODE_LIMITS.unrefusedBytesMax
+    if (mustPause === this.#isPaused) return
+    this.#isPaused = mustPause
     // Later, because a protocol that goes on reading sends frames.
     queueMicrotask(() => this.#terms.onPaused?.(this.#isPaused))
   }
