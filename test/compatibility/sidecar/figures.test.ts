@@ -14,7 +14,7 @@ import { BalancedServers } from '../haproxy/balanced-servers.js'
 const WATCH_MS = 15_000
 const TICK_MS = 10
 
-/** Prints the figures of docs/reference/sidecar.md. */
+/** Prints the figures of the sidecar in docs/reference/performance.md. */
 it('HAProxy has a leader again after each failure, and a standby is idle', {
   skip: needs('haproxy') || needsLinux('/proc'),
 }, async (t) => {

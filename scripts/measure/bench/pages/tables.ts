@@ -27,7 +27,7 @@ export const PAGE_TABLES: Readonly<Record<string, (figures: PageFigures) => stri
       rate('hot'),
       rate('256x256'),
       ['ms without a grant after the leader is killed, at 500 cycles/s', ...medians(failover, 'outageMs')],
-      ['holders of ten that keep their locks while syncs take 2 s', ...medians(slowDisks, 'liveSessions')],
+      ['locks kept, out of ten, while each disk sync takes 2 s', ...medians(slowDisks, 'liveSessions')],
       ['GB that a node writes daily for 50 idle holders', ...only(idle, 'idle-independent').map(gigabytes)],
     ]
     return table(
