@@ -207,8 +207,8 @@ shareClass(SessionLostError, 'SessionLostError')
 export class KeeperClosedError extends LockkeeperError {
   override readonly name = 'KeeperClosedError'
 
-  constructor() {
-    super('CLOSED', 'this keeper has been closed; connect() again')
+  constructor(message = 'this keeper has been closed; connect() again') {
+    super('CLOSED', message)
   }
 }
 shareClass(KeeperClosedError, 'KeeperClosedError')

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import { once } from 'node:events'
 import { describe, it } from 'node:test'
 import { processPorts } from '../../../src/client/connect.js'
 import {
@@ -95,6 +96,25 @@ describe('a cron schedule', () => {
     await first.keeper.close()
     await until(async () => (await second.keeper.get(`crash@${DUE}`)).storedResult !== undefined)
     assert.deepEqual(runs, [new Date(DUE), new Date(DUE)])
+  })
+
+  it('reports that a shutdown has aborted a run, which another host repeats with the same due time', async () => {
+    const runs: unknown[] = []
+    await using first = await Host.start('shutdown', async ({ due, signal }) => {
+      runs.push(due)
+      await once(signal, 'abort')
+      throw signal.reason
+    })
+    await using second = await Host.start('shutdown', ({ due }) => runs.push(due))
+    first.wallMs = DUE_MS
+    await until(() => runs.length === 1)
+    await first.keeper.close({ waitMs: 10_000 })
+    await second.reach(DUE_MS + 1_000)
+    assert.deepEqual(runs, [new Date(DUE), new Date(DUE)])
+    assert.match(
+      String(first.errors),
+      /^KeeperClosedError: a run of "shutdown" was aborted.* another host repeats it$/,
+    )
   })
 
   it('is not repeated by its own host if the cluster has not recorded the run', async () => {

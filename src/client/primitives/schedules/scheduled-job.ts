@@ -1,6 +1,13 @@
 import { pause, untilAborted } from '../../../platform/pause.js'
 import type { AcquireRequest } from '../../../protocol/lockkeeper/v1/lockkeeper.js'
-import { LockLostError, RefusedError, ScheduleMissedError, ScheduleOverrunError } from '../../errors.js'
+import {
+  KeeperClosedError,
+  LockLostError,
+  quote,
+  RefusedError,
+  ScheduleMissedError,
+  ScheduleOverrunError,
+} from '../../errors.js'
 import { AnySignal } from '../../lifecycle/any-signal.js'
 import type { NameInfo } from '../../reading/info.js'
 import { atGrowingIntervals } from '../../reports/cadence.js'
@@ -118,7 +125,9 @@ export class ScheduledJob {
   /** Reports what the work throws, and the loss of its claim. */
   async #work(held: HeldClaim, signal: AbortSignal, due: Date | undefined): Promise<RunEnd> {
     const { work, report } = this.settings
-    const onAbort = (): void => report(withOutcome(signal.reason, 'unknown'))
+    const closing = `a run of ${quote([this.name])} was aborted, because its keeper is closing; if it gives up or is cut off, another host repeats it`
+    const onAbort = (): void =>
+      report(withOutcome(isClosed(signal) ? new KeeperClosedError(closing) : signal.reason, 'unknown'))
     signal.addEventListener('abort', onAbort)
     try {
       await runInLockContext({ ...toCurrentLock(held, signal), ...(due && { due }) }, work)
