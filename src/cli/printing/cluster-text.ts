@@ -105,7 +105,11 @@ function certificateWarning({ id, address, status }: NodeRow): string[] {
 }
 
 /** Whether the cluster works; if not, what to do. */
-export function summaryOf(reports: readonly Report[], rows: readonly NodeRow[]): string {
+export function summaryOf(
+  reports: readonly Report[],
+  rows: readonly NodeRow[],
+  unreachableRemedy = 'Check --connect, that the nodes are running, and whether they use TLS (--tls).',
+): string {
   const rivals = rivalsIn(reports)
   if (rivals !== undefined) return rivalsText(rivals)
   const leader = leaderOf(reports)
@@ -127,10 +131,7 @@ export function summaryOf(reports: readonly Report[], rows: readonly NodeRow[]):
   const problems = reports.flatMap((report) => ('problem' in report ? [report] : []))
   if (problems.length === reports.length) {
     const list = problems.map(({ address, problem }) => `  ${address}: ${problem}`)
-    return [
-      'No node answered. Check --connect, that the nodes are running, and whether they use TLS (--tls).',
-      ...list,
-    ].join('\n')
+    return [`No node answered. ${unreachableRemedy}`, ...list].join('\n')
   }
   const outage = 'There is no leader: locks cannot be acquired or released.'
   return [outage, ...fenced, remedyFor(rows)].join('\n')

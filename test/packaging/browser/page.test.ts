@@ -4,6 +4,7 @@ import type { Browser, Page } from 'playwright-core'
 import { NO_BROWSER, startBrowser } from '../../../scripts/build/pictures/browser.js'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect, type Keeper, LockLostError } from '../../../src/client/index.js'
+import { DESCRIPTION } from '../../../src/client/primitives/once/description.js'
 import { runCli } from '../../support/harness/cli.js'
 import { hardToRead, overflowing } from './page-checks.js'
 
@@ -118,6 +119,34 @@ describe('the web page', { skip: NO_BROWSER, timeout: 240_000 }, () => {
     await page.keyboard.press('Enter')
     await page.getByRole('region', { name: 'Stored result' }).getByText('"paid"').waitFor()
     assert.equal(await page.title(), 'kinds/charge · Lockkeeper')
+  })
+
+  it('has one row for a key, with its description and without most of its digest', async () => {
+    await using anna = await connect(cluster.addresses, { label: 'anna' })
+    await using lost = await connect(cluster.addresses)
+    const begin = (keeper: Keeper, digit: string, description: string) => {
+      const options = { ttl: '1h', strict: true, [DESCRIPTION]: description } as const
+      return new Promise((begun) =>
+        keeper.once(`keys/${digit.repeat(64)}`, () => new Promise(begun), options),
+      )
+    }
+    await Promise.all([begin(anna, 'a', 'order 17'), begin(lost, 'b', '<b>order/18')])
+    await lost.close()
+    await open('')
+    await page.getByLabel('Names that begin with').fill('keys/')
+    await page.getByRole('row', { name: 'keys/aaaaaaaa… Run once: order 17 running anna' }).waitFor()
+    await page.getByRole('row', { name: 'keys/bbbbbbbb… Run once: <b>order/18 unknown' }).waitFor()
+    assert.equal(await page.getByRole('link', { name: 'keys/' }).count(), 2)
+    await page.getByRole('link', { name: 'keys/bbbbbbbb…' }).click()
+    await page.getByText(`The outcome of "keys/${'b'.repeat(64)}" (<b>order/18) is unknown`).waitFor()
+  })
+
+  it('names no flag of the command line if no node answers', async () => {
+    await open('')
+    await page.route('**/*', (route) => route.abort('timedout'))
+    await page.getByText('that this browser can reach their admin ports').waitFor()
+    assert.equal(await page.getByText('--connect').count(), 0)
+    await page.unroute('**/*')
   })
 
   it('fits every width, has readable colours, and escapes what clients wrote', async (t) => {

@@ -12,6 +12,9 @@ interface ClusterProps {
   readonly reports: readonly Report[]
 }
 
+const UNREACHABLE_REMEDY =
+  'Check that the nodes are running, and that this browser can reach their admin ports.'
+
 const NODE_COLUMNS = withViews<NodeHealth>(NODES, {
   ROLE: (node) => <Badge of={{ text: node.role, tone: toneOf(node) }} icon={iconOf(node)} />,
 })
@@ -68,7 +71,7 @@ export function Advice({ reports }: ClusterProps) {
 
 /** If the cluster works, the first line of its summary names the leader. All other lines are advice. */
 function summaryParts(reports: readonly Report[]): { leader: string; advice: string[] } {
-  const lines = summaryOf(reports, rowsOf(reports)).split('\n')
+  const lines = summaryOf(reports, rowsOf(reports), UNREACHABLE_REMEDY).split('\n')
   const works = isHealthy(reports)
   return works ? { leader: lines[0]!, advice: lines.slice(1) } : { leader: '', advice: lines }
 }

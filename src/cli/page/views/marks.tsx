@@ -38,12 +38,19 @@ export function KindIcon({ kind }: { readonly kind: NameKind }) {
   )
 }
 
-export function NameLink({ name }: { readonly name: string }) {
+export function NameLink({ name, text = name }: { readonly name: string; readonly text?: string }) {
+  // The beginning of a digest is enough to tell it from others.
+  const short = shortened(text.replace(/\b([0-9a-f]{8})[0-9a-f]{56}\b/g, '$1…'))
   return (
-    <a class="name" href={linkToName(name)}>
-      <Escaped text={name} />
+    <a class="name" href={linkToName(name)} title={short === text ? undefined : printable(text)}>
+      <Escaped text={short} />
     </a>
   )
+}
+
+/** Leaves out the middle of a long text. */
+export function shortened(text: string): string {
+  return text.replace(/^(.{40}).{2,}(.{20})$/su, '$1…$2')
 }
 
 /** The session of a claim, without what the claim is for. */

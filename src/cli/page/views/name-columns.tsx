@@ -5,7 +5,17 @@ import { conditionOf, kindOf, longestWaitMs, waitToneOf } from '../../printing/k
 import { unavailability } from '../../printing/name.js'
 import { TOP } from '../../printing/top.js'
 import { type ExaminedName, hasUnknownMarker } from '../../printing/unknown-keys.js'
-import { Badge, ClientLink, Escaped, KindIcon, NameLink, sentenceCase, WaitMeter } from './marks.js'
+import type { NameRow } from '../key-rows.js'
+import {
+  Badge,
+  ClientLink,
+  Escaped,
+  KindIcon,
+  NameLink,
+  sentenceCase,
+  shortened,
+  WaitMeter,
+} from './marks.js'
 import type { PageColumn } from './table.js'
 
 /** The columns of `lockkeeper top`, as the page draws them. */
@@ -37,12 +47,16 @@ export function kindText(state: NameInfo): string {
   return `Semaphore, ${used}${holders.length < holderCount ? '+' : ''} of ${capacity}`
 }
 
-function NameCell({ state }: { readonly state: NameInfo }) {
+function NameCell({ state }: { readonly state: NameRow }) {
   return (
     <span class="with-tile">
       <KindIcon kind={kindOf(state)} />
       <span class="lines">
-        <NameLink name={state.name} /> <small>{kindText(state)}</small>
+        <NameLink name={state.name} text={state.key ?? state.name} />{' '}
+        <small>
+          {kindText(state)}
+          {state.description !== undefined && <Escaped text={`: ${shortened(state.description)}`} />}
+        </small>
       </span>
     </span>
   )
