@@ -9,6 +9,7 @@ import {
   idempotencyMiddleware,
   type MiddlewareRequest,
 } from '../../../src/client/guards/index.js'
+import { connect } from '../../../src/client/index.js'
 import { runCli } from '../../support/harness/cli.js'
 import { eventually } from '../../support/harness/eventually.js'
 import { Program } from '../../support/harness/program.js'
@@ -109,6 +110,27 @@ describe('the description of a request', { timeout: 120_000 }, () => {
     assert.doesNotMatch(await cli('locks'), /#about/)
     assert.match(await cli('settle', unknownKey, '--done'), /^Settled/)
     assert.doesNotMatch(await cli('locks', '--json'), /#about|unknownKey/)
+  })
+
+  it('needs only the role for the scope, and is left out if the quota has no room for it', async () => {
+    const cluster = await LocalCluster.start({ nodes: 1, isSecure: true })
+    await using _ = { [Symbol.asyncDispose]: () => cluster.stop() }
+    const { addresses, tls } = cluster
+    const cli = async (...args: string[]) =>
+      (await runCli(['--connect', addresses, '--tls', tls, ...args])).stdout
+    await cli('role', 'set', 'shop', '--allow', `acquire,read:${scope}/`, '--limit', 'names=3')
+    await cli('user', 'set', 'shop', '--role', 'shop')
+    const token = (await cli('token', 'create', 'shop')).trim()
+    await cli('auth', 'enable')
+    await using keeper = await connect(addresses, { tls, token })
+    const idempotent = idempotencyMiddleware(keeper, { scope: () => scope, describe: () => 'order 17' })
+    using server = await WEB_SERVERS.Express!(idempotent, async () => [201, await cli('locks', '--json')])
+    const namesDuring = async (key: string) => (await post(server.url, { 'idempotency-key': key })).text()
+    assert.match(await namesDuring('first'), /#about-\d+-order 17/)
+    // The stored response of the first request counts as a name.
+    const names = await namesDuring('second')
+    assert.match(names, /#running/)
+    assert.doesNotMatch(names, /#about/)
   })
 
   it('is gone after a response', async () => {
