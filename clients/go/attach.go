@@ -154,7 +154,7 @@ func (s *session) welcomed(l *link, hello *wire.ClientHello, first *wire.AttachR
 		return errors.New("another node has opened the session first")
 	}
 	if s.id == 0 {
-		s.lease = lease{time.Duration(welcome.TtlMs) * time.Millisecond, sentAt}
+		s.lease = lease{ttl: time.Duration(welcome.TtlMs) * time.Millisecond, sentAt: sentAt, awakeAt: now()}
 		if s.lease.state() != Held {
 			return fmt.Errorf("the node took too long to open a session with a TTL of %v", s.lease.ttl)
 		}

@@ -8,6 +8,8 @@ import "time"
 type lease struct {
 	ttl    time.Duration
 	sentAt time.Duration // when the newest acknowledged renewal was sent
+	// awakeAt is the time of the last tick, and longestGap the longest time between two since the last renewal.
+	awakeAt, longestGap time.Duration
 }
 
 // margin allows for late timers, and for clocks that run at different rates.
@@ -32,5 +34,19 @@ func (l *lease) state() State {
 func (l *lease) renewed(sentAt time.Duration) {
 	if l.state() != Lost {
 		l.sentAt = max(l.sentAt, sentAt)
+		l.longestGap = 0
 	}
+}
+
+func (l *lease) awake() {
+	t := now()
+	l.awakeAt, l.longestGap = t, max(l.longestGap, t-l.awakeAt)
+}
+
+// pause returns how long this process has not run, if that was long enough to explain a loss, and otherwise 0.
+func (l *lease) pause() time.Duration {
+	if gap := max(l.longestGap, now()-l.awakeAt); gap >= l.ttl/3 {
+		return gap
+	}
+	return 0
 }

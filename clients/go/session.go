@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"iter"
 	"strings"
 	"sync"
@@ -124,6 +125,7 @@ func (s *session) keepTime() {
 func (s *session) tickInterval() time.Duration { return min(s.config.TTL/20, 250*time.Millisecond) }
 
 func (s *session) tick() {
+	s.lease.awake()
 	s.updateUnsure()
 	if s.isOver() || s.link == nil {
 		return
@@ -202,6 +204,7 @@ func (s *session) handleReply(reply *wire.NumberedReply) {
 	case reply.Seq == s.ownSeq:
 		if reply.GetKeepAlive() != nil {
 			s.lease.renewed(s.link.renewalAt)
+			clear(s.route.problems)
 		}
 		s.link.renewalAt = 0
 	}
@@ -236,9 +239,21 @@ func (s *session) updateUnsure() {
 // isOver asks the clock, because a timer may be late.
 func (s *session) isOver() bool {
 	if s.ctx.Err() == nil && s.id != 0 && s.lease.state() == Lost {
-		s.lose("no renewal was acknowledged in time; " + s.route.describe())
+		s.lose("no renewal was acknowledged in time; " + s.whyNotRenewed())
 	}
 	return s.ctx.Err() != nil
+}
+
+func (s *session) whyNotRenewed() string {
+	pause := s.lease.pause()
+	if pause == 0 {
+		return s.route.describe()
+	}
+	reason := fmt.Sprintf("this process was paused for about %.1f s", pause.Seconds())
+	if len(s.route.problems) > 0 {
+		reason += "; " + s.route.describe()
+	}
+	return reason
 }
 
 func (s *session) outage() error {

@@ -432,8 +432,9 @@ export class Keeper implements AsyncDisposable {
     })
     Object.defineProperty(Keeper.prototype, FREE_AT_EXIT, {
       value(this: Keeper) {
-        const last = this.#session?.lastRequests()
-        return last === null ? () => false : last && this.#ports.sendAtExit?.(last)
+        const last = this.#session?.lastRequests() ?? 'is over'
+        if (last === 'is over') return undefined
+        return last === 'must expire' ? () => false : this.#ports.sendAtExit?.(last)
       },
     })
   }

@@ -76,3 +76,20 @@ describe('a holder whose last renewal is answered late', { skip: NO_TOOLS, concu
     it(`is notified too late if the ${language} client counts its TTL from the reply`, async () =>
       assert.equal(await knowsFirst(language, `wrong ${language}`, wrong[language]), false))
 })
+
+describe('a holder that is frozen for longer than its TTL', { skip: NO_TOOLS, concurrency: true }, () => {
+  const node = new ProxiedNode()
+
+  for (const language of LANGUAGES)
+    it(`blames the pause, and not the nodes, in ${language}`, async () => {
+      await using client = await ClientDriver.connect(language, node.address, { ttlMs: 4_000 })
+      await client.call('lock', { name: language })
+      client.signal('SIGSTOP')
+      await node.other.lock(language, { waitMs: STEP_MS_MAX }).finally(() => client.signal('SIGCONT'))
+      const lost = await eventually('it reports the loss', STEP_MS_MAX, () =>
+        client.events.find((event) => event.startsWith('lost')),
+      )
+      assert.match(lost, /this process was paused.* [\d.]+ m?s/)
+      assert.doesNotMatch(lost, /no node has replied|failed: none/)
+    })
+})

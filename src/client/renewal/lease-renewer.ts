@@ -25,6 +25,8 @@ const FOLLOW_SHARE = 1 / 20
  * slow replies in a row, which a wide margin does not allow.
  */
 const OVERLAP_SHARE = 1 / 4
+/** A timer that is late by this share of the TTL explains a loss. */
+const PAUSE_SHARE = 1 / 3
 
 export interface LeaseListener {
   /** Sends a renewal, if a node is attached. */
@@ -73,6 +75,9 @@ export class LeaseRenewer implements RenewedTogether, WaitingLease {
   #silenceMsMax = SILENCE_FIRST_MS
   #timer: Timer | undefined
   #timerAtMs = Number.POSITIVE_INFINITY
+  #armedAtMs = 0
+  /** The most that the timer has been late since the last renewal. */
+  #timerLateMs = 0
 
   constructor(clock: Clock, credentials: SessionCredentials, lease: Lease, listener: LeaseListener) {
     this.credentials = credentials
@@ -84,9 +89,15 @@ export class LeaseRenewer implements RenewedTogether, WaitingLease {
   /** By the clock at this moment. If it has changed, the listener has been notified when this returns. */
   state(nowMs = this.#clock.nowMs()): LeaseState {
     if (this.#state === 'lost') return 'lost'
+    this.#timerLateMs = Math.max(this.#timerLateMs, nowMs - Math.max(this.#timerAtMs, this.#armedAtMs))
     const state = this.#lease.state(nowMs)
     if (state !== this.#state) this.#change(state)
     return state
+  }
+
+  /** How long this thread has not run, if that was long enough to explain a loss; otherwise 0. */
+  get pausedMs(): number {
+    return this.#timerLateMs >= this.#lease.ttlMs * PAUSE_SHARE ? this.#timerLateMs : 0
   }
 
   get isUnanswered(): boolean {
@@ -213,7 +224,7 @@ export class LeaseRenewer implements RenewedTogether, WaitingLease {
     this.#nextMs = this.#lease.renewAtMs + (this.#isTakenAlong ? this.#lease.ttlMs * FOLLOW_SHARE : 0)
     this.#isTakenAlong = false
     // Even if the next renewal is due, it waits for the timer: the rest of its batch is acknowledged by then, and can join it.
-    this.state(nowMs)
+    if (this.state(nowMs) === 'held') this.#timerLateMs = 0
     this.#arm()
     if (this.#state !== 'lost' && lateMs > this.#lease.ttlMs * LATE_SHARE) this.#listener.onLate(lateMs)
   }
@@ -258,7 +269,8 @@ export class LeaseRenewer implements RenewedTogether, WaitingLease {
     const { unsureAtMs, deadlineMs } = this.#lease
     const changeAtMs = this.#state === 'held' ? unsureAtMs : deadlineMs
     this.#timerAtMs = this.#isAttached ? Math.min(changeAtMs, this.#dueMs) : changeAtMs
-    this.#timer = this.#clock.after(Math.max(0, this.#timerAtMs - this.#clock.nowMs()), () => this.#check())
+    this.#armedAtMs = this.#clock.nowMs()
+    this.#timer = this.#clock.after(Math.max(0, this.#timerAtMs - this.#armedAtMs), () => this.#check())
   }
 
   /** When to send a renewal; while one is in flight, when to report that it is unanswered. */

@@ -1,4 +1,5 @@
 import type { Clock, Timer } from '../../platform/clock.js'
+import type { Operation } from '../../protocol/operations.js'
 import type { KeeperClosedError } from '../errors.js'
 
 const CLOSE_TIMEOUT_MS = 2_000
@@ -48,4 +49,9 @@ export class SessionClosing {
     this.#timer.cancel()
     this.#resolve()
   }
+}
+
+/** The closing must wait for such a request. */
+export function leavesRecord({ $case, value }: Operation): boolean {
+  return $case === 'release' && (value.cooldownMs > 0 || value.resultTtlMs > 0)
 }

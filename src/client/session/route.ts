@@ -79,7 +79,12 @@ export class Route {
     this.#tried.set(address, { address, attempts, problem: problem.message, code: problem.code })
   }
 
-  /** What failed since a node was last reached. */
+  /** The attached node works, so attempts that have failed at others explain no later error. */
+  onRenewed(): void {
+    if (this.#tried.size > 0) this.#tried.clear()
+  }
+
+  /** What failed since a node was last reached, or has renewed the session. */
   tried(): Tried[] {
     return [...this.#tried.values()]
   }

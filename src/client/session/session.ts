@@ -13,7 +13,6 @@ import {
 import type { Operation, OperationResponse } from '../../protocol/operations.js'
 import {
   ConnectError,
-  describe,
   KeeperClosedError,
   LockkeeperError,
   LockLostError,
@@ -37,7 +36,8 @@ import { Lease, type LeaseState } from '../renewal/lease.js'
 import { LeaseRenewer } from '../renewal/lease-renewer.js'
 import { LongWaits } from '../reports/long-waits.js'
 import { withOutcome } from '../work/outcome.js'
-import { SessionClosing } from './closing.js'
+import { leavesRecord, SessionClosing } from './closing.js'
+import { expiryReason } from './expiry-reason.js'
 import { Handles } from './handles.js'
 import { assertFits } from './outbox.js'
 import { OwnRequests } from './own-requests.js'
@@ -247,12 +247,12 @@ export class ClientSession implements HandleSession {
     return this.#handles.abortAll(newError)
   }
 
-  /** For a process that exits while its keeper is closing. Returns undefined if the session is over, and null if it must expire. */
-  lastRequests(): LastRequests | undefined | null {
-    if (this.isOver || this.#id === 0) return undefined
+  /** For a process that exits while its keeper is closing. */
+  lastRequests(): LastRequests | 'is over' | 'must expire' {
+    if (this.isOver || this.#id === 0) return 'is over'
     // The process may exit during `finishMs`.
     if (this.#closing === undefined) this.abortAll()
-    if (this.#releases.overdue.isUncertain || this.#releases.overdue.isKeeping) return null
+    if (this.#releases.overdue.isUncertain || this.#releases.overdue.isKeeping) return 'must expire'
     if (this.#closing === undefined) this.#handles.leaveLockDelays()
     return {
       addresses: [...new Set([this.address ?? this.#route.next(), ...this.#route.seeds])],
@@ -379,6 +379,7 @@ export class ClientSession implements HandleSession {
       sendRenewal: () => this.#stream.send(this.#own.renewal()),
       sendOverlappingRenewal: () => this.#stream.send(this.#own.overlappingRenewal(this.clock.nowMs())),
       onRenewed: () => {
+        this.#route.onRenewed()
         this.#stream.stay()
         this.#longWaits.check()
       },
@@ -463,8 +464,7 @@ export class ClientSession implements HandleSession {
   }
 
   #leaseChanged(state: LeaseState): void {
-    if (state === 'lost')
-      return this.#ended(`no renewal was acknowledged in time; failed: ${describe(this.#route.tried())}`)
+    if (state === 'lost') return this.#ended(expiryReason(this.#renewer!.pausedMs, this.#route.tried()))
     const remainingMs = Math.round(this.deadlineInMs)
     this.keeper.emit(state === 'held' ? { kind: 'recovered' } : { kind: 'unsure', remainingMs })
     this.#handles.stateChanged(state)
@@ -472,7 +472,8 @@ export class ClientSession implements HandleSession {
 
   /** The cluster has ended it, or the deadline has passed. If it was being closed, that is done, too. */
   #ended(reason: string): void {
-    if (this.#end !== undefined) return
+    // After a pause, the cluster's message may be read before the timer fires. The lease knows the better reason.
+    if (this.isOver) return
     if (this.#closing !== undefined) this.#finish(this.#closing.error, undefined)
     else this.#lose(reason)
   }
@@ -498,8 +499,4 @@ export class ClientSession implements HandleSession {
     this.#releases.overdue.stop()
     this.#closing?.end()
   }
-}
-
-function leavesRecord({ $case, value }: Operation): boolean {
-  return $case === 'release' && (value.cooldownMs > 0 || value.resultTtlMs > 0)
 }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { LockLostError, SessionLostError } from '../../../src/client/errors.js'
+import { LockLostError, SessionLostError, UnreachableError } from '../../../src/client/errors.js'
 import type { Keeper } from '../../../src/client/keeper.js'
 import type { Lock } from '../../../src/client/primitives/locks/lock.js'
 import { SessionEndReason } from '../../../src/protocol/lockkeeper/v1/lockkeeper.js'
@@ -28,6 +28,7 @@ describe('the holder knows first (P6, fault 51)', () => {
     assert.deepEqual(states, ['unsure at 6000', `lost at ${9_000 - MARGIN_MS}`])
     assert.ok(signal.aborted)
     assert.ok(signal.reason instanceof LockLostError)
+    assert.doesNotMatch(signal.reason.message, /paused/)
     assert.throws(() => lock.assertHeld(), LockLostError)
   })
 
@@ -93,6 +94,23 @@ describe('the holder knows first (P6, fault 51)', () => {
     await world.clock.pass(1)
     assert.equal(lock.state, 'lost')
   })
+
+  for (const first of ['its timer', 'the cluster'])
+    it(`blames a pause, and no old failure, if it learns of the loss from ${first}`, async () => {
+      const world = new World()
+      const keeper = await world.connect()
+      const lock = await lockOn(world, keeper, 'a', 7)
+      const attached = world.link
+      world.onDial = (link) => link.break(new UnreachableError('ECONNREFUSED'))
+      await world.clock.pass(3_700)
+      assert.notEqual(world.link, attached)
+      attached.renewed()
+      world.clock.stall(16_000)
+      if (first === 'its timer') await world.clock.pass(1)
+      else attached.say({ sessionEnded: { reason: SessionEndReason.EXPIRED } })
+      assert.match(lock.signal.reason.message, /this process was paused, .* for at least 13\.7 s/)
+      assert.doesNotMatch(lock.signal.reason.message, /ECONNREFUSED/)
+    })
 
   it('ignores a grant that arrives after the deadline', async () => {
     const world = new World()

@@ -118,7 +118,9 @@ class Claim:
 
     def _end(self) -> _End:
         end = _INHERITED if self.is_inherited else next(iter(self._ends), _EXPIRED)
-        return end._replace(reason=f"{end.reason}; {self.session.route.describe()}") if end is _EXPIRED else end
+        if end is not _EXPIRED:
+            return end
+        return end._replace(reason=f"{end.reason}; {self.session.route.describe_loss(self.session.lease.pause)}")
 
     def assert_held(self) -> None:
         if self.has_ended:

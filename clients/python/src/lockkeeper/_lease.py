@@ -28,6 +28,8 @@ class Lease:
         self._ttl = ttl
         self._sent_at = sent_at
         self._is_lost = False
+        self._awake_at = now()
+        self._longest_gap = 0.0
 
     @property
     def margin(self) -> float:
@@ -50,6 +52,7 @@ class Lease:
     def state(self) -> State:
         at = now()
         if at >= self.deadline:
+            self.awake()
             self._is_lost = True  # A renewal that another thread is recording must not undo this.
         return "lost" if self._is_lost else "held" if at < self.unsure_at else "unsure"
 
@@ -57,3 +60,16 @@ class Lease:
         """Has no effect after the deadline: a lost lock never becomes held again."""
         if self.state() != "lost":
             self._sent_at = max(self._sent_at, sent_at)
+            self._longest_gap = 0.0
+
+    def awake(self) -> None:
+        """Is called at each tick, and at the loss."""
+        if not self._is_lost:
+            at = now()
+            self._longest_gap = max(self._longest_gap, at - self._awake_at)
+            self._awake_at = at
+
+    @property
+    def pause(self) -> float:
+        """Says how long the renewing thread has not run, if that was long enough to explain a loss; otherwise 0."""
+        return self._longest_gap if self._longest_gap >= self._ttl / 3 else 0

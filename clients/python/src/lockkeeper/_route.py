@@ -71,6 +71,13 @@ class Route:
         tried = ", ".join(f"{address} ({problem})" for address, problem in self.problems.copy().items())
         return f"tried {tried}" if tried else "no node has replied"
 
+    def describe_loss(self, pause: float) -> str:
+        """Says why a session was not renewed: see `Lease.pause`."""
+        if not pause:
+            return self.describe()
+        paused = f"this process was paused, or a call held the GIL, for about {pause:.1f} s"
+        return f"{paused}; {self.describe()}" if self.problems else paused
+
     def outage(self) -> UnavailableError:
         return UnavailableError(f"the cluster is unavailable: {self.describe()}")
 

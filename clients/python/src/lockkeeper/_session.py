@@ -277,6 +277,7 @@ class Session:
         elif reply.seq == self._own_seq and link.renewal_at is not None:
             if reply.HasField("keep_alive"):
                 self.lease.renewed(link.renewal_at)
+                self.route.problems.clear()
             link.renewal_at = None
 
     # Time, and the end
@@ -285,6 +286,7 @@ class Session:
         """Ticks, because timers stop while the machine is suspended."""
         open_by = now() + self.settings.connect_timeout
         while not self.is_over():
+            self.lease.awake()
             if self.link:
                 self._tick(self.link)
             elif not self.is_open and now() >= open_by:
@@ -312,7 +314,7 @@ class Session:
     def is_over(self) -> bool:
         """Asks the clock, because a timer may be late."""
         if not self._end.done() and self.is_open and self.lease.state() == "lost":
-            self.lose(f"no renewal was acknowledged in time; {self.route.describe()}")
+            self.lose(f"no renewal was acknowledged in time; {self.route.describe_loss(self.lease.pause)}")
         return self._end.done()
 
     def lose(self, reason: str) -> None:

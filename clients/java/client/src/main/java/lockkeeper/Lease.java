@@ -7,6 +7,10 @@ package lockkeeper;
 final class Lease {
   private final long ttlMs;
   private volatile long sentMs;
+  private volatile long awakeMs = BootClock.nowMs();
+
+  /** This is the longest time between two ticks since the last renewal. */
+  private volatile long longestGapMs;
 
   Lease(long ttlMs, long sentMs) {
     this.ttlMs = ttlMs;
@@ -15,6 +19,19 @@ final class Lease {
 
   void onRenewed(long renewalSentMs) {
     sentMs = Math.max(sentMs, renewalSentMs);
+    longestGapMs = 0;
+  }
+
+  void onTick(long nowMs) {
+    longestGapMs = Math.max(longestGapMs, nowMs - awakeMs);
+    awakeMs = nowMs;
+  }
+
+  /** Returns a part of an error message, which is empty unless a pause explains the loss. */
+  String describePause(long nowMs) {
+    long gapMs = Math.max(longestGapMs, nowMs - awakeMs);
+    if (gapMs < ttlMs / 3) return "";
+    return "; this process was paused for about " + gapMs + " ms";
   }
 
   boolean needsRenewal(long nowMs) {

@@ -65,6 +65,11 @@ final class Route {
     failures.clear();
   }
 
+  /** The attached node works, so earlier failures explain no later error. */
+  synchronized void onRenewed() {
+    failures.clear();
+  }
+
   synchronized void onFailed(Address address, String reason) {
     failures.put(address, reason);
   }

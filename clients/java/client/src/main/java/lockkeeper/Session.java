@@ -110,6 +110,7 @@ final class Session {
     for (long pauseMs = tickMs; ; ) {
       try {
         Threads.pause(pauseMs);
+        if (lease != null) lease.onTick(BootClock.nowMs());
         if (!tick()) return;
         pauseMs = tickMs;
       } catch (OutOfMemoryError full) {
@@ -147,7 +148,7 @@ final class Session {
     if (isOpen() ? !lease.isOver(nowMs) : nowMs < openByMs) return false;
     var problem =
         isOpen()
-            ? "the session was not renewed in time"
+            ? "the session was not renewed in time" + lease.describePause(nowMs)
             : "no node could be used within " + settings.connectTimeoutMs() + " ms";
     end(LockkeeperException.unavailable(problem + route.describeFailures()));
     return true;
@@ -325,6 +326,7 @@ final class Session {
     } else {
       from.onServed();
     }
+    if (reply.hasKeepAlive()) route.onRenewed();
     if (reply.getSlot() == 0) from.onRenewalReply(reply, lease);
     else requests.onReply(reply, refusal);
   }
