@@ -57,8 +57,10 @@ export class Listener {
   #group: Listener[] = [this]
   /** The connections of the group. */
   #countByAddress = new Map<string, number>()
-  /** Why connections were refused or closed since the last sweep. */
-  readonly #reasons = new Map<string, number>()
+  /** Why connections were refused or closed since the last sweep, with the address of the last one. */
+  readonly #reasons = new Map<string, { count: number; address: string | undefined }>()
+  /** A TLS socket no longer has its address when it reports a refused certificate. Its connection has closed just before that. */
+  #lastClosedAddress: string | undefined
   readonly #handshakes = new HandshakeQueue()
   #tls: { readonly server: TlsServer; credentials: Credentials } | undefined
   #servers: readonly Server[] = []
@@ -102,7 +104,7 @@ export class Listener {
   async listen(address: string): Promise<void> {
     this.#servers = await listenAt(address, this.#options.listensFor, (socket) => this.#accept(socket))
     // The system could not accept a connection, for example for lack of memory. The server goes on listening.
-    for (const server of this.#servers) server.on('error', ({ message }) => this.#count(message))
+    for (const server of this.#servers) server.on('error', ({ message }) => this.#count(message, undefined))
   }
 
   /** Accepts no more connections, and asks the open ones to end. Resolves when they have, or closes them after this time. */
@@ -149,7 +151,10 @@ export class Listener {
     }
     this.#byKey.set(key, connection)
     this.#countByAddress.set(address, (this.#countByAddress.get(address) ?? 0) + 1)
-    socket.once('close', () => this.#remove(connection))
+    socket.once('close', () => {
+      this.#lastClosedAddress = address
+      this.#remove(connection)
+    })
     if (tls === undefined) onConnection(connection)
     else this.#queueHandshake(connection, tls)
   }
@@ -157,7 +162,7 @@ export class Listener {
   #queueHandshake(connection: AcceptedConnection, tls: ListenerTls): void {
     const { socket } = connection
     const giveUp = (): void => {
-      this.#count('TLS: ERR_TLS_HANDSHAKE_TIMEOUT')
+      this.#count('TLS: ERR_TLS_HANDSHAKE_TIMEOUT', connection.address)
       socket.destroy()
     }
     socket.setTimeout(HANDSHAKE_MS, giveUp)
@@ -180,8 +185,11 @@ export class Listener {
       })
       server.on('secureConnection', (socket) => this.#onSecure(socket))
       server.on('tlsClientError', (error: NodeJS.ErrnoException & { reason?: string }, socket) => {
+        const address = socket.remoteAddress ?? this.#lastClosedAddress
         socket.destroy()
-        this.#count(`TLS: ${socket.authorizationError ?? error.reason ?? error.code ?? error.message}`)
+        const problem = String(socket.authorizationError ?? error.reason ?? error.code ?? error.message)
+        // The other end has left, as a client does that exits while it moves to the leader. This node has refused nothing.
+        if (problem !== 'ECONNRESET') this.#count(`TLS: ${problem}`, address)
       })
       this.#tls = { server, credentials }
     } else if (credentials !== this.#tls.credentials) {
@@ -197,7 +205,7 @@ export class Listener {
     if (connection === undefined) return void socket.destroy()
     const problem = connection.secure(socket)
     if (problem === undefined) return this.#options.onConnection(connection)
-    this.#count(`TLS: ${problem}`)
+    this.#count(`TLS: ${problem}`, connection.address)
     socket.destroy()
   }
 
@@ -212,7 +220,7 @@ export class Listener {
     for (const each of this.#connectionsOfGroup())
       if (each.unusedSinceMs < (oldest?.unusedSinceMs ?? Number.POSITIVE_INFINITY))
         oldest = isAddressFull && each.address !== address ? oldest : each
-    if (oldest === undefined) this.#count(reason)
+    if (oldest === undefined) this.#count(reason, address)
     else oldest.cut(reason)
     return oldest !== undefined
   }
@@ -238,13 +246,13 @@ export class Listener {
   #cut(connection: AcceptedConnection, reason: string): void {
     if (!this.#remove(connection)) return
     this.#closed++
-    this.#count(reason)
+    this.#count(reason, connection.address)
     connection.socket.destroy()
   }
 
-  #refuse({ socket }: AcceptedConnection, reason: string, lastBytes: Uint8Array | undefined): void {
+  #refuse({ socket, address }: AcceptedConnection, reason: string, lastBytes: Uint8Array | undefined): void {
     this.#refused++
-    this.#count(reason)
+    this.#count(reason, address)
     if (lastBytes === undefined) return void socket.destroy()
     // It goes on reading: unread data would make the close a reset, which loses the last bytes.
     socket.end(lastBytes).resume()
@@ -252,8 +260,8 @@ export class Listener {
     socket.once('close', () => timer.cancel())
   }
 
-  #count(reason: string): void {
-    this.#reasons.set(reason, (this.#reasons.get(reason) ?? 0) + 1)
+  #count(reason: string, address: string | undefined): void {
+    this.#reasons.set(reason, { count: (this.#reasons.get(reason)?.count ?? 0) + 1, address })
   }
 
   #bufferedBytes(): number {
@@ -280,8 +288,8 @@ export class Listener {
         if (breach !== undefined) this.#cut(connection, breach)
       }
       this.#trim()
-      for (const [reason, count] of this.#reasons)
-        logger.warn({ reason, count }, `connections of ${listensFor} refused or closed`)
+      for (const [reason, { count, address }] of this.#reasons)
+        logger.warn({ reason, count, address }, `connections of ${listensFor} refused or closed`)
       this.#reasons.clear()
       this.#sweep = this.#byKey.size > 0 ? this.#sweepAfter(SWEEP_MS) : undefined
     })

@@ -25,13 +25,13 @@ const LIMITS = {
 
 async function listening(t, limits = {}, tls = undefined) {
   const clock = new FakeClock()
-  const [accepted, reasons] = [[], []]
+  const [accepted, reasons, addresses] = [[], [], []]
   const listener = new Listener({
     listensFor: 'tests',
     limits: { ...LIMITS, ...limits },
     tls,
     clock,
-    logger: { warn: ({ reason }) => reasons.push(reason) },
+    logger: { warn: ({ reason, address }) => reasons.push(reason) && addresses.push(address) },
     onConnection: (connection) => accepted.push(connection),
   })
   const [address] = await freeAddresses(1)
@@ -49,7 +49,7 @@ async function listening(t, limits = {}, tls = undefined) {
     await clock.pass(1)
     return accepted[before]
   }
-  return { clock, listener, reasons, dial }
+  return { clock, listener, reasons, addresses, port, dial }
 }
 
 const closed = (connections) => connections.map(({ socket }) => socket.destroyed)
@@ -131,6 +131,38 @@ describe('a listener', () => {
     assert.deepEqual([await dial(), staying.socket.destroyed], [undefined, false])
     await clock.pass(500)
     await drained
+  })
+
+  it('does not warn of a client that leaves during its handshake, and names the address of one that it refuses', {
+    skip: process.platform !== 'linux' && 'only Linux has several loopback addresses',
+  }, async (t) => {
+    const certificates = await TestCertificates.create()
+    t.after(() => rm(certificates.root, { recursive: true }))
+    const files = new CredentialFiles(await certificates.issue())
+    const { clock, listener, reasons, addresses, port } = await listening(
+      t,
+      {},
+      { files, isCertificateOptional: false },
+    )
+    const { ca } = files.current()
+    const { cert, key } = new CredentialFiles(
+      await certificates.issue(await certificates.otherAuthority()),
+    ).current()
+    const from = (last) => ({ port, host: '127.0.0.1', localAddress: `127.0.0.${last}` })
+    const clients = [
+      () => connect(from(2)).end(Buffer.of(0x16, 3, 1)),
+      () => connectTls({ ...from(3), ca, cert, key }),
+      () => connectTls({ ...from(4), ca }),
+      () => connect(from(5)).end('this is not TLS'),
+    ]
+    for (const open of clients) {
+      const socket = open()
+        .on('error', () => undefined)
+        .resume()
+      await until(() => socket.destroyed && listener.figures.connections === 0)
+      await clock.pass(1_000)
+    }
+    assert.deepEqual(addresses, ['127.0.0.3', '127.0.0.4', '127.0.0.5'], reasons.join())
   })
 
   it('knows the owner of a trusted certificate, refuses others, and ends a connection with its certificate', async (t) => {
