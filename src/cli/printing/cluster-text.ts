@@ -19,6 +19,8 @@ import { type Column, renderTable } from './table.js'
 const DAY_MS = 24 * 60 * 60 * 1_000
 /** Before a certificate expires. */
 const WARNING_DAYS = 30
+/** Of the quota of results, as in the alert `LockkeeperResultQuota`. */
+const WARNING_SHARE = 0.9
 
 const ALL_EMPTY = `Every node that replied has an empty disk, and waits to join a cluster.
   If the data still exists, mount it, or start the nodes that have it.
@@ -49,10 +51,20 @@ export function warningsOf(reports: readonly Report[], rows: readonly NodeRow[])
   const shortage = leaderOf(reports)?.shortage ?? ''
   return [
     ...(shortage === '' ? [] : [`New sessions and locks are refused because of ${shortage}.`]),
+    ...resultsWarning(reports),
     ...slowDiskWarning(rows),
     ...rows.flatMap(certificateWarning),
     ...joinWarning(rows),
     ...levelWarnings(reports),
+  ]
+}
+
+function resultsWarning(reports: readonly Report[]): string[] {
+  const { usedBytes = 0, quotaBytes = 0 } = (leaderOf(reports) ?? followerOf(reports))?.results ?? {}
+  if (usedBytes <= quotaBytes * WARNING_SHARE) return []
+  return [
+    `Stored results use ${formatBytes(usedBytes)} of their quota of ${formatBytes(quotaBytes)}. When it is full, no work of once or cron starts.`,
+    '  Raise it with "lockkeeper results --set-quota".',
   ]
 }
 

@@ -24,6 +24,11 @@ it('reports machines that were tried alone and then got one file, and stops neit
     await node.start()
     await (await connect(cluster.clientAddress(node.id))).close()
     assert.equal(await metric(cluster, 'other_cluster', node.id), 0)
+    assert.equal(
+      await metric(cluster, 'leader_changes_total', node.id),
+      0,
+      'the first leader is not a change',
+    )
     await node.stop()
     writeFileSync(file, stringify(shared))
   }

@@ -60,6 +60,7 @@ describe('a host that was promoted', { skip: needsLinux('/proc'), concurrency: 2
       frozen.signal('SIGSTOP')
       await host.logs(/lost/)
       frozen.signal('SIGCONT')
+      await host.says(/has not reported in time, so its supervisor runs --on-lost/)
       await host.says(/waiting for the --on-lost that the supervisor runs/)
       host.recover()
       if (kind === 'lock') assert.equal((await frozen.ended()).code, 74)

@@ -132,7 +132,10 @@ tests:
       - { series: 'up{job="lockkeeper",instance="a"}', values: "1x60" }
       - { series: 'lockkeeper_leader_changes_total{cluster="c",node="1"}', values: "5x20 6 0x3 1x3 2x3 3x30" }
       - { series: 'process_start_time_seconds{job="lockkeeper",cluster="c",node="1"}', values: "0x21 320x40" }
-      - { series: 'process_start_time_seconds{job="lockkeeper",cluster="c",node="2"}', values: "0x26 400x7 520x30" }
+      - {
+          series: 'process_start_time_seconds{job="lockkeeper",cluster="c",node="2"}',
+          values: "0x26 400x7 520x30",
+        }
       - { series: 'process_start_time_seconds{job="lockkeeper",cluster="c",node="3"}', values: "0x30 460x30" }
     promql_expr_test:
       - { expr: "count_over_time(ALERTS[15m])", eval_time: 15m, exp_samples: [] }
@@ -154,7 +157,10 @@ tests:
     interval: 15s
     input_series:
       - { series: 'up{job="lockkeeper",instance="a"}', values: "1x40" }
-      - { series: 'lockkeeper_refusals_total{cluster="c",code="PERMISSION_DENIED"}', values: "0x8 1 2 3 4x30" }
+      - {
+          series: 'lockkeeper_refusals_total{cluster="c",code="PERMISSION_DENIED"}',
+          values: "0x8 1 2 3 4x30",
+        }
       - { series: 'lockkeeper_refusals_total{cluster="d",code="PERMISSION_DENIED"}', values: "0x8 1x33" }
     promql_expr_test:
       - expr: 'group by (alertname, cluster) (count_over_time(ALERTS{alertstate="firing"}[10m]))'

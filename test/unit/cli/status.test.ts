@@ -159,6 +159,18 @@ describe('lockkeeper status', () => {
     assert.doesNotMatch(statusText([local]), /TLS/)
   })
 
+  it('warns when the quota of results is nearly full', () => {
+    const textAt = (usedMiB: number): string =>
+      statusText([
+        replied(1, 'leader', 2, { results: { count: 9, usedBytes: usedMiB * MIB, quotaBytes: 64 * MIB } }),
+      ])
+    assert.doesNotMatch(textAt(57), /quota/)
+    assert.match(
+      textAt(58),
+      /^Stored results use 58(\.0)? MiB of their quota of 64(\.0)? MiB.*\n.*--set-quota/m,
+    )
+  })
+
   it('shows a node once that replies at two addresses', () => {
     const direct = [replied(1, 'leader', 2), replied(2, 'follower', 2), replied(3, 'follower', 2)]
     assert.equal(

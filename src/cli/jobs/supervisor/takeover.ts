@@ -30,7 +30,7 @@ export function guardDemotion(report: TakeoverListener): (event: DemotionEvent) 
         setImmediate(handle, { type: 'tick' }),
       )
     if (state.takeover !== takeover)
-      void demote(state, event.type === 'tick' ? 'is frozen' : 'has ended', report)
+      void demote(state, event.type === 'tick' ? 'has not reported in time' : 'has ended', report)
   }
 }
 
