@@ -51,7 +51,7 @@ test('a change of leader neither shortens a TTL nor restarts it', { timeout: 60_
   assertHonest(t, await Promise.all(expiring), leaderlessMs)
 })
 
-interface Expiry {
+interface MeasuredExpiry {
   readonly ttlMs: number
   /** The last renewal was committed between its request and its reply: how long after each the lock was granted to another. */
   readonly afterSentMs: number
@@ -77,7 +77,12 @@ function warmConnections(t: TestContext, addresses: readonly string[]): Promise<
 }
 
 /** Opens a session, acquires the lock, renews the session once, and sends nothing more while the waiter waits for the lock. */
-async function expire(session: UnarySession, waiter: Keeper, name: string, ttlMs: number): Promise<Expiry> {
+async function expire(
+  session: UnarySession,
+  waiter: Keeper,
+  name: string,
+  ttlMs: number,
+): Promise<MeasuredExpiry> {
   await session.open(ttlMs)
   await session.acquire(name, 0)
   const next = waiter.lock(name).then((lock) => ({ lock, atMs: performance.now() }))
@@ -96,7 +101,7 @@ async function renewAfter(session: UnarySession, delayMs: number) {
   return { sentMs, answeredMs: performance.now() }
 }
 
-function assertHonest(t: TestContext, expiries: readonly Expiry[], leaderlessMs: number): void {
+function assertHonest(t: TestContext, expiries: readonly MeasuredExpiry[], leaderlessMs: number): void {
   const lateMs = expiries.map(({ ttlMs, afterAnsweredMs }) => afterAnsweredMs - ttlMs).sort((a, b) => a - b)
   const [median, most] = [lateMs[lateMs.length >> 1]!, lateMs.at(-1)!].map(Math.round)
   t.diagnostic(`late by ${median} ms (median), ${most} ms (most)`)
