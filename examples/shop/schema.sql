@@ -1,0 +1,13 @@
+create table orders (
+  id bigint primary key,
+  customer text not null,
+  cents int not null,
+  -- The fencing token of a payment that has begun, until the provider's answer is stored.
+  attempt bigint,
+  -- The provider's receipt. With it, the order is paid.
+  charge text,
+  -- The due time of the payout that includes this order.
+  payout timestamptz
+);
+create index on orders (attempt) where attempt is not null;
+create index on orders (payout);
