@@ -13,9 +13,12 @@ from lockkeeper import aio, guard
 
 
 async def send_reminders(leadership: aio.Lock) -> None:
-    while True:  # `lead` cancels this when the leadership is lost.
-        print(f"sending reminders with token {leadership.token}")
-        await asyncio.sleep(60)
+    try:
+        while True:  # `lead` cancels this when the leadership is lost.
+            print(f"sending reminders with token {leadership.token}")
+            await asyncio.sleep(60)
+    finally:
+        print(f"stopped sending reminders with token {leadership.token}")
 
 
 @asynccontextmanager

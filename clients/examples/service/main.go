@@ -64,6 +64,7 @@ func run(ctx context.Context, address string) error {
 }
 
 func sendReminders(term context.Context, leadership *lockkeeper.Lock) error {
+	defer log.Print("stopped sending reminders with token ", leadership.Token())
 	for {
 		log.Print("sending reminders with token ", leadership.Token())
 		select {
