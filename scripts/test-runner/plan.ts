@@ -69,6 +69,7 @@ function testJob(file: string): Job {
     part: partOf(file),
     command: [...NODE, `dist/test/${file}.test.js`],
     isAlone: runsAlone(file),
+    ...(declares(file, 'long') ? { minutesMax: 60 } : {}),
     count: countTests,
   }
 }

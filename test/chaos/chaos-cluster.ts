@@ -3,15 +3,13 @@ import { writeFileSync } from 'node:fs'
 import type { Socket } from 'node:net'
 import { join } from 'node:path'
 import { TcpProxy } from '../../scripts/cluster/tcp-proxy.js'
-import { execute } from '../../scripts/publishing/release.js'
-import { copyRuntimeModules } from '../../scripts/publishing/runtime-modules.js'
 import { freeAddresses } from '../../src/cli/local-cluster/free-ports.js'
 import { NodeProcess } from '../../src/cli/local-cluster/node-process.js'
 import { Operator } from '../../src/client/reading/operator.js'
 import { memberName, numberOf } from '../../src/platform/member-id.js'
-import { emptyFolder } from '../clients/tools.js'
 import { run } from '../packaging/installing.js'
 import { eventually } from '../support/harness/eventually.js'
+import { installPackage } from './packed.js'
 import { descriptorsOf, socketsTo } from './processes.js'
 
 const HEALED_MS = 120_000
@@ -30,7 +28,7 @@ export interface ChaosHost {
 /** Real nodes with TLS and roles, which are operated with the command line of the packed release. */
 export class ChaosCluster implements AsyncDisposable {
   readonly hosts: ChaosHost[] = []
-  readonly main = installPackage()
+  readonly main = installPackage().main
   #lastId = 0
   /** It takes the connections that belong to no link, and forwards nothing. */
   #deadEnd!: TcpProxy
@@ -181,13 +179,4 @@ export class ChaosCluster implements AsyncDisposable {
       JSON.stringify({ cluster: { id: 'chaos' }, nodes, storage: { checkpointMiB: 1 } }),
     )
   }
-}
-
-/** Unpacks the file of `npm pack` next to its dependencies, and returns the program. */
-function installPackage(): string {
-  const folder = emptyFolder()
-  execute(['npm', 'pack', '--ignore-scripts', '--loglevel=error', '--pack-destination', folder])
-  execute(['sh', '-c', 'tar -xzf *.tgz'], folder)
-  copyRuntimeModules(folder)
-  return join(folder, 'package/dist/src/cli/main.js')
 }

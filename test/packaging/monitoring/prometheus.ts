@@ -18,10 +18,16 @@ export interface PrometheusSettings {
   readonly targets: readonly string[]
   /** The text of a file with alerts. */
   readonly rules: string
+  /** The directory with a client's certificate, for nodes with TLS. */
+  readonly tls?: string
+  /** How often it looks at the nodes; '1s' by default. */
+  readonly every?: string
 }
 
 interface Alert {
   readonly state: string
+  /** When its condition began to hold. */
+  readonly activeAt: string
   readonly labels: { readonly alertname: string }
 }
 
@@ -29,7 +35,7 @@ interface Target {
   readonly health: string
 }
 
-/** A real Prometheus that looks at the nodes every second. */
+/** A real Prometheus that looks at the nodes. */
 export class Prometheus implements AsyncDisposable {
   readonly #address: string
   readonly #process: ChildProcess
@@ -39,16 +45,26 @@ export class Prometheus implements AsyncDisposable {
     this.#process = process
   }
 
-  static async start({ directory, targets, rules }: PrometheusSettings): Promise<Prometheus> {
+  static async start({
+    directory,
+    targets,
+    rules,
+    tls,
+    every = '1s',
+  }: PrometheusSettings): Promise<Prometheus> {
     const [address] = await freeAddresses(1)
     const config = join(directory, 'prometheus.yaml')
+    const secure = tls && {
+      scheme: 'https',
+      tls_config: { ca_file: `${tls}/ca.crt`, cert_file: `${tls}/tls.crt`, key_file: `${tls}/tls.key` },
+    }
     await writeFile(join(directory, 'rules.yaml'), rules)
     await writeFile(
       config,
       stringify({
-        global: { scrape_interval: '1s', scrape_timeout: '1s', evaluation_interval: '1s' },
+        global: { scrape_interval: every, scrape_timeout: every, evaluation_interval: every },
         rule_files: ['rules.yaml'],
-        scrape_configs: [{ job_name: 'lockkeeper', static_configs: [{ targets }] }],
+        scrape_configs: [{ job_name: 'lockkeeper', static_configs: [{ targets }], ...secure }],
       }),
     )
     const child = spawn(

@@ -11,11 +11,12 @@ const ENTRY_EVERY_MS = 350
 
 /**
  * Starts a cluster that has written a day's small entries, in a few seconds. The entries are added to the logs of the stopped
- * nodes, which apply them and write checkpoints as usual. Then they restart with `env`.
+ * nodes, which apply them and write checkpoints as usual. Then they restart with `env`, and as the program `main`.
  */
 export async function agedCluster(
   options: LocalClusterOptions = {},
   env: NodeJS.ProcessEnv = {},
+  main?: string,
 ): Promise<LocalCluster> {
   const cluster = await LocalCluster.start(options)
   try {
@@ -25,7 +26,7 @@ export async function agedCluster(
     await Promise.all(cluster.nodes.map((node) => node.start()))
     await cluster.settled()
     await Promise.all(cluster.nodes.map((node) => node.stop()))
-    await Promise.all(cluster.nodes.map((node) => node.start(env)))
+    await Promise.all(cluster.nodes.map((node) => node.start(env, main)))
     await cluster.settled()
     return cluster
   } catch (error) {

@@ -1,0 +1,71 @@
+// runner: long
+
+import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { describe, it } from 'node:test'
+import { effort, fullTest } from '../../support/full-run.js'
+import { Program } from '../../support/harness/program.js'
+import { needsCommit, PREVIOUS } from '../../support/harness/released-build.js'
+import type { MonthLedger } from './ledger.js'
+import { NO_MONTH } from './needs.js'
+import { findingsOf } from './verdict.js'
+
+async function month(...options: string[]): Promise<string> {
+  await using program = new Program('scripts/shipped-node', ['dist/test/chaos/month/main.js', ...options])
+  const { stdout, stderr } = await program.ended(45 * 60_000)
+  return stdout + stderr
+}
+
+/** Each change to a good ledger, and the finding that it must give. */
+const PLANTED: readonly [RegExp, (ledger: MonthLedger) => unknown][] = [
+  [/charged twice/, ({ charges }) => charges.push({ ...charges[0]!, id: 'another' })],
+  [/neither stored nor listed/, ({ charges }) => charges.push({ order: -1, id: 'another', atMs: 0 })],
+  [/receipt without a charge/, ({ charges }) => charges.shift()],
+  [/confirmed, but not stored/, ({ storedOrders }) => storedOrders.splice(0)],
+  [/shipments do not add up/, ({ shipments }) => Object.assign(shipments, { stored: 0 })],
+  [
+    /became unknown, between/,
+    ({ unknownKeys }) => unknownKeys.push({ ...unknownKeys[0]!, fromMs: 0, toMs: 1 }),
+  ],
+  [/names no order/, ({ unknownKeys }) => unknownKeys.push({ key: 'shop/payments/a', fromMs: 0, toMs: 1 })],
+  [/made twice/, ({ payouts }) => payouts.push(payouts[0]!)],
+  [/was missed/, ({ dues }) => dues.push(0)],
+  [/cents instead of/, ({ payouts }) => payouts.map((payout) => payout.cents++)],
+  [/cron job ran 2 times/, ({ cronRuns }) => cronRuns.push(2)],
+  [
+    /overlap/,
+    (ledger) =>
+      Object.assign(ledger, { reminders: `${ledger.reminders}sending reminders with token 9999999\n` }),
+  ],
+  [
+    /Surprise fired/,
+    (ledger) => Object.assign(ledger, { alerts: [{ name: 'Surprise', fromMs: 0, toMs: 1 }] }),
+  ],
+  [/did not raise LockkeeperLocksLost/, (ledger) => Object.assign(ledger, { alerts: [] })],
+  [/rows grew from 200 to 300/, ({ sizes }) => Object.assign(sizes, { rows: [100, 200, 300] })],
+]
+
+describe('a compressed month of the shop', { skip: NO_MONTH }, () => {
+  let saved: string
+
+  it('keeps every promise of the ledger', async (t) => {
+    const output = await month(...effort(['--minutes', '2', '--seed', '1'], []))
+    t.diagnostic(output)
+    assert.match(output, /The ledger has 0 findings/)
+    saved = readFileSync(join(/go to (.*)/.exec(output)![1]!, 'ledger.json'), 'utf8')
+  })
+
+  it('rejects that ledger with each kind of harm', () => {
+    assert.deepEqual(findingsOf(JSON.parse(saved)), [])
+    for (const [finding, plant] of PLANTED) {
+      const ledger = JSON.parse(saved)
+      plant(ledger)
+      assert.match(findingsOf(ledger).join('\n'), finding)
+    }
+  })
+
+  fullTest('harms work with the client of 0.7.0', { skip: needsCommit(PREVIOUS.commit) }, async () => {
+    assert.match(await month('--minutes', '2', '--previous-client'), /during a deployment of the shop/)
+  })
+})

@@ -1,0 +1,145 @@
+import { randomUUID } from 'node:crypto'
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { Program } from '../../support/harness/program.js'
+import { type Applications, PYTHON } from './applications.js'
+import type { MonthLedger, Span } from './ledger.js'
+import type { MonthNodes } from './nodes.js'
+
+const CUSTOMERS = 4
+const REQUEST_MS = 10_000
+/** A customer gives up after this time, which is longer than any fault. */
+const PATIENCE_MS = 180_000
+const SHIPPING_PATIENCE_MS = 15_000
+const CRON_EVERY_MS = 20_000
+const SHORT_SESSION = `
+import sys, lockkeeper
+with lockkeeper.connect() as keeper, keeper.lock("visits/" + sys.argv[1], timeout=15):
+    pass`
+
+/** The customers, the requests for shipments, and the crontabs of two hosts. They write what they see into the ledger. */
+export class MonthWorkload {
+  readonly #loops: Promise<void>[] = []
+  #isOver = false
+  #lastOrder = 0
+
+  constructor(
+    readonly ledger: MonthLedger,
+    readonly applications: Applications,
+    readonly nodes: MonthNodes,
+    readonly random: () => number,
+  ) {}
+
+  start(): void {
+    for (let k = 0; k < CUSTOMERS; k++) this.#repeat(1_500, () => this.#buy(++this.#lastOrder))
+    this.#repeat(1_000, () => this.#ship())
+    this.#repeat(CRON_EVERY_MS, () => this.#runCrontabs())
+  }
+
+  /** Resolves when the work in progress has ended. */
+  async stop(): Promise<void> {
+    this.#isOver = true
+    await Promise.all(this.#loops)
+  }
+
+  #repeat(everyMs: number, step: () => Promise<void>): void {
+    const loop = async () => {
+      let nextMs = 0
+      while (!this.#isOver) {
+        if (performance.now() < nextMs) await sleep(100)
+        else {
+          nextMs = performance.now() + everyMs
+          await step()
+        }
+      }
+    }
+    this.#loops.push(loop())
+  }
+
+  /** Some customers try a bad card first, some click twice, and some pay in two tabs, which have a key each. */
+  async #buy(order: number): Promise<void> {
+    const [key, habit] = [randomUUID(), this.random()]
+    if (habit < 0.1) await this.#pay(order, randomUUID(), 'declined')
+    const keys = habit > 0.8 ? [key, key] : habit > 0.6 ? [key, randomUUID()] : [key]
+    const statuses = await Promise.all(keys.map((each) => this.#pay(order, each, 'good')))
+    // A customer who gets no receipt tries again from the start.
+    if (!statuses.includes(200)) await this.#pay(order, randomUUID(), 'good')
+  }
+
+  /** Repeats the request with its key, on any shop, until the status is final. */
+  async #pay(order: number, key: string, card: string): Promise<number | undefined> {
+    const headers = {
+      'Content-Type': 'application/json',
+      'Idempotency-Key': key,
+      'X-Customer': `c${order % 100}`,
+    }
+    const fromMs = Date.now()
+    while (Date.now() < fromMs + PATIENCE_MS) {
+      const { shops } = this.applications
+      const shop = shops[Math.floor(this.random() * shops.length)]!
+      const reply = await post(`${shop.url}/orders/${order}/payment`, headers, JSON.stringify({ card }))
+      if (reply?.status === 200) this.ledger.confirmations.push({ order, id: JSON.parse(reply.text).charge })
+      else if (reply !== undefined && reply.status !== 402)
+        this.#fail(fromMs, `${shop.name} answered ${reply.status} for order ${order}`)
+      if (reply !== undefined && ![409, 500, 503].includes(reply.status)) return reply.status
+      await sleep(500)
+    }
+    this.#fail(fromMs, `the customer of order ${order} gave up`)
+    return undefined
+  }
+
+  async #ship(): Promise<void> {
+    const { shipments } = this.ledger
+    const shipper = this.applications.shippers[shipments.confirmed % 2]!
+    const fromMs = Date.now()
+    while (Date.now() < fromMs + SHIPPING_PATIENCE_MS) {
+      const reply = await post(`${shipper.url}/shipments/${shipments.sent++ % 50}`)
+      if (reply?.status === 200) return void shipments.confirmed++
+      await sleep(500)
+    }
+    this.#fail(fromMs, `${shipper.name} did not ship`)
+  }
+
+  /** The second host's clock is two seconds behind. A short Python program runs too. */
+  async #runCrontabs(): Promise<void> {
+    const fromMs = Date.now()
+    const { project } = this.nodes.installation
+    const env = { ...this.nodes.environmentOf('jobs'), MIN_HOLD: '10s', PYTHONPATH: join(project, 'python') }
+    const runAfter = async (ms: number, program: string, ...args: string[]): Promise<string> => {
+      await sleep(ms)
+      await using job = new Program(program, args, { env })
+      const { code, stdout, stderr } = await job.ended(PATIENCE_MS)
+      if (code !== 0) this.#fail(fromMs, `${program} ended with ${code}: ${stderr}`)
+      return stdout
+    }
+    const outputs = await Promise.all([
+      runAfter(0, 'examples/nightly.sh', 'echo', 'ran'),
+      runAfter(2_000, 'examples/nightly.sh', 'echo', 'ran'),
+      runAfter(4_000, PYTHON, '-c', SHORT_SESSION, randomUUID()),
+    ])
+    this.ledger.cronRuns.push(outputs.filter((output) => output === 'ran\n').length)
+  }
+
+  #fail(fromMs: Span['fromMs'], what: string): void {
+    this.ledger.troubles.push({ fromMs, toMs: Date.now(), what })
+  }
+}
+
+/** Resolves with undefined if there is no reply. */
+async function post(
+  url: string,
+  headers = {},
+  body = '',
+): Promise<{ status: number; text: string } | undefined> {
+  try {
+    const response = await fetch(url, {
+      method: 'POST',
+      headers,
+      body,
+      signal: AbortSignal.timeout(REQUEST_MS),
+    })
+    return { status: response.status, text: await response.text() }
+  } catch {
+    return undefined
+  }
+}
