@@ -31,12 +31,12 @@ const ENDINGS = {
   'a lost session': { times: LONG, schedule: true, job: true, strict: /gets unknown/ },
   'a forced release': { times: LONG, schedule: true, job: false, strict: /gets (unknown|old)/ },
 }
-/** The gate runs each kind with these endings. */
+/** The gate runs each kind with these endings. Its compressed month has requests and transactions that return in time. */
 const KINDS = {
   lock: ['ignores its signal'],
-  'guarded transaction': ['returns in time'],
+  'guarded transaction': [],
   'strict once': ['process.exit()', 'a forced release'],
-  'idempotent request': ['returns in time', 'gives up'],
+  'idempotent request': ['gives up'],
   schedule: ['a second signal'],
   'queue job': ['gives up'],
   leader: ['a lost session'],
