@@ -7,8 +7,8 @@ export class AnySignal implements Disposable {
   readonly #sources: readonly AbortSignal[]
   readonly #abort: () => void
 
-  constructor(...sources: readonly (AbortSignal | undefined)[]) {
-    this.#sources = sources.filter((source) => source !== undefined)
+  constructor(...sources: readonly (AbortSignal | null | undefined)[]) {
+    this.#sources = sources.filter((source) => source !== undefined && source !== null)
     this.#abort = () => this.#controller.abort(this.#sources.find(({ aborted }) => aborted)?.reason)
     for (const source of this.#sources) source.addEventListener('abort', this.#abort)
     if (this.#sources.some(({ aborted }) => aborted)) this.#abort()

@@ -14,6 +14,11 @@ describe('an election', () => {
     eve = await served.connect()
   })
 
+  it('takes null for no signal, as locks do', async () => {
+    const leadership = await ann.election('plain').campaign('ann:1', { signal: null })
+    assert.equal(await leadership.resign(), 'released')
+  })
+
   it('has one leader at a time, whose value everybody can read, and the next follows in order', async () => {
     const first = await ann.election('shard').campaign('ann:1')
     assert.ok(first.isLeader)
