@@ -31,9 +31,9 @@ export interface KeyDescription {
   readonly text: string
 }
 
-/** Returns undefined unless the name carries a description. */
+/** Returns undefined unless the name carries a description. Only keys of the idempotency middleware do, and they end in a digest. */
 export function descriptionIn(name: string): KeyDescription | undefined {
-  const [, key, token, encoded] = /^(.+)#about-(\d+)-([^#]+)$/s.exec(name) ?? []
+  const [, key, token, encoded] = /^(.+\/[0-9a-f]{64})#about-(\d+)-([^#]+)$/s.exec(name) ?? []
   if (key === undefined) return undefined
   try {
     return { key, token: Number(token), text: decodeURIComponent(encoded!) }

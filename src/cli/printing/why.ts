@@ -1,5 +1,5 @@
 import type { NameInfo } from '../../client/index.js'
-import { onceKeysOf } from '../../protocol/once-keys.js'
+import { descriptionIn, onceKeysOf } from '../../protocol/once-keys.js'
 import { ownerText } from './claims.js'
 import { formatCount } from './count.js'
 import { formatDuration } from './durations.js'
@@ -12,7 +12,8 @@ import { type WaitingHolder, waitChain } from './wait-chain.js'
 /** Returns true for the name itself, for the names of the same key of `once`, and for those that somebody waits for. */
 export function mayExplain(name: string, other: NameInfo): boolean {
   const keys = onceKeysOf(name)
-  return other.waiterCount > 0 || onceKeysOf(other.name).some((key) => keys.includes(key))
+  const belonging = descriptionIn(other.name)?.key ?? other.name
+  return other.waiterCount > 0 || onceKeysOf(belonging).some((key) => keys.includes(key))
 }
 
 /** The holders of a name, what they wait for themselves, and so on. `names`: at least all that `mayExplain` it, with all waiters. */

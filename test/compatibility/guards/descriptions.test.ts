@@ -108,8 +108,12 @@ describe('the description of a request', { timeout: 120_000 }, () => {
     assert.equal(description, 'order\n/17')
     assert.match(await cli('locks', '--unknown'), /DESCRIPTION\npay\/\w{64} .* order\\u\{a\}\/17\n$/)
     assert.doesNotMatch(await cli('locks'), /#about/)
+    assert.match(await cli('why', unknownKey), /\(order.*17\) is unknown/s)
     assert.match(await cli('settle', unknownKey, '--done'), /^Settled/)
     assert.doesNotMatch(await cli('locks', '--json'), /#about|unknownKey/)
+    await using keeper = await connect(addresses)
+    await keeper.lock('page#about-1-us')
+    assert.match(await cli('locks'), /page#about-1-us/)
   })
 
   it('needs only the role for the scope, and is left out if the quota has no room for it', async () => {
