@@ -209,7 +209,7 @@ export class Keeper implements AsyncDisposable {
     const request = { ...toAnyRequest(names, options), traceParent: this.#settings.traceParent?.() ?? '' }
     const session = this.#currentSession()
     const send: SendClaim<Lock[]> = (handlers, limit) =>
-      session.acquireAny(HeldLock, request, handlers, limit)
+      session.acquisitions.acquireAny(HeldLock, request, handlers, limit)
     return heldOf(
       await this.#acquireListeners.observe(request.names, awaitGrant(session, send, request, options)),
     )!
@@ -469,6 +469,7 @@ export class Keeper implements AsyncDisposable {
     }
     this.#phase = 'finishing'
     this.#context.onFinishing(new KeeperClosedError())
+    if (options.refusesNewWork) this.#session?.acquisitions.refuseNewWork()
     return letWorkFinish(this.#ports.clock, finishMs, () => {
       countAsWork(this.#session?.handles ?? [], options)
       return this.#work.ended() ?? this.#session?.answered()

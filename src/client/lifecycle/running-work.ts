@@ -35,6 +35,8 @@ export interface ShutdownOptions extends CloseOptions {
   readonly isAwaited?: (held: HeldClaim) => boolean
   /** The program may have accepted requests that hold nothing yet, so `finishMs` ends early only after its own `close()`. */
   readonly awaitsProgram?: boolean
+  /** Calls that wait for a grant are rejected before `finishMs` begins, unless running work has made them. */
+  readonly refusesNewWork?: boolean
   /** Runs after the session has ended, and before the program learns of that. */
   readonly beforeClosed?: () => Promise<void>
 }

@@ -50,12 +50,15 @@ export class KeeperLifecycle implements OnApplicationBootstrap, OnModuleDestroy,
 
   /**
    * Nest has closed the HTTP server by now. Work may still run if its caller has hung up, or if it belongs to a module that Nest shuts
-   * down later.
+   * down later. A call that still waits must not begin its work, because other modules may have closed what that needs.
+   *
+   * @param signal undefined if the program has called `app.close()`, as a test does
    */
-  async onApplicationShutdown(): Promise<void> {
-    // A lock may be released in a `finally` block. Leaderships and memberships are held until the end.
+  async onApplicationShutdown(signal?: string): Promise<void> {
+    // A signal can interrupt work that releases in a `finally` block. Leaderships and memberships are held until the end.
+    const waitFor = signal === undefined ? 'work' : 'release'
     const isAwaited: ShutdownOptions['isAwaited'] = (held) => !held.isMember && !('isLeader' in held)
-    const options: ShutdownOptions = { ...this.#closeOptions, waitFor: 'release', isAwaited }
+    const options: ShutdownOptions = { ...this.#closeOptions, waitFor, isAwaited, refusesNewWork: true }
     await this.#keeper.close(options)
   }
 }

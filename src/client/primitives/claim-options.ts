@@ -43,6 +43,8 @@ export type ScopedRequest = AcquireRequest & {
   maxHoldMs?: number
   /** Another claim may hold the name for this long, in ms, before the wait is worth a report: a leader for ever, and a run for its period. */
   usualHoldMs?: number
+  /** Work that runs under another lock has made this request. */
+  isNested?: true
 }
 
 /** Without `data`, which a campaign takes as its value. */

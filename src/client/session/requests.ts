@@ -268,11 +268,11 @@ export class SessionRequests {
   }
 
   /** Takes the claims that wait out of their queues, and fails each caller with an error of its own. */
-  cancelClaims(newError: () => LockkeeperError): void {
+  cancelClaims(newError: () => LockkeeperError, isSpared?: (claim: object) => boolean): void {
     for (const pending of [...this.#pending]) {
       const { handlers, operation } = pending
       if (operation.$case !== 'acquire' && operation.$case !== 'acquireAny') continue
-      if (handlers === undefined) continue
+      if (handlers === undefined || isSpared?.(operation.value)) continue
       this.cancel(pending)
       handlers.onFailed(newError())
     }

@@ -2,7 +2,6 @@ import type { Clock, Timer } from '../../platform/clock.js'
 import { randomKey } from '../../platform/random.js'
 import {
   type AcquireRequest,
-  type AcquireResponse,
   type ClaimNotice,
   type ClientHello,
   type NumberedReply,
@@ -36,6 +35,7 @@ import { Lease, type LeaseState } from '../renewal/lease.js'
 import { LeaseRenewer } from '../renewal/lease-renewer.js'
 import { LongWaits } from '../reports/long-waits.js'
 import { withOutcome } from '../work/outcome.js'
+import { Acquisitions } from './acquisitions.js'
 import { leavesRecord, SessionClosing } from './closing.js'
 import { expiryReason } from './expiry-reason.js'
 import { Handles } from './handles.js'
@@ -43,7 +43,7 @@ import { assertFits } from './outbox.js'
 import { OwnRequests } from './own-requests.js'
 import { isSessionOver, isTransient, toRefusedError } from './refusals.js'
 import { SessionReleases } from './releases.js'
-import { type ReleaseEffects, type ReplyHandlers, SessionRequests } from './requests.js'
+import { type ReleaseEffects, SessionRequests } from './requests.js'
 import type { Route } from './route.js'
 import { attemptTimeout, SessionStream } from './stream.js'
 import { UnansweredStreams } from './unanswered-streams.js'
@@ -61,6 +61,7 @@ export class ClientSession implements HandleSession {
   readonly keeper: SessionKeeper
   readonly #handles = new Handles()
   readonly #releases: SessionReleases
+  readonly acquisitions: Acquisitions
   readonly #longWaits: LongWaits
   #openTimeout: Timer | undefined
   opened: Promise<void>
@@ -97,6 +98,7 @@ export class ClientSession implements HandleSession {
       findNode: () => this.#stream.findNode(),
     })
     this.#releases = new SessionReleases(this, this.#handles, this.#requests)
+    this.acquisitions = new Acquisitions(this, this.#handles, this.#requests, this.#releases)
     this.#longWaits = new LongWaits(this, this.#handles, () => this.#requests.queuedClaims())
     this.opened = new Promise((resolve, reject) => {
       this.#settleOpened = { resolve, reject }
@@ -163,37 +165,7 @@ export class ClientSession implements HandleSession {
     handlers: AcquireHandlers<H>,
     limit?: Limit,
   ): () => void {
-    const onResult = (result: OperationResponse): void => {
-      if (result.$case === 'acquire') this.#acquired(Handle, request, result.value, handlers)
-    }
-    const operation = { $case: 'acquire', value: request } as const
-    return this.#submitClaim(operation, request, { onResult, onFailed: handlers.onFailed }, limit)
-  }
-
-  /** Like `acquire`, for each of the first `count` names that are free. A lock that was lost before the reply is left out. */
-  acquireAny<H extends HeldClaim>(
-    Handle: HandleClass<H>,
-    request: AcquireRequest & { count: number },
-    { onGranted, onFailed }: AcquireHandlers<H[]>,
-    limit?: Limit,
-  ): () => void {
-    const onResult = (result: OperationResponse): void => {
-      if (result.$case !== 'acquireAny') return
-      const all = result.value.grants.map(({ index, token }) => {
-        const response = { token, permitNumbers: [], storedResult: undefined }
-        return new Handle(this, { ...request, names: [request.names[index]!] }, response)
-      })
-      onGranted(all.filter((held) => this.#handles.add(held, request, this.clock.nowMs()) === undefined))
-    }
-    const operation = { $case: 'acquireAny', value: request } as const
-    assertFits(operation)
-    return this.#submitClaim(operation, request, { onResult, onFailed }, limit)
-  }
-
-  #submitClaim(operation: Operation, claim: AcquireRequest, handlers: ReplyHandlers, limit?: Limit) {
-    const after = this.#releases.queued.aheadOf(claim)
-    const pending = this.#requests.submit(operation, handlers, limit?.atMs, limit?.onLimit, after)
-    return () => this.#requests.cancel(pending)
+    return this.acquisitions.acquire(Handle, request, handlers, limit)
   }
 
   /** After `close` it waits for the same confirmation: otherwise the cluster may still hold the claim. */
@@ -448,19 +420,6 @@ export class ClientSession implements HandleSession {
     if (isSessionOver(refusal)) return this.#ended(refusal.message)
     this.#stream.findNode()
     this.#renewer?.onPostponed()
-  }
-
-  #acquired<H extends HeldClaim>(
-    Handle: HandleClass<H>,
-    request: AcquireRequest,
-    response: AcquireResponse,
-    { onGranted, onStoredResult, onFailed }: AcquireHandlers<H>,
-  ): void {
-    if (response.storedResult !== undefined) return onStoredResult(response.storedResult)
-    const held = new Handle(this, request, response)
-    const loss = this.#handles.add(held, request, this.clock.nowMs())
-    if (loss === undefined) onGranted(held)
-    else onFailed(loss)
   }
 
   #leaseChanged(state: LeaseState): void {

@@ -184,6 +184,13 @@ describe('the shutdown of the module', () => {
     }
   }
 
+  async function startPatiently(t: TestCluster) {
+    const keeper = await t.connect()
+    const imports = [LockkeeperModule.forRoot({ addresses: '', finishMs: 60_000, waitMs: 60_000 })]
+    const module = Test.createTestingModule({ imports }).overrideProvider(KEEPER).useValue(keeper)
+    return { keeper, app: await (await module.compile()).init() }
+  }
+
   for (const isFirst of [true, false])
     it(`keeps the lock of a job that a module drains, which is imported ${isFirst ? 'first' : 'last'}`, async (context) => {
       const node = await OneNode.start()
@@ -237,16 +244,42 @@ describe('the shutdown of the module', () => {
 
   it('waits for a lock that is released in a finally block, and for no leadership or membership', async () => {
     await using t = await testCluster({ nodes: 1 })
-    const keeper = await t.connect()
-    const imports = [LockkeeperModule.forRoot({ addresses: '', finishMs: 60_000, waitMs: 60_000 })]
-    const module = Test.createTestingModule({ imports }).overrideProvider(KEEPER).useValue(keeper)
-    const app = await (await module.compile()).init()
+    const { app, keeper } = await startPatiently(t)
     await Promise.all([keeper.election('leader').campaign(''), keeper.group('hosts').join('')])
     const lock = await keeper.lock('job')
-    const closed = app.close()
+    const closed = app.close('SIGTERM')
     await t.advance('5s')
     lock.assertHeld()
     await lock.release()
+    await closed
+  })
+
+  it('does not let a lock that is held for life delay app.close()', { timeout: 30_000 }, async () => {
+    await using t = await testCluster({ nodes: 1 })
+    const { app, keeper } = await startPatiently(t)
+    const lock = await keeper.lock('singleton')
+    const closed = app.close()
+    await t.advance('1s')
+    assert.equal(lock.state, 'released')
+    await closed
+  })
+
+  it('starts no work that still waits, but lets running work take further locks', async () => {
+    await using t = await testCluster({ nodes: 1 })
+    const { app, keeper } = await startPatiently(t)
+    const taken = await (await t.connect()).lock(['next', 'nested'])
+    const waiting = assert.rejects(
+      keeper.withLock('next', () => assert.fail('it has begun')),
+      { code: 'CLOSED' },
+    )
+    const running = keeper.withLock('job', () => keeper.withLock('nested', () => 'paid'))
+    await t.advance('1s')
+    const closed = app.close()
+    await t.advance('1s')
+    await taken.release()
+    await waiting
+    assert.equal(await running, 'paid')
+    await t.advance('1s')
     await closed
   })
 

@@ -1,0 +1,94 @@
+import type { AcquireRequest, AcquireResponse } from '../../protocol/lockkeeper/v1/lockkeeper.js'
+import type { Operation, OperationResponse } from '../../protocol/operations.js'
+import { KeeperClosedError } from '../errors.js'
+import type { ScopedRequest } from '../primitives/claim-options.js'
+import type { AcquireHandlers, HandleClass, HandleSession, HeldClaim, Limit } from '../primitives/held.js'
+import { currentLock } from '../work/lock-context.js'
+import type { Handles } from './handles.js'
+import { assertFits } from './outbox.js'
+import type { SessionReleases } from './releases.js'
+import type { ReplyHandlers, SessionRequests } from './requests.js'
+
+/** Sends a session's requests for claims, and turns their grants into handles. */
+export class Acquisitions {
+  readonly #session: HandleSession
+  readonly #handles: Handles
+  readonly #requests: SessionRequests
+  readonly #releases: SessionReleases
+
+  constructor(
+    session: HandleSession,
+    handles: Handles,
+    requests: SessionRequests,
+    releases: SessionReleases,
+  ) {
+    this.#session = session
+    this.#handles = handles
+    this.#requests = requests
+    this.#releases = releases
+  }
+
+  /** See `HandleSession.acquire`. */
+  acquire<H extends HeldClaim>(
+    Handle: HandleClass<H>,
+    request: AcquireRequest,
+    handlers: AcquireHandlers<H>,
+    limit?: Limit,
+  ): () => void {
+    const onResult = (result: OperationResponse): void => {
+      if (result.$case === 'acquire') this.#acquired(Handle, request, result.value, handlers)
+    }
+    const operation = { $case: 'acquire', value: request } as const
+    return this.#submitClaim(operation, request, { onResult, onFailed: handlers.onFailed }, limit)
+  }
+
+  /** Like `acquire`, for each of the first `count` names that are free. A lock that was lost before the reply is left out. */
+  acquireAny<H extends HeldClaim>(
+    Handle: HandleClass<H>,
+    request: AcquireRequest & { count: number },
+    { onGranted, onFailed }: AcquireHandlers<H[]>,
+    limit?: Limit,
+  ): () => void {
+    const onResult = (result: OperationResponse): void => {
+      if (result.$case !== 'acquireAny') return
+      const all = result.value.grants.map(({ index, token }) => {
+        const response = { token, permitNumbers: [], storedResult: undefined }
+        return new Handle(this.#session, { ...request, names: [request.names[index]!] }, response)
+      })
+      onGranted(
+        all.filter((held) => this.#handles.add(held, request, this.#session.clock.nowMs()) === undefined),
+      )
+    }
+    const operation = { $case: 'acquireAny', value: request } as const
+    assertFits(operation)
+    return this.#submitClaim(operation, request, { onResult, onFailed }, limit)
+  }
+
+  /** Rejects the calls that wait for a grant, except those of running work. */
+  refuseNewWork(): void {
+    this.#requests.cancelClaims(
+      () => new KeeperClosedError(),
+      (claim) => 'isNested' in claim,
+    )
+  }
+
+  #submitClaim(operation: Operation, claim: ScopedRequest, handlers: ReplyHandlers, limit?: Limit) {
+    if (currentLock() !== undefined) claim.isNested = true
+    const after = this.#releases.queued.aheadOf(claim)
+    const pending = this.#requests.submit(operation, handlers, limit?.atMs, limit?.onLimit, after)
+    return () => this.#requests.cancel(pending)
+  }
+
+  #acquired<H extends HeldClaim>(
+    Handle: HandleClass<H>,
+    request: AcquireRequest,
+    response: AcquireResponse,
+    { onGranted, onStoredResult, onFailed }: AcquireHandlers<H>,
+  ): void {
+    if (response.storedResult !== undefined) return onStoredResult(response.storedResult)
+    const held = new Handle(this.#session, request, response)
+    const loss = this.#handles.add(held, request, this.#session.clock.nowMs())
+    if (loss === undefined) onGranted(held)
+    else onFailed(loss)
+  }
+}
