@@ -11,3 +11,10 @@ create table orders (
 );
 create index on orders (attempt) where attempt is not null;
 create index on orders (payout);
+
+create table payouts (
+  due timestamptz primary key,
+  cents bigint not null,
+  -- Null until the provider has confirmed the transfer.
+  receipt text
+);

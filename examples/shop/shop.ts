@@ -1,7 +1,7 @@
 /** A shop that charges each order once, and pays out each night. docs/use/shop.md explains it. */
 import { readFile } from 'node:fs/promises'
 import { setTimeout as sleep } from 'node:timers/promises'
-import express, { type Request, type Response } from 'express'
+import express, { type NextFunction, type Request, type Response } from 'express'
 import { connect, type Lock, releaseOnShutdown, type ScheduledRun } from 'lockkeeper'
 import { allowRetry, idempotencyMiddleware, postgresGuard, trackHandler } from 'lockkeeper/guards'
 import pg from 'pg'
@@ -38,6 +38,11 @@ app.param('order', (_, response, next, order) =>
   /^[1-9]\d{0,17}$/.test(order) ? next() : response.sendStatus(404),
 )
 app.post('/orders/:order/payment', express.json(), idempotent, trackHandler(handlePayment))
+// Only the parser and the middleware come here, before anything is charged.
+app.use((error: { status?: number }, _request: Request, response: Response, _next: NextFunction) => {
+  console.error(error)
+  response.sendStatus(error.status ?? 503)
+})
 
 async function handlePayment(request: Request, response: Response): Promise<void> {
   const order = String(request.params.order)
@@ -47,7 +52,10 @@ async function handlePayment(request: Request, response: Response): Promise<void
       const found = await patiently(() => beginAttempt(lock, order, customerOf(request)), lock.signal)
       if (found === undefined) return response.sendStatus(404)
       if (found.charge !== null) return response.json({ charge: found.charge })
-      if (found.attempt !== null) return response.status(502).json({ error: 'we are checking your payment' })
+      if (found.attempt !== null) {
+        allowRetry(response)
+        return response.status(502).json({ error: 'we are checking your payment' })
+      }
 
       hasCalledProvider = true
       const charge = await callProvider('charges', { order, cents: found.cents, card: request.body?.card })
@@ -92,13 +100,14 @@ async function endAttempt({ token }: Lock, order: string, charge: string | null)
 
 async function payOut({ due }: ScheduledRun): Promise<void> {
   const take = `with taken as (
-    update orders set payout = $1 where charge is not null and (payout is null or payout = $1) returning cents
-  ) select coalesce(sum(cents), 0) as cents from taken`
-  const transfer = async (): Promise<string> => {
+      update orders set payout = $1 where charge is not null and (payout is null or payout = $1) returning cents
+    ) insert into payouts select $1, coalesce(sum(cents), 0) from taken
+    on conflict (due) do update set cents = excluded.cents returning cents`
+  const transfer = async (): Promise<void> => {
     const { rows } = await patiently(() => pool.query(take, [due]))
     const receipt = await callProvider('payouts', { due, cents: Number(rows[0].cents) })
     if (receipt === null) throw new Error('the provider has declined the payout')
-    return receipt
+    await patiently(() => pool.query('update payouts set receipt = $2 where due = $1', [due, receipt]))
   }
   // Another host repeats a run that was interrupted, with the same `due`.
   await keeper.once(`shop/payouts/${due!.toISOString()}`, transfer, { ttl: '24h', strict: true })
@@ -121,7 +130,9 @@ async function callProvider(path: string, body: object): Promise<string | null> 
   const text = await response.text()
   if (response.status === 402) return null
   if (!response.ok) throw new Error(`the provider answered ${response.status}: ${text}`)
-  return JSON.parse(text).id
+  const { id } = JSON.parse(text)
+  if (typeof id !== 'string') throw new Error(`the provider's answer has no receipt: ${text}`)
+  return id
 }
 
 /** Outlasts a restart of the database. The step must be safe to repeat, because a commit can succeed without a reply. */

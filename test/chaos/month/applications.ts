@@ -4,17 +4,21 @@ import { once } from 'node:events'
 import { appendFileSync, closeSync, openSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { CLIENT_TOOLS } from '../../../scripts/cluster/client-tools.js'
+import { CLIENT_TOOLS, CLIENTS_ENVIRONMENT } from '../../../scripts/cluster/client-tools.js'
 import { freeAddresses } from '../../../src/cli/local-cluster/free-ports.js'
 import { reaper } from '../../../src/cli/local-cluster/reaper.js'
 import { eventually, within } from '../../support/harness/eventually.js'
 import type { MonthNodes } from './nodes.js'
 
-const START_MS = 60_000
+const START_MS = 120_000
 /** Kubernetes kills a process this long after SIGTERM. */
 const GRACE_MS = 30_000
 
 export const PYTHON = join(CLIENT_TOOLS, 'bin/python')
+
+export function pythonEnvironment(project: string): NodeJS.ProcessEnv {
+  return { ...CLIENTS_ENVIRONMENT, PYTHONPATH: join(project, 'python'), PYTHONUNBUFFERED: '1' }
+}
 
 interface Deployment {
   readonly name: string
@@ -124,12 +128,7 @@ export function applicationsOf(nodes: MonthNodes, databaseUrl: string, providerU
         },
       }),
   )
-  const env = {
-    ...nodes.environmentOf('shipping'),
-    DATABASE_URL: databaseUrl,
-    PYTHONPATH: join(project, 'python'),
-    PYTHONUNBUFFERED: '1',
-  }
+  const env = { ...pythonEnvironment(project), ...nodes.environmentOf('shipping'), DATABASE_URL: databaseUrl }
   const commands = {
     Python: (port: string) => [
       PYTHON,

@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { DatabaseServer } from '../../compatibility/guards/database-server.js'
+import { eventually } from '../../support/harness/eventually.js'
 import type { Applications } from './applications.js'
 import type { EventRules } from './ledger.js'
 import { type MonthNodes, ROLES } from './nodes.js'
@@ -112,6 +113,20 @@ const FAULTS: readonly MonthEvent[] = [
       const victims = [oneOf(shops), oneOf(shippers)]
       await provider.nextChargeOf(victims[0]!.name)
       await Promise.all(victims.map((victim) => victim.freeze(FREEZE_MS)))
+    },
+  },
+  {
+    name: 'a provider that sends no receipts',
+    times: 1,
+    within: 0.7,
+    mayHarm: true,
+    alerts: ['LockkeeperUnknownOutcome'],
+    async happen({ provider, onCall }) {
+      const { payouts } = onCall.ledger
+      const count = payouts.length
+      provider.isGarbled = true
+      await eventually('a payout is made', 60_000, () => payouts[count])
+      provider.isGarbled = false
     },
   },
   {

@@ -24,6 +24,8 @@ export class MonthLedger {
   storedOrders: { order: number; id: string; cents: number; payoutMs: number | null }[] = []
   /** The orders that the operator's query has shown. */
   readonly listedOrders: number[] = []
+  /** The same for payouts, by their due times. */
+  readonly listedPayouts: number[] = []
   readonly unknownKeys: (Span & { key: string; description: string | undefined })[] = []
   /** The times at which a payout was due. */
   dues: number[] = []

@@ -49,9 +49,13 @@ export class OnCall {
     }
   }
 
-  /** Does the same for the orders with an open attempt, with the statements of the page. No payment may be in progress. */
+  /** Lists the failed payouts, and closes the open attempts, with the statements of the page. No payment may be in progress. */
   async closeAttempts(): Promise<void> {
-    const [list, close] = blocksOf('docs/use/shop.md', { language: 'sql' }).map(({ code }) => code)
+    const [list, close, listPayouts] = blocksOf('docs/use/shop.md', { language: 'sql' }).map(
+      ({ code }) => code,
+    )
+    for (const { due } of (await this.pool.query(listPayouts!)).rows)
+      this.ledger.listedPayouts.push(due.getTime())
     for (const { id, attempt } of (await this.pool.query(list!)).rows) {
       const charge = this.ledger.charges.find(({ order }) => order === Number(id))
       this.ledger.listedOrders.push(Number(id))

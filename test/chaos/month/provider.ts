@@ -16,6 +16,8 @@ export class Provider implements AsyncDisposable {
     this.#serve(request, response).catch(() => response.destroy())
   })
   readonly #charging = new EventEmitter()
+  /** It still moves money, but its answers have no receipt. */
+  isGarbled = false
 
   constructor(
     readonly ledger: Pick<MonthLedger, 'charges' | 'payouts'>,
@@ -47,8 +49,9 @@ export class Provider implements AsyncDisposable {
     const id = `receipt-${charges.length + payouts.length}`
     if (kind === 'payouts') payouts.push({ dueMs: Date.parse(due!), cents: Number(cents) })
     else charges.push({ id, order: Number(order), atMs: Date.now() })
+    const answer = JSON.stringify(this.isGarbled ? {} : { id })
     const isAwaited = kind === 'charges' && this.#charging.emit(shop!, Number(order))
     await sleep(isAwaited ? AWAITED_CHARGE_MS : 50 + 500 * this.random())
-    response.end(JSON.stringify({ id }))
+    response.end(answer)
   }
 }

@@ -11,7 +11,7 @@ export function reportOf(ledger: MonthLedger): string[] {
   return [
     `events      ${events.length}, of which ${events.filter(({ mayHarm }) => mayHarm).length} may harm work`,
     `charges     ${charges.length}: ${storedOrders.length} stored, ${confirmed.size} confirmed`,
-    `operator    ${listedOrders.length} orders and ${unknownKeys.length} keys were listed`,
+    `operator    ${listedOrders.length} orders, ${ledger.listedPayouts.length} payouts and ${unknownKeys.length} keys were listed`,
     `payouts     ${paidDues.length} of ${dues.length}`,
     `cron job    ${ledger.cronRuns.filter((runs) => runs === 1).length} of ${ledger.cronRuns.length}`,
     `shipments   ${ledger.shipments.confirmed} confirmed, ${ledger.shipments.stored} stored`,

@@ -42,16 +42,18 @@ function* judgeHarm(ledger: MonthLedger) {
 }
 
 function* judgeRuns(ledger: MonthLedger) {
-  const { dues, payouts, storedOrders, unknownKeys, cronRuns } = ledger
+  const { dues, payouts, storedOrders, listedPayouts, cronRuns } = ledger
   for (const dueMs of new Set([...dues, ...payouts.map((payout) => payout.dueMs)])) {
     const due = new Date(dueMs).toISOString()
     const [paid, again] = payouts.filter((payout) => payout.dueMs === dueMs)
     const owed = storedOrders.reduce((sum, order) => sum + (order.payoutMs === dueMs ? order.cents : 0), 0)
     const span = around(dueMs, PAYOUT_EVERY_MS)
+    if (listedPayouts.includes(dueMs) && !isExcused(ledger, span))
+      yield `the payout of ${due} needed an operator, ${during(ledger, span)}`
     if (again !== undefined) yield `the payout of ${due} was made twice`
     if (paid === undefined && !isExcused(ledger, span))
       yield `the payout of ${due} was missed, ${during(ledger, span)}`
-    if ((paid?.cents ?? 0) !== owed && !unknownKeys.some(({ key }) => key.endsWith(due)))
+    if ((paid?.cents ?? 0) !== owed && !listedPayouts.includes(dueMs))
       yield `the payout of ${due} was ${paid?.cents ?? 0} cents instead of ${owed}`
   }
   for (const [period, runs] of cronRuns.entries())

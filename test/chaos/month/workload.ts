@@ -1,8 +1,7 @@
 import { randomUUID } from 'node:crypto'
-import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Program } from '../../support/harness/program.js'
-import { type Applications, PYTHON } from './applications.js'
+import { type Applications, PYTHON, pythonEnvironment } from './applications.js'
 import type { MonthLedger, Span } from './ledger.js'
 import type { MonthNodes } from './nodes.js'
 
@@ -59,21 +58,22 @@ export class MonthWorkload {
   /** Some customers try a bad card first, some click twice, and some pay in two tabs, which have a key each. */
   async #buy(order: number): Promise<void> {
     const [key, habit] = [randomUUID(), this.random()]
-    if (habit < 0.1) await this.#pay(order, randomUUID(), 'declined')
+    const fromMs = Date.now()
+    const pay = (each: string, card = 'good') => this.#pay(order, each, card, fromMs)
+    if (habit < 0.1) await pay(randomUUID(), 'declined')
     const keys = habit > 0.8 ? [key, key] : habit > 0.6 ? [key, randomUUID()] : [key]
-    const statuses = await Promise.all(keys.map((each) => this.#pay(order, each, 'good')))
+    const statuses = await Promise.all(keys.map((each) => pay(each)))
     // A customer who gets no receipt tries again from the start.
-    if (!statuses.includes(200)) await this.#pay(order, randomUUID(), 'good')
+    if (!statuses.includes(200)) await pay(randomUUID())
   }
 
-  /** Repeats the request with its key, on any shop, until the status is final. */
-  async #pay(order: number, key: string, card: string): Promise<number | undefined> {
+  /** Repeats the request with its key, on any shop, until the status is final. The purchase has begun at `fromMs`. */
+  async #pay(order: number, key: string, card: string, fromMs: number): Promise<number | undefined> {
     const headers = {
       'Content-Type': 'application/json',
       'Idempotency-Key': key,
       'X-Customer': `c${order % 100}`,
     }
-    const fromMs = Date.now()
     while (Date.now() < fromMs + PATIENCE_MS) {
       const { shops } = this.applications
       const shop = shops[Math.floor(this.random() * shops.length)]!
@@ -104,7 +104,7 @@ export class MonthWorkload {
   async #runCrontabs(): Promise<void> {
     const fromMs = Date.now()
     const { project } = this.nodes.installation
-    const env = { ...this.nodes.environmentOf('jobs'), MIN_HOLD: '10s', PYTHONPATH: join(project, 'python') }
+    const env = { ...pythonEnvironment(project), ...this.nodes.environmentOf('jobs'), MIN_HOLD: '10s' }
     const runAfter = async (ms: number, program: string, ...args: string[]): Promise<string> => {
       await sleep(ms)
       await using job = new Program(program, args, { env })
