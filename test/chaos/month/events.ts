@@ -109,6 +109,8 @@ const FAULTS: readonly MonthEvent[] = [
     times: 2,
     mayHarm: true,
     alerts: ['LockkeeperLocksLost'],
+    // When it continues, it stores its responses. A key stays unknown if its handler allows a retry, or its payout has timed out.
+    possibleAlerts: ['LockkeeperUnknownOutcome'],
     async happen({ shops, shippers, provider, oneOf }) {
       const victims = [oneOf(shops), oneOf(shippers)]
       await provider.nextChargeOf(victims[0]!.name)

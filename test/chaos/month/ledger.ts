@@ -10,8 +10,10 @@ export interface EventRules {
   readonly name: string
   /** Work in progress may fail, be skipped or become unknown. It still must not happen twice. */
   readonly mayHarm?: boolean
-  /** These must fire, and no others may. */
+  /** These must fire. */
   readonly alerts?: readonly string[]
+  /** Only these may fire too. */
+  readonly possibleAlerts?: readonly string[]
 }
 
 export class MonthLedger {

@@ -96,14 +96,21 @@ export class Monitoring implements AsyncDisposable {
 
 /** Returns the errors and the expired sessions that the nodes have logged since `fromMs`. */
 export function troublesInLogs({ cluster }: MonthNodes, fromMs: number): MonthLedger['troubles'] {
-  return cluster.nodes.flatMap((node) =>
-    (node.output().match(/^\{.*/gm) ?? []).flatMap((line) => {
-      const { level, time, msg } = JSON.parse(line)
-      const atMs = new Date(time).getTime()
-      const isTrouble = ['error', 'fatal'].includes(level) || /sessions? (has |have )?expired/.test(msg)
-      return isTrouble && atMs >= fromMs
-        ? { fromMs: atMs, toMs: atMs, what: `node ${node.id} logged "${msg}"` }
-        : []
-    }),
-  )
+  const lines = cluster.nodes
+    .flatMap((node) =>
+      (node.output().match(/^\{.*/gm) ?? []).map((line) => ({ ...JSON.parse(line), id: node.id })),
+    )
+    .map((line) => ({ ...line, atMs: Date.parse(line.time) }))
+    .filter(({ atMs }) => atMs >= fromMs)
+    .sort((a, b) => a.atMs - b.atMs)
+  const errors = lines.filter(({ level }) => ['error', 'fatal'].includes(level))
+  // A node that catches up logs earlier expiries again.
+  const expiries = lines
+    .filter(({ msg }) => /a session expired/.test(msg))
+    .filter((line, k, all) => all.findIndex(({ session }) => session === line.session) === k)
+  return [...errors, ...expiries].map(({ atMs, id, msg }) => ({
+    fromMs: atMs,
+    toMs: atMs,
+    what: `node ${id} logged "${msg}"`,
+  }))
 }

@@ -59,8 +59,8 @@ export async function runMonth({
     mistakeMs: isWhole ? 70_000 : 3_000,
   }
   const workload = new MonthWorkload(ledger, applications, nodes, seeded(seed + 2))
+  await workload.start()
   const fromMs = Date.now()
-  workload.start()
   try {
     await liveThrough(planOf(minutes, random), scene, ledger, monitoring)
     await sleep(Math.max(PAYOUT_EVERY_MS, fromMs + minutes * 60_000 - Date.now()))

@@ -83,8 +83,8 @@ function* judgeAlerts(ledger: MonthLedger) {
   if (alerts === undefined) return
   for (const { name, fromMs } of alerts) {
     const onset = { fromMs: fromMs - ALERT_LAG_MS, toMs: fromMs }
-    if (!events.some((event) => event.alerts?.includes(name) && overlap(event, onset)))
-      yield `${name} fired, ${during(ledger, onset)}`
+    const causes = events.filter((event) => [event.alerts, event.possibleAlerts].flat().includes(name))
+    if (!causes.some((event) => overlap(event, onset))) yield `${name} fired, ${during(ledger, onset)}`
   }
   for (const event of events)
     for (const name of event.alerts ?? []) {

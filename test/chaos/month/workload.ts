@@ -1,5 +1,8 @@
 import { randomUUID } from 'node:crypto'
+import { appendFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { connect, type Keeper } from '../../../src/client/index.js'
 import { Program } from '../../support/harness/program.js'
 import { type Applications, PYTHON, pythonEnvironment } from './applications.js'
 import type { MonthLedger, Span } from './ledger.js'
@@ -9,8 +12,11 @@ const CUSTOMERS = 4
 const REQUEST_MS = 10_000
 /** A customer gives up after this time, which is longer than any fault. */
 const PATIENCE_MS = 180_000
-const SHIPPING_PATIENCE_MS = 15_000
-const CRON_EVERY_MS = 20_000
+const SHIPPING_PATIENCE_MS = 30_000
+/** Each period of the crontabs begins when the minimum hold of the last one must have ended. */
+const MIN_HOLD_MS = 20_000
+/** With two such claims a second, the log of a node reaches its budget within ten minutes. */
+const LARGE_DATA = 'x'.repeat(16_000)
 const SHORT_SESSION = `
 import sys, lockkeeper
 with lockkeeper.connect() as keeper, keeper.lock("visits/" + sys.argv[1], timeout=15):
@@ -19,6 +25,7 @@ with lockkeeper.connect() as keeper, keeper.lock("visits/" + sys.argv[1], timeou
 /** The customers, the requests for shipments, and the crontabs of two hosts. They write what they see into the ledger. */
 export class MonthWorkload {
   readonly #loops: Promise<void>[] = []
+  #keeper: Keeper | undefined
   #isOver = false
   #lastOrder = 0
 
@@ -29,19 +36,27 @@ export class MonthWorkload {
     readonly random: () => number,
   ) {}
 
-  start(): void {
-    for (let k = 0; k < CUSTOMERS; k++) this.#repeat(1_500, () => this.#buy(++this.#lastOrder))
-    this.#repeat(1_000, () => this.#ship())
-    this.#repeat(CRON_EVERY_MS, () => this.#runCrontabs())
+  async start(): Promise<void> {
+    const { nodes } = this
+    this.#keeper = await connect(nodes.cluster.addresses, {
+      tls: nodes.certificatesOf('jobs'),
+      connectTimeoutMs: PATIENCE_MS,
+    })
+    for (let k = 0; k < CUSTOMERS; k++) this.#repeat(2_000, () => this.#buy(++this.#lastOrder))
+    this.#repeat(2_000, () => this.#ship())
+    this.#repeat(MIN_HOLD_MS, () => this.#runCrontabs(), 'end')
+    this.#repeat(500, () => this.#fillLog())
   }
 
   /** Resolves when the work in progress has ended. */
   async stop(): Promise<void> {
     this.#isOver = true
     await Promise.all(this.#loops)
+    await this.#keeper?.close()
   }
 
-  #repeat(everyMs: number, step: () => Promise<void>): void {
+  /** `from` says whether the time counts from the start or the end of the previous step. */
+  #repeat(everyMs: number, step: () => Promise<void>, from: 'start' | 'end' = 'start'): void {
     const loop = async () => {
       let nextMs = 0
       while (!this.#isOver) {
@@ -49,6 +64,7 @@ export class MonthWorkload {
         else {
           nextMs = performance.now() + everyMs
           await step()
+          if (from === 'end') nextMs = performance.now() + everyMs
         }
       }
     }
@@ -100,16 +116,28 @@ export class MonthWorkload {
     this.#fail(fromMs, `${shipper.name} did not ship`)
   }
 
+  async #fillLog(): Promise<void> {
+    const fromMs = Date.now()
+    await this.#keeper!.withLock(`visits/${randomUUID()}`, { data: LARGE_DATA }, () => undefined).catch(
+      (error) => this.#fail(fromMs, `a lock with large data failed: ${error}`),
+    )
+  }
+
   /** The second host's clock is two seconds behind. A short Python program runs too. */
   async #runCrontabs(): Promise<void> {
     const fromMs = Date.now()
     const { project } = this.nodes.installation
-    const env = { ...pythonEnvironment(project), ...this.nodes.environmentOf('jobs'), MIN_HOLD: '10s' }
+    const env = {
+      ...pythonEnvironment(project),
+      ...this.nodes.environmentOf('jobs'),
+      MIN_HOLD: `${MIN_HOLD_MS}ms`,
+    }
     const runAfter = async (ms: number, program: string, ...args: string[]): Promise<string> => {
       await sleep(ms)
       await using job = new Program(program, args, { env })
       const { code, stdout, stderr } = await job.ended(PATIENCE_MS)
       if (code !== 0) this.#fail(fromMs, `${program} ended with ${code}: ${stderr}`)
+      appendFileSync(join(this.nodes.folder, 'cron.log'), `${new Date().toISOString()}\n${stdout}${stderr}`)
       return stdout
     }
     const outputs = await Promise.all([
