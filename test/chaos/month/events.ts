@@ -39,7 +39,7 @@ const ROUTINE: readonly MonthEvent[] = [
     name: 'a deployment of the shop',
     times: 15,
     async happen({ shops, provider }) {
-      for (const shop of shops.slice(0, -1)) await shop.deploy(() => provider.nextChargeOf(shop.name))
+      for (const shop of shops.slice(0, -1)) await shop.deploy(() => provider.nextSlowChargeOf(shop.name))
     },
   },
   { name: 'a deployment in Python', times: 4, happen: ({ shippers }) => shippers[0]!.deploy() },

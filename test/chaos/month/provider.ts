@@ -9,6 +9,10 @@ import type { MonthLedger } from './ledger.js'
 const NEXT_CHARGE_MS = 60_000
 /** A charge that an event has waited for takes this long, so that the event happens during it. */
 const AWAITED_CHARGE_MS = 1_500
+/** This is within the shop's timeout, but longer than a shutdown waits without `finishMs`. */
+const SLOW_CHARGE_MS = 6_000
+/** No second request waits for a charge of this card. One that did would rightly give up during a slow charge. */
+export const LONE_CARD = 'lone'
 
 /** A payment provider that knows no idempotency key: each call moves money, before it is answered. */
 export class Provider implements AsyncDisposable {
@@ -36,6 +40,11 @@ export class Provider implements AsyncDisposable {
     return order
   }
 
+  /** Like `nextChargeOf`, but the receipt takes several seconds. */
+  nextSlowChargeOf(shop: string): Promise<number> {
+    return this.nextChargeOf(slowly(shop))
+  }
+
   async [Symbol.asyncDispose](): Promise<void> {
     this.#server.closeAllConnections()
     await once(this.#server.close(), 'close')
@@ -51,7 +60,12 @@ export class Provider implements AsyncDisposable {
     else charges.push({ id, order: Number(order), atMs: Date.now() })
     const answer = JSON.stringify(this.isGarbled ? {} : { id })
     const isAwaited = kind === 'charges' && this.#charging.emit(shop!, Number(order))
-    await sleep(isAwaited ? AWAITED_CHARGE_MS : 50 + 500 * this.random())
+    const isSlow = card === LONE_CARD && this.#charging.emit(slowly(shop!), Number(order))
+    await sleep(isSlow ? SLOW_CHARGE_MS : isAwaited ? AWAITED_CHARGE_MS : 50 + 500 * this.random())
     response.end(answer)
   }
+}
+
+function slowly(shop: string): string {
+  return `${shop} slowly`
 }

@@ -7,6 +7,7 @@ import { Program } from '../../support/harness/program.js'
 import { type Applications, PYTHON, pythonEnvironment } from './applications.js'
 import type { MonthLedger, Span } from './ledger.js'
 import type { MonthNodes } from './nodes.js'
+import { LONE_CARD } from './provider.js'
 
 const CUSTOMERS = 4
 const REQUEST_MS = 10_000
@@ -78,7 +79,7 @@ export class MonthWorkload {
     const pay = (each: string, card = 'good') => this.#pay(order, each, card, fromMs)
     if (habit < 0.1) await pay(randomUUID(), 'declined')
     const keys = habit > 0.8 ? [key, key] : habit > 0.6 ? [key, randomUUID()] : [key]
-    const statuses = await Promise.all(keys.map((each) => pay(each)))
+    const statuses = await Promise.all(keys.map((each) => pay(each, keys.length === 1 ? LONE_CARD : 'good')))
     // A customer who gets no receipt tries again from the start.
     if (!statuses.includes(200)) await pay(randomUUID())
   }
