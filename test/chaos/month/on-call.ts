@@ -45,7 +45,12 @@ export class OnCall {
       const isDone =
         charges.some(({ order }) => description === `order ${order}`) ||
         payouts.some(({ dueMs }) => unknownKey.endsWith(new Date(dueMs).toISOString()))
-      await this.nodes.operate('lockkeeper settle "$@"', unknownKey, isDone ? '--done' : '--not-done')
+      try {
+        await this.nodes.operate('lockkeeper settle "$@"', unknownKey, isDone ? '--done' : '--not-done')
+      } catch (error) {
+        // A shop that was frozen may have stored its response meanwhile.
+        if ((await this.look(fromMs)).some((key) => key.unknownKey === unknownKey)) throw error
+      }
     }
   }
 
