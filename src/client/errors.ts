@@ -68,6 +68,9 @@ export class UnreachableError extends LockkeeperError {
     super('UNREACHABLE', message)
   }
 }
+
+/** An attempt ran out of time, which says nothing about the cause. Users see it as an `UnreachableError`. */
+export class NoReplyError extends UnreachableError {}
 shareClass(UnreachableError, 'UnreachableError')
 
 /** What was tried at one address, and how the last attempt failed. */

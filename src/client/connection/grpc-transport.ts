@@ -2,7 +2,7 @@ import { checkServerIdentity } from 'node:tls'
 import { Client, credentials as grpcCredentials, Metadata, type StatusObject, status } from '@grpc/grpc-js'
 import { hostOf, serverNameOf, srvNameOf } from '../../platform/dns/names.js'
 import { LockkeeperService } from '../../protocol/lockkeeper/v1/lockkeeper.js'
-import { RefusedError, UnreachableError } from '../errors.js'
+import { NoReplyError, RefusedError, UnreachableError } from '../errors.js'
 import type { Problem } from '../ports.js'
 import { toRefusalName } from '../session/refusals.js'
 import { explained, NOT_FOR_CLIENTS } from './problems.js'
@@ -132,6 +132,7 @@ export class GrpcTransport implements CallTransport {
     if (refusal !== undefined) return new RefusedError(refusal, details)
     const text = explained(details.replace(EMPTY_NOTE, ''), this.#destination.credentials)
     const hint = code === status.UNIMPLEMENTED ? `; ${NOT_FOR_CLIENTS}` : ''
-    return new UnreachableError(`${status[code] ?? code}: ${text}${hint}`)
+    const message = `${status[code] ?? code}: ${text}${hint}`
+    return code === status.DEADLINE_EXCEEDED ? new NoReplyError(message) : new UnreachableError(message)
   }
 }

@@ -4,7 +4,7 @@ import { AttachResponse } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import type { RequestTo, ResponseOf } from '../../protocol/methods.js'
 import { CERTIFICATE_REVOKED } from '../../protocol/refusal.js'
 import { MESSAGE_BYTES_MAX, SESSION_BUDGET_SETTING } from '../../protocol/request-limits.js'
-import { RefusedError, UnreachableError } from '../errors.js'
+import { NoReplyError, RefusedError, UnreachableError } from '../errors.js'
 import type { Problem, RenewalChannel } from '../ports.js'
 import { isTransient } from '../session/refusals.js'
 import type { ConnectionUser, SharedConnection } from './shared-connection.js'
@@ -65,7 +65,7 @@ export class OutgoingCall<M extends CallName> implements ConnectionUser, CallRec
     if (timeoutMs !== undefined) {
       const ms = Math.min(Math.max(1, Math.ceil(timeoutMs)), TIMEOUT_MS_MAX)
       const { after, nowMs } = this.connection.environment
-      const timer = after(ms, () => this.fail(new UnreachableError(`no reply within ${ms} ms`)))
+      const timer = after(ms, () => this.fail(new NoReplyError(`no reply within ${ms} ms`)))
       this.#deadline = { atMs: nowMs() + ms, timer }
     }
     if (request !== undefined) this.send(request)

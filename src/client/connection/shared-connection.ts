@@ -1,5 +1,5 @@
 import type { Timer } from '../../platform/clock.js'
-import { UnreachableError } from '../errors.js'
+import { NoReplyError, UnreachableError } from '../errors.js'
 import type { Problem } from '../ports.js'
 import { explained, textOf } from './problems.js'
 import type { CallTransport, ConnectionEnvironment, Destination } from './transport.js'
@@ -37,7 +37,7 @@ export class SharedConnection {
     this.environment = environment
     this.destination = destination
     this.#onRetired = onRetired
-    const tooLong = (): void => this.#fail(new UnreachableError(`no reply within ${CONNECT_MS_MAX} ms`))
+    const tooLong = (): void => this.#fail(new NoReplyError(`no reply within ${CONNECT_MS_MAX} ms`))
     this.#timer = environment.after(CONNECT_MS_MAX, tooLong)
     environment
       .openTransport(destination, this.#connecting!.signal, (problem) => this.#fail(problem))

@@ -1,4 +1,4 @@
-import { MAY_BE_FULL, RefusedError, type Tried, UnreachableError } from '../errors.js'
+import { MAY_BE_FULL, NoReplyError, RefusedError, type Tried, UnreachableError } from '../errors.js'
 import type { Problem } from '../ports.js'
 import { isTransient } from './refusals.js'
 
@@ -22,8 +22,8 @@ export class Failures {
     const { message, code } = toTransient(error)
     // The last attempt gets only the time that is left, and its timeout must not hide the cause.
     const hidesCause =
-      ['certificate', MAY_BE_FULL].some((cause) => before?.problem.includes(cause)) &&
-      /no reply within|DEADLINE_EXCEEDED/.test(message)
+      error instanceof NoReplyError &&
+      ['certificate', MAY_BE_FULL].some((cause) => before?.problem.includes(cause))
     this.#tried.set(address, { address, attempts, problem: hidesCause ? before!.problem : message, code })
     this.sinceMs = Math.min(this.sinceMs, nowMs)
     this.count++

@@ -10,7 +10,7 @@ import type {
   Topology,
   Welcome,
 } from '../../protocol/lockkeeper/v1/lockkeeper.js'
-import { RefusedError, UnreachableError } from '../errors.js'
+import { NoReplyError, RefusedError } from '../errors.js'
 import type { Link, Problem, ReaderPorts, RenewalChannel } from '../ports.js'
 import type { WaitingLease } from '../renewal/waiting-leases.js'
 import { HelloQueue, type HelloTurn } from './hello-queue.js'
@@ -209,7 +209,7 @@ export class SessionStream {
     const timeout = this.#ports.clock.after(timeoutMs, () => {
       this.#timeouts ??= new Map()
       this.#timeouts.set(address, timeouts + 1)
-      const problem = new UnreachableError(`no reply within ${Math.round(timeoutMs)} ms`)
+      const problem = new NoReplyError(`no reply within ${Math.round(timeoutMs)} ms`)
       this.#turn?.queue.failWaiting(problem)
       if (attempt !== this.#attempt) return
       if (attempt.isOpening && timeoutMs < maxMs) this.#keepOverdue(attempt, maxMs - timeoutMs)

@@ -8,7 +8,7 @@ import { join } from 'node:path'
 import { after, describe, it } from 'node:test'
 import { explained } from '../../../../src/client/connection/problems.js'
 import { createConnector } from '../../../../src/client/connector.js'
-import { UnreachableError } from '../../../../src/client/errors.js'
+import { NoReplyError, UnreachableError } from '../../../../src/client/errors.js'
 import { connect } from '../../../../src/client/index.js'
 import { Failures } from '../../../../src/client/session/failures.js'
 import { credentialsOf } from '../../../../src/platform/credentials.js'
@@ -141,8 +141,8 @@ describe('a node whose authority expires first, and whose files were joined with
 
   it('is not said to be silent if only the last attempt ran out of time', () => {
     const failures = new Failures()
-    for (const problem of ['certificate signature failure', 'no reply within 0.1s'])
-      failures.add('node', new UnreachableError(problem), 0)
+    failures.add('node', new UnreachableError('certificate signature failure'), 0)
+    failures.add('node', new NoReplyError('too late'), 0)
     assert.deepEqual(
       failures.tried.map(({ problem }) => problem),
       ['certificate signature failure'],
