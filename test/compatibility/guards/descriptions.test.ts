@@ -131,7 +131,12 @@ describe('the description of a request', { timeout: 120_000 }, () => {
     using server = await WEB_SERVERS.Express!(idempotent, async () => [201, await cli('locks', '--json')])
     const namesDuring = async (key: string) => (await post(server.url, { 'idempotency-key': key })).text()
     assert.match(await namesDuring('first'), /#about-\d+-order 17/)
-    // The stored response of the first request counts as a name.
+    // The response is sent before the mark is released. Then only the stored response counts as a name.
+    await eventually(
+      'the mark is released',
+      10_000,
+      async () => !(await cli('locks')).includes('#running') || undefined,
+    )
     const names = await namesDuring('second')
     assert.match(names, /#running/)
     assert.doesNotMatch(names, /#about/)
