@@ -3,7 +3,7 @@ import type { MonthLedger, Span } from './ledger.js'
 
 /** Prometheus may notice a fault this long after its end. */
 const ALERT_LAG_MS = 15_000
-/** The peak of the last third of a run may exceed that of the second third by this factor and this amount. */
+/** The peak of the last third of a run may exceed the peak before it by this factor and this amount. */
 const LEVEL = { factor: 1.15, amount: 8 }
 
 /** Returns each broken promise. */
@@ -94,10 +94,15 @@ function* judgeAlerts(ledger: MonthLedger) {
     }
 }
 
+/**
+ * The memory of a node rises and falls in waves that can be longer than a third, and a restart begins a new one, so the second
+ * third alone may be a trough. A leak has its highest earlier peak there anyway.
+ */
 function* judgeGrowth({ sizes }: MonthLedger) {
   for (const [name, samples] of Object.entries(sizes)) {
-    const [, second, last] = peaksOfThirds(samples)
-    if (!(last! <= second! * LEVEL.factor + LEVEL.amount)) yield `the ${name} grew from ${second} to ${last}`
+    const [first, second, last] = peaksOfThirds(samples)
+    const before = Math.max(first!, second!)
+    if (!(last! <= before * LEVEL.factor + LEVEL.amount)) yield `the ${name} grew from ${before} to ${last}`
   }
 }
 
