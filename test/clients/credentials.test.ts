@@ -13,7 +13,7 @@ import { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
 import { connect } from '../../src/client/index.js'
 import { fullTest } from '../support/full-run.js'
 import { certificate, writeCredentials } from '../unit/platform/tls/pki.js'
-import { ClientDriver, connectAll, connectOnce, scenario } from './driver.js'
+import { ClientDriver, connectAll, connectOnce, fullScenario, scenario } from './driver.js'
 import { emptyFolder, NO_TOOLS, pathWithCommand, shell } from './tools.js'
 
 /** A node accepts a token for this long after it has expired. */
@@ -74,7 +74,7 @@ describe('with TLS, every client', { skip: NO_TOOLS }, () => {
     assert.equal(await client.call('release', { token }), 'released')
   })
 
-  scenario('reports a long wait for a name that it may not read', async (language, name) => {
+  fullScenario('reports a long wait for a name that it may not read', async (language, name) => {
     const env = {
       LOCKKEEPER_TLS: onlyAuthority,
       LOCKKEEPER_AUTH_TOKEN: await tokenUntil(Date.now() + 3_600_000),
@@ -141,7 +141,7 @@ describe('with TLS, every client', { skip: NO_TOOLS }, () => {
     assert.doesNotMatch(forOthers, /"user"/)
   })
 
-  scenario('says whose certificate has expired', async (language) => {
+  fullScenario('says whose certificate has expired', async (language) => {
     const root = await certificate('CN=root')
     const names = [{ type: 'ip', value: '127.0.0.1' }] as const
     const attempt = async (nodeDays: number, clientDays: number): Promise<void> => {
@@ -172,7 +172,7 @@ describe('with TLS, every client', { skip: NO_TOOLS }, () => {
     assert.ok((await client.call('lock', { name })) > 0)
   })
 
-  scenario('reads an RSA key, which is the default of cert-manager', async (language, name) => {
+  fullScenario('reads an RSA key, which is the default of cert-manager', async (language, name) => {
     const folder = emptyFolder()
     const key = generateKeyPairSync('rsa', { modulusLength: 2_048 }).privateKey
     writeFileSync(join(folder, 'tls.key'), key.export({ type: 'pkcs1', format: 'pem' }))

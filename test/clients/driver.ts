@@ -3,6 +3,7 @@
  * commands as lines of JSON, `{id, op, …}`, and performs them concurrently. It prints `{id, value}` or `{id, error}` for each, and
  * `{event}` for what happens meanwhile. An error has a `kind`, an `outcome` and a `message`.
  */
+
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { join } from 'node:path'
@@ -11,6 +12,7 @@ import { describe, it } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { CLIENTS, CLIENTS_ENVIRONMENT } from '../../scripts/cluster/client-tools.js'
 import { reaper } from '../../src/cli/local-cluster/reaper.js'
+import { fullTest, LEFT_TO_FULL_RUN } from '../support/full-run.js'
 import { eventually, within } from '../support/harness/eventually.js'
 import { buildJava, emptyFolder, JAVA_OPTIONS, shell } from './tools.js'
 
@@ -260,3 +262,6 @@ export function scenario(
     for (const language of languages) it(language, () => run(language, `${language}/${++names}/'ü%s:x`))
   })
 }
+
+/** A scenario that the gate leaves out. */
+export const fullScenario: typeof scenario = LEFT_TO_FULL_RUN ? (title) => void fullTest(title) : scenario

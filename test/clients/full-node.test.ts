@@ -4,6 +4,7 @@ import { type AddressInfo, createServer, type Socket } from 'node:net'
 import { after, before, describe, it } from 'node:test'
 import { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
 import { connect } from '../../src/client/index.js'
+import { LEFT_TO_FULL_RUN } from '../support/full-run.js'
 import { ClientDriver, scenario } from './driver.js'
 import { NO_TOOLS } from './tools.js'
 
@@ -17,7 +18,7 @@ const REFUSALS = {
 
 for (const [how, refuse] of Object.entries(REFUSALS))
   describe(`a client whose new connection is ${how} without a reply`, {
-    skip: NO_TOOLS,
+    skip: NO_TOOLS || (how === 'reset' && LEFT_TO_FULL_RUN),
     concurrency: 2,
   }, () => {
     const server = createServer((socket) =>

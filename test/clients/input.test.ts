@@ -4,7 +4,7 @@ import { createServer } from 'node:http2'
 import type { AddressInfo } from 'node:net'
 import { describe, it } from 'node:test'
 import { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
-import { ClientDriver, connectOnce, LANGUAGES, scenario } from './driver.js'
+import { ClientDriver, connectOnce, fullScenario, LANGUAGES, scenario } from './driver.js'
 import { ProxiedNode } from './proxied-node.js'
 import { NO_TOOLS } from './tools.js'
 
@@ -52,7 +52,7 @@ describe('every client', { skip: NO_TOOLS }, () => {
   )
 
   // The TypeScript client falls back to gRPC. A node of release 0.1 is such a server, too.
-  scenario(
+  fullScenario(
     'explains a server that speaks only HTTP/2',
     async (language) => {
       const server = createServer().listen(0, '127.0.0.1').unref()

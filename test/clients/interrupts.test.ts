@@ -5,7 +5,7 @@ import { NO_PGBOUNCER } from '../compatibility/guards/database-server.js'
 import { Relay } from '../compatibility/guards/relay.js'
 import { eventually } from '../support/harness/eventually.js'
 import { CounterDatabase } from './counters.js'
-import { ClientDriver, type ClientLanguage, STEP_MS_MAX, scenario } from './driver.js'
+import { ClientDriver, type ClientLanguage, fullScenario, STEP_MS_MAX, scenario } from './driver.js'
 import { ProxiedNode } from './proxied-node.js'
 import { NO_TOOLS } from './tools.js'
 
@@ -122,8 +122,8 @@ describe('a call that is interrupted at any step', { skip: NO_TOOLS || NO_PGBOUN
       })
     }
 
-  for (const route of ['url', 'poolerUrl'] as const)
-    scenario(`of a guard reports the truth, and the next one commits: ${route}`, guardSweep(route))
+  scenario('of a guard reports the truth, and the next one commits', guardSweep('url'))
+  fullScenario('of a guard does the same through PgBouncer', guardSweep('poolerUrl'))
   scenario(
     'of a fence in the transaction of the caller does the same',
     guardSweep('url', { ownTransaction: true }),

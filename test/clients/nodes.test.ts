@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import { BreakableCluster } from '../../scripts/cluster/breakable-cluster.js'
 import { NO_POSTGRES } from '../compatibility/guards/database-server.js'
+import { fullTest } from '../support/full-run.js'
 import { eventually } from '../support/harness/eventually.js'
 import { CounterDatabase } from './counters.js'
 import { type ClientDriver, connectAll, STEP_MS_MAX } from './driver.js'
@@ -101,18 +102,20 @@ describe('all clients keep their locks and increment one guarded row', {
       }
     }))
 
-  it('while the leader is frozen', () =>
+  fullTest('while the leader is frozen', () =>
     during('frozen', async (progress) => {
       const leader = await network.cluster.leader()
       leader.freeze()
       await progress().finally(() => leader.thaw())
-    }))
+    }),
+  )
 
-  it('while the leader is cut off from the other nodes', () =>
+  fullTest('while the leader is cut off from the other nodes', () =>
     during('cut off', async (progress) => {
       network.isolate((await network.cluster.leader()).id)
       await progress().finally(() => network.heal())
-    }))
+    }),
+  )
 
   it('during a rolling restart', () =>
     during('restart', async (progress) => {

@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { describe, it } from 'node:test'
 import { CLIENTS, JAVA_TOOLS } from '../../scripts/cluster/client-tools.js'
 import { NO_POSTGRES } from '../compatibility/guards/database-server.js'
+import { fullTest } from '../support/full-run.js'
 import { blocksOf, commandsIn, outputPattern } from '../support/pages.js'
 import { CounterDatabase } from './counters.js'
 import { ProxiedNode } from './proxied-node.js'
@@ -41,7 +42,9 @@ describe('in an empty folder next to a checkout', { skip: NO_TOOLS || NO_POSTGRE
     return run
   }
 
-  it('the page on Python works word for word, and pip also installs from a wheel and from git', async () => {
+  it('the page on Python works word for word', async () => void (await follow('docs/use/python.md')))
+
+  fullTest('pip also installs from a wheel and from git', async () => {
     const run = await follow('docs/use/python.md')
     await run(`
       pip wheel --no-deps ../lockkeeper/clients/python

@@ -9,7 +9,7 @@ import { before, describe, it, type TestContext } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { CLIENTS, CLIENTS_ENVIRONMENT } from '../../scripts/cluster/client-tools.js'
 import { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
-import { fullTest } from '../support/full-run.js'
+import { effort, fullTest } from '../support/full-run.js'
 import { eventually } from '../support/harness/eventually.js'
 import { Program } from '../support/harness/program.js'
 import { emptyFolder, NO_TOOLS, shell } from './tools.js'
@@ -91,7 +91,7 @@ function skippedBy(host: Program): string[] {
   return host.lines.flatMap((line) => /^(.+): skipped/.exec(line.text)?.[1] ?? [])
 }
 
-describe('a schedule', { skip: NO_TOOLS }, () => {
+describe('a schedule', { skip: NO_TOOLS, concurrency: effort(2, 1) }, () => {
   before(() => shell('go -C payout build -ldflags=-w -o "$built" .', { built }, EXAMPLES))
 
   for (const [language, { command, unitTests }] of Object.entries(PAYOUTS))

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { KeySettlement } from '../../src/cli/settlement.js'
 import { eventually } from '../support/harness/eventually.js'
-import { ClientDriver, STEP_MS_MAX, scenario } from './driver.js'
+import { ClientDriver, fullScenario, STEP_MS_MAX, scenario } from './driver.js'
 import { ProxiedNode } from './proxied-node.js'
 import { NO_TOOLS, pathWithCommand, shell } from './tools.js'
 
@@ -63,7 +63,7 @@ describe('a key with an unknown outcome', { skip: NO_TOOLS }, () => {
     })
   }
 
-  scenario(
+  fullScenario(
     'keeps the result of the second run after the marker of the first has expired',
     async (language, name) => {
       await using client = await ClientDriver.connect(language, node.address)

@@ -25,6 +25,19 @@ CASES = [
     *itertools.product(BLOCKING, ["broken", *SIGNALS]),
     *itertools.product(ASYNC, ["broken", "cancelled", "cancelled again"]),
 ]
+# The full run, which sets FULL, tries every combination. These have each library, fault and route.
+IN_GATE = [
+    ("psycopg", "broken", "POOLER_URL"),
+    ("psycopg", "Ctrl-C", "DATABASE_URL"),
+    ("psycopg2", "time limit", "DATABASE_URL"),
+    ("Django", "Ctrl-C", "DATABASE_URL"),
+    ("Connection on psycopg2", "broken", "DATABASE_URL"),
+    ("Session on psycopg", "time limit", "POOLER_URL"),
+    ("async psycopg", "cancelled again", "DATABASE_URL"),
+    ("AsyncConnection on psycopg", "broken", "DATABASE_URL"),
+    ("AsyncSession on asyncpg", "cancelled", "POOLER_URL"),
+]
+IN_FULL_RUN = [(*case, route) for case in CASES for route in ["DATABASE_URL", "POOLER_URL"]]
 
 
 def reported(error):
@@ -107,8 +120,7 @@ class Sweep:
                 assert step >= (1 if fails else 10)
 
 
-@pytest.mark.parametrize("route", ["DATABASE_URL", "POOLER_URL"])
-@pytest.mark.parametrize(("library", "fault"), CASES)
+@pytest.mark.parametrize(("library", "fault", "route"), IN_FULL_RUN if os.environ.get("FULL") else IN_GATE)
 def test_an_interrupted_guard_reports_the_truth_and_leaves_its_pool_clean(row, library, fault, route, monkeypatch):
     monkeypatch.setenv("DJANGO_ALLOW_ASYNC_UNSAFE", "1")
     monkeypatch.setenv("PGSSLMODE", "disable")

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { describe } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { TcpProxy } from '../../../scripts/cluster/tcp-proxy.js'
-import { ClientDriver, scenario } from '../driver.js'
+import { ClientDriver, fullScenario, scenario } from '../driver.js'
 import { ProxiedNode } from '../proxied-node.js'
 import { NO_TOOLS } from '../tools.js'
 
@@ -77,7 +77,7 @@ describe('with a maximum hold, every client', { skip: NO_TOOLS }, () => {
     },
   )
 
-  scenario('stores the result of work that succeeds after its limit', async (language, name) => {
+  fullScenario('stores the result of work that succeeds after its limit', async (language, name) => {
     await using client = await ClientDriver.connect(language, node.address, { ttlMs: 20_000 })
     const options = { strict: true, pauses: true, maxHoldMs: 3_000, lockDelayMs: 1 }
     const running = client.call('once', { name, result: 'charged', ...options })

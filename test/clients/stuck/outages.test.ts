@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict'
 import { rmSync } from 'node:fs'
-import { describe, it } from 'node:test'
+import { describe } from 'node:test'
 import { TcpProxy } from '../../../scripts/cluster/tcp-proxy.js'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect } from '../../../src/client/index.js'
+import { fullTest } from '../../support/full-run.js'
 import { eventually } from '../../support/harness/eventually.js'
 import { ClientDriver, connectAll, STEP_MS_MAX, scenario } from '../driver.js'
 import { ProxiedNode } from '../proxied-node.js'
@@ -12,7 +13,7 @@ import { NO_TOOLS } from '../tools.js'
 describe('every client', { skip: NO_TOOLS }, () => {
   const node = new ProxiedNode()
 
-  it('observes the leader of a cluster that has replaced the old one', async () => {
+  fullTest('observes the leader of a cluster that has replaced the old one', async () => {
     await using cluster = await LocalCluster.start({ nodes: 1 })
     const elect = async (value: string) => {
       const keeper = await connect(cluster.addresses, { ttlMs: 600_000, connectTimeoutMs: STEP_MS_MAX })

@@ -13,6 +13,7 @@ import { LevelRecordStore } from '../../../src/storage/checkpoints/index.js'
 import { LevelSnapshotSource } from '../../../src/storage/checkpoints/snapshot.js'
 import { openLog } from '../../../src/storage/log/index.js'
 import { MemoryDisk } from '../../../src/testing/simulated/memory-disk.js'
+import { effort } from '../../support/full-run.js'
 import { writeCheckpoint } from '../../support/suites/checkpoint.js'
 import { run, startAt, write } from '../../support/suites/log-store-suite.js'
 import { put, recover, transfer } from '../../support/suites/node-disk-suite.js'
@@ -113,7 +114,7 @@ describe('installing a snapshot', () => {
       process.stdout.write('installed')
       setInterval(() => {}, 1000)`
     const outcomes: string[] = []
-    for (let trial = 0; trial < 12; trial++) {
+    for (let trial = 0; trial < effort(4, 12); trial++) {
       const copy = join(root, 'copy')
       await cp(directory, copy, { recursive: true })
       const args = ['--input-type=module', '-e', script, join(root, 'leader'), copy]

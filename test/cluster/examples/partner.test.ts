@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
+import { fullTest } from '../../support/full-run.js'
 import { eventually } from '../../support/harness/eventually.js'
 import { Example } from './page.js'
 
@@ -50,7 +51,7 @@ describe('the API that serves five at a time', { timeout: 180_000 }, () => {
     assert.deepEqual(await figures(url), { served: 60, refused: 0, busiest: 5 })
   })
 
-  it('grants the permits of a killed client to others', async () => {
+  fullTest('grants the permits of a killed client to others', async () => {
     const { api, url } = await serve()
     await using _ = api
     await using victim = client(url)

@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect } from '../../../src/client/index.js'
+import { fullTest } from '../../support/full-run.js'
 
 describe('a node whose gateway has ended', { timeout: 120_000 }, () => {
   const directory = mkdtempSync(join(tmpdir(), 'lockkeeper-gateway-'))
@@ -33,7 +34,7 @@ describe('a node whose gateway has ended', { timeout: 120_000 }, () => {
     assert.doesNotMatch(filesOf(gateway()), /MANIFEST|LOCK|LOG|\d\.log/)
   })
 
-  it('exits with 70 if it can start no other', async () => {
+  fullTest('exits with 70 if it can start no other', async () => {
     writeFileSync(hook, 'process.exit(3)')
     process.kill(gateway(), 'SIGKILL')
     assert.equal((await cluster.node(1).ended).code, 70)

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { EXIT } from '../../../src/cli/exit-codes.js'
+import { fullTest } from '../../support/full-run.js'
 import { Cli, runCli } from '../../support/harness/cli.js'
 import type { Program } from '../../support/harness/program.js'
 import { script } from '../../unit/client/script.js'
@@ -185,7 +186,7 @@ describe('the command line during an outage', () => {
       assert.equal((await cli.ended()).code, 7)
     })
 
-  it('looks for a leader for as long as --wait says', async (t) => {
+  fullTest('looks for a leader for as long as --wait says', async (t) => {
     const node = await OneNode.start(3)
     t.after(() => node.stop())
     const { code, stderr } = await runCli([

@@ -6,6 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { parse, stringify } from 'yaml'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect } from '../../../src/client/index.js'
+import { fullTest } from '../../support/full-run.js'
 import { assertLogged } from '../../support/harness/logged.js'
 
 const TIMEOUT = { timeout: 120_000 }
@@ -15,30 +16,34 @@ async function metric(cluster: LocalCluster, name: string, id = 1): Promise<numb
   return Number(new RegExp(`^lockkeeper_${name}\\{.*\\} (.*)$`, 'm').exec(text)![1])
 }
 
-it('reports machines that were tried alone and then got one file, and stops neither', TIMEOUT, async () => {
-  await using cluster = await LocalCluster.create({ nodes: 2 })
-  for (const node of cluster.nodes) {
-    const file = join(cluster.directory, `node-${node.id}.yaml`)
-    const shared = parse(readFileSync(file, 'utf8'))
-    writeFileSync(file, stringify({ ...shared, nodes: [shared.nodes[node.id - 1]] }))
-    await node.start()
-    await (await connect(cluster.clientAddress(node.id))).close()
-    assert.equal(await metric(cluster, 'other_cluster', node.id), 0)
-    assert.equal(
-      await metric(cluster, 'leader_changes_total', node.id),
-      0,
-      'the first leader is not a change',
-    )
-    await node.stop()
-    writeFileSync(file, stringify(shared))
-  }
-  await Promise.all(cluster.nodes.map((node) => node.start({ LOCKKEEPER_JOIN: '1' })))
-  for (const node of cluster.nodes) {
-    await assertLogged(node, /names nodes that are not members.*belong to another cluster of this name/s)
-    assert.equal(await metric(cluster, 'other_cluster', node.id), 1)
-    assert.equal((await cluster.status(node.id))?.role, 'leader')
-  }
-})
+fullTest(
+  'reports machines that were tried alone and then got one file, and stops neither',
+  TIMEOUT,
+  async () => {
+    await using cluster = await LocalCluster.create({ nodes: 2 })
+    for (const node of cluster.nodes) {
+      const file = join(cluster.directory, `node-${node.id}.yaml`)
+      const shared = parse(readFileSync(file, 'utf8'))
+      writeFileSync(file, stringify({ ...shared, nodes: [shared.nodes[node.id - 1]] }))
+      await node.start()
+      await (await connect(cluster.clientAddress(node.id))).close()
+      assert.equal(await metric(cluster, 'other_cluster', node.id), 0)
+      assert.equal(
+        await metric(cluster, 'leader_changes_total', node.id),
+        0,
+        'the first leader is not a change',
+      )
+      await node.stop()
+      writeFileSync(file, stringify(shared))
+    }
+    await Promise.all(cluster.nodes.map((node) => node.start({ LOCKKEEPER_JOIN: '1' })))
+    for (const node of cluster.nodes) {
+      await assertLogged(node, /names nodes that are not members.*belong to another cluster of this name/s)
+      assert.equal(await metric(cluster, 'other_cluster', node.id), 1)
+      assert.equal((await cluster.status(node.id))?.role, 'leader')
+    }
+  },
+)
 
 it(
   'reports the time that the clock of a stalled leader has lost, and does not make up for it',

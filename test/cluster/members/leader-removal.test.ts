@@ -3,11 +3,14 @@ import { test } from 'node:test'
 import { promisify } from 'node:util'
 import { credentials } from '@grpc/grpc-js'
 import { LockkeeperClient } from '../../../scripts/measure/grpc-client.js'
+import { effort } from '../../support/full-run.js'
 import { ChangingCluster } from '../../support/harness/changing-cluster.js'
 
-test('a leader that removes itself replies first, three times in a row', { timeout: 300_000 }, async () => {
+test('a leader that removes itself replies first, and can be removed again', {
+  timeout: 300_000,
+}, async () => {
   await using cluster = await ChangingCluster.start()
-  for (let id = 4; id < 7; id++) {
+  for (let id = 4; id < effort(5, 7); id++) {
     const { client } = await cluster.join(id)
     cluster.addresses += `,${client}`
     const { leaderId: leader } = await cluster.members()

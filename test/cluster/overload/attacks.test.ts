@@ -6,8 +6,8 @@ import { ATTACKS } from '../../../scripts/measure/attack/attacks.js'
 import { AttackTarget } from '../../../scripts/measure/attack/target.js'
 import { fullTest } from '../../support/full-run.js'
 
-/** These stand for greedy calls, large replies, busy streams and large states. */
-const IN_CI = ['flood', 'page-flood', 'update-flood', 'large-sessions']
+/** These stand for greedy calls and large replies. */
+const IN_CI = ['flood', 'page-flood']
 
 describe('with TLS, no session of 5 s is lost, no leader is deposed and no process of a node ends', () => {
   let target: AttackTarget

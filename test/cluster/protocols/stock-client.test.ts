@@ -4,12 +4,13 @@ import { credentials } from '@grpc/grpc-js'
 import { LockkeeperClient } from '../../../scripts/measure/grpc-client.js'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import type { SessionCredentials } from '../../../src/protocol/lockkeeper/v1/lockkeeper.js'
+import { effort } from '../../support/full-run.js'
 import { ask, type Call, UnaryError } from '../../support/harness/unary-session.js'
 import { blocksOf } from '../../support/pages.js'
 import { PLAIN_CLAIM, PLAIN_RELEASE } from '../../unit/service/plain.js'
 
 const WORKERS = 8
-const KILLS = 4
+const KILLS = effort(2, 4)
 const CYCLES_PER_KILL = 200
 const DEADLINE_MS = 10_000
 

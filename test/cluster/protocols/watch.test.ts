@@ -5,13 +5,13 @@ import { LockkeeperClient } from '../../../scripts/measure/grpc-client.js'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect } from '../../../src/client/index.js'
 import { ChangeKind, type ClaimChange } from '../../../src/protocol/lockkeeper/v1/lockkeeper.js'
-import { fullTest } from '../../support/full-run.js'
+import { effort, fullTest } from '../../support/full-run.js'
 import { eventually } from '../../support/harness/eventually.js'
 import { churn, SMALL, snapshots } from '../../support/harness/log-growth.js'
 import { until } from '../../unit/service/one-node.js'
 import { RawWatch } from '../../unit/service/raw-watch.js'
 
-const ROUNDS = 12
+const ROUNDS = effort(6, 12)
 const TTL_MS = 60_000
 /** More than what is in flight to a follower that does not reply. */
 const MIB_BEYOND_FLIGHT = 24

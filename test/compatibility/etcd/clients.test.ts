@@ -142,26 +142,30 @@ describe('the clients of etcd', () => {
     assert.ok(members.includes(`node-4, http://${peerAddress}, http://${clientAddress}`), members)
   })
 
-  it('grpcio reconnects to a restarted node without waiting for its connect timeout of 20 s', {
-    skip: NO_CURRENT_CLIENTS,
-  }, async () => {
-    await using single = await LocalCluster.start({ nodes: 1 })
-    await using client = project.start(['python3', programPath('reconnect.py'), single.addresses], {
-      PYTHONPATH: GRPCIO_PATH,
-    })
-    await client.line(/^up$/)
-    for (const signal of ['SIGKILL', 'SIGTERM'] as const) {
-      const from = client.lines.length
-      await single.node(1).kill(signal)
-      await client.line(/^down$/, from)
-      await single.node(1).start()
-      await eventually(
-        `grpcio is back after ${signal}`,
-        10_000,
-        () => client.lines.at(-1)!.text === 'up' || undefined,
-      )
-    }
-  })
+  fullTest(
+    'grpcio reconnects to a restarted node without waiting for its connect timeout of 20 s',
+    {
+      skip: NO_CURRENT_CLIENTS,
+    },
+    async () => {
+      await using single = await LocalCluster.start({ nodes: 1 })
+      await using client = project.start(['python3', programPath('reconnect.py'), single.addresses], {
+        PYTHONPATH: GRPCIO_PATH,
+      })
+      await client.line(/^up$/)
+      for (const signal of ['SIGKILL', 'SIGTERM'] as const) {
+        const from = client.lines.length
+        await single.node(1).kill(signal)
+        await client.line(/^down$/, from)
+        await single.node(1).start()
+        await eventually(
+          `grpcio is back after ${signal}`,
+          10_000,
+          () => client.lines.at(-1)!.text === 'up' || undefined,
+        )
+      }
+    },
+  )
 
   it('etcdctl locks over TLS, with a certificate or with a token as its password', {
     skip: NO_ETCDCTL,

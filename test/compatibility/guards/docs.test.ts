@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { after, before, beforeEach, describe, it } from 'node:test'
+import { LEFT_TO_FULL_RUN } from '../../support/full-run.js'
 import { PageProject } from '../../support/page-project.js'
 import { blocksOf, withSubpages } from '../../support/pages.js'
 import { Served } from '../../unit/client/served.js'
@@ -39,7 +40,8 @@ const PRELUDE = `
     return 'http://127.0.0.1:' + server.address().port
   }`
 
-const SKIPS = { mariadb: NO_MARIADB, redis: NO_REDIS, s3: NO_S3 }
+/** In the gate, s3.test.ts runs the recipe for object storage. */
+const SKIPS = { mariadb: NO_MARIADB, redis: NO_REDIS, s3: NO_S3 || LEFT_TO_FULL_RUN }
 
 /** Each is a program around blocks of the page. Its `server` is at SERVER_URL. */
 const EXAMPLES: Record<string, { readonly server?: keyof typeof SKIPS; readonly code: string }> = {

@@ -3,18 +3,17 @@ import { describe, it } from 'node:test'
 import createKnex from 'knex'
 import { createPool } from 'mysql2/promise'
 import { mysqlGuard, SqlGuard, StaleTokenError } from '../../../src/client/guards/index.js'
+import { effort } from '../../support/full-run.js'
 import { sqlGuardContract } from '../../support/suites/sql-guard.js'
 import { DatabaseServer, NO_MARIADB } from './database-server.js'
 import { claim } from './frozen-holder.js'
 
 describe('a guard for MariaDB', { skip: NO_MARIADB, concurrency: true }, () => {
-  const newDatabase = sqlGuardContract(DatabaseServer.mariadb, [
-    'mysql2',
-    'Knex',
-    'Drizzle',
-    'Prisma',
-    'TypeORM',
-  ])
+  const newDatabase = sqlGuardContract(
+    DatabaseServer.mariadb,
+    ['mysql2', 'Knex', 'Drizzle', 'Prisma', 'TypeORM'],
+    effort(['mysql2'], undefined),
+  )
 
   it('refuses a stale token whatever the shape of the rows, and every token if it cannot read them', async () => {
     const uri = await newDatabase()

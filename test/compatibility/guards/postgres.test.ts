@@ -4,6 +4,7 @@ import pg from 'pg'
 import { DataSource } from 'typeorm'
 import { postgresGuard, typeormGuard } from '../../../src/client/guards/index.js'
 import { type FencedWork, NotFencedError, provesFenced } from '../../../src/testing/index.js'
+import { effort } from '../../support/full-run.js'
 import { sqlGuardContract } from '../../support/suites/sql-guard.js'
 import { DatabaseServer, NO_PGBOUNCER, NO_POSTGRES } from './database-server.js'
 import { claim } from './frozen-holder.js'
@@ -139,7 +140,7 @@ describe('a guard', { concurrency: true }, () => {
     sqlGuardContract(
       DatabaseServer.pgbouncer,
       ['pg'],
-      ['pg', 'Knex', 'Drizzle', 'Prisma', 'TypeORM', 'PatchedTypeORM'],
+      effort(['pg', 'PatchedTypeORM'], ['pg', 'Knex', 'Drizzle', 'Prisma', 'TypeORM', 'PatchedTypeORM']),
     )
   })
 })

@@ -49,23 +49,27 @@ test('a node whose fsync fails acknowledges nothing and stops; its last write ma
   late[Symbol.dispose]()
 })
 
-test('a leader whose fsync fails is replaced, and no request is lost (fault 27)', {
-  skip: NO_STRACE,
-  timeout: 60_000,
-}, async (t) => {
-  await using cluster = await LocalCluster.start()
-  await using load = await Load.start(cluster)
-  await load.progress()
-  const leader = await cluster.leader()
-  await using _disk = await Disk.fail(leader.pid!)
-  const exit = await within('the node ends', SOON_MS, leader.ended)
-  assert.equal(exit?.code, EXIT_FATAL)
-  await load.firstGrant('elsewhere')
-  await leader.start()
-  await assertNothingLost(t, load)
-  await agree(cluster)
-  await assertSameLogs(cluster)
-})
+fullTest(
+  'a leader whose fsync fails is replaced, and no request is lost (fault 27)',
+  {
+    skip: NO_STRACE,
+    timeout: 60_000,
+  },
+  async (t) => {
+    await using cluster = await LocalCluster.start()
+    await using load = await Load.start(cluster)
+    await load.progress()
+    const leader = await cluster.leader()
+    await using _disk = await Disk.fail(leader.pid!)
+    const exit = await within('the node ends', SOON_MS, leader.ended)
+    assert.equal(exit?.code, EXIT_FATAL)
+    await load.firstGrant('elsewhere')
+    await leader.start()
+    await assertNothingLost(t, load)
+    await agree(cluster)
+    await assertSameLogs(cluster)
+  },
+)
 
 test('a leader whose disk stalls steps down, another leads, and it follows when its disk works again (fault 28)', {
   skip: NO_STRACE,

@@ -78,7 +78,7 @@ it('renews the lease of an etcd client while all syncs take 2 s', OPTIONS, async
   }
 })
 
-it(
+fullTest(
   'refuses that renewal after 2 s on a node whose disk is frozen, while the others commit',
   OPTIONS,
   async (t) => {

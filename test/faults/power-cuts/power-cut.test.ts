@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect } from '../../../src/client/index.js'
+import { fullTest } from '../../support/full-run.js'
 import { agree, assertSameLogs } from '../../support/harness/agreement.js'
 import { assertNothingLost, Load } from '../../support/harness/load.js'
 import { NO_POWER_DISKS, PowerDisk } from '../../support/harness/mounts.js'
@@ -74,19 +75,23 @@ test('a power cut on all nodes at once loses nothing that was acknowledged (faul
   await assertSameLogs(cluster)
 })
 
-test('power cuts on one node after the other under load lose nothing (faults 8, 24)', {
-  skip: NO_POWER_DISKS,
-  timeout: 90_000,
-}, async (t) => {
-  await using power = await PowerCluster.start()
-  const { cluster } = power
-  await using load = await Load.start(cluster)
-  for (const { id } of cluster.nodes) {
-    await load.progress()
-    await power.cut(id)
+fullTest(
+  'power cuts on one node after the other under load lose nothing (faults 8, 24)',
+  {
+    skip: NO_POWER_DISKS,
+    timeout: 90_000,
+  },
+  async (t) => {
+    await using power = await PowerCluster.start()
+    const { cluster } = power
+    await using load = await Load.start(cluster)
+    for (const { id } of cluster.nodes) {
+      await load.progress()
+      await power.cut(id)
+      await agree(cluster)
+    }
+    await assertNothingLost(t, load)
     await agree(cluster)
-  }
-  await assertNothingLost(t, load)
-  await agree(cluster)
-  await assertSameLogs(cluster)
-})
+    await assertSameLogs(cluster)
+  },
+)
