@@ -68,10 +68,11 @@ export class UnreachableError extends LockkeeperError {
     super('UNREACHABLE', message)
   }
 }
+shareClass(UnreachableError, 'UnreachableError')
 
 /** An attempt ran out of time, which says nothing about the cause. Users see it as an `UnreachableError`. */
 export class NoReplyError extends UnreachableError {}
-shareClass(UnreachableError, 'UnreachableError')
+shareClass(NoReplyError, 'NoReplyError')
 
 /** What was tried at one address, and how the last attempt failed. */
 export interface Tried {
