@@ -3,10 +3,9 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { isJoint, membersOf, type NodeId } from '../../../raft/index.js'
-import { effort } from '../../support/full-run.js'
 import { type InFlight, RaftCluster, SHORT_TIMEOUTS, type Snapshot, seeded } from './cluster.js'
 
-const SEEDS = Number(process.env.RAFT_SEEDS ?? effort(100, 300))
+const SEEDS = Number(process.env.RAFT_SEEDS ?? 300)
 const FIRST_SEED = Number(process.env.RAFT_SEED ?? 1)
 const EVENTS = 3_000
 

@@ -11,7 +11,6 @@ import {
   type ViolationReason,
 } from '../../../raft/index.js'
 import fc from '../../support/fast-check.js'
-import { fullTest } from '../../support/full-run.js'
 import { anyMessage } from './any-message.js'
 import { RaftCluster, SHORT_TIMEOUTS, seeded } from './cluster.js'
 import { accepted, append, entry, leaderOne, nodeOne, received, ticks } from './one-node.js'
@@ -147,7 +146,7 @@ describe('a message of a much later term', () => {
     }
   })
 
-  fullTest('leaves enough terms for elections, however often it is sent', () => {
+  it('leaves enough terms for elections, however often it is sent', () => {
     const node = nodeOne({ term: 1 })
     for (let time = 0; time < 100_000; time++) node.step([received(2, vote(TERM_MAX))])
     assert(TERM_MAX - node.status().term > 2 ** 45)
