@@ -6,7 +6,7 @@ import { declares, partOf, runsAlone, sharedFolderOf, testFiles, tierOf } from '
 /** `--test` would start a second process for each file, and `--enable-source-maps` would parse the map of each module. */
 const NODE = ['node', '--test-reporter=spec'] as const
 /** A change to Raft or the machine needs thousands: npm run simulate. Only the full run draws new ones. */
-const SEEDS = { unit: 2, checkers: 8, full: 200 } as const
+const SEEDS = { unit: 2, gate: 8, checkers: 24, full: 200 } as const
 
 /** The jobs of a tier, in the gate or in the full run. */
 export function jobsOf(tier: string, isFull: boolean): Job[] {
@@ -35,7 +35,7 @@ function checksOf(tier: string, isFull: boolean): Job[] {
     case 'checkers':
       return [
         explore(tier),
-        seeds(tier, 1 + SEEDS.unit, SEEDS.checkers),
+        seeds(tier, 1 + SEEDS.unit, isFull ? SEEDS.checkers : SEEDS.gate),
         ...(isFull ? [explore(tier, '--full'), seeds(tier, randomInt(1, 2 ** 30), SEEDS.full)] : []),
       ]
     case 'packaging':
