@@ -33,16 +33,15 @@ export class Entries {
     this.#lastPacked = start
   }
 
-  get lastIndex(): LogIndex {
-    return this.#lastPacked + this.#unpacked.length
-  }
-
   at(index: LogIndex): Entry {
-    return this.#unpackedAt(index) ?? this.#unpack(index, index)[0]!
+    const packed = this.#lastPacked
+    return index > packed ? this.#unpacked[index - packed - 1]! : this.#unpack(index, index)[0]!
   }
 
   termAt(index: LogIndex): Term {
-    return (this.#unpackedAt(index) ?? this.#terms.find((first) => first.index <= index)!).term
+    const packed = this.#lastPacked
+    if (index > packed) return this.#unpacked[index - packed - 1]!.term
+    return this.#terms.find((first) => first.index <= index)!.term
   }
 
   /** The entries from `from` to `to`, both included. */
@@ -105,10 +104,6 @@ export class Entries {
       entries.push(config === undefined ? entry : { ...entry, config })
     }
     return entries
-  }
-
-  #unpackedAt(index: LogIndex): Entry | undefined {
-    return index > this.#lastPacked ? this.#unpacked[index - this.#lastPacked - 1] : undefined
   }
 
   #endOf(index: LogIndex): number {

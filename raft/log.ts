@@ -24,6 +24,9 @@ export interface RecoveredState {
 export class Log {
   #start: LogStart
   #entries: Entries
+  /** The index and term of the last entry, or of the start if there is none. Every step reads them several times. */
+  #lastIndex: LogIndex
+  #lastTerm: Term
   #commitIndex: LogIndex
   /** Entries up to here were returned by `takeCommitted`. */
   #reportedIndex: LogIndex
@@ -33,6 +36,8 @@ export class Log {
   constructor({ start, entries, appliedIndex }: Omit<RecoveredState, 'hardState'>) {
     this.#start = start
     this.#entries = new Entries(start.index)
+    this.#lastIndex = start.index
+    this.#lastTerm = start.term
     this.configurations = new ConfigurationHistory(start)
     for (const entry of entries) this.append(entry)
     assert(appliedIndex >= start.index && appliedIndex <= this.lastIndex, 'appliedIndex is in the log', {
@@ -56,11 +61,11 @@ export class Log {
   }
 
   get lastIndex(): LogIndex {
-    return this.#entries.lastIndex
+    return this.#lastIndex
   }
 
   get lastTerm(): Term {
-    return this.termAt(this.lastIndex)!
+    return this.#lastTerm
   }
 
   get commitIndex(): LogIndex {
@@ -69,13 +74,13 @@ export class Log {
 
   /** Undefined if the log has no such entry. */
   entryAt(index: LogIndex): Entry | undefined {
-    return this.#has(index) ? this.#entries.at(index) : undefined
+    return index > this.#start.index && index <= this.#lastIndex ? this.#entries.at(index) : undefined
   }
 
   /** Undefined if the log has no such entry. The term of the start is known, although its entry was compacted. */
   termAt(index: LogIndex): Term | undefined {
     if (index === this.#start.index) return this.#start.term
-    return this.#has(index) ? this.#entries.termAt(index) : undefined
+    return index > this.#start.index && index <= this.#lastIndex ? this.#entries.termAt(index) : undefined
   }
 
   /** The start of this log once it is compacted up to `index`. */
@@ -104,7 +109,7 @@ export class Log {
    */
   batchEnd(from: LogIndex, bytesMax: number): LogIndex {
     let end = from
-    while (end < this.lastIndex && this.bytesBetween(from - 1, end + 1) <= bytesMax) end++
+    while (end < this.#lastIndex && this.bytesBetween(from - 1, end + 1) <= bytesMax) end++
     return end
   }
 
@@ -147,10 +152,13 @@ export class Log {
   }
 
   append(entry: Entry): void {
-    const { lastIndex, lastTerm } = this
+    const lastIndex = this.#lastIndex
+    const lastTerm = this.#lastTerm
     assert(entry.index === lastIndex + 1, 'the log has no gap', { index: entry.index, last: lastIndex })
     assert(entry.term >= lastTerm, 'terms never decrease along the log', { term: entry.term, last: lastTerm })
     this.#entries.append(entry)
+    this.#lastIndex = entry.index
+    this.#lastTerm = entry.term
     if (entry.config !== undefined) this.configurations.append(entry.index, entry.config)
   }
 
@@ -181,16 +189,17 @@ export class Log {
   /** Raises the commit index; a lower one comes from a delayed message and is ignored. */
   commitTo(index: LogIndex): void {
     if (index <= this.#commitIndex) return
-    const last = this.lastIndex
+    const last = this.#lastIndex
     assert(index <= last, 'a committed entry is in the log', { index, last })
     this.#commitIndex = index
   }
 
   /** The entries committed since the last call. */
   takeCommitted(): readonly Entry[] {
+    if (this.#reportedIndex === this.#commitIndex) return NONE
     const from = this.#reportedIndex + 1
     this.#reportedIndex = this.#commitIndex
-    const committed = this.slice(from, this.#commitIndex)
+    const committed = this.#entries.slice(from, this.#commitIndex)
     this.#entries.onCommitted(this.#commitIndex)
     return committed
   }
@@ -222,6 +231,8 @@ export class Log {
     this.writes.onRestored(start.index)
     this.#entries = new Entries(start.index)
     this.#start = start
+    this.#lastIndex = start.index
+    this.#lastTerm = start.term
     this.#commitIndex = start.index
     this.#reportedIndex = start.index
     this.configurations.onRestored(start)
@@ -237,11 +248,9 @@ export class Log {
       commit: this.#commitIndex,
     })
     this.#entries.truncate(from)
+    this.#lastIndex = from - 1
+    this.#lastTerm = this.termAt(from - 1)!
     this.configurations.onTruncated(from)
     this.writes.onTruncated(from)
-  }
-
-  #has(index: LogIndex): boolean {
-    return index > this.#start.index && index <= this.lastIndex
   }
 }

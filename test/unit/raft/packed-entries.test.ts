@@ -39,6 +39,7 @@ it('a log returns the entries that it was given, whichever of them it has packed
       log.takeCommitted()
       log.compact(between(log.start.index, log.commitIndex, compacted ** 2))
 
+      assert.deepEqual([log.lastIndex, log.lastTerm], [all.length, all.at(-1)?.term ?? 0])
       const left = all.slice(log.start.index)
       const read = log.slice(log.firstIndex, log.lastIndex)
       assert.deepEqual(read, left)
