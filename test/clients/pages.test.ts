@@ -42,10 +42,14 @@ describe('in an empty folder next to a checkout', { skip: NO_TOOLS || NO_POSTGRE
     return run
   }
 
-  it('the page on Python works word for word', async () => void (await follow('docs/use/python.md')))
+  // The page can be followed only once on a node, which keeps the result of its payment.
+  let python: ReturnType<typeof follow> | undefined
+  const followPython = () => (python ??= follow('docs/use/python.md'))
+
+  it('the page on Python works word for word', async () => void (await followPython()))
 
   fullTest('pip also installs from a wheel and from git', async () => {
-    const run = await follow('docs/use/python.md')
+    const run = await followPython()
     await run(`
       pip wheel --no-deps ../lockkeeper/clients/python
       (cd ../lockkeeper; git init; git add .; git -c user.name=test -c user.email= commit --no-gpg-sign -m test)`)
