@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util'
 import { isJoint, type LogIndex, membersOf, type NodeId, type Status } from '../../../raft/index.js'
 import { FencedOffError } from '../../../src/cluster/membership/fencing.js'
 import { CannotRejoinError } from '../../../src/cluster/recovery/next-incarnation.js'
@@ -379,7 +380,10 @@ export class Cluster {
   }
 
   #otherMembers(id: NodeId): NodeId[] | undefined {
-    return otherMembers(id, this.leader?.replica.status, (other) => this.isGone(other))
+    const leader = this.leader?.replica.status
+    // A frozen leader goes on serving by its own account, while the others replace it and change the members.
+    const isCurrent = this.checks.configurations.every((config) => isDeepStrictEqual(config, leader?.config))
+    return isCurrent ? otherMembers(id, leader, (other) => this.isGone(other)) : undefined
   }
 
   #lose(

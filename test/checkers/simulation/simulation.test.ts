@@ -123,6 +123,11 @@ describe('the simulation', () => {
     assert.notEqual(once.hash, other.hash)
   })
 
+  fullTest('takes no disk that the majority needs on the word of a frozen leader', async () => {
+    const { breach } = await simulate(563_521_355, {}, LONG_TROUBLE_MS)
+    assert.equal(breach, undefined)
+  })
+
   fullTest('finds every promise kept despite faults, and covers all events', async () => {
     const totals: Record<string, number> = {}
     const missing = (): string[] => [...EVENTS, ...WAYS_TO_COORDINATE].filter((what) => !(totals[what]! > 0))
