@@ -4,6 +4,7 @@ import type pg from 'pg'
 import { usageOf } from '../../../scripts/measure/bench/peers/process-usage.js'
 import { descriptorsOf, withChildren } from '../processes.js'
 import type { Application } from './applications.js'
+import type { NameAges } from './name-ages.js'
 import type { MonthNodes } from './nodes.js'
 
 /** Returns the size of everything that could grow, by its name. What is restarting just now is left out. */
@@ -11,6 +12,7 @@ export async function sampleSizes(
   nodes: MonthNodes,
   applications: readonly Application[],
   pool: pg.Pool,
+  ages: NameAges,
 ): Promise<Record<string, number>> {
   const { cluster } = nodes
   const sizes: Record<string, number> = {}
@@ -31,7 +33,10 @@ export async function sampleSizes(
     await measure(`MiB on the disk of node ${id}`, async () => mibIn(cluster.dataDirectory(id)))
   for (const table of await tablesOfLockkeeper(pool).catch(() => []))
     await measure(`rows of ${table}`, async () => (await pool.query(`select from ${table}`)).rowCount!)
-  await measure('names in the cluster', async () => (await nodes.list('locks')).length)
+  await measure('old names in the cluster', async () => {
+    const names = (await nodes.list<{ name: string }>('locks')).map(({ name }) => name)
+    return ages.countOld(names, performance.now())
+  })
   await measure('sessions in the cluster', async () => (await nodes.list('sessions')).length)
   return sizes
 }

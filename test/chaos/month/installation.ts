@@ -6,6 +6,7 @@ import type { ReleasedBuild } from '../../support/harness/released-build.js'
 import { installPackage } from '../packed.js'
 
 export const PAYOUT_EVERY_MS = 10_000
+export const KEY_MINUTES = 8
 
 type Edits = readonly (readonly [from: string | RegExp, to: string])[]
 
@@ -13,7 +14,7 @@ type Edits = readonly (readonly [from: string | RegExp, to: string])[]
 const COMPRESSED: Edits = [
   ["'0 2 * * *'", `'*/${PAYOUT_EVERY_MS / 1_000} * * * * *'`],
   ["every: '1d'", "every: '10s'"],
-  ["ttl: '24h'", "ttl: '8m'"],
+  ["ttl: '24h'", `ttl: '${KEY_MINUTES}m'`],
 ]
 
 /** The folder of a user who has installed the packed package, and has copied the examples. */

@@ -6,6 +6,7 @@ import { eventually } from '../../support/harness/eventually.js'
 import type { Application } from './applications.js'
 import { sampleSizes } from './growth.js'
 import type { MonthLedger } from './ledger.js'
+import { NameAges } from './name-ages.js'
 import type { MonthNodes } from './nodes.js'
 
 const ALERTS_EVERY_MS = 1_000
@@ -44,8 +45,9 @@ export class Monitoring implements AsyncDisposable {
     const monitoring = new Monitoring(ledger, prometheus)
     ledger.alerts = []
     monitoring.#repeat(ALERTS_EVERY_MS, () => monitoring.#noteAlerts())
+    const ages = new NameAges()
     monitoring.#repeat(SIZES_EVERY_MS, async () =>
-      monitoring.#note(await sampleSizes(nodes, applications, pool)),
+      monitoring.#note(await sampleSizes(nodes, applications, pool, ages)),
     )
     return monitoring
   }

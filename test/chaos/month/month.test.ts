@@ -7,7 +7,9 @@ import { describe, it } from 'node:test'
 import { effort, fullTest } from '../../support/full-run.js'
 import { Program } from '../../support/harness/program.js'
 import { needsCommit, PREVIOUS } from '../../support/harness/released-build.js'
-import type { MonthLedger } from './ledger.js'
+import { KEY_MINUTES } from './installation.js'
+import { MonthLedger } from './ledger.js'
+import { NameAges } from './name-ages.js'
 import { NO_MONTH } from './needs.js'
 import { findingsOf } from './verdict.js'
 
@@ -67,5 +69,31 @@ describe('a compressed month of the shop', { skip: NO_MONTH }, () => {
 
   fullTest('harms work with the client of 0.7.0', { skip: needsCommit(PREVIOUS.commit) }, async () => {
     assert.match(await month('--minutes', '2', '--previous-client'), /during a deployment of the shop/)
+  })
+})
+
+describe('the names of a month with two outages', () => {
+  /** A key is stored in each second, and the listings are 30 s apart. */
+  function growthOfNames(isLeaked: (second: number) => boolean): string[] {
+    const isOutage = (second: number) => [290, 670].some((from) => second >= from && second < from + 75)
+    const keys = [...Array(1_800).keys()].filter((second) => !isOutage(second))
+    const [ages, ledger] = [new NameAges(), new MonthLedger()]
+    ledger.sizes.names = Array.from({ length: 60 }, (_, k) => {
+      const now = 30 * (k + 1)
+      const kept = keys.filter((key) => key <= now && (now - key < KEY_MINUTES * 60 || isLeaked(key)))
+      return ages.countOld(kept.map(String), now * 1_000)
+    })
+    return findingsOf(ledger).filter((finding) => finding.includes('grew'))
+  }
+
+  it('do not grow when the payments resume', () => {
+    assert.deepEqual(
+      growthOfNames(() => false),
+      [],
+    )
+  })
+
+  it('grow if one key in twenty is never removed', () => {
+    assert.match(growthOfNames((second) => second % 20 === 0).join(), /the names grew/)
   })
 })
