@@ -50,7 +50,7 @@ spec:
           ports:
             - containerPort: 8080
         - name: election
-          image: lockkeeper:0.8.0
+          image: lockkeeper:0.9.0
           args:
             - elect
             - web

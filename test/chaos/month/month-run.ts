@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import pg from 'pg'
 import { DatabaseServer } from '../../compatibility/guards/database-server.js'
-import { PREVIOUS, ReleasedBuild } from '../../support/harness/released-build.js'
+import { ReleasedBuild, WITHOUT_FINISHING } from '../../support/harness/released-build.js'
 import { seeded } from '../../unit/raft/cluster.js'
 import { applicationsOf } from './applications.js'
 import { MONTH_MINUTES, planOf, type Scene } from './events.js'
@@ -36,7 +36,7 @@ export async function runMonth({
 }: MonthOptions): Promise<MonthLedger> {
   const ledger = new MonthLedger()
   const isWhole = minutes >= MONTH_MINUTES
-  await using earlier = previousClient ? await ReleasedBuild.of(PREVIOUS.commit) : undefined
+  await using earlier = previousClient ? await ReleasedBuild.of(WITHOUT_FINISHING.commit) : undefined
   await using nodes = await MonthNodes.start(await install(earlier), folder)
   await using database = await DatabaseServer.postgres()
   const pool = await withOrders(database.url, minutes * ORDERS_PER_MINUTE_MAX)

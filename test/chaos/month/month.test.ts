@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { describe, it } from 'node:test'
 import { effort, fullTest } from '../../support/full-run.js'
 import { Program } from '../../support/harness/program.js'
-import { needsCommit, PREVIOUS } from '../../support/harness/released-build.js'
+import { needsCommit, WITHOUT_FINISHING } from '../../support/harness/released-build.js'
 import { KEY_MINUTES } from './installation.js'
 import { MonthLedger } from './ledger.js'
 import { NameAges } from './name-ages.js'
@@ -67,9 +67,13 @@ describe('a compressed month of the shop', { skip: NO_MONTH }, () => {
     }
   })
 
-  fullTest('harms work with the client of 0.7.0', { skip: needsCommit(PREVIOUS.commit) }, async () => {
-    assert.match(await month('--minutes', '2', '--previous-client'), /during a deployment of the shop/)
-  })
+  fullTest(
+    'harms work with the client of 0.7.0',
+    { skip: needsCommit(WITHOUT_FINISHING.commit) },
+    async () => {
+      assert.match(await month('--minutes', '2', '--previous-client'), /during a deployment of the shop/)
+    },
+  )
 })
 
 describe('the names of a month with two outages', () => {

@@ -8,9 +8,11 @@ import { build } from 'esbuild'
 import { ROOT } from '../../releases/recordings.js'
 
 /** The release from which clusters are upgraded in tests. */
-export const PREVIOUS = { version: '0.7.0', commit: '685d4070', level: 6 }
+export const PREVIOUS = { version: '0.8.0', commit: '51d42e70', level: 6 }
 /** The last release with a lower feature level than today's. */
 export const PREVIOUS_LEVEL = { version: '0.4.0', commit: '1e4c744b', level: 5 }
+/** The last release whose client has no `finishMs`, so that a deployment cuts work short. */
+export const WITHOUT_FINISHING = { version: '0.7.0', commit: '685d4070' }
 
 /** From 0.3.0 on, a release runs from the bundles that this module of its own makes. */
 const BUNDLER = './dist/scripts/build/package/programs.js'
