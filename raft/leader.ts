@@ -80,6 +80,14 @@ export class LeaderRole implements RoleState {
     }))
   }
 
+  get heartbeatRound(): number {
+    return this.#reads.newest
+  }
+
+  respondersAfter(round: number): NodeId[] {
+    return [...this.#replication.followers].filter(([, progress]) => progress.round > round).map(([id]) => id)
+  }
+
   leads(peer: NodeId): boolean {
     return this.#replication.followers.has(peer)
   }

@@ -94,6 +94,16 @@ export class RaftNode {
     return this.#role.kind === 'leader' ? this.#role.progress() : []
   }
 
+  /** The number of the newest round of heartbeats (§6.4); 0 if this node doesn't lead. A read begins the next round. */
+  heartbeatRound(): number {
+    return this.#role.kind === 'leader' ? this.#role.heartbeatRound : 0
+  }
+
+  /** The followers that have responded to a later round of this term. A sign of life counts, so slow disks make no difference. */
+  respondersAfter(round: number): readonly NodeId[] {
+    return this.#role.kind === 'leader' ? this.#role.respondersAfter(round) : []
+  }
+
   /**
    * The start of the log if it is compacted up to `index`. A checkpoint of the state machine at `index` has to include
    * it. The entry must be in this log, or be its start.

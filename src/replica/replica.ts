@@ -226,6 +226,17 @@ export class Replica {
     return this.#parts.raft.progress()
   }
 
+  /**
+   * Begins a round of heartbeats, or calls `onRefused` if this node cannot. While it leads, the returned function lists the followers that
+   * have responded.
+   */
+  probeFollowers(onRefused: () => void): () => readonly NodeId[] {
+    const { raft } = this.#parts
+    const round = raft.heartbeatRound()
+    this.confirmRead((isConfirmed) => isConfirmed || onRefused())
+    return () => raft.respondersAfter(round)
+  }
+
   /** Resolves when nothing is being written any more. */
   async stop(): Promise<void> {
     this.#stopped = true

@@ -312,7 +312,7 @@ interface MemberParts {
 }
 
 function createMembership(
-  { self, clusterId, nodes, preference, tokensFromClock }: NodeSettings,
+  { self, clusterId, nodes, preference, tokensFromClock, tickMs, raft: { electionTicks } }: NodeSettings,
   ports: NodePorts,
   { raft, replica, loggedAddresses }: Consensus,
   { proposals, reserves }: Pick<NodeParts, 'proposals' | 'reserves'>,
@@ -330,7 +330,12 @@ function createMembership(
     onClockBehind: onFatal,
   })
   const shared = { self, replica, proposals, directory }
-  const membership = new MembershipService({ ...shared, transport })
+  const membership = new MembershipService({
+    ...shared,
+    transport,
+    clock,
+    electionTimeoutMs: tickMs * electionTicks,
+  })
   const peers = { replica, transport, clock }
   const isHealthy = (): boolean => isFitToLead(replica, reserves)
   const isChangingMembers = (): boolean => membership.isChanging()

@@ -8,6 +8,7 @@ import {
   type Status,
 } from '../../../raft/index.js'
 import type { Command, CommandReply } from '../../machine/commands/command.js'
+import type { Clock } from '../../platform/clock.js'
 import { memberName, otherIncarnation } from '../../platform/member-id.js'
 import type { MemberList } from '../../replica/ports/member-requests.js'
 import type { Transport } from '../../replica/ports/transport.js'
@@ -23,10 +24,14 @@ export interface MembershipParts {
   readonly proposals: Proposals
   readonly directory: Directory
   readonly transport: Pick<Transport, 'connected'>
+  readonly clock: Clock
+  readonly electionTimeoutMs: number
 }
 
 /** A learner this close to the end of the leader's log can get a vote without delaying commits. */
 const BEHIND_MAX = 256
+/** How long a change of the voters waits for their responses, in election timeouts. The round of a read may have to end first. */
+const RESPONSE_TIMEOUTS = 2
 
 /** For a command whose reply nobody needs. */
 const NO_LISTENER: ReplyListener = { onReply: () => undefined, isGone: false }
@@ -51,6 +56,11 @@ export class MembershipService {
   onStatus(): void {
     this.#checkAgain()
     this.forgetRemovedMembers()
+  }
+
+  /** To be called after each step of Raft. */
+  onStepped(): void {
+    if (this.#checks.size > 0) this.#checkAgain()
   }
 
   /**
@@ -114,10 +124,8 @@ export class MembershipService {
     const { config, lastIndex } = this.#status
     this.#mustBeMember(id)
     this.#mustBeCaughtUp(id, lastIndex)
-    const voters = [...config.voters, id]
-    this.#mustReachMajority(voters)
     const learners = config.learners.filter((learner) => learner !== id)
-    await this.#exclusively(() => this.#reconfigure({ voters, learners }))
+    await this.#changeTo({ voters: [...config.voters, id], learners })
   }
 
   /** Removes a member and its addresses. Does nothing if it is not a member. */
@@ -132,9 +140,7 @@ export class MembershipService {
         `node ${memberName(id)} is the last voter; add and promote another one first`,
       )
     }
-    this.#mustReachMajority(voters)
-    const learners = config.learners.filter((learner) => learner !== id)
-    await this.#exclusively(() => this.#reconfigure({ voters, learners }))
+    await this.#changeTo({ voters, learners: config.learners.filter((learner) => learner !== id) })
   }
 
   /**
@@ -225,6 +231,42 @@ export class MembershipService {
       if (result.kind === 'refused') throw new ChangeRefused('LIMIT', result.message)
     } finally {
       over = true
+    }
+  }
+
+  /** Without a majority of the new voters, the change would begin and never end, and the cluster would have no leader. */
+  async #changeTo(target: MemberSet): Promise<void> {
+    this.#mustReachMajority(target.voters)
+    await this.#exclusively(async () => {
+      if (!sameIds(target.voters, this.#status.config.voters))
+        await this.#untilMajorityResponds(target.voters)
+      await this.#reconfigure(target)
+    })
+  }
+
+  /** A node that is frozen or powered off stays connected for seconds, so only a new response shows that it runs. */
+  async #untilMajorityResponds(voters: readonly NodeId[]): Promise<void> {
+    const { self, replica, clock, electionTimeoutMs } = this.#parts
+    let end: 'refused' | 'late' | undefined
+    const endAs = (reason: typeof end) => (): void => {
+      end = reason
+      this.#checkAgain()
+    }
+    const responders = replica.probeFollowers(endAs('refused'))
+    const timer = clock.after(RESPONSE_TIMEOUTS * electionTimeoutMs, endAs('late'))
+    try {
+      await this.#until(() => {
+        this.#mustLead()
+        if (end === 'refused') throw this.#notLeader()
+        if (this.#status.transferring) throw this.#ignored('transferring')
+        const silent = voters.filter((id) => id !== self && !responders().includes(id))
+        if (silent.length < voters.length / 2) return true
+        if (end === undefined) return undefined
+        const names = silent.map((id) => `node ${memberName(id)}`).join(', ')
+        throw noMajority(voters.length - silent.length, voters.length, `respond (not ${names})`)
+      })
+    } finally {
+      timer.cancel()
     }
   }
 
@@ -352,16 +394,11 @@ export class MembershipService {
     if (!serving) throw this.#ignored('not_serving')
   }
 
-  /** Otherwise the change would begin, never end, and block all others. */
   #mustReachMajority(voters: readonly NodeId[]): void {
     const { self } = this.#parts
     const streams = this.#parts.transport.connected()
     const reached = voters.filter((id) => id === self || streams.has(id)).length
-    if (reached > voters.length / 2) return
-    throw new ChangeRefused(
-      'NOT_READY',
-      `only ${reached} of the ${voters.length} voters of the new configuration are connected, which is not a majority; start the others, or remove those that are lost first`,
-    )
+    if (reached <= voters.length / 2) throw noMajority(reached, voters.length, 'are connected')
   }
 
   #ignored(reason: IgnoredReason): ChangeRefused {
@@ -411,6 +448,13 @@ export class MembershipService {
       `node ${memberName(self)} is not the leader; ask node ${memberName(leader)} at ${client}${addition}`,
     )
   }
+}
+
+function noMajority(count: number, voters: number, what: string): ChangeRefused {
+  return new ChangeRefused(
+    'NOT_READY',
+    `only ${count} of the ${voters} voters of the new configuration ${what}, which is not a majority; start the others, or remove those that are lost first`,
+  )
 }
 
 function sameMembers(one: MemberSet, other: MemberSet): boolean {

@@ -85,7 +85,8 @@ export class MembershipReconciler {
 
   /** This node has the committed log on disk up to here. To be called after each step of Raft. */
   onStepped(durableIndex: LogIndex): void {
-    const { loggedDisks, fencing, durableIndexGossip } = this.#parts
+    const { membership, loggedDisks, fencing, durableIndexGossip } = this.#parts
+    membership.onStepped()
     if (loggedDisks.refresh()) {
       this.#updatePeers()
       fencing.onNews()

@@ -151,6 +151,10 @@ export class HandDrivenNode {
     return this.#node.parts.replica
   }
 
+  get raft(): Node['parts']['raft'] {
+    return this.#node.parts.raft
+  }
+
   get machine(): Machine {
     return wholeMachine(this.replica.machine)
   }

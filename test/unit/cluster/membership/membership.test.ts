@@ -21,7 +21,7 @@ function acknowledges(node: HandDrivenNode, from: number, index: number): void {
     index,
     hintIndex: 0,
     hintTerm: 0,
-    round: 0,
+    round: node.raft.heartbeatRound(),
   })
 }
 
