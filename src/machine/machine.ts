@@ -12,12 +12,13 @@ import { AccessControl, mayRevoke } from './access/access-control.js'
 import { Revocations } from './access/revocations.js'
 import { Backlog } from './backlog/backlog.js'
 import { workOfName } from './backlog/budget.js'
+import { BacklogByArrival } from './backlog/level-1.js'
 import { ClaimLifecycle } from './claims/claim-lifecycle.js'
 import { Claims } from './claims/claims.js'
 import { InterventionHandler } from './claims/intervention-handler.js'
 import { InterventionLog } from './claims/intervention-log.js'
 import { Disks } from './cluster/disks.js'
-import { FEATURE_LEVEL, FeatureLevelError } from './cluster/feature-level.js'
+import { FEATURE_LEVEL } from './cluster/feature-level.js'
 import { Founding, firstTokenAt } from './cluster/founding.js'
 import { Members } from './cluster/members.js'
 import type {
@@ -42,7 +43,7 @@ import type {
 import { LIMITS } from './commands/limits.js'
 import * as refusals from './commands/refusals.js'
 import { remembersRefusal, validateCommand } from './commands/validate.js'
-import { checkTtlsAt } from './commands/validate-swap.js'
+import { checkKeyTtls } from './commands/validate-swap.js'
 import { Deadlines } from './deadlines.js'
 import { Digest } from './digest.js'
 import { EntryEvents, type Expiry } from './entry-events.js'
@@ -56,6 +57,8 @@ import { DirtyRecords, type RecordChange } from './records/dirty-records.js'
 import { type SummaryRecord, writeMachineRecord } from './records/generated.js'
 import { changeOf, RECORD_FORMAT, RecordReader, SUMMARY_KEY } from './records/records.js'
 import { Requests } from './requests.js'
+import type { Rules } from './rules.js'
+import { raisedRules, rulesAt } from './rules-by-level.js'
 import { checkUse } from './sessions/session-uses.js'
 import { isOver, isRenewable, NEVER, Sessions } from './sessions/sessions.js'
 import { finish, forEach, type Steps, sortedById } from './steps.js'
@@ -98,7 +101,7 @@ export class Machine {
   readonly #entryEvents = new EntryEvents()
   readonly #lifecycle: ClaimLifecycle
   readonly #requests: Requests
-  readonly #backlog: Backlog
+  readonly #backlogs: Readonly<Record<Rules['backlogOrder'], Backlog>>
   #digest = new Digest(0)
 
   /**
@@ -128,12 +131,16 @@ export class Machine {
       this.access,
       this.interventions,
       this.#entryEvents,
+      rulesAt(1),
     )
     const interventionHandler = new InterventionHandler(this.#lifecycle)
     this.keys = new KeyViews(this.#lifecycle)
     const adapterRequests = new AdapterRequests(this.#lifecycle, this.keys)
     this.#requests = new Requests(this.#lifecycle, interventionHandler, adapterRequests)
-    this.#backlog = new Backlog(this.#lifecycle, interventionHandler, workMax)
+    this.#backlogs = {
+      smallestFirst: new Backlog(this.#lifecycle, interventionHandler, workMax),
+      byArrival: new BacklogByArrival(this.#lifecycle, interventionHandler, workMax),
+    }
   }
 
   /** The `at` of the newest entry. */
@@ -153,7 +160,15 @@ export class Machine {
 
   /** The feature level of the cluster. */
   get level(): number {
-    return this.#lifecycle.level
+    return this.rules.level
+  }
+
+  get rules(): Rules {
+    return this.#lifecycle.rules
+  }
+
+  get #backlog(): Backlog {
+    return this.#backlogs[this.rules.backlogOrder]
   }
 
   get resultQuota(): ResultQuota {
@@ -253,7 +268,7 @@ export class Machine {
    */
   restoredCluster(takenAtMs: number): Machine {
     const restored = new Machine()
-    restored.#lifecycle.level = this.level
+    restored.#lifecycle.rules = this.rules
     restored.#lifecycle.advanceTo(this.at)
     restored.#digest = new Digest(this.digest)
     restored.access.adopt(this.access)
@@ -316,8 +331,8 @@ export class Machine {
 
   /** Refuses a user without a role, unless it still has a session, and so may have keys to release. */
   checkRoleOrSession(principal: Principal): Refused | undefined {
-    const hasSession = this.level >= 4 && (this.sessions.usages.get(principal.name)?.sessions ?? 0) > 0
-    return hasSession ? undefined : this.access.rules.checkRole(principal)
+    const hasSession = (this.sessions.usages.get(principal.name)?.sessions ?? 0) > 0
+    return hasSession && this.rules.ownerMayRemoveKey ? undefined : this.access.rules.checkRole(principal)
   }
 
   *#restore(records: RecordReader): Steps<void> {
@@ -370,7 +385,8 @@ export class Machine {
 
   #perform(command: Command): CommandReply {
     const refusal =
-      validateCommand(command) ?? (command.op === 'swap' ? checkTtlsAt(this.level, command.steps) : undefined)
+      validateCommand(command) ??
+      (command.op === 'swap' ? checkKeyTtls(this.rules, command.steps) : undefined)
     if (refusal !== undefined && !remembersRefusal(command)) return refusal
     this.#backlog.beforeCommand()
     const reply = this.#dispatch(command, refusal)
@@ -379,7 +395,8 @@ export class Machine {
   }
 
   #dispatch(command: Command, refusal: Refused | undefined): CommandReply {
-    if (command.op === 'unknown') return refusals.UNSUPPORTED
+    if ('session' in command) return this.#performInSession(command, refusal)
+    if (command.op === 'unknown' || this.rules.missingCommands.has(command.op)) return refusals.UNSUPPORTED
     if (command.op === 'openSession') return this.#openSession(command)
     if (command.op === 'openAdapter' || command.op === 'openOperator') return this.#openReserved(command)
     if (command.op === 'keepAliveSessions') return this.#keepAliveSessions(command)
@@ -389,14 +406,11 @@ export class Machine {
     if (command.op === 'registerDisk') return this.disks.register(command)
     if (command.op === 'setAccessPolicy') return this.#setAccessPolicy(command)
     if (command.op === 'revokeCertificates')
-      return this.revocations.change(command, this.access.rules, this.level)
+      return this.revocations.change(command, this.access.rules, this.rules)
     if (command.op === 'endSession') return this.#endSession(command)
     if (command.op === 'setResultQuota') return this.#setResultQuota(command)
-    if (command.op === 'raiseFeatureLevel') {
-      this.#raise(command.level)
-      return ACCEPTED
-    }
-    return this.#performInSession(command, refusal)
+    this.#raise(command.level)
+    return ACCEPTED
   }
 
   #performInSession(command: Extract<Command, SessionAndKey>, refusal: Refused | undefined): CommandReply {
@@ -439,7 +453,6 @@ export class Machine {
   }
 
   #setResultQuota({ quotaBytes, by }: SetResultQuota): CommandReply {
-    if (this.level < 2) return refusals.UNSUPPORTED
     const denied = this.access.rules.check(by, 'admin', [''])
     if (denied !== undefined) return denied
     this.resultQuota.setting = quotaBytes
@@ -453,25 +466,24 @@ export class Machine {
     const known = this.sessions.withKey(key)
     const isNew = known === undefined || isOver(known, this.at)
     const refused = isNew ? rules.checkRole(principal) : undefined
-    const reply = refused ?? this.sessions.open(command, this.at, rules.quotaOf(principal), this.level)
+    const reply =
+      refused ?? this.sessions.open(command, this.at, rules.quotaOf(principal), this.rules.leftovers)
     if (!isNew && reply.kind === 'opened') this.#lifecycle.recheckWaitersOf(known)
     return this.#lifecycle.unlessBehind(reply)
   }
 
   #openReserved(command: OpenAdapter | OpenOperator): CommandReply {
-    if (this.level < (command.op === 'openAdapter' ? 3 : 5)) return refusals.UNSUPPORTED
     if (this.founding.isAwaited) return refusals.NOT_FOUNDED
     return this.checkRoleOrSession(command.principal) ?? this.sessions.openReserved(command, this.at)
   }
 
   #keepAliveSessions({ sessions }: KeepAliveSessions): CommandReply {
-    if (this.level < 3) return refusals.UNSUPPORTED
     const ttlsMs = sessions.map(({ session, key }) => this.sessions.keepAlive(session, key, this.at))
     return { kind: 'renewedEach', ttlsMs }
   }
 
   #foundCluster(command: FoundCluster): CommandReply {
-    if (command.tokensFromClock && this.level < 6) return refusals.UNSUPPORTED
+    if (command.tokensFromClock && !this.rules.allowsTokensFromClock) return refusals.UNSUPPORTED
     const first = this.founding.start(command, this.#newestCounter)
     if (typeof first === 'object') return first
     if (first !== undefined) this.#startCountersAt(first)
@@ -490,11 +502,9 @@ export class Machine {
     this.#entryEvents.revision = first
   }
 
-  /** The level never falls. */
   #raise(level: number): void {
-    if (level > this.levelMax) throw new FeatureLevelError(level, this.levelMax)
-    this.#lifecycle.level = Math.max(this.#lifecycle.level, level)
-    // Tokens become revisions. A cluster that was migrated from format 0 may have more tokens than revisions.
-    if (level >= 3) this.#entryEvents.skipTo(this.claims.nextToken - 1)
+    this.#lifecycle.rules = raisedRules(this.rules, level, this.levelMax)
+    // A cluster that was migrated from format 0 may have more tokens than revisions.
+    if (this.rules.tokensAreRevisions) this.#entryEvents.skipTo(this.claims.nextToken - 1)
   }
 }

@@ -22,6 +22,7 @@ export interface ReadonlyMachine
     | 'membersRevision'
     | 'nextDeadline'
     | 'revision'
+    | 'rules'
     | 'workMax'
     // Views for people:
     | 'hasLeftovers'

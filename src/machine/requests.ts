@@ -4,8 +4,6 @@
  * of their slot are stored. The other replies depend only on slot and seq, or never change: see docs/reference/guarantees.md.
  */
 
-import { clearGroup, clearNames, hasLeftoverFirst, waitsOnlyForBacklog } from './backlog/leftovers.js'
-import { expireHeads } from './backlog/level-1.js'
 import { claimsAt } from './backlog/tasks.js'
 import { acquireAny } from './claims/acquire-any.js'
 import { type ClaimLifecycle, upgradeOf } from './claims/claim-lifecycle.js'
@@ -154,6 +152,7 @@ export class Requests {
   }
 
   #dispatch(session: Session, request: Exclude<Request, Cancel>): CommandReply {
+    if (this.#lifecycle.rules.missingCommands.has(request.op)) return refusals.UNSUPPORTED
     switch (request.op) {
       case 'unknownRequest':
         return refusals.UNSUPPORTED
@@ -187,8 +186,7 @@ export class Requests {
     const isExtended =
       isWaiting &&
       command.waitMs === 0 &&
-      lifecycle.level >= 2 &&
-      waitsOnlyForBacklog(lifecycle, claim, lifecycle.at)
+      lifecycle.rules.leftovers.extendsWait(lifecycle, claim, lifecycle.at)
     const refusal = this.#checkWait(session, claim, command, isWaiting && !isExtended)
     if (refusal !== undefined) {
       lifecycle.retract(claim)
@@ -198,21 +196,17 @@ export class Requests {
     return lifecycle.wait(claim, isExtended ? LIMITS.waitExtensionMs : command.waitMs)
   }
 
-  /** Watchers count the members of a group, as a barrier does. So nobody joins before the leftovers have left. */
-  #clear({ names, mode }: Acquire): Refused | undefined {
-    const lifecycle = this.#lifecycle
-    if (lifecycle.level < 2) expireHeads(lifecycle, names)
-    else if (mode.kind !== 'member') clearNames(lifecycle, names)
-    else if (!names.every((name) => clearGroup(lifecycle, name))) return refusals.LEFTOVERS_IN_THE_WAY
-    lifecycle.grantNewWaiters()
-    return undefined
+  #clear(command: Acquire): Refused | undefined {
+    const refusal = this.#lifecycle.rules.leftovers.clearFor(this.#lifecycle, command)
+    if (refusal === undefined) this.#lifecycle.grantNewWaiters()
+    return refusal
   }
 
   /** The first claims of a name decide how it is used, and whether an upgrade would come too late. */
   #isDueToLeftover(reply: CommandReply, { names }: Acquire): boolean {
     const isOfFirst =
       reply === refusals.UPGRADE_BEHIND || (reply.kind === 'refused' && reply.code === 'CONFLICT')
-    return isOfFirst && this.#lifecycle.level >= 2 && hasLeftoverFirst(this.#lifecycle, names)
+    return isOfFirst && this.#lifecycle.rules.leftovers.areFirst(this.#lifecycle, names)
   }
 
   /**
@@ -265,8 +259,8 @@ export class Requests {
   }
 
   #checkResultRoom({ options }: Acquire): Refused | undefined {
-    const { level, resultQuota } = this.#lifecycle
-    return level >= 2 && options.fingerprint !== undefined ? resultQuota.checkRoom() : undefined
+    const { rules, resultQuota } = this.#lifecycle
+    return options.fingerprint === undefined ? undefined : rules.resultRoom.checkClaim(resultQuota)
   }
 
   #findStoredResult({ names, mode, options }: Acquire): CommandReply | undefined {
@@ -341,13 +335,10 @@ export class Requests {
       return RELEASED
     }
     if (result !== undefined && claim.options.fingerprint === undefined) return refusals.NO_RESULT_HERE
-    // From level 2 on, the claim has reserved room for its result: see `ResultQuota`.
-    const needsRoom = result !== undefined && this.#lifecycle.level < 2
-    const tooMuch = needsRoom ? this.#lifecycle.checkData(result.result) : undefined
+    const tooMuch = result && this.#lifecycle.rules.resultRoom.checkResult(this.#lifecycle, result.result)
     if (tooMuch !== undefined) return tooMuch
     if (cooldownMs > 0 && claim.mode.kind === 'member') return refusals.NO_COOLDOWN_HERE
-    const leavesMore = needsRoom || cooldownMs > 0
-    const tooMany = leavesMore ? this.#lifecycle.checkAttributes() : undefined
+    const tooMany = cooldownMs > 0 ? this.#lifecycle.checkAttributes() : undefined
     if (tooMany !== undefined) return tooMany
     if (successor > 0 && !this.#promote(successor, claim)) return refusals.NOT_A_SUCCESSOR
     if (result !== undefined) this.#lifecycle.storeResult(claim, result)

@@ -2,10 +2,14 @@
 import type { Kind, Union } from '../../../src/protocol/schema/kinds.js'
 import { kindsIn, type UnionType } from './model.js'
 
-/** Of the commands: nodes refuse a tuple that is longer than the cluster's feature level allows. */
-export function sizesOf({ name, objects }: UnionType): string {
+/** Nodes refuse a command that the cluster's feature level does not have, and a tuple that is longer than that level allows. */
+export function sizesOf({ name, property, objects }: UnionType): string {
   const sizes = objects.map((object) => `${object.tag!.number}: [${object.sizes.join(', ')}]`)
-  return `/** How many elements the tuple of each has at most, by feature level from 1; 0: that level does not have it. */
+  const levels = objects.map((object) => `${object.tag!.value}: ${object.sizes.findIndex(Boolean) + 1}`)
+  return `/** The feature level that introduced each. */
+export const ${name.toUpperCase()}_LEVELS: Readonly<Record<${name}['${property}'], number>> = { ${levels.join(', ')} }
+
+/** How many elements the tuple of each has at most, by feature level from 1; 0: that level does not have it. */
 export const ${name.toUpperCase()}_SIZES: Readonly<Record<number, readonly number[]>> = { ${sizes.join(', ')} }`
 }
 

@@ -1,9 +1,10 @@
 import type { CommandReply, Refused, RevokeCertificates } from '../commands/command.js'
 import { LIMITS } from '../commands/limits.js'
 import { isNodeSelector, isSelector, namesCluster } from '../commands/policy.js'
-import { limitReached, refuse, UNSUPPORTED } from '../commands/refusals.js'
+import { limitReached, refuse } from '../commands/refusals.js'
 import type { Bookkeeping, ChangeTracker, DirtyLink } from '../records/dirty-records.js'
 import type { RevocationsRecord, RevokedCertificates } from '../records/generated.js'
+import type { Rules } from '../rules.js'
 import type { AccessRules } from './access-rules.js'
 
 const NOT_A_SELECTOR = refuse(
@@ -42,11 +43,10 @@ export class Revocations implements Bookkeeping {
     return this.all.some((each) => each.selector === selector)
   }
 
-  change(command: RevokeCertificates, rules: AccessRules, level: number): CommandReply {
-    if (level < 5) return UNSUPPORTED
+  change(command: RevokeCertificates, access: AccessRules, rules: Rules): CommandReply {
     const { selector, note, undo, ifRevision, by } = command
     const refused =
-      rules.check(by, isNodeSelector(selector) ? 'members' : 'admin', ['']) ?? this.#check(command, level)
+      access.check(by, isNodeSelector(selector) ? 'members' : 'admin', ['']) ?? this.#check(command, rules)
     if (refused !== undefined) return refused
     if (this.has(selector) === undo) {
       if (ifRevision !== this.revision) return CHANGED
@@ -83,8 +83,9 @@ export class Revocations implements Bookkeeping {
   }
 
   /** If two administrators revoke each other at the same time, one of them stays. */
-  #check({ selector, undo, shown }: RevokeCertificates, level: number): Refused | undefined {
-    if (!isSelector(selector) || (level < 6 && namesCluster(selector))) return NOT_A_SELECTOR
+  #check({ selector, undo, shown }: RevokeCertificates, rules: Rules): Refused | undefined {
+    if (!isSelector(selector) || (!rules.revokesOtherClusters && namesCluster(selector)))
+      return NOT_A_SELECTOR
     if (shown.some((each) => this.has(each))) return CALLER_REVOKED
     return !undo && shown.includes(selector) ? OWN_CERTIFICATE : undefined
   }

@@ -4,7 +4,7 @@ import { LIMITS } from '../commands/limits.js'
 import type { Deadlines } from '../deadlines.js'
 import type { Session } from '../sessions/sessions.js'
 
-/** The kinds of work in the backlog. Each goes as far as the budget does. The feature level decides their order. */
+/** The kinds of work in the backlog. Each goes as far as the budget does. `Backlog` decides their order. */
 export class BacklogSteps {
   /** `workMax`: see `LIMITS.workMax`. */
   constructor(

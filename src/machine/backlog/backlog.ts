@@ -9,7 +9,6 @@
 import { LIMITS } from '../commands/limits.js'
 import { type Deadline, isBefore } from '../deadlines.js'
 import { BacklogSteps } from './backlog-steps.js'
-import * as level1 from './level-1.js'
 
 export class Backlog extends BacklogSteps {
   /** The half of the commands' budget that the present command leaves to the later ones. */
@@ -29,15 +28,18 @@ export class Backlog extends BacklogSteps {
 
   /** Before the commands of an entry. */
   beginEntry(): void {
-    const { lifecycle, workMax } = this
-    const { budget } = lifecycle
+    const { lifecycle } = this
     lifecycle.searchBudget.refill(LIMITS.deadlockLooksPerEntryMax)
     lifecycle.deadlocks.beginEntry()
     lifecycle.sweepBudget.refill(LIMITS.sweepLooksPerEntryMax)
-    if (lifecycle.level < 2) return level1.beginEntry(this)
+    this.workBeforeCommands()
+  }
+
+  protected workBeforeCommands(): void {
+    const { budget } = this.lifecycle
     if (this.hasWork) this.#work()
-    budget.refill(workMax)
-    budget.allow(workMax)
+    budget.refill(this.workMax)
+    budget.allow(this.workMax)
   }
 
   #work(): void {
@@ -59,18 +61,16 @@ export class Backlog extends BacklogSteps {
   }
 
   beforeCommand(): void {
-    const { level, budget, claims, at } = this.lifecycle
+    const { budget, claims, at } = this.lifecycle
     this.lifecycle.unchangedSince = at
-    if (level < 2) return
     this.#reserved = budget.reserveHalf()
     claims.newWaiters.open()
   }
 
   /** After each command: the grants that follow from it. */
   afterCommand(): void {
-    const { level, budget, claims } = this.lifecycle
+    const { budget, claims } = this.lifecycle
     budget.allow(1)
-    if (level < 2) return level1.continueGrants(this)
     // A change of the access policy begins to check the waiters itself.
     if (this.lifecycle.recheckedUpTo === '') this.lifecycle.recheckWaiters()
     this.lifecycle.grantNewWaiters()

@@ -3,36 +3,71 @@
  * is done in the order of its arrival, with the budget of the commands too, and leftovers count until they are removed.
  */
 
-import type { ClaimLifecycle } from '../claims/claim-lifecycle.js'
 import type { LinkedClaims } from '../names/queues.js'
-import type { BacklogSteps } from './backlog-steps.js'
+import type { ResultRoom } from '../names/result-quota.js'
+import { Backlog } from './backlog.js'
+import type { LeftoverRules, LeftoverState } from './leftovers.js'
 
-export function beginEntry(backlog: BacklogSteps): void {
-  const { budget, sessions } = backlog.lifecycle
-  backlog.share([
-    () => backlog.expireSessions((session) => backlog.endAndRemove(session, 'expired')),
-    () => backlog.endDeadlines(),
-    () => backlog.removeSessions(sessions.endings),
-  ])
-  budget.refill(backlog.workMax)
-  continueGrants(backlog)
-  budget.refill(backlog.workMax)
-}
-
-export function continueGrants({ lifecycle, interventionHandler }: BacklogSteps): void {
-  const { budget, evictions } = lifecycle
-  for (let next = evictions.first; next !== undefined; next = evictions.first) {
-    if (budget.isSpent || !interventionHandler.continueEviction(next)) break
-    budget.spend(1)
-    evictions.delete(next)
+export class BacklogByArrival extends Backlog {
+  override beforeCommand(): void {
+    this.lifecycle.unchangedSince = this.lifecycle.at
   }
-  lifecycle.grantWaiters()
-  lifecycle.recheckWaiters()
-  lifecycle.grantWaiters()
+
+  override afterCommand(): void {
+    this.lifecycle.budget.allow(1)
+    this.#continueGrants()
+  }
+
+  protected override workBeforeCommands(): void {
+    const { budget, sessions } = this.lifecycle
+    this.share([
+      () => this.expireSessions((session) => this.endAndRemove(session, 'expired')),
+      () => this.endDeadlines(),
+      () => this.removeSessions(sessions.endings),
+    ])
+    budget.refill(this.workMax)
+    this.#continueGrants()
+    budget.refill(this.workMax)
+  }
+
+  #continueGrants(): void {
+    const { lifecycle, interventionHandler } = this
+    const { budget, evictions } = lifecycle
+    for (let next = evictions.first; next !== undefined; next = evictions.first) {
+      if (budget.isSpent || !interventionHandler.continueEviction(next)) break
+      budget.spend(1)
+      evictions.delete(next)
+    }
+    lifecycle.grantWaiters()
+    lifecycle.recheckWaiters()
+    lifecycle.grantWaiters()
+  }
 }
 
-/** Before an acquire: removes claims of sessions that are over from the heads of its queues. */
-export function expireHeads(lifecycle: ClaimLifecycle, names: readonly string[]): void {
+export const LEFTOVERS: LeftoverRules = {
+  mayExist: () => false,
+  mayBeInTheWay: () => false,
+  evictionOf: () => undefined,
+  hasLapsed: () => false,
+  countSessions: (sessions) => sessions,
+  clearFor: (lifecycle, { names }) => expireHeads(lifecycle, names),
+  areFirst: () => false,
+  extendsWait: () => false,
+  delaysSteal: () => false,
+  stealEndsCooldown: () => true,
+}
+
+/** The quota of results is only counted. Results share the limits of claims and cooldowns, and their release can be refused. */
+export const SHARED_ROOM: ResultRoom = {
+  checkClaim: () => undefined,
+  checkResult: (limits, result) => limits.checkData(result) ?? limits.checkAttributes(),
+  fit: (_quota, result) => result,
+  bytesInLimit: ({ dataHeapBytes }) => dataHeapBytes,
+  attributesInLimit: ({ size }) => size,
+}
+
+/** Removes claims of sessions that are over from the heads of these queues. */
+function expireHeads(lifecycle: LeftoverState, names: readonly string[]): undefined {
   for (const name of names) {
     const queue = lifecycle.claims.queues.get(name)
     if (queue === undefined) continue
@@ -42,7 +77,7 @@ export function expireHeads(lifecycle: ClaimLifecycle, names: readonly string[])
   lifecycle.grantWaiters()
 }
 
-function expireFirst(lifecycle: ClaimLifecycle, claims: LinkedClaims): void {
+function expireFirst(lifecycle: LeftoverState, claims: LinkedClaims): void {
   if (lifecycle.budget.isOverdrawnAfter(0)) return
   for (let first = claims.first?.claim; first !== undefined && lifecycle.hasEnded(first); ) {
     lifecycle.expire(first)

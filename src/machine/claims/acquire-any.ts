@@ -2,14 +2,13 @@ import { clearNames, hasLeftoverFirst } from '../backlog/leftovers.js'
 import type { AcquireAny, AcquireOptions, CommandReply, Refused } from '../commands/command.js'
 import { DEFAULT_ACQUIRE_OPTIONS, DEFAULT_MODE, isDefaultAcquireOptions } from '../commands/generated.js'
 import { LIMITS } from '../commands/limits.js'
-import { LEFTOVERS_IN_THE_WAY, limitReached, tooManyNames, UNSUPPORTED } from '../commands/refusals.js'
+import { LEFTOVERS_IN_THE_WAY, limitReached, tooManyNames } from '../commands/refusals.js'
 import type { Session } from '../sessions/sessions.js'
 import type { ClaimLifecycle } from './claim-lifecycle.js'
 import { isVacant } from './grant-rule.js'
 
 /** Grants the first names that are free, each as a claim of its own. A request that is refused is granted nothing. */
 export function acquireAny(lifecycle: ClaimLifecycle, session: Session, command: AcquireAny): CommandReply {
-  if (lifecycle.level < 4) return UNSUPPORTED
   const { slot, seq, names, count, label } = command
   clearNames(lifecycle, names)
   lifecycle.grantNewWaiters()

@@ -8,7 +8,7 @@ import { assert } from '../../../raft/assert.js'
 import type { AccessControl } from '../access/access-control.js'
 import { Budget, examinationOf, permissionWorkOf, workOf, workOfName } from '../backlog/budget.js'
 import { Evictions } from '../backlog/evictions.js'
-import { clearNames, waitsOnlyForBacklog } from '../backlog/leftovers.js'
+import { clearNames } from '../backlog/leftovers.js'
 import type {
   ClaimOutcome,
   CommandReply,
@@ -29,6 +29,7 @@ import type { EndReason } from '../names/name-change.js'
 import type { Claim, NameAttribute } from '../names/queues.js'
 import { ResultQuota } from '../names/result-quota.js'
 import type { Eviction, StoredResultRecord } from '../records/generated.js'
+import type { Rules } from '../rules.js'
 import type { Session, Sessions } from '../sessions/sessions.js'
 import { type ClaimRequest, type Claims, checkPermits } from './claims.js'
 import { forgetEndedGrants } from './ended-grants.js'
@@ -39,7 +40,7 @@ export class ClaimLifecycle {
   readonly resultQuota: ResultQuota
   readonly budget = new Budget()
   readonly deadlocks: Deadlocks = new Deadlocks(this)
-  /** For searches for claims that an owner may hold again, and below level 5 for deadlocks. */
+  /** For searches for claims that an owner may hold again, and for those of `deadlocks/level-1.ts`. */
   readonly searchBudget = new Budget()
   /** For searches for leftovers. */
   readonly sweepBudget = new Budget()
@@ -49,8 +50,6 @@ export class ClaimLifecycle {
    * of names up to this one have been; undefined: all.
    */
   recheckedUpTo: string | undefined
-  /** The feature level of the cluster. It may rise between two commands of an entry, and only `Machine` raises it. */
-  level = 1
   /** Nothing has been released after this time: the `at` of the entry before, until the commands of an entry begin. */
   unchangedSince = 0
   #at = 0
@@ -64,6 +63,8 @@ export class ClaimLifecycle {
     readonly access: AccessControl,
     readonly interventions: InterventionLog,
     readonly entryEvents: EntryEvents,
+    /** Only `Machine` replaces them, when the feature level rises. */
+    public rules: Rules,
   ) {
     this.resultQuota = new ResultQuota(claims, nameAttributes)
   }
@@ -79,15 +80,13 @@ export class ClaimLifecycle {
     return isDue || this.evictions.size + this.sessions.endings.size > 0
   }
 
-  /** Whether there may be claims that have ended, and that don't count: see `leftovers.ts`. At level 1 they do count. */
+  /** Whether there may be claims that have ended, and that don't count: see `leftovers.ts`. */
   get mayHaveLeftovers(): boolean {
-    if (this.level < 2) return false
-    return this.evictions.size + this.sessions.endedBySize.size > 0 || this.expiries.isDue(this.at)
+    return this.rules.leftovers.mayExist(this)
   }
 
-  /** From level 3 on, a token is the revision of its grant: clients of etcd use revisions as tokens. */
   get #nextToken(): Token {
-    return this.level >= 3 ? this.entryEvents.revision + 1 : this.claims.nextToken
+    return this.rules.tokensAreRevisions ? this.entryEvents.revision + 1 : this.claims.nextToken
   }
 
   advanceTo(at: number): void {
@@ -100,12 +99,12 @@ export class ClaimLifecycle {
   /** Limits and quotas count what is not removed yet. Until it is, `LIMIT` is not final, and becomes `BUSY`. */
   unlessBehind(reply: CommandReply): CommandReply {
     const isLimit = reply.kind === 'refused' && reply.code === 'LIMIT'
-    return isLimit && this.level >= 2 && this.isBehind ? refusals.LEFTOVERS_IN_THE_WAY : reply
+    return isLimit && this.rules.leftovers.mayBeInTheWay(this) ? refusals.LEFTOVERS_IN_THE_WAY : reply
   }
 
   /** `LIMIT` if the cluster has no room for this much more data. */
   checkData(data: string): Refused | undefined {
-    const resultBytes = this.level >= 2 ? 0 : this.nameAttributes.dataHeapBytes
+    const resultBytes = this.rules.resultRoom.bytesInLimit(this.nameAttributes)
     const bytes = this.claims.dataHeapBytes + resultBytes + heapBytesOf(data)
     if (bytes <= LIMITS.dataHeapBytesMax) return undefined
     return refusals.limitReached('bytes of data in the cluster', LIMITS.dataHeapBytesMax)
@@ -193,7 +192,7 @@ export class ClaimLifecycle {
    */
   recheckWaitersOf({ claims }: Session): void {
     if (!this.access.policy.isEnabled || claims.size === claims.heldCount || this.budget.isSpent) return
-    if (this.level >= 2 && this.claims.grantQueue.isLong) return
+    if (this.rules.boundsGrantQueue && this.claims.grantQueue.isLong) return
     let left: number = LIMITS.recheckedAtOnceMax
     for (const claim of claims) {
       if (left-- === 0) return
@@ -249,12 +248,14 @@ export class ClaimLifecycle {
 
   /** Its session is over, or it was taken by force. */
   hasEnded(claim: Claim, at = this.at): boolean {
-    return (
-      (this.level >= 2 && this.evictions.covers(claim)) || this.sessions.get(claim.session)!.expiry.at <= at
-    )
+    return this.#evictionOf(claim) !== undefined || this.sessions.get(claim.session)!.expiry.at <= at
   }
 
-  /** What passed first is the reason, however late the claim is removed; if both at the same moment, the session. */
+  #evictionOf(claim: Claim): Eviction | undefined {
+    return this.rules.leftovers.evictionOf(this.evictions, claim)
+  }
+
+  /** If both the wait limit and the session have ended, the earlier one is the reason. In a tie, it is the session. */
   #reasonToExpire({ session: id, waitLimit }: Claim): 'timeout' | 'expired' | 'closed' {
     const session = this.sessions.get(id)!
     const hasTimedOut = waitLimit !== undefined && waitLimit.at < session.expiry.at
@@ -272,14 +273,15 @@ export class ClaimLifecycle {
 
   /** A limit that is handled late must not profit from a release after it. Only leftovers justify the doubt. */
   #deservesExtension(claim: Claim): boolean {
-    if (this.level < 2 || this.hasEnded(claim)) return false
+    if (this.hasEnded(claim)) return false
     const { at } = claim.waitLimit!
-    return (at > this.unchangedSince || this.mayHaveLeftovers) && waitsOnlyForBacklog(this, claim, at - 1)
+    const isInDoubt = at > this.unchangedSince || this.mayHaveLeftovers
+    return isInDoubt && this.rules.leftovers.extendsWait(this, claim, at - 1)
   }
 
   #remove(claim: Claim): void {
     this.budget.spend(workOf(claim))
-    const eviction = this.level < 2 ? undefined : this.evictions.of(claim)
+    const eviction = this.#evictionOf(claim)
     if (eviction !== undefined) return this.evict(claim, eviction)
     const reason = this.#reasonToExpire(claim)
     if (claim.token !== undefined) this.leave(claim, reason)
@@ -294,7 +296,7 @@ export class ClaimLifecycle {
 
   /** Ends an attribute that is due. A stored result first goes to all who waited for it, one for each call. */
   expireAttribute(attribute: NameAttribute): void {
-    const isResult = this.level >= 2 && attribute.kind === 'storedResult'
+    const isResult = this.rules.resultReachesAllWaiters && attribute.kind === 'storedResult'
     const waiter = isResult ? this.claims.queues.get(attribute.name)!.waiting.first?.claim : undefined
     if (waiter !== undefined && resultFor(waiter) === attribute) return this.#examine(waiter)
     this.budget.spend(workOfName(attribute.name))
@@ -322,7 +324,8 @@ export class ClaimLifecycle {
     if (claim.token === undefined) this.claims.uncountWait(claim)
     this.sessions.dropClaim(claim)
     this.claims.leave(claim)
-    if (this.level >= 5 && claim.keyed === undefined) forgetEndedGrants(this.sessions, this.claims, claim)
+    if (this.rules.forgetsEndedGrants && claim.keyed === undefined)
+      forgetEndedGrants(this.sessions, this.claims, claim)
     this.entryEvents.change('left', claim, reason, this.at - claim.since)
     this.#startCooldowns(claim, cooldownEndOf(claim, reason, this.at))
   }
@@ -385,7 +388,7 @@ export class ClaimLifecycle {
       untilAt: this.at + resultTtlMs,
       token: token!,
       fingerprint: options.fingerprint!,
-      data: this.level >= 2 ? this.resultQuota.fit(result) : result,
+      data: this.rules.resultRoom.fit(this.resultQuota, result),
       user: this.#userOf(claim),
     })
     this.claims.reconsider(queue)
@@ -405,8 +408,7 @@ export class ClaimLifecycle {
 
   /** `LIMIT` if one more attribute of a name would be one too many. */
   checkAttributes(): Refused | undefined {
-    const { size, resultCount } = this.nameAttributes
-    const count = this.level >= 2 ? size - resultCount : size
+    const count = this.rules.resultRoom.attributesInLimit(this.nameAttributes)
     return count < LIMITS.nameAttributesMax ? undefined : refusals.TOO_MANY_NAME_ATTRIBUTES
   }
 

@@ -59,15 +59,9 @@ export class InterventionHandler {
     return undefined
   }
 
-  /** A steal that waits for leftovers gets its names first. Otherwise a later one could not take them from it. */
   #checkEarlierSteals(names: readonly string[]): Refused | undefined {
-    const { level, claims, evictions } = this.#lifecycle
-    if (level < 2 || (evictions.size === 0 && claims.grantQueue.isEmpty)) return undefined
-    return names.some((name) => this.#isStealFirst(name)) ? refusals.LEFTOVERS_IN_THE_WAY : undefined
-  }
-
-  #isStealFirst(name: string): boolean {
-    return this.#lifecycle.claims.queues.get(name)?.waiting.first?.claim.options.steal === true
+    const isDelayed = this.#lifecycle.rules.leftovers.delaysSteal(this.#lifecycle, names)
+    return isDelayed ? refusals.LEFTOVERS_IN_THE_WAY : undefined
   }
 
   #forceRelease(session: Session, { name, token, note }: ForceRelease): CommandReply {
@@ -124,8 +118,8 @@ export class InterventionHandler {
   /** Continues an eviction as far as the budget goes. Returns true when it is done. */
   continueEviction(eviction: Eviction): boolean {
     if (!this.#removeHolders(eviction)) return false
-    // If other work has removed the holders, the steal may have had the name, and left a cooldown of its own.
-    if (this.#lifecycle.level < 2 || this.#isStealFirst(eviction.name)) this.#endCooldown(eviction)
+    if (this.#lifecycle.rules.leftovers.stealEndsCooldown(this.#lifecycle, eviction.name))
+      this.#endCooldown(eviction)
     return true
   }
 

@@ -10,7 +10,6 @@ import type { ClaimLifecycle } from './claim-lifecycle.js'
 import { useOf } from './grant-rule.js'
 
 export function resize(lifecycle: ClaimLifecycle, { name, capacity, unset }: Resize): CommandReply {
-  if (lifecycle.level < 4) return refusals.UNSUPPORTED
   const { claims, nameAttributes } = lifecycle
   clearNames(lifecycle, [name])
   lifecycle.grantNewWaiters()

@@ -6,7 +6,7 @@
  */
 
 /**
- * The highest level that this version knows. The numbers of each level are in `LIMITS_BY_LEVEL`.
+ * The highest level that this version knows. The numbers of each level are in `LIMITS_BY_LEVEL`, and its rules in `rulesAt`.
  *
  * 1. The first release.
  * 2. A claim that has ended is ignored before it is removed. Stored results have a quota of their own.

@@ -2092,6 +2092,40 @@ export function checkResizeFields(value: Resize): Refused | undefined {
   )
 }
 
+/** The feature level that introduced each. */
+export const COMMAND_LEVELS: Readonly<Record<Command['op'], number>> = {
+  unknown: 1,
+  openSession: 1,
+  keepAlive: 1,
+  closeSession: 1,
+  setMemberAddresses: 1,
+  forgetMember: 1,
+  raiseFeatureLevel: 1,
+  registerDisk: 1,
+  foundCluster: 1,
+  setAccessPolicy: 1,
+  endSession: 1,
+  setResultQuota: 2,
+  keepAliveSessions: 3,
+  openAdapter: 3,
+  openOperator: 5,
+  revokeCertificates: 5,
+  acquire: 1,
+  release: 1,
+  cancel: 1,
+  update: 1,
+  downgrade: 1,
+  forceRelease: 1,
+  requestRelease: 1,
+  suspend: 1,
+  resume: 1,
+  swap: 3,
+  grantLease: 3,
+  acquireAny: 4,
+  resize: 4,
+  unknownRequest: 1,
+}
+
 /** How many elements the tuple of each has at most, by feature level from 1; 0: that level does not have it. */
 export const COMMAND_SIZES: Readonly<Record<number, readonly number[]>> = {
   0: [1],

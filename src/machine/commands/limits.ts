@@ -5,7 +5,7 @@
  * Every number that decides the result of applying a log is here, under the feature level that introduced it: the work
  * budgets and their weights decide in which entry a claim is granted, and so its token. Nodes of different versions
  * apply the same log, so a released number never changes. A later level adds a key of its own, which the machine reads
- * only from that level on: see `ClaimLifecycle.level`.
+ * only from that level on: see `Rules`.
  */
 const LEVEL_1 = {
   /** Bytes of a name in UTF-8. */

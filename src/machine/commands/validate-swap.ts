@@ -18,9 +18,12 @@ export function validateSwap({ steps }: Swap): Refused | undefined {
   return broken === undefined ? undefined : refuse('INVALID', broken)
 }
 
-/** Below level 4, a long TTL gets the same refusal as on the nodes that don't know that level. */
-export function checkTtlsAt(level: number, steps: readonly KeyStep[]): Refused | undefined {
-  if (level >= 4) return undefined
+/** Without `allowsLongKeyTtls`, a long TTL gets the same refusal as on the nodes that don't know that rule. */
+export function checkKeyTtls(
+  rules: { readonly allowsLongKeyTtls: boolean },
+  steps: readonly KeyStep[],
+): Refused | undefined {
+  if (rules.allowsLongKeyTtls) return undefined
   const long = steps.find(({ ttlMs = 0 }) => ttlMs > LIMITS.keyTtlMsMax)
   return long && checkInteger('ttl_ms', long.ttlMs!, 0, LIMITS.keyTtlMsMax)
 }

@@ -35,9 +35,9 @@ export class Deadlocks {
     const isLast = claim.places.every(({ next }) => next === undefined)
     // No cycle is possible if nobody waits for this claim, or if it waits for nobody.
     if (isLast && (isAlone(claim) || isGrantable(claim))) return undefined
-    if (state.level >= 5 && this.#addsNoWait(claim)) return undefined
-    const cycle =
-      state.level >= 5 ? this.#search(claim, !isLast && !isAlone(claim)) : level1.findCycle(claim, state)
+    if (!state.rules.searchesLongQueues) return level1.check(claim, state)
+    if (this.#addsNoWait(claim)) return undefined
+    const cycle = this.#search(claim, !isLast && !isAlone(claim))
     return cycle === 'postponed' ? SEARCH_POSTPONED : cycle && deadlockRefusal(claim, cycle, state)
   }
 
@@ -46,7 +46,7 @@ export class Deadlocks {
    * refusing it would free nothing. The victim is then the claim behind it with which the cycle enters the queue.
    */
   victimOfResize(first: Claim): DeadlockVictim | 'postponed' | undefined {
-    if (this.#state.level < 5) {
+    if (!this.#state.rules.searchesLongQueues) {
       const refusal = this.check(first)
       return refusal && { claim: first, refusal }
     }

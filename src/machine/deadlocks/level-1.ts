@@ -1,20 +1,21 @@
 /** The search for deadlocks below feature level 5. It looks at a waiter again for each one behind it, so a long queue exhausts it. */
 
 import { capacityOf, isGrantable } from '../claims/grant-rule.js'
-import type { PermitsMode } from '../commands/command.js'
+import type { PermitsMode, Refused } from '../commands/command.js'
 import { LIMITS } from '../commands/limits.js'
 import type { Claim, Queue } from '../names/queues.js'
+import { deadlockRefusal } from './refusal.js'
 import { isInTheWay, isSameTask, looksAt, type SearchedState, type WaitForEdge, waitsOf } from './wait-for.js'
 
 /** The searches of one log entry have a common budget. A short search is always made. */
-export function findCycle(claim: Claim, lifecycle: SearchedState): Path {
+export function check(claim: Claim, lifecycle: SearchedState): Refused | undefined {
   const { searchBudget } = lifecycle
   const { deadlockSearchMin, deadlockSearchMax } = LIMITS
   const looksMax = Math.max(deadlockSearchMin, Math.min(deadlockSearchMax, searchBudget.left))
   const search = new Search(claim, lifecycle, looksMax)
   const path = search.find()
   searchBudget.spend(search.looked)
-  return path
+  return path && deadlockRefusal(claim, path, lifecycle)
 }
 
 /** The steps from a claim to the task of the origin. Undefined: the claim does not wait for it. */

@@ -9,11 +9,12 @@ import { claimsAt } from '../backlog/tasks.js'
 import { capacityOf } from '../claims/grant-rule.js'
 import { LIMITS } from '../commands/limits.js'
 import type { Claim, QueuePlace, Task } from '../names/queues.js'
+import type { Rules } from '../rules.js'
 import type { Sessions } from '../sessions/sessions.js'
 
 /** What the search needs of `ClaimLifecycle`. */
 export interface SearchedState {
-  readonly level: number
+  readonly rules: Pick<Rules, 'searchesLongQueues'>
   readonly access: AccessControl
   readonly sessions: Sessions
   readonly searchBudget: Budget

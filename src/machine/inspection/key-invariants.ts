@@ -6,11 +6,15 @@ import { type Claim, claimsFrom, type Queue } from '../names/queues.js'
 import { isOver, type Session } from '../sessions/sessions.js'
 
 export function checkKeys(machine: Machine): void {
-  const { claims, sessions, level, revision } = machine
-  assert(level < 3 || claims.nextToken <= revision + 1, 'P2: the next revision is greater than all tokens', {
-    nextToken: claims.nextToken,
-    revision,
-  })
+  const { claims, sessions, rules, revision } = machine
+  assert(
+    !rules.tokensAreRevisions || claims.nextToken <= revision + 1,
+    'P2: the next revision is greater than all tokens',
+    {
+      nextToken: claims.nextToken,
+      revision,
+    },
+  )
   for (const claim of claims.values()) checkKey(machine, claim)
   for (const session of sessions.values()) checkUse(machine, session)
   let count = 0

@@ -1,6 +1,5 @@
 /** What people and tools see of the machine. Views are copies, which never change. They have no leftovers. */
 import { workOfName } from '../backlog/budget.js'
-import { isDue } from '../backlog/leftovers.js'
 import type { ClaimLifecycle } from '../claims/claim-lifecycle.js'
 import { type ClaimValues, valuesOf } from '../claims/claim-values.js'
 import type { Principal, SessionId, Token } from '../commands/command.js'
@@ -19,7 +18,7 @@ import { isOver, type Session, type Sessions } from '../sessions/sessions.js'
 type State = Readonly<
   Pick<
     ClaimLifecycle,
-    'access' | 'at' | 'claims' | 'evictions' | 'hasEnded' | 'level' | 'mayHaveLeftovers' | 'sessions'
+    'access' | 'at' | 'claims' | 'evictions' | 'hasEnded' | 'mayHaveLeftovers' | 'rules' | 'sessions'
   >
 >
 
@@ -113,9 +112,9 @@ function someClaim({ granted, waiting, members }: Queue, isWanted: (claim: Claim
 }
 
 /** Without those that are due. */
-function attributesOf({ cooldown, suspension, storedResult }: Queue, { level, at }: State) {
+function attributesOf({ cooldown, suspension, storedResult }: Queue, { rules, at }: State) {
   const unlessDue = <T extends NameAttribute>(attribute: T | undefined): T | undefined =>
-    attribute !== undefined && level >= 2 && isDue(attribute, at) ? undefined : attribute
+    attribute !== undefined && rules.leftovers.hasLapsed(attribute, at) ? undefined : attribute
   return [unlessDue(cooldown), unlessDue(suspension), unlessDue(storedResult)] as const
 }
 

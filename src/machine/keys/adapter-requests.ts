@@ -38,12 +38,12 @@ export class AdapterRequests {
 
   /** The lease gets the key of the adapter session, which no client knows. */
   #grantLease({ key, principal }: Session, { lease, ttlMs, label }: GrantLease): CommandReply {
-    const { sessions, access, at, level } = this.#lifecycle
+    const { sessions, access, at, rules } = this.#lifecycle
     const known = sessions.withLease(lease)
     const refused =
       access.rules.checkRole(principal) ??
       (known === undefined || isOver(known, at) ? undefined : refusals.LEASE_EXISTS) ??
-      sessions.checkRoom(principal.name, 1, access.rules.quotaOf(principal), level)
+      sessions.checkRoom(principal.name, 1, access.rules.quotaOf(principal), rules.leftovers)
     if (refused !== undefined) return refused
     const { id } = sessions.create({ use: 'lease', lease, key, ttlMs, label, principal }, at, at + ttlMs)
     return { kind: 'opened', session: id, ttlMs }
@@ -51,8 +51,8 @@ export class AdapterRequests {
 
   #swap(adapter: Session, { steps, label }: Swap): CommandReply {
     const lifecycle = this.#lifecycle
-    const { level, access } = lifecycle
-    const denied = denialOfSteps({ level, access, keys: this.#keys }, adapter.principal, steps)
+    const { rules, access } = lifecycle
+    const denied = denialOfSteps({ rules, access, keys: this.#keys }, adapter.principal, steps)
     if (denied !== undefined) return denied
     this.#clear(steps)
     if (steps.some(({ name, key, seen }) => this.#keys.modRevisionOf(name, key) !== seen)) return CHANGED

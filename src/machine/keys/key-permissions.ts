@@ -1,11 +1,12 @@
 /** The permissions for keys. A holder that has lost its permissions can still find its key and release it. */
 import type { AccessRules } from '../access/access-rules.js'
 import type { KeyStep, Principal, Refused } from '../commands/command.js'
+import type { Rules } from '../rules.js'
 import type { KeyViews } from './key-views.js'
 import { isPut } from './steps.js'
 
 interface GuardedKeys {
-  readonly level: number
+  readonly rules: Pick<Rules, 'ownerMayRemoveKey'>
   readonly access: { readonly rules: AccessRules }
   readonly keys: Pick<KeyViews, 'get'>
 }
@@ -37,6 +38,6 @@ export function denialOfSteps(
   return undefined
 }
 
-function mayRelease({ level, keys }: GuardedKeys, principal: Principal, { name, key }: NamedKey): boolean {
-  return level >= 4 && keys.get(name, key)?.user === principal.name
+function mayRelease({ rules, keys }: GuardedKeys, principal: Principal, { name, key }: NamedKey): boolean {
+  return rules.ownerMayRemoveKey && keys.get(name, key)?.user === principal.name
 }

@@ -75,11 +75,11 @@ function planWrite(
 
 /** A user sees the values of its own keys. So it needs `read` to take over a key and keep the value. */
 function denialOfForce(
-  { access: { rules }, level }: ClaimLifecycle,
+  { access: { rules }, rules: { takeoverNeedsRead } }: ClaimLifecycle,
   principal: Principal,
   { action, name, value }: KeyStep,
 ): Refused | undefined {
-  const needsRead = level >= 4 && action !== 'remove' && value === undefined
+  const needsRead = takeoverNeedsRead && action !== 'remove' && value === undefined
   return (
     rules.check(principal, 'force', [name]) ??
     (needsRead ? rules.check(principal, 'read', [name]) : undefined)
@@ -110,7 +110,7 @@ function checkGrowth(
   { principal }: Session,
   writes: readonly PlannedWrite[],
 ): Refused | undefined {
-  const { sessions, claims, access, level } = lifecycle
+  const { sessions, claims, access, rules } = lifecycle
   const more = growthOf(lifecycle, writes)
   const quota = access.rules.quotaOf(principal)
   const { names = 0, waiters = 0 } = sessions.usages.get(principal.name) ?? {}
@@ -126,7 +126,9 @@ function checkGrowth(
   const added = writes.filter(({ kind }) => kind === 'create' || kind === 'succeed')
   if (added.some(({ lease }) => lease && lease.claims.size + added.length > LIMITS.claimsPerSessionMax))
     return refusals.limitReached('claims per session', LIMITS.claimsPerSessionMax)
-  return more.sessions === 0 ? undefined : sessions.checkRoom(principal.name, more.sessions, quota, level)
+  return more.sessions === 0
+    ? undefined
+    : sessions.checkRoom(principal.name, more.sessions, quota, rules.leftovers)
 }
 
 function growthOf({ sessions, claims }: ClaimLifecycle, writes: readonly PlannedWrite[]): Growth {

@@ -1,8 +1,6 @@
 /**
- * The room for stored results, from feature level 2 on. Work that has been done must be recorded, or it is done again. So every claim for
+ * The room for stored results. Work that has been done must be recorded, or it is done again. So every claim for
  * such work reserves room for a marker before the work starts, and a result that does not fit is replaced by the marker.
- *
- * At level 1 the numbers are only counted. Results share the limits of claims and cooldowns there, and their release can be refused.
  */
 
 import type { Claims } from '../claims/claims.js'
@@ -13,6 +11,34 @@ import type { NameAttributes } from './name-attributes.js'
 
 /** Stored in place of a result for which there is no room. It is part of the contract: see `StoredResult` in lockkeeper.proto. */
 const DONE_MARKER = '(done)'
+
+/** The limits of the cluster that results may have to share with claims and cooldowns. */
+interface SharedLimits {
+  checkData(data: string): Refused | undefined
+  checkAttributes(): Refused | undefined
+}
+
+/** Where stored results get their room. */
+export interface ResultRoom {
+  /** Refuses a claim for work whose result could not be recorded. */
+  checkClaim(quota: ResultQuota): Refused | undefined
+  /** Refuses the release that brings this result. */
+  checkResult(limits: SharedLimits, result: string): Refused | undefined
+  /** Returns what is stored for this result. */
+  fit(quota: ResultQuota, result: string): string
+  /** The bytes of results that count in the limit of data. */
+  bytesInLimit(attributes: NameAttributes): number
+  /** The number of attributes that count in their limit. */
+  attributesInLimit(attributes: NameAttributes): number
+}
+
+export const RESERVED_ROOM: ResultRoom = {
+  checkClaim: (quota) => quota.checkRoom(),
+  checkResult: () => undefined,
+  fit: (quota, result) => quota.fit(result),
+  bytesInLimit: () => 0,
+  attributesInLimit: ({ size, resultCount }) => size - resultCount,
+}
 
 export class ResultQuota {
   /** What an operator has set, in bytes; 0: nothing. */

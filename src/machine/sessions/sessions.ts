@@ -85,6 +85,11 @@ export interface RequestSlot extends Bookkeeping {
   refusedSeq: number
 }
 
+export interface SessionCounting {
+  /** How many of the sessions of a user count in its quota, if `ended` of them are not removed yet. */
+  countSessions(sessions: number, ended: number): number
+}
+
 export class Sessions {
   /** Sessions that have ended and still have claims or slots, by the time of their end. */
   readonly endings = new Deadlines()
@@ -162,13 +167,13 @@ export class Sessions {
    * Repeated with the same key while the session lives, it renews the session and returns it as it was opened: id and
    * TTL of the first request count. Its credential may have got other roles since.
    */
-  open(command: OpenSession, at: number, quota: UserQuota, level: number): CommandReply {
+  open(command: OpenSession, at: number, quota: UserQuota, leftovers: SessionCounting): CommandReply {
     const known = this.withKey(command.key)
     const isKnown = known !== undefined && !isOver(known, at)
     const { key, ttlMs, label, principal } = command
     const refused = isKnown
       ? this.#reopen(known, command, at)
-      : this.checkRoom(principal.name, 1, quota, level)
+      : this.checkRoom(principal.name, 1, quota, leftovers)
     if (refused !== undefined) return refused
     const session = isKnown
       ? known
@@ -190,11 +195,11 @@ export class Sessions {
   }
 
   /** `LIMIT` if the user can't have `count` more sessions. */
-  checkRoom(name: string, count: number, quota: UserQuota, level: number): Refused | undefined {
+  checkRoom(name: string, count: number, quota: UserQuota, leftovers: SessionCounting): Refused | undefined {
     if (this.size + count > LIMITS.sessionsMax)
       return limitReached('sessions', LIMITS.sessionsMax, 'close some first')
     const { sessions = 0, endedSessions = 0 } = this.usages.get(name) ?? {}
-    if (quota.sessions === 0 || sessions - (level < 2 ? 0 : endedSessions) + count <= quota.sessions)
+    if (quota.sessions === 0 || leftovers.countSessions(sessions, endedSessions) + count <= quota.sessions)
       return undefined
     return limitReached('sessions of this user', quota.sessions, 'close some first')
   }

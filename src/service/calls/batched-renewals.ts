@@ -47,7 +47,7 @@ export class BatchedRenewals {
   /** Resolves with the TTL of each session; 0 if it was not renewed. */
   async #renew(sessions: readonly RenewedSession[], caller: Caller): Promise<number[]> {
     const servedClients = this.#servedClients
-    if (servedClients.context.replica.machine.level < 3)
+    if (servedClients.context.replica.machine.rules.missingCommands.has('keepAliveSessions'))
       return await inGroups(sessions, async (session) => {
         const reply = await propose(servedClients, caller, { op: 'keepAlive', ...session })
         return reply.kind === 'renewed' ? reply.ttlMs : 0

@@ -22,8 +22,7 @@ const SLOW_CONSUMER = new RefusalError('BUSY', 'this watch has fallen too far be
 
 /** Throws `UNSUPPORTED` below feature level 3. This node's state must be at least as new as the call. */
 export function checkLevel({ context }: ServedClients): void {
-  const { level } = context.replica.machine
-  if (level >= 3) return
+  if (!context.replica.machine.rules.missingCommands.has('swap')) return
   const message = `keys and leases need feature level 3, and ${context.levelProblem()}`
   throw new RefusalError('UNSUPPORTED', message)
 }

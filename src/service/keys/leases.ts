@@ -46,7 +46,7 @@ export class Leases {
     const lease = request.lease || String(this.#randomKey())
     if (!LEASE_ID.test(lease))
       throw new RefusalError('INVALID', 'the id of a lease must be a 64-bit integer other than 0')
-    if (this.#servedClients.context.replica.machine.level < 3)
+    if (this.#servedClients.context.replica.machine.rules.missingCommands.has('grantLease'))
       await beforeProposing(this.#reads.confirm(caller))
     checkLevel(this.#servedClients)
     const reply = await this.#sessions.perform(caller, request, (numbers, notAfter) => ({

@@ -1,6 +1,6 @@
 import type { KeyStep, Refused, Swap } from '../../machine/commands/command.js'
 import { validateCommand } from '../../machine/commands/validate.js'
-import { checkTtlsAt } from '../../machine/commands/validate-swap.js'
+import { checkKeyTtls } from '../../machine/commands/validate-swap.js'
 import { denialOfSteps } from '../../machine/keys/key-permissions.js'
 import { createsKey, SEEN } from '../../machine/keys/steps.js'
 import { KEY_CALLS, type SwapRequest, type SwapResponse } from '../../protocol/key-calls.js'
@@ -75,13 +75,14 @@ export class Swaps {
   /** Whether it writes something, and this node's state, which may be old, gives no reason against it. */
   #mayApply(steps: readonly KeyStep[], caller: Caller): boolean {
     const { machine } = this.#servedClients.context.replica
-    if (machine.level < 3 || this.#refusalOf(steps, caller) !== undefined) return false
+    if (machine.rules.missingCommands.has('swap') || this.#refusalOf(steps, caller) !== undefined)
+      return false
     return steps.some(isWrite) && steps.every((step) => this.#isAsSeen(step) || this.#mayBeFreeSoon(step))
   }
 
   #refusalOf(steps: readonly KeyStep[], { principal }: Caller): Refused | undefined {
     const { machine } = this.#servedClients.context.replica
-    return checkTtlsAt(machine.level, steps) ?? denialOfSteps(machine, principal, steps)
+    return checkKeyTtls(machine.rules, steps) ?? denialOfSteps(machine, principal, steps)
   }
 
   #isAsSeen({ name, key, seen }: KeyStep): boolean {

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { LIMITS } from '../../../src/machine/commands/limits.js'
+import { rulesAt } from '../../../src/machine/rules-by-level.js'
 import { commandsOf } from '../../../src/replica/payload.js'
 import { boundKey } from '../../../src/service/access/session-key.js'
 import { acquire, open } from '../machine/commands.js'
@@ -49,7 +50,7 @@ describe('KeepAliveSessions', () => {
       const served = await ServedNode.start()
       const [first, second] = await sessionsAt(served, 2)
       await served.submit({ op: 'closeSession', session: 2, key: boundKey(102, 'ann') })
-      t.mock.getter(served.node.machine, 'level', () => level)
+      t.mock.getter(served.node.machine, 'rules', () => rulesAt(level))
       const sessions = [{ id: 0, key: 0 }, first!, second!, { id: 1, key: 5 }, { id: 9, key: 5 }]
       const before = commandCount(served)
       assert.deepEqual((await served.call('keepAliveSessions', { sessions })).ttlMs, [0, 1_001, 0, 0, 0])

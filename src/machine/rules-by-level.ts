@@ -1,0 +1,38 @@
+/** This is the only file of the machine that asks which feature level has what. The rules of a released level never change. */
+
+import { LEFTOVERS } from './backlog/leftovers.js'
+import * as level1 from './backlog/level-1.js'
+import { FeatureLevelError } from './cluster/feature-level.js'
+import type { Command } from './commands/command.js'
+import { COMMAND_LEVELS } from './commands/generated.js'
+import { RESERVED_ROOM } from './names/result-quota.js'
+import type { Rules } from './rules.js'
+
+const COMMANDS = Object.keys(COMMAND_LEVELS) as Command['op'][]
+
+export function rulesAt(level: number): Rules {
+  return {
+    level,
+    missingCommands: new Set(COMMANDS.filter((op) => level < COMMAND_LEVELS[op])),
+    backlogOrder: level >= 2 ? 'smallestFirst' : 'byArrival',
+    leftovers: level >= 2 ? LEFTOVERS : level1.LEFTOVERS,
+    resultRoom: level >= 2 ? RESERVED_ROOM : level1.SHARED_ROOM,
+    resultReachesAllWaiters: level >= 2,
+    boundsGrantQueue: level >= 2,
+    tokensAreRevisions: level >= 3,
+    ownerMayRemoveKey: level >= 4,
+    takeoverNeedsRead: level >= 4,
+    allowsLongKeyTtls: level >= 4,
+    searchesLongQueues: level >= 5,
+    forgetsEndedGrants: level >= 5,
+    writesHaveDeadlines: level >= 5,
+    allowsTokensFromClock: level >= 6,
+    revokesOtherClusters: level >= 6,
+  }
+}
+
+/** The level never falls. Throws a `FeatureLevelError` if it exceeds `levelMax`. */
+export function raisedRules(rules: Rules, level: number, levelMax: number): Rules {
+  if (level > levelMax) throw new FeatureLevelError(level, levelMax)
+  return level > rules.level ? rulesAt(level) : rules
+}
