@@ -25,6 +25,7 @@ WORKDIR /app
 COPY package.json tsconfig.base.json tsconfig.json LICENSE ./
 COPY scripts/build/product ./scripts/build/product
 COPY scripts/build/package ./scripts/build/package
+COPY clients/sql ./clients/sql
 COPY raft ./raft
 COPY src ./src
 RUN --mount=type=bind,from=all-modules,source=/node_modules,target=/app/node_modules npm run build

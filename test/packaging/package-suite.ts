@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { after, before, it } from 'node:test'
@@ -81,6 +81,14 @@ export class Application {
 export function packageSuite(app: Application): void {
   runtimeTests(app)
   toolTests(app)
+
+  it('has the check of a token in SQL', () => {
+    for (const file of ['clients/sql/postgres.sql', 'clients/sql/mysql.sql'])
+      assert.equal(
+        readFileSync(join(app.directory, 'node_modules', app.packageName, file), 'utf8'),
+        readFileSync(file, 'utf8'),
+      )
+  })
 }
 
 function runtimeTests(app: Application): void {

@@ -1,4 +1,4 @@
-import { copyFileSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { copyFileSync, cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { posix } from 'node:path'
 import { createProgram } from '../../../src/cli/program.js'
 import { bundle } from './bundle.js'
@@ -55,6 +55,7 @@ writeTypes(`${TARGET}/esm`)
 writeTypes(`${TARGET}/cjs`)
 writeManifest(TARGET, clientManifest)
 writeManifest(`${TARGET}/cjs`, { type: 'commonjs' })
+cpSync('clients/sql', `${TARGET}/clients/sql`, { recursive: true })
 copyFileSync('LICENSE', `${TARGET}/LICENSE`)
 copyFileSync('scripts/build/package/README.md', `${TARGET}/README.md`)
 writeFileSync(`${TARGET}/THIRD-PARTY-LICENSES`, licensesOf(bundled.client))

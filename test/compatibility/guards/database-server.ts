@@ -2,7 +2,7 @@ import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { chmodSync, chownSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { join, resolve } from 'node:path'
 import { freeAddresses } from '../../../src/cli/local-cluster/free-ports.js'
 import { reaper } from '../../../src/cli/local-cluster/reaper.js'
 import { until } from '../../unit/service/one-node.js'
@@ -12,6 +12,8 @@ const NOBODY = 65_534
 const user = process.getuid?.() === 0 ? { uid: NOBODY, gid: NOBODY } : {}
 const HOST = '127.0.0.1'
 const START_MS_MAX = 120_000
+/** The full run installs MySQL's programs in this folder. The `mysqld` on the PATH can be MariaDB. */
+export const MYSQL = resolve('node_modules/.cache/mysql/bin')
 
 /** The program may be there, but in a directory that only root can read, or without its libraries. */
 function missing(program: string, argument = '--version'): string | false {
@@ -21,6 +23,7 @@ function missing(program: string, argument = '--version'): string | false {
 export const NO_POSTGRES = missing('postgres') || missing('initdb')
 export const NO_PGBOUNCER = NO_POSTGRES || missing('pgbouncer')
 export const NO_MARIADB = missing('mariadbd')
+export const NO_MYSQL = missing(join(MYSQL, 'mysqld'))
 export const NO_REDIS = missing('redis-server')
 export const NO_S3 = missing('weed', 'version')
 
@@ -75,15 +78,33 @@ export class DatabaseServer implements AsyncDisposable {
     return server
   }
 
-  static async mariadb(): Promise<DatabaseServer> {
+  /** Procedures and users need the system tables, which take a while to create. */
+  static mariadb({ hasSystemTables = false } = {}): Promise<DatabaseServer> {
+    const options = ['--innodb-log-file-size=8M']
+    if (!hasSystemTables) return DatabaseServer.#mysqlServer('mariadbd', [...options, '--skip-grant-tables'])
+    const install = ['mariadb-install-db', '--auth-root-authentication-method=normal', '--skip-test-db']
+    return DatabaseServer.#mysqlServer('mariadbd', options, install)
+  }
+
+  static mysql(): Promise<DatabaseServer> {
+    const program = join(MYSQL, 'mysqld')
+    const options = ['--loose-mysqlx=off', '--sync-binlog=0']
+    return DatabaseServer.#mysqlServer(program, options, [program, '--initialize-insecure'])
+  }
+
+  /** `install` is the command that creates the system tables. */
+  static async #mysqlServer(program: string, own: string[], install?: string[]): Promise<DatabaseServer> {
     const [port] = await freePorts(1)
-    const server = new DatabaseServer(() => `mysql://root:root@${HOST}:${port}/shop`)
-    const args = [
-      ...['--no-defaults', `--datadir=${server.#directory}`, '--socket=socket', '--skip-grant-tables'],
-      ...[`--port=${port}`, `--bind-address=${HOST}`, '--skip-name-resolve', '--innodb-use-native-aio=0'],
-      ...['--innodb-log-file-size=8M', '--innodb-flush-log-at-trx-commit=0', `--tmpdir=${server.#directory}`],
+    // Without system tables, any password is right.
+    const server = new DatabaseServer(() => `mysql://${install ? 'root' : 'root:root'}@${HOST}:${port}/shop`)
+    const directory = server.#directory
+    const common = [
+      ...['--no-defaults', `--datadir=${directory}`, `--tmpdir=${directory}`, '--innodb-use-native-aio=0'],
+      ...['--innodb-flush-log-at-trx-commit=0', ...own],
     ]
-    await server.#start('mariadbd', args, /ready for connections/)
+    if (install !== undefined) server.#prepare(install[0]!, [...common, ...install.slice(1)])
+    const args = [...common, '--socket=socket', `--port=${port}`, `--bind-address=${HOST}`]
+    await server.#start(program, install ? args : [...args, '--skip-name-resolve'], /ready for connections/)
     const mysql = await import('mysql2/promise')
     const connection = await mysql.createConnection({ host: HOST, port: Number(port), user: 'root' })
     await connection.query('create database shop')
@@ -162,14 +183,15 @@ export class DatabaseServer implements AsyncDisposable {
     return path
   }
 
+  #prepare(program: string, args: string[]): void {
+    const { status, stdout, stderr } = spawnSync(program, args, { ...user, cwd: this.#directory })
+    if (status !== 0) throw new Error(`${program} failed: ${stdout}${stderr}`)
+  }
+
   async #startPostgres(port: string, folder = ''): Promise<void> {
     const data = join(this.#directory, 'data')
     const options = ['--username=postgres', '--auth=trust', '--encoding=UTF8', '--locale=C', '--no-sync']
-    const { status, stderr } = spawnSync(join(folder, 'initdb'), ['-D', data, ...options], {
-      ...user,
-      cwd: this.#directory,
-    })
-    if (status !== 0) throw new Error(`initdb failed: ${stderr}`)
+    this.#prepare(join(folder, 'initdb'), ['-D', data, ...options])
     const args = [
       '-D',
       data,

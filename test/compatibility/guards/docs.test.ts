@@ -8,7 +8,9 @@ import { DatabaseServer, NO_MARIADB, NO_POSTGRES, NO_REDIS, NO_S3 } from './data
 import { SQL_LIBRARIES } from './sql-libraries.js'
 
 const PAGES = [...withSubpages('docs/use/fencing.md'), 'docs/use/idempotency.md', 'docs/reference/guards.md']
-const BLOCKS = PAGES.flatMap((page) => blocksOf(page))
+// The tests in ../sql run the page on the procedure.
+const BLOCKS = PAGES.filter((page) => !page.endsWith('-procedure.md'))
+  .flatMap((page) => blocksOf(page))
   .filter(({ language }) => language !== 'mermaid')
   .map(({ code }) => code)
 const unused = new Set(BLOCKS)

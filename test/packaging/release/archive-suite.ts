@@ -35,6 +35,11 @@ export function archiveSuite(lockkeeper: string): void {
       assert.ok(existsSync(join(lockkeeper, '..', path)), path)
   })
 
+  it('has the check of a token in SQL', () => {
+    for (const file of ['clients/sql/postgres.sql', 'clients/sql/mysql.sql'])
+      assert.equal(readFileSync(join(lockkeeper, '..', file), 'utf8'), readFileSync(file, 'utf8'))
+  })
+
   it('is packed with a warning if the image has another Node.js', () => {
     assert.equal(runtimeWarning('26.1.0', 'ARG BASE=node:26-slim'), undefined)
     assert.match(
