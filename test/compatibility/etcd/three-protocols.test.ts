@@ -3,11 +3,11 @@
  * prints "added", or "stale" if its write was refused. After SIGUSR2 it freezes itself between the read and the write.
  */
 import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
 import { it } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import pg from 'pg'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
-import { postgresGuard } from '../../../src/client/guards/index.js'
 import { connect } from '../../../src/client/index.js'
 import { eventually } from '../../support/harness/eventually.js'
 import { Program } from '../../support/harness/program.js'
@@ -27,7 +27,7 @@ it('one queue, three protocols: no update is lost while nodes are killed and wor
   await using database = await DatabaseServer.postgres()
   const pool = new pg.Pool({ connectionString: database.url })
   await using _ = { [Symbol.asyncDispose]: () => pool.end() }
-  await postgresGuard(pool).install()
+  await pool.query(readFileSync('clients/sql/postgres.sql', 'utf8'))
   await pool.query(`
     create table counter as select 0 as count;
     create table updates (count int, token bigint, language text)`)

@@ -21,7 +21,8 @@ const name = "counter"
 
 var errStale = errors.New("stale")
 
-// Runs the statement in a transaction, unless a later holder has stored its token.
+// Runs the statement in a transaction, unless a later holder has stored its token. Programs from before the
+// procedure have this check of their own, which must keep working next to it.
 func fenced(database *sql.DB, token int64, statement func(*sql.Tx) error) error {
 	tx, err := database.Begin()
 	if err != nil {

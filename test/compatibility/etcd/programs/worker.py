@@ -9,8 +9,6 @@ import redis
 from redis.sentinel import Sentinel
 
 NAME = "counter"
-RAISE = """insert into lockkeeper_fences values (%(name)s, %(token)s)
-    on conflict (name) do update set token = %(token)s where lockkeeper_fences.token <= %(token)s"""
 
 freezes = []
 signal.signal(signal.SIGUSR2, lambda *_: freezes.append(True))
@@ -25,9 +23,10 @@ class Stale(Exception):
 
 def fenced(token, statement, values=()):
     with database, database.cursor() as cursor:
-        cursor.execute(RAISE, {"name": NAME, "token": token})
-        if cursor.rowcount == 0:
-            raise Stale()
+        try:
+            cursor.execute("call lockkeeper_fence(%s, %s)", (NAME, token))
+        except psycopg2.Error as error:
+            raise Stale() if error.pgcode == "LK001" else error
         cursor.execute(statement, values)
         return cursor.fetchone()[0]
 
