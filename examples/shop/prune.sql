@@ -3,7 +3,8 @@
 do $$
 declare
   pruned_prefix constant text := 'shop/orders/';
-  pause_max constant interval := interval '7 days';
+  -- Unlike '7 days', this is not an hour shorter when summer time begins.
+  pause_max constant interval := interval '168 hours';
   old_token bigint;
 begin
   -- If another run is in progress, it does the work.

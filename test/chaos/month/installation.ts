@@ -34,7 +34,7 @@ export async function install(earlier?: ReleasedBuild): Promise<Installation> {
   symlinkSync(main, join(project, 'bin/lockkeeper'))
   cpSync('examples/shop', project, { recursive: true })
   edit(join(project, 'shop.ts'), [...COMPRESSED, ...(earlier ? withClientOf(earlier) : [])])
-  edit(join(project, 'prune.sql'), [["interval '7 days'", "interval '60 seconds'"]])
+  edit(join(project, 'prune.sql'), [["interval '168 hours'", "interval '60 seconds'"]])
   await shell(
     `pip wheel --no-deps --wheel-dir "$project" ./python
     pip install --no-deps --target "$project"/python "$project"/*.whl

@@ -52,6 +52,27 @@ describe('the recipe that prunes lockkeeper_fences', { skip: NO_POSTGRES }, () =
     assert.equal(await write(order('a', 1)), 'written')
   })
 
+  it('counts 168 hours, also in the week in which summer time begins', async () => {
+    await write(order('a', 2))
+    await write(order('b', 3))
+    const session = await pool.connect()
+    await using _ = { [Symbol.asyncDispose]: async () => session.release(true) }
+    await session.query(
+      `create schema clock; set search_path = public, clock, pg_catalog; set timezone = 'Europe/Berlin'`,
+    )
+    const pruneAt = async (moment: string) => {
+      for (const name of ['now', 'clock_timestamp'])
+        await session.query(
+          `create or replace function clock.${name}() returns timestamptz language sql as $$ select timestamptz '${moment}' $$`,
+        )
+      await session.query(RECIPE)
+      return await names()
+    }
+    await pruneAt('2027-03-24 12:00Z')
+    assert.deepEqual(await pruneAt('2027-03-31 11:59Z'), ['a', 'b'])
+    assert.deepEqual(await pruneAt('2027-03-31 12:00Z'), ['b'])
+  })
+
   it('keeps other prefixes, and what was written since the record, also by a restored cluster', async () => {
     const restored = 2 ** 48
     await write({ names: ['shop/leader'], token: 1 })
