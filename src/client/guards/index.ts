@@ -27,8 +27,9 @@ export {
   type SqliteDatabase,
   sqliteGuard,
 } from './sql/drivers.js'
+export { knexGuard } from './sql/knex.js'
 export type { OrmGuardOptions } from './sql/orm-guard.js'
-export { drizzleGuard, knexGuard, prismaGuard } from './sql/orms.js'
+export { drizzleGuard, prismaGuard } from './sql/orms.js'
 export type { IsolationLevel, SqlDriver } from './sql/sql-driver.js'
 export { SqlGuard, type SqlGuardOptions } from './sql/sql-guard.js'
 export { typeormGuard } from './sql/typeorm.js'

@@ -11,7 +11,7 @@ import { claim } from './frozen-holder.js'
 describe('a guard for MariaDB', { skip: NO_MARIADB, concurrency: true }, () => {
   const newDatabase = sqlGuardContract(
     DatabaseServer.mariadb,
-    ['mysql2', 'Knex', 'Drizzle', 'Prisma', 'TypeORM'],
+    ['mysql2', 'Knex', 'Drizzle', 'Prisma', 'TypeORM', ...effort([], ['KnexOnDriverPool'] as const)],
     effort(['mysql2'], undefined),
   )
 

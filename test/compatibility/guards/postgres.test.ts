@@ -19,6 +19,7 @@ describe('a guard', { concurrency: true }, () => {
       'Drizzle',
       'Prisma',
       'TypeORM',
+      ...effort([], ['KnexOnDriverPool'] as const),
     ])
 
     it('needs no privilege to create a table that exists', async () => {

@@ -47,6 +47,21 @@ async function typeorm(
   )
 }
 
+async function knexOf(url: string, pooling: object, closePool?: () => unknown): Promise<SqlLibrary> {
+  const dialect = dialectOf(url)
+  const knex = (await import('knex')).default({
+    client: dialect === 'mysql' ? 'mysql2' : 'pg',
+    log: { warn: () => undefined },
+    ...pooling,
+  })
+  return library(
+    knex,
+    (options) => knexGuard(knex, { ...options, dialect }),
+    (on, sql) => on.raw(sql).then((result) => result.rows ?? result[0]),
+    () => knex.destroy().then(closePool),
+  )
+}
+
 function library<Pool, Transaction>(
   pool: Pool,
   guardOf: (options: SqlGuardOptions) => SqlGuard<Transaction>,
@@ -111,20 +126,35 @@ export const SQL_LIBRARIES = {
     )
   },
 
-  async Knex(url, { poolSize = 10 }: PoolOptions = {}) {
-    const dialect = dialectOf(url)
-    const knex = (await import('knex')).default({
-      client: dialect === 'mysql' ? 'mysql2' : 'pg',
-      connection: url,
-      pool: { min: 0, max: poolSize },
-      log: { warn: () => undefined },
+  Knex: (url, { poolSize = 10 }: PoolOptions = {}) =>
+    knexOf(url, { connection: url, pool: { min: 0, max: poolSize } }),
+
+  /** The application has given Knex its own pool of pg or mysql2. */
+  async KnexOnDriverPool(url, { poolSize = 10 }: PoolOptions = {}) {
+    const connectionPool =
+      dialectOf(url) === 'mysql'
+        ? (await import('mysql2/promise')).createPool({ uri: url, connectionLimit: poolSize })
+        : await postgresPool(url, poolSize)
+    return await knexOf(url, { connectionPool }, () => connectionPool.end())
+  },
+
+  /** The application has given Knex its own pool of tarn, which validates no connection. */
+  async KnexOnTarnPool(url, { poolSize = 10 }: PoolOptions = {}) {
+    const create = async () => {
+      if (dialectOf(url) === 'mysql')
+        return (await import('mysql2')).createConnection(url).on('error', () => undefined)
+      const client = new (await import('pg')).Client(url)
+      await client.connect()
+      return client
+    }
+    const destroy = (connection) => new Promise((resolve) => connection.end(resolve))
+    const connectionPool = new (await import('knex')).default.KnexPool({
+      create,
+      destroy,
+      min: 0,
+      max: poolSize,
     })
-    return library(
-      knex,
-      (options) => knexGuard(knex, { ...options, dialect }),
-      (on, sql) => on.raw(sql).then((result) => result.rows ?? result[0]),
-      () => knex.destroy(),
-    )
+    return await knexOf(url, { connectionPool }, () => connectionPool.destroy())
   },
 
   async Drizzle(url, { poolSize = 10 }: PoolOptions = {}) {

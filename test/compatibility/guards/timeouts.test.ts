@@ -30,7 +30,7 @@ describe('a guard whose statements time out from any step on', { skip: NO_PGBOUN
   }
 
   // Prisma hides its connection, so the guard cannot close it.
-  for (const name of ['pg', 'Knex', 'Drizzle', 'TypeORM', 'PatchedTypeORM'] as const)
+  for (const name of ['pg', 'Knex', 'KnexOnDriverPool', 'Drizzle', 'TypeORM', 'PatchedTypeORM'] as const)
     for (const route of ['directUrl', 'url'] as const)
       it(`leaves the pool of ${name} clean ${route === 'url' ? 'behind' : 'without'} PgBouncer`, async () => {
         const database = `${name}_${route}`.toLowerCase()

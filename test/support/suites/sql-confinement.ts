@@ -27,7 +27,8 @@ const says = (pattern: RegExp) => (error: Error) => pattern.test(`${error.messag
 
 /** A statement runs inside the checked transaction, or fails. Each test begins with two accounts of 100. */
 export function confinementContract(name: SqlLibraryName, accounts: () => Accounts): void {
-  for (const [title, keep] of Object.entries(KEPT_HANDLES[name]))
+  const kind = name === 'KnexOnDriverPool' ? 'Knex' : name
+  for (const [title, keep] of Object.entries(KEPT_HANDLES[kind]))
     it(`lets ${title} write in the work, but not after it or in the next transaction`, async () => {
       const { guard, isMysql, balances } = accounts()
       const kept = () => guard.transaction(claim(1), async (_, tx) => await keep(tx, isMysql))
@@ -71,7 +72,7 @@ export function confinementContract(name: SqlLibraryName, accounts: () => Accoun
     statements.push(...(isMysql ? ['truncate accounts', 'begin', 'set autocommit = 1'] : ['end']))
     const endings = [
       ...statements.map((sql) => (run: RunSql) => run(sql)),
-      ...(ENDING_METHODS[name] ?? []).map((method) => (_: RunSql, tx: unknown) => method(tx)),
+      ...(ENDING_METHODS[kind] ?? []).map((method) => (_: RunSql, tx: unknown) => method(tx)),
     ]
     for (const end of endings) {
       const failed = guard.transaction(claim(1), async (run, tx) => {

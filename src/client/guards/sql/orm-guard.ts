@@ -52,3 +52,8 @@ export function ormGuard<Transaction>(
   const { dialect, ...rest } = options
   return new SqlGuard({ ...driver, dialect }, rest)
 }
+
+/** Knex and Drizzle return the result of `pg` or `mysql2` as it is. */
+export function rowsOf(result: unknown, { dialect }: OrmGuardOptions): unknown {
+  return dialect === 'mysql' ? (result as unknown[])[0] : (result as { rows: unknown }).rows
+}

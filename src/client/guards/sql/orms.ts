@@ -1,48 +1,17 @@
 import { RefusedError } from '../../errors.js'
 import { behindGate } from './behind-gate.js'
 import { tolerateDisconnect } from './drivers.js'
-import { close, type OrmGuardOptions, ormGuard, type PooledConnection, thenRelease } from './orm-guard.js'
+import {
+  close,
+  type OrmGuardOptions,
+  ormGuard,
+  type PooledConnection,
+  rowsOf,
+  thenRelease,
+} from './orm-guard.js'
 import { type PrismaInstance, type PrismaTransaction, prismaDriver } from './prisma-driver.js'
 import type { IsolationLevel, TransactionWork } from './sql-driver.js'
 import type { SqlGuard } from './sql-guard.js'
-
-/** What the guard uses of an instance of Knex. */
-interface KnexInstance<Transaction> {
-  transaction(
-    work: TransactionWork<Transaction>,
-    config?: { isolationLevel?: IsolationLevel; connection?: unknown },
-  ): Promise<unknown>
-  readonly client: {
-    acquireConnection(): PromiseLike<unknown>
-    destroyRawConnection(connection: unknown): PromiseLike<unknown>
-    releaseConnection(connection: unknown): unknown
-  }
-}
-
-/** A guard for an instance of Knex. The work gets a Knex transaction. */
-export function knexGuard<
-  Transaction extends { raw(sql: string): PromiseLike<unknown>; isCompleted(): boolean },
->(knex: KnexInstance<Transaction>, options: OrmGuardOptions): SqlGuard<Transaction> {
-  return ormGuard(options, {
-    keepsConnection: true,
-    async gatedTransaction(gate, work, isolationLevel) {
-      const connection = await knex.client.acquireConnection()
-      await thenRelease(
-        gate,
-        () =>
-          knex.transaction(work, {
-            connection: behindGate(connection, gate),
-            ...(isolationLevel && { isolationLevel }),
-          }),
-        async (isReusable) => {
-          if (!isReusable) await knex.client.destroyRawConnection(connection).then(undefined, () => undefined)
-          knex.client.releaseConnection(connection)
-        },
-      )
-    },
-    query: async (transaction, sql) => rowsOf(await transaction.raw(sql), options),
-  })
-}
 
 /** A guard for a Drizzle database on a pool of `pg` or `mysql2`. The work gets a Drizzle transaction. */
 export function drizzleGuard<Transaction extends { execute(sql: string): PromiseLike<unknown> }>(
@@ -117,9 +86,4 @@ export function prismaGuard<Transaction extends PrismaTransaction>(
   options: OrmGuardOptions,
 ): SqlGuard<Transaction> {
   return ormGuard(options, prismaDriver(prisma))
-}
-
-/** Knex and Drizzle return the result of `pg` or `mysql2` as it is. */
-function rowsOf(result: unknown, { dialect }: OrmGuardOptions): unknown {
-  return dialect === 'mysql' ? (result as unknown[])[0] : (result as { rows: unknown }).rows
 }
