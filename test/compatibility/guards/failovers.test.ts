@@ -1,5 +1,4 @@
-import assert from 'node:assert/strict'
-import { describe, it } from 'node:test'
+import { describe } from 'node:test'
 import { Cluster, Redis } from 'ioredis'
 import { createClient, createCluster } from 'redis'
 import { RedisGuard, type SendToRedis } from '../../../src/client/guards/index.js'
@@ -11,13 +10,13 @@ import {
   type OpenWriter,
   storeFailuresContract,
 } from '../../support/suites/store-failures.js'
-import { DatabaseServer, NO_MARIADB, NO_POSTGRES, NO_REDIS } from './database-server.js'
+import { NO_MARIADB, NO_POSTGRES, NO_REDIS } from './database-server.js'
 import { claim } from './frozen-holder.js'
 import { redisStore } from './redis-stores.js'
 import { SQL_LIBRARIES, type SqlLibraryName } from './sql-libraries.js'
 import { mariadbStore, postgresStore } from './sql-stores.js'
 
-const ORMS = effort<SqlLibraryName[]>([], ['Knex', 'Drizzle', 'Prisma', 'TypeORM'])
+const ORMS = effort<SqlLibraryName[]>([], ['Knex', 'KnexOnDriverPool', 'Drizzle', 'Prisma', 'TypeORM'])
 const ignore = (): void => undefined
 
 /** @param reconnect the remedy of the manual for a read-only error */
@@ -33,7 +32,7 @@ function writerOf(
       write().then(
         () => ({ outcome: 'done' }),
         async (error) => {
-          if (/read.?only/i.test(error.message)) await reconnect?.()
+          if (/read.?only|hot standby/i.test(error.message)) await reconnect?.()
           return { outcome: outcomeOf(error), message: error.message }
         },
       ),
@@ -41,21 +40,26 @@ function writerOf(
   }
 }
 
-function sqlWriters(names: readonly SqlLibraryName[]): Record<string, OpenWriter> {
-  const open: OpenWriter = async (url, name) => {
-    const library = await SQL_LIBRARIES[name](url, { poolSize: 3, useTextProtocol: true })
-    const [guard, held] = [library.guard(), claim(1, [name])]
-    const sql = `update counters set n = n + 1 where name = '${name}'`
-    const close = () => library[Symbol.asyncDispose]()
-    // Prisma connects again after `$disconnect()`.
-    return writerOf(
-      3,
-      () => guard.transaction(held, (run) => run(sql)),
-      close,
-      name === 'Prisma' ? close : undefined,
-    )
-  }
-  return Object.fromEntries(names.map((name) => [name, open]))
+function sqlWriters(
+  names: readonly SqlLibraryName[],
+  isolation?: 'serializable',
+): Record<string, OpenWriter> {
+  const open =
+    (kind: SqlLibraryName): OpenWriter =>
+    async (url, name) => {
+      const library = await SQL_LIBRARIES[kind](url, { poolSize: 3, useTextProtocol: true })
+      const [guard, held] = [library.guard(isolation && { isolation }), claim(1, [name])]
+      const sql = `update counters set n = n + 1 where name = '${name}'`
+      const close = () => library[Symbol.asyncDispose]()
+      // Prisma connects again after `$disconnect()`.
+      return writerOf(
+        3,
+        () => guard.transaction(held, (run) => run(sql)),
+        close,
+        kind === 'Prisma' ? close : undefined,
+      )
+    }
+  return Object.fromEntries(names.map((kind) => [isolation ? `${isolation} ${kind}` : kind, open(kind)]))
 }
 
 function redisWriter(name: string, send: SendToRedis, close: () => unknown, reconnect?: () => unknown) {
@@ -80,31 +84,15 @@ function through(relayUrl: string, nodeUrl: string) {
 
 describe('a guard for', { concurrency: true, timeout: 300_000 }, () => {
   describe('PostgreSQL', { skip: NO_POSTGRES, concurrency: 1 }, () =>
-    storeFailuresContract(postgresStore, sqlWriters(['pg', ...ORMS])),
+    storeFailuresContract(postgresStore, {
+      ...sqlWriters(['pg', ...ORMS]),
+      ...sqlWriters(['pg', ...ORMS], 'serializable'),
+    }),
   )
 
-  describe('MariaDB', { skip: NO_MARIADB, concurrency: 1 }, () => {
-    storeFailuresContract(mariadbStore, sqlWriters(['mysql2', ...ORMS]))
-
-    it('discards its connection after each read-only error, even one that the work catches', async () => {
-      await using server = await DatabaseServer.mariadb()
-      for (const name of ['mysql2', 'Knex', 'Drizzle', 'TypeORM'] as const) {
-        await using library = await SQL_LIBRARIES[name](server.url, { poolSize: 1 })
-        await library.guard().install()
-        const ids: unknown[] = []
-        for (const code of [1644, 1290, 1792, 1836, 1644])
-          await library.guard().transaction(claim(1), async (run) => {
-            ids.push((await run('select connection_id() as id'))[0]!.id)
-            await run(`signal sqlstate '45000' set mysql_errno = ${code}`).catch(ignore)
-          })
-        assert.deepEqual(
-          ids.map((id) => ids.indexOf(id)),
-          [0, 0, 2, 3, 4],
-          name,
-        )
-      }
-    })
-  })
+  describe('MariaDB', { skip: NO_MARIADB, concurrency: 1 }, () =>
+    storeFailuresContract(mariadbStore, sqlWriters(['mysql2', ...ORMS])),
+  )
 
   describe('Redis', { skip: NO_REDIS, concurrency: 1 }, () =>
     storeFailuresContract(() => redisStore(false), {

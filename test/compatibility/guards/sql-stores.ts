@@ -49,7 +49,13 @@ class SqlStore implements FailingStore {
 
 type Demotion = (old: DatabaseServer, next: DatabaseServer) => Promise<void>
 
-const libraryOf = (url: string) => SQL_LIBRARIES[url.startsWith('mysql') ? 'mysql2' : 'pg'](url)
+/** A standby lets these connections read, whatever its default level. */
+const libraryOf = (url: string) =>
+  url.startsWith('mysql')
+    ? SQL_LIBRARIES.mysql2(url)
+    : SQL_LIBRARIES.pg(
+        `${url}?options=${encodeURIComponent('-c default_transaction_isolation=read\\ committed')}`,
+      )
 
 /** Returns the rows of the last statement. */
 async function run({ url }: { url: string }, ...statements: string[]): Promise<Record<string, unknown>[]> {
@@ -69,16 +75,24 @@ async function startTwo(start: () => Promise<DatabaseServer>): Promise<DatabaseS
   return servers
 }
 
+async function setReadOnly(server: DatabaseServer, value: 'on' | 'off'): Promise<void> {
+  const setting = 'default_transaction_read_only'
+  await run(server, `alter system set ${setting} = ${value}`, 'select pg_reload_conf()')
+  const isSet = async () => (await run(server, `show ${setting}`))[0]![setting] === value || undefined
+  await eventually('the server has read its settings', 60_000, isSet)
+}
+
 export async function postgresStore(): Promise<FailingStore> {
   return new SqlStore(await startTwo(DatabaseServer.postgres), {
     standby: (old) => old.restart([], { 'data/standby.signal': '' }),
     // The connections of the old primary stay open.
     async 'read-only default'(old, next) {
-      const setting = 'default_transaction_read_only'
       await run(next, 'select pg_promote()')
-      await run(old, `alter system set ${setting} = on`, 'select pg_reload_conf()')
-      const isSet = async () => (await run(old, `show ${setting}`))[0]![setting] === 'on' || undefined
-      await eventually('the server has read its settings', 60_000, isSet)
+      await setReadOnly(old, 'on')
+    },
+    async 'standby that defaults to serializable'(old, next) {
+      await setReadOnly(next, 'off')
+      await old.restart(['-c', 'default_transaction_isolation=serializable'], { 'data/standby.signal': '' })
     },
   })
 }

@@ -80,7 +80,8 @@ export function storeFailuresContract(
       await failOver()
       await forEach(async (row) => {
         if (row.writer.overrides === kind) return
-        await row.write()
+        // After a restart, the first writes only find their connections broken.
+        for (let k = 0; k <= row.writer.connections; k++) await row.write()
         row.relay.redirect(store.url)
         await row.recover()
       })

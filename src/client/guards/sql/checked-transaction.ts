@@ -115,6 +115,7 @@ export class CheckedTransaction<Transaction, T> {
       this.#pauseMs = gate.longestPauseMs
       await this.#assertOpen(run).catch(ignore)
       if (this.#pauseMs >= idleMsMax) await run('select 1').catch((problem) => this.#noteProblem(problem))
+      if (gate.mayBeOnStandby) await askForSnapshot(run).catch(ignore)
       if (ownEnd !== undefined) await cleanUp([...ownEnd.before, 'rollback'])
       throw error
     } finally {
@@ -190,6 +191,15 @@ export class CheckedTransaction<Transaction, T> {
       mayRepeat: mayRepeat || this.#state === 'ended',
     }
   }
+}
+
+/**
+ * If `serializable` is the session's default, a standby refuses only the first query, which is the work's. The guard sends none before it,
+ * because that would fix the snapshot. So it begins the transaction again without the work, and the gate sees whether that fails too.
+ */
+async function askForSnapshot(run: RunStatement): Promise<void> {
+  await run('rollback and chain')
+  await run('select 1')
 }
 
 class EndedEarlyError extends RefusedError {}

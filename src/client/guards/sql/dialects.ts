@@ -124,6 +124,11 @@ export function isReadOnly(error: unknown): boolean {
   return codesOf(error).some((code) => /^(25006|1290|1792|1836)$/.test(code))
 }
 
+/** PostgreSQL has this code for any feature that it lacks. A standby refuses the level `serializable` with it. */
+export function isUnsupported(error: unknown): boolean {
+  return codesOf(error).includes('0A000')
+}
+
 /** True if the database has replied to a commit by refusing it: after a conflict, or because of a deferred constraint or trigger. */
 export function isRefusedCommit(dialect: Dialect, error: unknown): boolean {
   const refusal = /^((22|23|P0)[0-9A-Z]{3}|SQLITE_CONSTRAINT.*|constraint failed)$/

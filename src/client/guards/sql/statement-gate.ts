@@ -1,5 +1,5 @@
 import { RefusedError } from '../../errors.js'
-import { DIALECTS, type DialectName, isReadOnly, isRefusedCommit } from './dialects.js'
+import { DIALECTS, type DialectName, isReadOnly, isRefusedCommit, isUnsupported } from './dialects.js'
 import { kindOf, statementsOf } from './statement-kinds.js'
 
 type TransactionEnding = 'commit' | 'rollback'
@@ -31,6 +31,8 @@ export class StatementGate {
   isCommitUnsent = false
   /** True if the connection must not be reused: the guard could not restore its settings, or its server is read-only. */
   isDirty = false
+  /** True if a statement of the work was refused with the code that a standby has for `serializable`. */
+  mayBeOnStandby = false
   /** The longest time between two statements. */
   longestPauseMs = 0
   #phase: 'beginning' | 'open' | 'closed' = 'beginning'
@@ -58,6 +60,10 @@ export class StatementGate {
   /** Call this with the error of any statement, because the work may catch it. */
   noteError(error: unknown): void {
     if (isReadOnly(error)) this.isDirty = true
+    if (!isUnsupported(error)) return
+    // A primary supports every statement that begins a transaction, and all those of the guard.
+    if (this.#phase === 'beginning' || this.#own !== undefined) this.isDirty = true
+    else this.mayBeOnStandby = true
   }
 
   /** Call this with the error of the statement that is `sentEnding`, if it has one. */
@@ -70,7 +76,7 @@ export class StatementGate {
     return sql !== undefined && sql === this.#own
   }
 
-  /** Refuses the further statements of the work with this error. The first one counts. */
+  /** Makes the gate refuse all further statements of the work with this error. If it has an earlier error, it keeps and returns that one. */
   fail(error: unknown): unknown {
     this.failure ??= { error }
     return this.failure.error
