@@ -80,11 +80,20 @@ async def of_psycopg2(port):
 
 
 @asynccontextmanager
-async def of_sqlalchemy(create, driver, session, port):
+async def of_sqlalchemy(create, driver, session, port, **options):
     url = f"postgresql+{driver}://postgres@127.0.0.1:{port}/postgres"
-    engine = create(url, pool_size=1, max_overflow=0, connect_args=UNPREPARED[driver])
+    engine = create(url, pool_size=1, max_overflow=0, connect_args=UNPREPARED[driver], **options)
     yield partial(session, engine) if session else engine.connect, lambda db: db.begin()
     await result(engine.dispose())
+
+
+@asynccontextmanager
+async def of_sqlalchemy_over(kind, create, creator, session, port):
+    """This is how psycopg's manual puts its own pool below SQLAlchemy."""
+    url = f"postgres://postgres@127.0.0.1:{port}"
+    async with entered(kind(url, min_size=1, open=False, close_returns=True, kwargs=UNPREPARED["psycopg"])) as pool:
+        engine = create("postgresql+psycopg://", poolclass=sqlalchemy.NullPool, **{creator: pool.getconn})
+        yield partial(session, engine), lambda db: db.begin()
 
 
 @asynccontextmanager
@@ -109,4 +118,12 @@ ASYNC = {
     "async psycopg": partial(of_psycopg, psycopg_pool.AsyncConnectionPool),
     "AsyncConnection on psycopg": partial(of_sqlalchemy, create_async_engine, "psycopg", None),
     "AsyncSession on asyncpg": partial(of_sqlalchemy, create_async_engine, "asyncpg", AsyncSession),
+}
+OVER_PSYCOPG_POOL = {
+    "Session over psycopg_pool": partial(
+        of_sqlalchemy_over, psycopg_pool.ConnectionPool, sqlalchemy.create_engine, "creator", Session
+    ),
+    "AsyncSession over psycopg_pool": partial(
+        of_sqlalchemy_over, psycopg_pool.AsyncConnectionPool, create_async_engine, "async_creator", AsyncSession
+    ),
 }

@@ -15,6 +15,7 @@ import lockkeeper
 from lockkeeper import guard
 
 POOL = sys.argv[1]
+OPTIONS = {"isolation_level": "SERIALIZABLE"} if "serializable" in sys.argv else {}
 
 
 async def apply_remedy(db, lend):
@@ -52,7 +53,7 @@ async def main():
                 if command["op"] == "increment":
                     if lend is None:
                         lend, _ = await stack.enter_async_context(
-                            (BLOCKING | ASYNC)[POOL](urlsplit(command["url"]).port)
+                            (BLOCKING | ASYNC)[POOL](urlsplit(command["url"]).port, **OPTIONS)
                         )
                     await increment(lend, command["name"])
             except Exception as error:

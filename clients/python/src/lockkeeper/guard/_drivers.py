@@ -54,6 +54,9 @@ class Driver:
         """Does not wait, so it can't be cancelled."""
         self.connection.close()
 
+    def return_closed(self) -> None:
+        """Frees the place of a closed connection in a pool below SQLAlchemy, which only calls `close`."""
+
     @contextmanager
     def gated(self, gate: Gate) -> Iterator[None]:
         try:
@@ -117,6 +120,12 @@ class Psycopg3Driver(Driver):
     def disconnect(self) -> None:
         self.connection.pgconn.finish()  # With `close_returns`, `close` would return it to its pool.
 
+    def return_closed(self) -> None:
+        # `close` does nothing once the connection is closed. psycopg has no public way to the pool.
+        pool = getattr(self.connection, "_pool", None)
+        if getattr(pool, "close_returns", False):
+            self._put_back(pool)
+
     @contextmanager
     def gated(self, gate: Gate) -> Iterator[None]:
         connection, usual = self.connection, self.connection.cursor_factory
@@ -142,6 +151,9 @@ class Psycopg3Driver(Driver):
     def _set(self, name: str, value: object) -> None:
         setattr(self.connection, name, value)
 
+    def _put_back(self, pool: Any) -> None:
+        pool.putconn(self.connection)
+
     def _encoding(self) -> str:
         return str(self.connection.info.encoding)
 
@@ -157,6 +169,21 @@ class Psycopg2Driver(Psycopg3Driver):
     _READ_ONLY = "readonly"
     _CURSOR = "psycopg2.extensions", "cursor"
     _METHODS = ("execute", "executemany", "copy_expert")
+
+    def __init__(self, connection: Any) -> None:
+        super().__init__(connection)
+        # In autocommit mode, psycopg2 keeps `readonly` in the session, and resets it when the guard leaves that mode.
+        self._has_read_only_session = False
+        if connection.autocommit and connection.readonly:
+            with connection.cursor(cursor_factory=import_module("psycopg2.extensions").cursor) as cursor:
+                cursor.execute("show default_transaction_read_only")
+                self._has_read_only_session = cursor.fetchone() == ("on",)
+
+    def restore(self, statement: str | None) -> bool:
+        is_idle = super().restore(statement)
+        if self._has_read_only_session:
+            self.connection.readonly = True
+        return is_idle
 
     def disconnect(self) -> None:
         self.connection.close()
@@ -174,6 +201,9 @@ class AdaptedPsycopgDriver(Psycopg3Driver):
 
     def _set(self, name: str, value: object) -> None:
         self._dbapi.run_async(lambda connection: getattr(connection, f"set_{name}")(value))
+
+    def _put_back(self, pool: Any) -> None:
+        self._dbapi.run_async(pool.putconn)
 
 
 def driver_of(connection: Any) -> Driver:

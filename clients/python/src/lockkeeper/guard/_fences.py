@@ -13,6 +13,11 @@ Rows = Sequence[Sequence[Any]]
 Script = Generator[str, Rows, None]
 
 _READ_ONLY = "default_transaction_read_only"
+# The server is also writable if only the driver has begun this transaction as read-only.
+_IS_WRITABLE = (
+    "current_setting('transaction_read_only') = 'off' "
+    f"or current_setting('{_READ_ONLY}') = 'off' and not pg_is_in_recovery()"
+)
 
 
 class Fenced(Protocol):
@@ -72,7 +77,7 @@ class Fences:
         """Runs in a transaction of its own, before that of the work."""
         yield "set transaction isolation level read committed"
         # The work's transaction would override a read-only server's default. Here it has no token, and can't store one.
-        stored = yield from self._read("and current_setting('transaction_read_only') = 'off'")
+        stored = yield from self._read(f"and ({_IS_WRITABLE})")
         if all(stored.get(own) == self._token and name in stored for name, own, _ in self._fences):
             self._compare(stored)
         else:

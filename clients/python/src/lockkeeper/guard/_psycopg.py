@@ -80,6 +80,7 @@ class AsyncPsycopg:
             async with connection.transaction():
                 await connection.execute(READ_WRITE, prepare=False)
                 await self._run(fences.before_work())
+                attempt.has_work_started = True
                 with self._driver.gated(attempt.gate):
                     yield
                 attempt.gate.check()

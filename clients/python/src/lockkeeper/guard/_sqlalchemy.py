@@ -8,7 +8,7 @@ from typing import Any
 from ._drivers import driver_of, is_a
 from ._fences import Rows
 from ._gate import Gate
-from ._transaction import READ_WRITE, Adapter, Attempt, check_usable, is_read_only
+from ._transaction import READ_WRITE, Adapter, Attempt, check_usable, quietly
 
 
 class SqlAlchemyConnection(Adapter):
@@ -60,6 +60,8 @@ class SqlAlchemyConnection(Adapter):
         super().discard()
         if self.has_connection():
             self._connection.invalidate()
+        with quietly():
+            self._driver.return_closed()
 
 
 class SqlAlchemySession(SqlAlchemyConnection):
@@ -76,14 +78,9 @@ class SqlAlchemySession(SqlAlchemyConnection):
         if bind.dialect.is_async:  # There, the use of an expired attribute raises instead of loading it.
             states = map(import_module("sqlalchemy").inspect, self._session)
             self._loaded = [(state.object, set(state.attrs.keys()) - state.unloaded) for state in states]
-        is_callers = is_a(bind, "sqlalchemy.engine.Connection")
-        with nullcontext(bind) if is_callers else bind.connect() as self._connection, super().connected():
-            try:
-                yield
-            except Exception as error:
-                if is_read_only(error) and not is_callers:
-                    self.discard()
-                raise
+        self._is_from_pool = not is_a(bind, "sqlalchemy.engine.Connection")
+        with bind.connect() if self._is_from_pool else nullcontext(bind) as self._connection, super().connected():
+            yield
 
     @contextmanager
     def begin(self) -> Iterator[None]:

@@ -19,6 +19,8 @@ READ_WRITE = "set transaction read write"
 _REFUSED_COMMIT = ("40001", "40P01", "22", "23", "P0")
 _NO_SUCH_CURSOR = "34000"
 _READ_ONLY = "25006"
+# A standby refuses the level serializable with this state, which also stands for any other missing feature.
+_NOT_SUPPORTED = "0A000"
 
 
 def check_usable(*, is_in_transaction: bool, database: str = "postgresql") -> None:
@@ -34,7 +36,7 @@ class Attempt:
     def __init__(self, lock: Fenced, idle_timeout: Duration) -> None:
         self.fences = Fences(lock, idle_timeout)
         self.gate = Gate()
-        self.is_committing = self.is_committed = False
+        self.has_work_started = self.is_committing = self.is_committed = False
         self._lock = lock
         self._failures = Failures()
 
@@ -68,9 +70,10 @@ class Attempt:
         return None
 
 
-def is_read_only(error: BaseException) -> bool:
+def _is_read_only(error: BaseException, attempt: Attempt | None) -> bool:
     """Returns True if the server takes no writes, as an old primary after a failover."""
-    return _sql_state(error) == _READ_ONLY
+    state = _sql_state(error)
+    return state == _READ_ONLY or (state == _NOT_SUPPORTED and not (attempt and attempt.has_work_started))
 
 
 def _sql_state(error: BaseException) -> str:
@@ -97,6 +100,8 @@ class Adapter(ABC):
 
     _driver: Driver
     _is_clean = False
+    _is_from_pool = False
+    """True if the guard itself has taken the connection from a pool, so that the caller can't replace it."""
 
     def install(self) -> None:
         with self._borrowed(None), self.begin():
@@ -110,6 +115,7 @@ class Adapter(ABC):
                 self._run(fences.prepare(self._driver.backend_pid()))
             with self.begin_work(attempt):
                 self._run(fences.before_work())
+                attempt.has_work_started = True
                 with self.gated(attempt.gate):
                     yield
                 attempt.gate.check()
@@ -152,13 +158,17 @@ class Adapter(ABC):
     @contextmanager
     def _borrowed(self, attempt: Attempt | None) -> Iterator[None]:
         with self.connected():
+            leaves_server = False
             try:
                 try:
                     yield
+                except Exception as error:
+                    leaves_server = self._is_from_pool and _is_read_only(error, attempt)
+                    raise
                 finally:
                     self.clean_up(attempt)
             finally:
-                if not self._is_clean:
+                if leaves_server or not self._is_clean:
                     self.discard()
 
     def _run(self, script: Script) -> None:
