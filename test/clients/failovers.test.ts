@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe } from 'node:test'
 import { CLIENTS } from '../../scripts/cluster/client-tools.js'
@@ -26,7 +27,7 @@ describe('the SQL guard of every client', { skip: NO_TOOLS || NO_POSTGRES }, () 
   const writer =
     (language: ClientLanguage, command?: readonly string[]): OpenWriter =>
     async (url, name) => {
-      if (command?.[0] === pgxWriter)
+      if (command?.[0] === pgxWriter && !existsSync(pgxWriter))
         await shell('go -C go/pgxguard build -o "$pgxWriter" ./testdata/writer', { pgxWriter })
       const driver = await ClientDriver.connect(language, node.address, { command })
       const token = await driver.call('lock', { name })
@@ -41,13 +42,24 @@ describe('the SQL guard of every client', { skip: NO_TOOLS || NO_POSTGRES }, () 
       }
     }
 
-  const python = (pool: string) => writer('Python', ['python', join(CLIENTS, 'python/tests/writer.py'), pool])
+  const python = (...args: string[]) =>
+    writer('Python', ['python', join(CLIENTS, 'python/tests/writer.py'), ...args])
   describe('with PostgreSQL', () =>
     storeFailuresContract(postgresStore, {
       ...Object.fromEntries(PYTHON_POOLS.map((pool) => [pool, python(pool)])),
       'lib/pq': async (...args) => ({ ...(await writer('Go')(...args)), overrides: 'read-only default' }),
       pgxpool: writer('Go', [pgxWriter, 'pool']),
       HikariCP: writer('Java'),
-      ...effort({}, { 'database/sql on pgx': writer('Go', [pgxWriter, 'sql']) }),
+      'serializable Session': python('Session on psycopg', 'serializable'),
+      'serializable pgxpool': writer('Go', [pgxWriter, 'pool', 'serializable']),
+      OpenDBFromPool: writer('Go', [pgxWriter, 'shared']),
+      ...effort(
+        {},
+        {
+          'database/sql on pgx': writer('Go', [pgxWriter, 'sql']),
+          'serializable OpenDBFromPool': writer('Go', [pgxWriter, 'shared', 'serializable']),
+          'serializable AsyncSession': python('AsyncSession on asyncpg', 'serializable'),
+        },
+      ),
     }))
 })

@@ -25,8 +25,13 @@ func (d database) Begin(ctx context.Context, isForWork bool) (transaction, error
 	if isForWork {
 		options.IsoLevel = d.Isolation
 	}
-	tx, err := d.DB.BeginTx(ctx, options)
 	_, isOfPool := d.DB.(interface{ Stat() *pgxpool.Stat })
+	if isOfPool && options.IsoLevel == pgx.Serializable {
+		// A standby refuses this level, and the pool then takes its connection back at once.
+		// In this form, the refusal leaves a failed transaction, so the pool drops the connection.
+		options.BeginQuery = "begin; set transaction isolation level serializable"
+	}
+	tx, err := d.DB.BeginTx(ctx, options)
 	return transaction{tx, isOfPool}, err
 }
 

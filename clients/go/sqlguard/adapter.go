@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"database/sql/driver"
 	"errors"
+	"time"
 
 	"lockkeeper/internal/fencing"
 )
@@ -26,14 +27,21 @@ func (d database) Begin(ctx context.Context, isForWork bool) (transaction, error
 		if err == nil {
 			return transaction{tx, conn}, nil
 		}
-		discard(conn) // It may lead to a standby, which refuses to begin a serializable transaction.
+		discard(ctx, conn) // It may lead to a standby, which refuses to begin a serializable transaction.
 		if left == 0 || !errors.Is(err, driver.ErrBadConn) {
 			return transaction{}, err
 		}
 	}
 }
 
-func discard(conn *sql.Conn) { conn.Raw(func(any) error { return driver.ErrBadConn }) }
+// discard makes the driver close the connection. With stdlib.OpenDBFromPool, that only returns it to a pgxpool,
+// which drops it if it is in a transaction.
+func discard(ctx context.Context, conn *sql.Conn) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
+	defer cancel()
+	conn.ExecContext(ctx, "begin isolation level read committed, read only")
+	conn.Raw(func(any) error { return driver.ErrBadConn })
+}
 
 func (d database) Tokens(ctx context.Context, query string, args ...any) (fencing.Tokens, error) {
 	return tokensIn(d.DB.QueryContext(ctx, query, args...))
@@ -60,9 +68,9 @@ func (t transaction) Rollback(context.Context) {
 	t.conn.Close()
 }
 
-func (t transaction) Discard(context.Context) {
+func (t transaction) Discard(ctx context.Context) {
 	t.inner.Rollback()
-	discard(t.conn)
+	discard(ctx, t.conn)
 }
 
 func tokensIn(rows *sql.Rows, err error) (fencing.Tokens, error) {

@@ -28,6 +28,8 @@ const (
 	// The rollback frees the table, so that the transaction still locks it after those of the work.
 	requireWritable = "savepoint lockkeeper; select from lockkeeper_fences where false for share; rollback to lockkeeper; release lockkeeper"
 	readOnly        = "25006"
+	// A standby refuses the level serializable with this state, which also stands for any other missing feature.
+	notSupported = "0A000"
 )
 
 var (
@@ -64,6 +66,7 @@ type Tx interface {
 type Database[T Tx] interface {
 	Reader
 	// Begin uses the caller's isolation level for work, and "read committed" otherwise.
+	// If a standby refuses that level, Begin discards the connection.
 	Begin(ctx context.Context, isForWork bool) (T, error)
 }
 
@@ -119,9 +122,6 @@ func (g Guard[T]) attempt(ctx context.Context, rows fences, work func(T, *Gate) 
 		return notDone(err) // Whatever became of the token, the work has not begun.
 	}
 	return g.run(ctx, true, func(tx T) error {
-		if err := tx.Exec(ctx, requireWritable+"; "+forbidCommit); err != nil {
-			return err
-		}
 		var gate Gate
 		workErr := work(tx, &gate)
 		if refused := gate.failure(); refused != nil && !errors.Is(workErr, lockkeeper.ErrInvalid) {
@@ -141,13 +141,18 @@ func (g Guard[T]) attempt(ctx context.Context, rows fences, work func(T, *Gate) 
 // storeToken writes only for the first transaction of a lock.
 func (g Guard[T]) storeToken(ctx context.Context, rows fences) error {
 	stored, err := rows.read(ctx, g.DB, "")
-	if err != nil {
+	// A standby refuses this read if serializable is the default. Only a transaction can discard its connection.
+	if err != nil && stateOf(err) != notSupported {
 		return err
 	}
-	if rows.areStored(stored) {
+	if err == nil && rows.areStored(stored) {
 		return rows.compare(stored)
 	}
-	return errors.Unwrap(g.run(ctx, false, func(tx T) error { return rows.raise(ctx, tx) }))
+	err = errors.Unwrap(g.run(ctx, false, func(tx T) error { return rows.raise(ctx, tx) }))
+	if lost, ok := err.(unconfirmed); ok {
+		return fmt.Errorf("the work has not begun, because the commit of its token was not confirmed: %w", lost.cause)
+	}
+	return err
 }
 
 func (g Guard[T]) run(ctx context.Context, isForWork bool, body func(T) error) error {
@@ -160,12 +165,17 @@ func (g Guard[T]) run(ctx context.Context, isForWork bool, body func(T) error) e
 		return notDone(err)
 	}
 	defer tx.Rollback(ctx)
-	if err := tx.Exec(ctx, fmt.Sprint("set local idle_in_transaction_session_timeout = ", idle.Milliseconds())); err != nil {
-		return notDone(err)
+	err = tx.Exec(ctx, fmt.Sprint("set local idle_in_transaction_session_timeout = ", idle.Milliseconds()))
+	if err == nil && isForWork {
+		err = tx.Exec(ctx, requireWritable+"; "+forbidCommit)
 	}
-	if err := cmp.Or(body(tx), ctx.Err()); err != nil {
-		if stateOf(err) == readOnly { // After a failover, a new connection may lead to the new primary.
-			tx.Discard(ctx)
+	hasWorkStarted := err == nil && isForWork
+	if err == nil {
+		err = cmp.Or(body(tx), ctx.Err())
+	}
+	if err != nil {
+		if state := stateOf(err); state == readOnly || state == notSupported && !hasWorkStarted {
+			tx.Discard(ctx) // After a failover, a new connection may lead to the new primary.
 		}
 		return notDone(err)
 	}
@@ -175,9 +185,15 @@ func (g Guard[T]) run(ctx context.Context, isForWork bool, body func(T) error) e
 	case refusal.MatchString(stateOf(err)):
 		return notDone(err)
 	default:
-		return unknown(fmt.Errorf("the commit may have taken effect: %w", err))
+		return unknown(unconfirmed{err})
 	}
 }
+
+// unconfirmed is the error of a commit that the database has neither confirmed nor refused.
+type unconfirmed struct{ cause error }
+
+func (u unconfirmed) Error() string { return "the commit may have taken effect: " + u.cause.Error() }
+func (u unconfirmed) Unwrap() error { return u.cause }
 
 func stateOf(err error) string {
 	var coded interface{ SQLState() string }

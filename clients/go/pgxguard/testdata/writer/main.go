@@ -1,5 +1,5 @@
 // This is a driver for test/clients/failovers.test.ts. It increments a counter through pgxpool, or through
-// database/sql if its argument is "sql".
+// database/sql if its argument is "sql" or "shared". A further argument "serializable" chooses that level.
 package main
 
 import (
@@ -7,9 +7,11 @@ import (
 	"database/sql"
 	"encoding/json"
 	"os"
+	"slices"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
-	_ "github.com/jackc/pgx/v5/stdlib"
+	"github.com/jackc/pgx/v5/stdlib"
 
 	"lockkeeper"
 	"lockkeeper/pgxguard"
@@ -32,8 +34,15 @@ func must[T any](value T, err error) T {
 
 func open(url, name string) func() error {
 	ctx, update := context.Background(), "update counters set n = n + 1 where name = '"+name+"'"
-	if os.Args[1] == "sql" {
+	pool, isSerializable := must(pgxpool.New(ctx, url+"&pool_max_conns=1")), slices.Contains(os.Args, "serializable")
+	if os.Args[1] != "pool" {
 		guard := sqlguard.Guard{DB: must(sql.Open("pgx", url))}
+		if os.Args[1] == "shared" {
+			guard.DB = stdlib.OpenDBFromPool(pool)
+		}
+		if isSerializable {
+			guard.Isolation = sql.LevelSerializable
+		}
 		return func() error {
 			return guard.Transaction(ctx, claim(name), func(tx *sqlguard.Tx) error {
 				_, err := tx.ExecContext(ctx, update)
@@ -41,7 +50,10 @@ func open(url, name string) func() error {
 			})
 		}
 	}
-	guard := pgxguard.Guard{DB: must(pgxpool.New(ctx, url+"&pool_max_conns=1"))}
+	guard := pgxguard.Guard{DB: pool}
+	if isSerializable {
+		guard.Isolation = pgx.Serializable
+	}
 	return func() error {
 		return guard.Transaction(ctx, claim(name), func(tx *pgxguard.Tx) error {
 			tx.Exec(ctx, update) // The guard must notice a read-only server even if the work hides the error.
