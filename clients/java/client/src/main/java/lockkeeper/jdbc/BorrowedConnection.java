@@ -1,5 +1,7 @@
 package lockkeeper.jdbc;
 
+import static lockkeeper.jdbc.PoolEviction.wraps;
+
 import java.sql.Connection;
 import java.sql.SQLException;
 import javax.sql.DataSource;
@@ -23,6 +25,7 @@ final class BorrowedConnection {
   final Connection connection;
   private final DataSource source;
   private final boolean hadAutoCommit;
+  private boolean hasWorkStarted;
   private boolean isReadOnly;
 
   /** An unknown pool is refused without a statement, after which it would roll back its set-up. */
@@ -45,7 +48,11 @@ final class BorrowedConnection {
       hadAutoCommit = connection.getAutoCommit();
       connection.setAutoCommit(false);
     } catch (SQLException | RuntimeException error) {
-      connection.close();
+      try (connection) {
+        if (meansReadOnly(error)) leaveServer();
+      } catch (SQLException | RuntimeException unclosed) {
+        error.addSuppressed(unclosed);
+      }
       throw error;
     }
   }
@@ -69,19 +76,30 @@ final class BorrowedConnection {
     }
   }
 
-  /**
-   * Runs the steps, and closes this. If they find the server read-only, the pool loses the
-   * connection: after a failover, a new one may lead to the new primary.
-   */
+  void onWorkStarted() {
+    hasWorkStarted = true;
+  }
+
+  /** Runs the steps, and closes this. */
   <T> T use(Steps<T> steps) throws SQLException {
     try {
       return steps.run(this);
     } catch (SQLException | RuntimeException error) {
-      isReadOnly = Failure.isCausedBy(error, "25006");
+      isReadOnly = meansReadOnly(error);
       throw error;
     } finally {
       close();
     }
+  }
+
+  /** A standby refuses serializable with 0A000. In the work, that can be any missing feature. */
+  private boolean meansReadOnly(Exception error) {
+    return Failure.isCausedBy(error, hasWorkStarted ? "25006" : "25006|0A000");
+  }
+
+  /** After a failover, a new connection may lead to the new primary. */
+  private void leaveServer() throws SQLException {
+    if (!mayBeCallers(source) && PoolEviction.replaces(source, connection)) PoolEviction.discard(connection);
   }
 
   /** Never throws, because the outcome of the work is decided by now. */
@@ -90,10 +108,11 @@ final class BorrowedConnection {
       try {
         connection.rollback();
         connection.setAutoCommit(hadAutoCommit);
-        if (isReadOnly && !mayBeCallers(source)) connection.abort(Runnable::run);
       } catch (SQLException | RuntimeException unclean) {
-        connection.abort(Runnable::run);
+        PoolEviction.discard(connection);
+        return;
       }
+      if (isReadOnly) leaveServer();
     } catch (SQLException | RuntimeException error) {
       LOG.log(System.Logger.Level.DEBUG, "a broken connection could not be closed", error);
     }
@@ -123,14 +142,5 @@ final class BorrowedConnection {
   private static boolean mayBeCallers(DataSource source) {
     return wraps(source, SINGLE_CONNECTION)
         || (wraps(source, SHARING_PROXY) && SpringTransactions.sharesConnections());
-  }
-
-  private static boolean wraps(DataSource source, String className) {
-    try {
-      var type = Class.forName(className, false, source.getClass().getClassLoader());
-      return source.isWrapperFor(type);
-    } catch (ClassNotFoundException | SQLException | UnsupportedOperationException unknown) {
-      return false;
-    }
   }
 }

@@ -181,6 +181,7 @@ public final class PostgresGuard {
     borrowed.execute(setLimits + "; " + FORBID_COMMITS);
     // The driver's option cleanupSavepoints would release one that is part of a longer text.
     borrowed.execute("savepoint lockkeeper_guard");
+    borrowed.onWorkStarted();
     T result = run(work, borrowed);
     borrowed.execute("close lockkeeper_guard");
     fences.check();
