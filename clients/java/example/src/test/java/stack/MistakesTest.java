@@ -284,6 +284,28 @@ class MistakesTest {
     assertNoticed(EARLY_RELEASE, () -> in(step, transaction(locked(lock -> deposit()))));
   }
 
+  @Test
+  void warnsOnceOfTheEntitiesOfAStepOfSpringBatchAndRefusesNothing() throws Exception {
+    var step = new TransactionTemplate(resourcelessManager());
+    var query = "from accounts where id = " + id;
+    Step list = () -> bean(EntityManager.class).createQuery(query).getResultList();
+    var deposit = locked(this::joinAndDeposit);
+    assertAccepted(1, locked(lock -> in(step, all(list, deposit))));
+    assertAccepted(2, () -> in(step, all(deposit, deposit)));
+    try (var first = Application.newLenientKeeper();
+        var second = Application.newLenientKeeper()) {
+      for (var each : List.of(keeper, first, second)) {
+        keeper = each;
+        var steps = each.equals(second) ? all(locked(lock -> list.run()), deposit) : list;
+        try (var warnings = new Warnings()) {
+          in(step, all(steps, deposit, deposit));
+          assertEquals(1, warnings.count("a step of Spring Batch has " + OLD_ENTITIES));
+        }
+      }
+    }
+    assertEquals(1010, Application.balance(id));
+  }
+
   private static PlatformTransactionManager resourcelessManager() throws Exception {
     var type = "org.springframework.batch.%ssupport.transaction.ResourcelessTransactionManager";
     var infix = ClassUtils.isPresent(type.formatted(""), null) ? "" : "infrastructure.";

@@ -12,6 +12,11 @@ enum Mistake {
       "a transaction has loaded entities between its first lock and the lock %s, so it may"
           + " overwrite what an earlier holder has committed, also with lockkeeper.strict; take all"
           + " names in one claim around the transaction"),
+  ENTITIES_OF_STEP(
+      "the transaction of a step of Spring Batch has entities from before the lock %s, and its"
+          + " queries return them unchanged, so it may overwrite what an earlier holder has"
+          + " committed, also with lockkeeper.strict; under the lock, read and write in a"
+          + " @Transactional method, and let the step load only ids"),
   EARLY_RELEASE(
       "the lock %s was released inside a transaction, so the next holder may not see its writes;"
           + " lock around the transaction. A registry can also keep its locks"

@@ -19,8 +19,10 @@ public final class OpenTransaction implements TransactionSynchronization {
   private final boolean isReadOnly =
       TransactionSynchronizationManager.isCurrentTransactionReadOnly();
 
-  /** A transaction that stores nothing cannot overwrite anything, so it makes no mistake. */
-  private final boolean mayWrite = !isReadOnly && !ResourcelessTransaction.isCurrent();
+  private final boolean isResourceless = ResourcelessTransaction.isCurrent();
+
+  /** A transaction that stores nothing is never refused. */
+  private final boolean mayWrite = !isReadOnly && !isResourceless;
 
   private final List<Held> required = new ArrayList<>();
   private final List<Runnable> unlocks = new ArrayList<>();
@@ -70,6 +72,8 @@ public final class OpenTransaction implements TransactionSynchronization {
 
   void onAcquired(Held lock) {
     takenInside.add(lock);
+    // The step's entities can be saved by other transactions, which commit long before it ends.
+    if (isResourceless && !isReadOnly && OldEntities.exist()) warn(Mistake.ENTITIES_OF_STEP, lock);
     if (hasLock) {
       if (OldEntities.exist()) laterThanEntities.add(lock);
       return;

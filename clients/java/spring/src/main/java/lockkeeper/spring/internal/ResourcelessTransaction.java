@@ -5,7 +5,10 @@ import org.springframework.orm.jpa.EntityManagerHolder;
 import org.springframework.transaction.support.ResourceHolder;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
-/** Spring Batch puts a transaction that commits nothing around each step. */
+/**
+ * Spring Batch puts a transaction that commits nothing around each step. It still keeps one
+ * persistence context for all queries that have no transaction of their own.
+ */
 final class ResourcelessTransaction {
   private ResourcelessTransaction() {}
 
