@@ -113,16 +113,14 @@ BLOCKING = {
     "Django": of_django,
     "Connection on psycopg2": partial(of_sqlalchemy, sqlalchemy.create_engine, "psycopg2", None),
     "Session on psycopg": partial(of_sqlalchemy, sqlalchemy.create_engine, "psycopg", Session),
+    "Session over psycopg_pool": partial(
+        of_sqlalchemy_over, psycopg_pool.ConnectionPool, sqlalchemy.create_engine, "creator", Session
+    ),
 }
 ASYNC = {
     "async psycopg": partial(of_psycopg, psycopg_pool.AsyncConnectionPool),
     "AsyncConnection on psycopg": partial(of_sqlalchemy, create_async_engine, "psycopg", None),
     "AsyncSession on asyncpg": partial(of_sqlalchemy, create_async_engine, "asyncpg", AsyncSession),
-}
-OVER_PSYCOPG_POOL = {
-    "Session over psycopg_pool": partial(
-        of_sqlalchemy_over, psycopg_pool.ConnectionPool, sqlalchemy.create_engine, "creator", Session
-    ),
     "AsyncSession over psycopg_pool": partial(
         of_sqlalchemy_over, psycopg_pool.AsyncConnectionPool, create_async_engine, "async_creator", AsyncSession
     ),

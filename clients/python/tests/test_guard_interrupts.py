@@ -33,6 +33,7 @@ IN_GATE = [
     ("Django", "Ctrl-C", "DATABASE_URL"),
     ("Connection on psycopg2", "broken", "DATABASE_URL"),
     ("Session on psycopg", "time limit", "POOLER_URL"),
+    ("Session over psycopg_pool", "Ctrl-C", "DATABASE_URL"),
     ("async psycopg", "cancelled again", "DATABASE_URL"),
     ("AsyncConnection on psycopg", "broken", "DATABASE_URL"),
     ("AsyncSession on asyncpg", "cancelled", "POOLER_URL"),

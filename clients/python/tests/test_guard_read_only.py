@@ -8,14 +8,14 @@ import psycopg
 import psycopg2
 import pytest
 import sqlalchemy
-from pools import ASYNC, BLOCKING, OVER_PSYCOPG_POOL, entered, fetch, result
+from pools import ASYNC, BLOCKING, entered, fetch, result
 from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 from sqlalchemy.orm import Session
 
 from lockkeeper import guard
 
 URL = os.environ["DATABASE_URL"]
-SESSIONS = {name: pool for name, pool in (BLOCKING | ASYNC | OVER_PSYCOPG_POOL).items() if "Session" in name}
+SESSIONS = {name: pool for name, pool in (BLOCKING | ASYNC).items() if "Session" in name}
 READ_ONLY_DEFAULT = "-c default_transaction_read_only=on"
 
 

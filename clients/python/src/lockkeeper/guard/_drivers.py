@@ -54,8 +54,10 @@ class Driver:
         """Does not wait, so it can't be cancelled."""
         self.connection.close()
 
-    def return_closed(self) -> None:
-        """Frees the place of a closed connection in a pool below SQLAlchemy, which only calls `close`."""
+    @contextmanager
+    def apart_from_pool(self) -> Iterator[None]:
+        """Makes `close` end the connection, also if the driver has a pool of its own below SQLAlchemy."""
+        yield
 
     @contextmanager
     def gated(self, gate: Gate) -> Iterator[None]:
@@ -120,11 +122,19 @@ class Psycopg3Driver(Driver):
     def disconnect(self) -> None:
         self.connection.pgconn.finish()  # With `close_returns`, `close` would return it to its pool.
 
-    def return_closed(self) -> None:
-        # `close` does nothing once the connection is closed. psycopg has no public way to the pool.
-        pool = getattr(self.connection, "_pool", None)
-        if getattr(pool, "close_returns", False):
-            self._put_back(pool)
+    @contextmanager
+    def apart_from_pool(self) -> Iterator[None]:
+        pool = getattr(self.connection, "_pool", None)  # psycopg has no public way to it.
+        if not getattr(pool, "close_returns", False):
+            yield
+            return
+        self.connection._pool = None
+        try:
+            yield
+        finally:
+            self.connection._pool = pool
+            if self.connection.closed:  # `close` would now do nothing, and the pool would lose a place.
+                self._put_back(pool)
 
     @contextmanager
     def gated(self, gate: Gate) -> Iterator[None]:

@@ -8,7 +8,7 @@ from typing import Any
 from ._drivers import driver_of, is_a
 from ._fences import Rows
 from ._gate import Gate
-from ._transaction import READ_WRITE, Adapter, Attempt, check_usable, quietly
+from ._transaction import READ_WRITE, Adapter, Attempt, check_usable
 
 
 class SqlAlchemyConnection(Adapter):
@@ -21,7 +21,8 @@ class SqlAlchemyConnection(Adapter):
         check_usable(is_in_transaction=connection.in_transaction(), database=connection.dialect.name)
         self._dbapi = connection.connection.dbapi_connection
         self._driver = driver_of(self._dbapi)
-        yield
+        with self._driver.apart_from_pool():
+            yield
 
     def begin(self) -> Any:
         return self._connection.begin()
@@ -60,8 +61,6 @@ class SqlAlchemyConnection(Adapter):
         super().discard()
         if self.has_connection():
             self._connection.invalidate()
-        with quietly():
-            self._driver.return_closed()
 
 
 class SqlAlchemySession(SqlAlchemyConnection):
