@@ -147,7 +147,10 @@ function toolTests(app: Application): void {
   it('has types for ES modules and CommonJS that need only those of Node.js, and that a program can stub', async () => {
     const source = `${app.source}export * from '${app.packageName}/testing'
       import type * as all from '${app.packageName}'
-      ${STUBBED.map((type) => `export const stub${type} = (parts: Partial<all.${type}>) => ({ ...parts })`).join('\n')}`
+      ${STUBBED.map((type) => `export const stub${type} = (parts: Partial<all.${type}>) => ({ ...parts })`).join('\n')}
+      export const logged = (run: all.ScheduledRun): Record<string, unknown> => run
+      export interface Run extends all.ScheduledRun { attempt: number }
+      export const due = (run: Run): Date | undefined => run.due`
     const files = ['typed.mts', 'typed.cts'].map((name) => app.write(name, source))
     const options = [
       '--noEmit',

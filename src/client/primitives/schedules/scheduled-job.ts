@@ -21,7 +21,7 @@ import { HeldClaim } from '../held.js'
 import { hasGivenUp, isAbort, isClosed } from '../repeat.js'
 
 /** One run. `signal` is aborted when the claim is lost, and when the run has taken too long. */
-export interface ScheduledRun extends CurrentLock {
+export type ScheduledRun = CurrentLock & {
   /**
    * The time of `cron` that this run is for. It is the same if the run starts late or is repeated, on any host, so it can be part of a key of
    * `once`. A run that makes up for several missed times has the latest. Undefined with `every`.
