@@ -16,6 +16,7 @@ import { WorkCount } from './lifecycle/work-count.js'
 import { assertFunction, type ConnectSettings, toWholeMs } from './options.js'
 import type { Ports } from './ports.js'
 import { acquire, awaitGrant, heldOf, type SendClaim } from './primitives/acquire.js'
+import type { WantedClaim } from './primitives/claim-purpose.js'
 import { Election } from './primitives/elections/election.js'
 import { Barrier } from './primitives/groups/barrier.js'
 import { CountDown } from './primitives/groups/count-down.js'
@@ -61,6 +62,7 @@ import { Escrow } from './session/escrow.js'
 import { Route } from './session/route.js'
 import { ClientSession } from './session/session.js'
 import { type AcquireEvent, AcquireListeners } from './work/acquire-listeners.js'
+import { currentOrigin } from './work/lock-context.js'
 
 /** The state of a keeper's session at this moment. */
 export interface SessionInfo extends DeprecatedExpiry {
@@ -107,6 +109,8 @@ export class Keeper implements AsyncDisposable {
   #phase: 'open' | 'finishing' | 'closed' = 'open'
   #closing: Promise<void> | undefined
   #onClosedAgain: (() => void) | undefined
+  #refusing: ShutdownOptions | undefined
+  #hasStrictWorkFailed = false
 
   /** Users call `connect()`. Unless it is `lazy`, it begins to open a session at once: see `opened()`. */
   constructor(ports: Ports, addresses: readonly string[], settings: ConnectSettings) {
@@ -142,6 +146,14 @@ export class Keeper implements AsyncDisposable {
         return new Escrow(ports, this.#route, hello, connectTimeoutMs, signals.closed)
       },
       perform: (operation) => this.#currentSession().perform(operation),
+      assertAdmits: (purpose) => {
+        if (!this.#admits({ purpose, origin: currentOrigin() })) throw new KeeperClosedError()
+      },
+      onStrictWorkFailed: () => {
+        if (this.#refusing === undefined) return
+        this.#hasStrictWorkFailed = true
+        this.#work.changed()
+      },
       report: (report) => this.#report(report),
       get: (name) => this.#reader.get(name),
       claims: (name, list) => this.#reader.claims(name, list),
@@ -469,11 +481,25 @@ export class Keeper implements AsyncDisposable {
     }
     this.#phase = 'finishing'
     this.#context.onFinishing(new KeeperClosedError())
-    if (options.refusesNewWork) this.#session?.acquisitions.refuseNewWork()
-    return letWorkFinish(this.#ports.clock, finishMs, () => {
+    if (options.refusesNewWork) {
+      this.#refusing = options
+      const refuse = () => this.#session?.acquisitions.refuseUnadmitted()
+      this.#work.changed = () => void Promise.resolve().then(refuse)
+      refuse()
+    }
+    return letWorkFinish(this.#ports.clock, finishMs, options, () => {
       countAsWork(this.#session?.handles ?? [], options)
       return this.#work.ended() ?? this.#session?.answered()
     })
+  }
+
+  #admits({ purpose, origin }: WantedClaim): boolean {
+    if (this.#refusing === undefined || purpose === 'record') return true
+    if (this.#hasStrictWorkFailed && (purpose === 'strictKey' || purpose === 'mark')) return false
+    if (origin?.some(({ isOver }) => !isOver)) return true
+    const handles = purpose === 'lock' ? (this.#session?.handles ?? []) : []
+    countAsWork(handles, this.#refusing)
+    return handles.some((held) => held.purpose === 'lock' && held.isAwaitedWithoutContext)
   }
 
   #currentSession(): ClientSession {
@@ -494,6 +520,7 @@ export class Keeper implements AsyncDisposable {
       emit: (event) => this.#emit(event),
       get: (name) => this.#reader.get(name),
       report: (report) => this.#report(report),
+      admits: (claim) => this.#admits(claim),
       closed: () => this.#context.closed,
       export: (held, request, options) => exportLock(this.#context, held, request, options),
     })

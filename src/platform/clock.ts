@@ -1,4 +1,8 @@
 import { performance } from 'node:perf_hooks'
+import timers from 'node:timers'
+
+/** The fake timers of test runners replace it later, and a client would then send nothing. */
+export const { setImmediate } = timers
 
 /** Monotonic milliseconds and deferred work. */
 export interface Clock {

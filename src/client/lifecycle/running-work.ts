@@ -1,6 +1,7 @@
 import type { Clock } from '../../platform/clock.js'
 import { pause } from '../../platform/pause.js'
 import type { HeldClaim } from '../primitives/held.js'
+import { afterMicrotasks } from '../time/microtasks.js'
 
 /** These name methods of a keeper. They are registered, because the keeper may be of another copy of the client. */
 export const FREE_AT_EXIT: unique symbol = Symbol.for('lockkeeper.freeAtExit')
@@ -35,10 +36,15 @@ export interface ShutdownOptions extends CloseOptions {
   readonly isAwaited?: (held: HeldClaim) => boolean
   /** The program may have accepted requests that hold nothing yet, so `finishMs` ends early only after its own `close()`. */
   readonly awaitsProgram?: boolean
-  /** Calls that wait for a grant are rejected before `finishMs` begins, unless running work has made them. */
+  /** During `finishMs`, claims are rejected, unless running work has made them. */
   readonly refusesNewWork?: boolean
   /** Runs after the session has ended, and before the program learns of that. */
   readonly beforeClosed?: () => Promise<void>
+}
+
+/** A test may have faked the timers. Where no new work is admitted, there is none between two locks, for which a timer is needed. */
+function yieldToWork(clock: Clock, { refusesNewWork }: ShutdownOptions): Promise<void> {
+  return refusesNewWork ? afterMicrotasks() : pause(clock, 0)
 }
 
 /** With `waitFor: 'release'`, a handle counts as work until it is released. */
@@ -54,13 +60,14 @@ export function countAsWork(handles: readonly HeldClaim[], { waitFor, isAwaited 
 export async function letWorkFinish(
   clock: Clock,
   finishMs: number,
+  options: ShutdownOptions,
   running: () => Promise<unknown> | undefined,
 ): Promise<void> {
   const over = new AbortController()
   const limit = pause(clock, finishMs, over.signal).then(() => over.abort())
   while (!over.signal.aborted) {
     // Work that takes one lock after another holds nothing in between.
-    await pause(clock, 0)
+    await yieldToWork(clock, options)
     const ended = running()
     if (ended === undefined) over.abort()
     else await Promise.race([ended, limit])
@@ -79,7 +86,7 @@ export async function waitForWork(
   void Promise.all(handles.map((held) => held.keepForWork())).then(() => ended.abort())
   await pause(clock, waitMs, ended.signal)
   // The work's last step, such as storing the result of `once`, is sent before the session ends.
-  if (ended.signal.aborted) await pause(clock, 0)
+  if (ended.signal.aborted) await yieldToWork(clock, options)
   else
     process.emitWarning(
       `work still runs ${waitMs} ms after its signal was aborted, and its locks are released now`,

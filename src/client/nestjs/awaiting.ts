@@ -4,11 +4,8 @@
  * promise with several consumers, so a wait can be missed, but not invented.
  */
 import { randomUUID } from 'node:crypto'
-import timers from 'node:timers'
 import { runInThisContext } from 'node:vm'
-
-/** The fake timers of test runners replace it later. */
-const { setImmediate } = timers
+import { afterMicrotasks } from '../time/microtasks.js'
 
 /** A function whose frame has a name of its own. */
 export class AwaitingFrame {
@@ -34,14 +31,4 @@ export async function awaitingNames(): Promise<ReadonlySet<string | null>> {
   Reflect.set(Error, 'prepareStackTrace', prepareStackTrace)
   Reflect.set(Error, 'stackTraceLimit', stackTraceLimit)
   return names
-}
-
-/** A whole turn of the event loop can be seconds of virtual time in the test kit. It is needed only if `nextTick` is faked, as by Jest. */
-async function afterMicrotasks(): Promise<void> {
-  // Only a tick that a microtask has queued follows all microtasks.
-  await Promise.resolve()
-  await new Promise<void>((resolve) => {
-    process.nextTick(resolve)
-    setImmediate(resolve)
-  })
 }

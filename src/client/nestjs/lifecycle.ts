@@ -57,7 +57,8 @@ export class KeeperLifecycle implements OnApplicationBootstrap, OnModuleDestroy,
   async onApplicationShutdown(signal?: string): Promise<void> {
     // A signal can interrupt work that releases in a `finally` block. Leaderships and memberships are held until the end.
     const waitFor = signal === undefined ? 'work' : 'release'
-    const isAwaited: ShutdownOptions['isAwaited'] = (held) => !held.isMember && !('isLeader' in held)
+    const isAwaited: ShutdownOptions['isAwaited'] = (held) =>
+      held.purpose !== 'membership' && held.purpose !== 'leadership'
     const options: ShutdownOptions = { ...this.#closeOptions, waitFor, isAwaited, refusesNewWork: true }
     await this.#keeper.close(options)
   }

@@ -2,6 +2,7 @@ import { type AcquireRequest, ClaimMode } from '../../protocol/lockkeeper/v1/loc
 import { RefusedError } from '../errors.js'
 import { toKeptMs, toWholeMs } from '../options.js'
 import { assertFits } from '../session/outbox.js'
+import type { ClaimPurpose } from './claim-purpose.js'
 import type { WaitOptions } from './wait-options.js'
 
 /** Options of every claim. */
@@ -43,8 +44,8 @@ export type ScopedRequest = AcquireRequest & {
   maxHoldMs?: number
   /** Another claim may hold the name for this long, in ms, before the wait is worth a report: a leader for ever, and a run for its period. */
   usualHoldMs?: number
-  /** Work that runs under another lock has made this request. */
-  isNested?: true
+  /** By default it follows from the mode: see `purposeOf`. */
+  purpose?: ClaimPurpose
 }
 
 /** Without `data`, which a campaign takes as its value. */

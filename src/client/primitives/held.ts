@@ -25,6 +25,7 @@ import type { LeaseState } from '../renewal/lease.js'
 import { roughly, type TroubleReport, troubleReport } from '../reports/report.js'
 import { type OnLimit, type ReleaseEffects, UNNUMBERED } from '../session/requests.js'
 import { assertText, type ScopedRequest } from './claim-options.js'
+import { type ClaimPurpose, purposeOf, type WantedClaim } from './claim-purpose.js'
 import type { ExportedLock, ExportOptions } from './locks/exported-lock.js'
 import { MaxHoldTimer } from './max-hold-timer.js'
 
@@ -97,6 +98,7 @@ export interface SessionKeeper {
   report(report: TroubleReport): void
   /** Aborted when the keeper is closed. */
   closed(): AbortSignal
+  admits(claim: WantedClaim): boolean
   get(name: string): Promise<NameInfo>
   export(held: HeldClaim, request: AcquireRequest, options: ExportOptions): Promise<ExportedLock>
 }
@@ -182,6 +184,7 @@ export class HeldClaim implements Held {
   #requestListeners: Set<(note: string) => void> | undefined
   /** The functions and `await using` blocks that run under this handle. */
   #works = 0
+  #contexts = 0
   #isCounted = false
   #onUnused: (() => void) | undefined
   #isCutOff = false
@@ -318,13 +321,15 @@ export class HeldClaim implements Held {
   }
 
   /** The work lasts until `endWork()` or the release. */
-  beginWork(): void {
+  beginWork(hasContext = false): void {
+    if (hasContext) this.#contexts++
     this.#works++
     this.#count(this.#releasing === undefined)
   }
 
   endWork(): void {
-    if (--this.#works > 0) return
+    this.#contexts--
+    if (--this.#works > 0) return this.session.keeper.work.changed()
     this.#workWatch?.abort()
     this.#unused()
   }
@@ -383,6 +388,14 @@ export class HeldClaim implements Held {
 
   get isReleasing(): boolean {
     return this.#releasing !== undefined
+  }
+
+  get isAwaitedWithoutContext(): boolean {
+    return this.#isCounted && this.#contexts === 0
+  }
+
+  get purpose(): ClaimPurpose {
+    return purposeOf(this.request)
   }
 
   get isMember(): boolean {

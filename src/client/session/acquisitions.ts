@@ -2,8 +2,9 @@ import type { AcquireRequest, AcquireResponse } from '../../protocol/lockkeeper/
 import type { Operation, OperationResponse } from '../../protocol/operations.js'
 import { KeeperClosedError } from '../errors.js'
 import type { ScopedRequest } from '../primitives/claim-options.js'
+import { purposeOf } from '../primitives/claim-purpose.js'
 import type { AcquireHandlers, HandleClass, HandleSession, HeldClaim, Limit } from '../primitives/held.js'
-import { currentLock } from '../work/lock-context.js'
+import { currentOrigin } from '../work/lock-context.js'
 import type { Handles } from './handles.js'
 import { assertFits } from './outbox.js'
 import type { SessionReleases } from './releases.js'
@@ -64,17 +65,25 @@ export class Acquisitions {
     return this.#submitClaim(operation, request, { onResult, onFailed }, limit)
   }
 
-  /** Rejects the calls that wait for a grant, except those of running work. */
-  refuseNewWork(): void {
+  /** Rejects the calls that wait for a claim that the keeper no longer admits. */
+  refuseUnadmitted(): void {
+    const { keeper } = this.#session
     this.#requests.cancelClaims(
       () => new KeeperClosedError(),
-      (claim) => 'isNested' in claim,
+      (claim) => keeper.admits(claim),
     )
   }
 
-  #submitClaim(operation: Operation, claim: ScopedRequest, handlers: ReplyHandlers, limit?: Limit) {
-    if (currentLock() !== undefined) claim.isNested = true
-    const after = this.#releases.queued.aheadOf(claim)
+  #submitClaim(
+    operation: Operation,
+    request: ScopedRequest,
+    { onResult, onFailed }: ReplyHandlers,
+    limit?: Limit,
+  ) {
+    const claim = { purpose: purposeOf(request), origin: currentOrigin() }
+    if (!this.#session.keeper.admits(claim)) throw new KeeperClosedError()
+    const handlers = { onResult, onFailed, claim }
+    const after = this.#releases.queued.aheadOf(request)
     const pending = this.#requests.submit(operation, handlers, limit?.atMs, limit?.onLimit, after)
     return () => this.#requests.cancel(pending)
   }

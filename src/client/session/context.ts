@@ -2,6 +2,7 @@ import type { Clock } from '../../platform/clock.js'
 import type { AcquireRequest, ClientHello } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import type { Operation } from '../../protocol/operations.js'
 import type { AcquireOutcome } from '../primitives/acquire.js'
+import type { ClaimPurpose } from '../primitives/claim-purpose.js'
 import type { HandleClass, HeldClaim } from '../primitives/held.js'
 import type { WaitOptions } from '../primitives/wait-options.js'
 import type { ClaimInfo, NameInfo } from '../reading/info.js'
@@ -34,6 +35,8 @@ export interface ClientContext {
   perform(operation: Operation): Promise<number>
   /** Opens or resumes an escrow session. @throws KeeperClosedError */
   escrow(hello: ClientHello): Escrow
+  assertAdmits(purpose: ClaimPurpose): void
+  onStrictWorkFailed(): void
   report(report: TroubleReport): void
   get(name: string): Promise<NameInfo>
   claims(name: string, list: ClaimList): AsyncGenerator<ClaimInfo, void, undefined>

@@ -9,6 +9,7 @@ import type {
 } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import { type Operation, type OperationResponse, operationTraitsOf } from '../../protocol/operations.js'
 import { type LockkeeperError, RefusedError } from '../errors.js'
+import type { WantedClaim } from '../primitives/claim-purpose.js'
 import { isSessionOver, isTransient, toRefusedError } from './refusals.js'
 import { RequestSlots } from './slots.js'
 
@@ -32,6 +33,8 @@ export function releaseOf(token: number, effects: ReleaseEffects = {}): Operatio
 export interface ReplyHandlers {
   readonly onResult: (result: OperationResponse) => void
   readonly onFailed: (error: LockkeeperError) => void
+  /** Every request of a caller for a claim has this. */
+  readonly claim?: WantedClaim
 }
 
 /** Gets the refusal if the nodes that were tried last could not serve the request. */
@@ -268,11 +271,10 @@ export class SessionRequests {
   }
 
   /** Takes the claims that wait out of their queues, and fails each caller with an error of its own. */
-  cancelClaims(newError: () => LockkeeperError, isSpared?: (claim: object) => boolean): void {
+  cancelClaims(newError: () => LockkeeperError, isSpared?: (claim: WantedClaim) => boolean): void {
     for (const pending of [...this.#pending]) {
-      const { handlers, operation } = pending
-      if (operation.$case !== 'acquire' && operation.$case !== 'acquireAny') continue
-      if (handlers === undefined || isSpared?.(operation.value)) continue
+      const { handlers } = pending
+      if (handlers?.claim === undefined || isSpared?.(handlers.claim)) continue
       this.cancel(pending)
       handlers.onFailed(newError())
     }

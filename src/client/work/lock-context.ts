@@ -1,6 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { shareValue } from '../copies.js'
 import { LockkeeperError, quote } from '../errors.js'
+import type { LockOrigin } from '../primitives/claim-purpose.js'
 import { type Held, HeldClaim, REPORT_PROGRESS } from '../primitives/held.js'
 
 /** What work needs of the lock that protects it. Every handle has this. */
@@ -36,7 +37,7 @@ export async function runInLockContext<L extends CurrentLock, T>(
   const scope = { lock, isOver: false }
   // Work that starts its next round with a timer would otherwise inherit the locks of all earlier rounds.
   const outer = storage.getStore()?.filter(({ isOver }) => !isOver) ?? []
-  if (lock instanceof HeldClaim) lock.beginWork()
+  if (lock instanceof HeldClaim) lock.beginWork(true)
   try {
     return await storage.run([scope, ...outer], work, lock)
   } finally {
@@ -48,6 +49,10 @@ export async function runInLockContext<L extends CurrentLock, T>(
 /** The locks from whose work the running code stems, the innermost first. That work need not be waiting for it. */
 export function enclosingLocks(): CurrentLock[] {
   return storage.getStore()?.map(({ lock }) => lock) ?? []
+}
+
+export function currentOrigin(): LockOrigin {
+  return storage.getStore()
 }
 
 /** The innermost lock that the caller runs under, or the innermost with this name. It may have been lost or released. */

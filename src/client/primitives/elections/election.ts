@@ -47,6 +47,7 @@ export class Election {
     const { lockDelayMs = 0 } = options
     const request = toAcquireRequest(this.name, { ...options, data: value }, { lockDelayMs })
     request.usualHoldMs = Number.POSITIVE_INFINITY
+    request.purpose = 'leadership'
     using over = new AnySignal(options.signal, this.#context.finishing)
     return heldOf(await this.#context.acquire(HeldLeadership, request, { ...options, signal: over.signal }))
   }

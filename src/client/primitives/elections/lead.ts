@@ -64,6 +64,7 @@ export async function lead(
   if (onError !== undefined) assertFunction('onError', onError, 'console.error')
   const request = toAcquireRequest(name, { ...options, data: value }, { lockDelayMs })
   request.usualHoldMs = Number.POSITIVE_INFINITY
+  request.purpose = 'leadership'
   using over = new AnySignal(options.signal, context.finishing)
   const { signal } = over
   const report = (error: unknown): void => callSafely(() => onError?.(error))

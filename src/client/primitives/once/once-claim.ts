@@ -3,6 +3,7 @@ import { pause } from '../../../platform/pause.js'
 import type { AcquireRequest, StoredResult } from '../../../protocol/lockkeeper/v1/lockkeeper.js'
 import { LockkeeperError, RefusedError } from '../../errors.js'
 import type { ClientContext } from '../../session/context.js'
+import type { ScopedRequest } from '../claim-options.js'
 import { HeldClaim, releaseQuietly } from '../held.js'
 import type { WaitOptions } from '../wait-options.js'
 import { MARKERS } from './stored-result.js'
@@ -50,7 +51,13 @@ export async function storeResult(
   ttlMs: number,
 ): Promise<boolean> {
   const { clock, random, closed } = context
-  const again = { ...request, priority: PRIORITY_MAX, waitMs: 0, ifAvailable: false }
+  const again: ScopedRequest = {
+    ...request,
+    priority: PRIORITY_MAX,
+    waitMs: 0,
+    ifAvailable: false,
+    purpose: 'record',
+  }
   const untilMs = clock.nowMs() + ttlMs + request.lockDelayMs
   const tokens = new Set([first.token])
   let held = first

@@ -89,6 +89,7 @@ export async function once<T>(
   const atMostOnce = Boolean(options.atMostOnce || strict)
   const request = toAcquireRequest(key, options, { mode: ClaimMode.ONCE, fingerprint, lockDelayMs })
   if (usualHoldMs !== undefined) request.usualHoldMs = usualHoldMs
+  if (atMostOnce) request.purpose = 'strictKey'
   const turn = new OnceTurn(context, request, ttlMs, (options as Described)[DESCRIPTION])
   const held = await turn.take(atMostOnce, options)
   if (typeof held === 'string') return decodeResult<T>(key, held)
@@ -99,6 +100,7 @@ export async function once<T>(
   try {
     result = await runInLockContext(held, work)
   } catch (error) {
+    if (atMostOnce) context.onStrictWorkFailed()
     const hasEffect = mayHaveTakenEffect(error)
     const isDeclared = acceptDeclaration(error) && !hasEffect
     const isInterrupted =

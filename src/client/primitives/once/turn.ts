@@ -85,6 +85,8 @@ export class OnceTurn {
       if (isMarked && (!marker || (await lookUp(context, first, waiting))?.token === marker.token)) {
         held.assertHeld()
         if (waiting.signal?.aborted) throw abortErrorOf(waiting.signal)
+        // A closing keeper may have stopped to admit strict work since the mark was granted.
+        context.assertAdmits('mark')
         // The work may hang for ever, and the mark must not wait for it.
         if (first.maxHoldMs !== undefined)
           held.signal.addEventListener('abort', () => {
@@ -141,6 +143,7 @@ export class OnceTurn {
   async #acquireMark(names: readonly string[]): Promise<boolean> {
     const options = { ifAvailable: true }
     const request = toAcquireRequest(names, options, { lockDelayMs: this.#ttlMs })
+    request.purpose = 'mark'
     this.#running = heldOf(await this.#context.acquire(RunningMark, request, options))
     return this.#running !== null
   }

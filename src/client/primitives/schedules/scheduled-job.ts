@@ -98,7 +98,7 @@ export class ScheduledJob {
     due?: Date,
   ): Promise<{ readonly end: RunEnd; readonly isCutShort: boolean }> {
     const overrun = new AbortController()
-    held.beginWork()
+    held.beginWork(true)
     const working = this.#work(held, AbortSignal.any([held.signal, overrun.signal]), due)
     this.working = working
     void this.#reportSkippedRuns(working, overrun.signal)

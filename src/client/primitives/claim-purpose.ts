@@ -1,0 +1,26 @@
+import { ClaimMode } from '../../protocol/lockkeeper/v1/lockkeeper.js'
+
+/**
+ * What a claim is for. Permits count as a `lock`. `once` takes a `key`, or a `strictKey` and its `mark`. To store the result of finished work
+ * after a loss, it takes its key again as a `record`.
+ */
+export type ClaimPurpose = 'lock' | 'leadership' | 'membership' | 'key' | 'strictKey' | 'mark' | 'record'
+
+/** The contexts of the locks from whose work a call stems. A timer or a listener keeps them after that work is over. */
+export type LockOrigin = readonly { readonly isOver: boolean }[] | undefined
+
+/** A claim that is not granted yet. A handle does not keep its origin, because it would then keep all handles that it stems from. */
+export interface WantedClaim {
+  readonly purpose: ClaimPurpose
+  readonly origin: LockOrigin
+}
+
+export function purposeOf({
+  purpose,
+  mode,
+}: {
+  readonly purpose?: ClaimPurpose
+  readonly mode: ClaimMode
+}): ClaimPurpose {
+  return purpose ?? (mode === ClaimMode.ONCE ? 'key' : mode === ClaimMode.MEMBER ? 'membership' : 'lock')
+}
