@@ -35,8 +35,6 @@ export {
 export type { KeeperEvent, KeeperLogger } from './events.js'
 export type { Keeper, SessionInfo } from './keeper.js'
 export { type Liveness, liveness } from './lifecycle/liveness.js'
-export type { CloseOptions } from './lifecycle/running-work.js'
-export { releaseOnShutdown } from './lifecycle/shutdown.js'
 export type { ConnectOptions } from './options.js'
 export type {
   BackgroundRenewerOwner,
@@ -88,6 +86,8 @@ export type { Subscriber } from './reading/subscribe.js'
 export type { ChangeEvent, StateEvent, WatchEvent, WatchOptions } from './reading/watch.js'
 export type { Heartbeat, RenewalConfig } from './renewal/renewal-config.js'
 export type { TroubleReport } from './reports/report.js'
+export type { CloseOptions } from './shutdown/close-options.js'
+export { releaseOnShutdown } from './shutdown/release-on-shutdown.js'
 export type { Duration } from './time/durations.js'
 export type { AcquireEvent } from './work/acquire-listeners.js'
 export { type CronTaskOptions, cronTask } from './work/cron-task.js'

@@ -2,21 +2,9 @@ import type { DeprecatedExpiry, ListedSession } from './deprecated/fields.js'
 import { KeeperClosedError, type LockkeeperError, RefusedError } from './errors.js'
 import { type KeeperEvent, logEvent } from './events.js'
 import { assertKnown } from './known-options.js'
-import { CloseSignals } from './lifecycle/close-signals.js'
-import {
-  type CloseOptions,
-  countAsWork,
-  FREE_AT_EXIT,
-  IS_FINISHING,
-  letWorkFinish,
-  type ShutdownOptions,
-  waitForWork,
-} from './lifecycle/running-work.js'
-import { WorkCount } from './lifecycle/work-count.js'
-import { assertFunction, type ConnectSettings, toWholeMs } from './options.js'
+import { assertFunction, type ConnectSettings } from './options.js'
 import type { Ports } from './ports.js'
 import { acquire, awaitGrant, heldOf, type SendClaim } from './primitives/acquire.js'
-import type { WantedClaim } from './primitives/claim-purpose.js'
 import { Election } from './primitives/elections/election.js'
 import { Barrier } from './primitives/groups/barrier.js'
 import { CountDown } from './primitives/groups/count-down.js'
@@ -61,8 +49,10 @@ import type { ClientContext } from './session/context.js'
 import { Escrow } from './session/escrow.js'
 import { Route } from './session/route.js'
 import { ClientSession } from './session/session.js'
+import type { CloseOptions } from './shutdown/close-options.js'
+import { shareShutdown } from './shutdown/closing-keeper.js'
+import { Shutdown } from './shutdown/shutdown.js'
 import { type AcquireEvent, AcquireListeners } from './work/acquire-listeners.js'
-import { currentOrigin } from './work/lock-context.js'
 
 /** The state of a keeper's session at this moment. */
 export interface SessionInfo extends DeprecatedExpiry {
@@ -98,19 +88,13 @@ export class Keeper implements AsyncDisposable {
   readonly #settings: ConnectSettings
   readonly #route: Route
   readonly #reader: Reader
-  readonly #context: ClientContext & CloseSignals
+  readonly #context: ClientContext
   readonly #eventListeners = new Set<(event: KeeperEvent) => void>()
   readonly #reportListeners = new Set<(report: TroubleReport) => void>()
   readonly #acquireListeners: AcquireListeners
+  readonly #shutdown: Shutdown
   /** With `lazy`, there is none before the first use. */
   #session: ClientSession | undefined
-  readonly #work = new WorkCount()
-  /** A keeper that is `finishing` is being closed, but still takes calls. */
-  #phase: 'open' | 'finishing' | 'closed' = 'open'
-  #closing: Promise<void> | undefined
-  #onClosedAgain: (() => void) | undefined
-  #refusing: ShutdownOptions | undefined
-  #hasStrictWorkFailed = false
 
   /** Users call `connect()`. Unless it is `lazy`, it begins to open a session at once: see `opened()`. */
   constructor(ports: Ports, addresses: readonly string[], settings: ConnectSettings) {
@@ -125,8 +109,14 @@ export class Keeper implements AsyncDisposable {
       settings.traceParent && ((name) => this.#traceParentOf(name)),
     )
     this.#reader = new Reader(ports, this.#route, connectTimeoutMs, address)
-    const signals = new CloseSignals()
-    const services: Omit<ClientContext, 'finishing' | 'closed'> = {
+    const shutdown = new Shutdown(ports, {
+      session: () => this.#session?.shutdown,
+      stopReading: () => this.#reader.close(),
+      onClosed: () => this.#emit({ kind: 'closed' }),
+    })
+    this.#shutdown = shutdown
+    this.#context = {
+      shutdown,
       clock: ports.clock,
       wallMs: ports.wallMs,
       random: ports.random,
@@ -142,29 +132,20 @@ export class Keeper implements AsyncDisposable {
         )
       },
       escrow: (hello) => {
-        signals.closed.throwIfAborted()
-        return new Escrow(ports, this.#route, hello, connectTimeoutMs, signals.closed)
+        shutdown.closed.throwIfAborted()
+        return new Escrow(ports, this.#route, hello, connectTimeoutMs, shutdown.closed)
       },
       perform: (operation) => this.#currentSession().perform(operation),
-      assertAdmits: (purpose) => {
-        if (!this.#admits({ purpose, origin: currentOrigin() })) throw new KeeperClosedError()
-      },
-      onStrictWorkFailed: () => {
-        if (this.#refusing === undefined) return
-        this.#hasStrictWorkFailed = true
-        this.#work.changed()
-      },
       report: (report) => this.#report(report),
       get: (name) => this.#reader.get(name),
       claims: (name, list) => this.#reader.claims(name, list),
       watch: (name, options) =>
-        new Watcher(ports, this.#route, connectTimeoutMs, address, signals.closed).watch(
+        new Watcher(ports, this.#route, connectTimeoutMs, address, shutdown.closed).watch(
           name,
           options,
           new RepeatedFailure(this.#context, 'failingWatch', name),
         ),
     }
-    this.#context = Object.assign(signals, services)
     if (!settings.lazy) this.#session = this.#openSession()
   }
 
@@ -173,7 +154,7 @@ export class Keeper implements AsyncDisposable {
    * none, also after a failure or a loss.
    */
   async opened(): Promise<void> {
-    const mayOpen = this.#settings.lazy && this.#phase !== 'closed'
+    const mayOpen = this.#settings.lazy && this.#shutdown.takesCalls
     await (mayOpen || this.#session === undefined ? this.#currentSession() : this.#session).opened
   }
 
@@ -412,98 +393,19 @@ export class Keeper implements AsyncDisposable {
    * `finishMs` is invalid.
    */
   close(options?: CloseOptions): Promise<void> {
-    if (this.#closing !== undefined) {
-      this.#onClosedAgain?.()
-      return this.#closing
-    }
-    let finishMs: number
-    try {
-      finishMs = toWholeMs('finishMs', options?.finishMs ?? 0)
-    } catch (error) {
-      return Promise.reject(error)
-    }
-    let settle!: (closing: Promise<void>) => void
-    // It is set first, because the listeners of the aborted signals may use this keeper.
-    this.#closing = new Promise((resolve) => {
-      settle = resolve
-    })
-    settle(this.#close(finishMs, options))
-    return this.#closing
+    return this.#shutdown.close(options)
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close()
   }
 
-  // It implements `ClosingKeeper`.
   static {
-    Object.defineProperty(Keeper.prototype, IS_FINISHING, {
-      value(this: Keeper) {
-        return this.#phase === 'finishing'
-      },
-    })
-    Object.defineProperty(Keeper.prototype, FREE_AT_EXIT, {
-      value(this: Keeper) {
-        const last = this.#session?.lastRequests() ?? 'is over'
-        if (last === 'is over') return undefined
-        return last === 'must expire' ? () => false : this.#ports.sendAtExit?.(last)
-      },
-    })
-  }
-
-  async #close(finishMs: number, options: ShutdownOptions | undefined): Promise<void> {
-    if (finishMs > 0) await this.#finish(finishMs, options!)
-    this.#phase = 'closed'
-    this.#reader.close()
-    const closed = new KeeperClosedError()
-    if (options?.waitMs) {
-      const handles = this.#session?.abortAll() ?? []
-      this.#context.onClosed(closed)
-      await waitForWork(this.#ports.clock, handles, options)
-    }
-    const closing = this.#session?.close(closed)
-    // Afterwards, so that waits end with the session instead of being cancelled one by one.
-    this.#context.onClosed(closed)
-    await closing
-    this.#ports.connector.close()
-    await options?.beforeClosed?.()
-    this.#emit({ kind: 'closed' })
-  }
-
-  #finish(finishMs: number, options: ShutdownOptions): Promise<void> {
-    // The program's own `close()` ends this work.
-    if (options.awaitsProgram) {
-      this.#work.add(1)
-      this.#onClosedAgain = () => {
-        this.#onClosedAgain = undefined
-        this.#work.add(-1)
-      }
-    }
-    this.#phase = 'finishing'
-    this.#context.onFinishing(new KeeperClosedError())
-    if (options.refusesNewWork) {
-      this.#refusing = options
-      const refuse = () => this.#session?.acquisitions.refuseUnadmitted()
-      this.#work.changed = () => void Promise.resolve().then(refuse)
-      refuse()
-    }
-    return letWorkFinish(this.#ports.clock, finishMs, options, () => {
-      countAsWork(this.#session?.handles ?? [], options)
-      return this.#work.ended() ?? this.#session?.answered()
-    })
-  }
-
-  #admits({ purpose, origin }: WantedClaim): boolean {
-    if (this.#refusing === undefined || purpose === 'record') return true
-    if (this.#hasStrictWorkFailed && (purpose === 'strictKey' || purpose === 'mark')) return false
-    if (origin?.some(({ isOver }) => !isOver)) return true
-    const handles = purpose === 'lock' ? (this.#session?.handles ?? []) : []
-    countAsWork(handles, this.#refusing)
-    return handles.some((held) => held.purpose === 'lock' && held.isAwaitedWithoutContext)
+    shareShutdown(Keeper.prototype, (keeper) => keeper.#shutdown)
   }
 
   #currentSession(): ClientSession {
-    if (this.#phase === 'closed') throw new KeeperClosedError()
+    if (!this.#shutdown.takesCalls) throw new KeeperClosedError()
     if (this.#session === undefined || this.#session.isOver) this.#session = this.#openSession()
     return this.#session
   }
@@ -516,12 +418,10 @@ export class Keeper implements AsyncDisposable {
 
   #openSession(): ClientSession {
     return new ClientSession(this.#ports, this.#route, this.#settings, {
-      work: this.#work,
+      shutdown: this.#shutdown,
       emit: (event) => this.#emit(event),
       get: (name) => this.#reader.get(name),
       report: (report) => this.#report(report),
-      admits: (claim) => this.#admits(claim),
-      closed: () => this.#context.closed,
       export: (held, request, options) => exportLock(this.#context, held, request, options),
     })
   }

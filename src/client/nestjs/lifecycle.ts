@@ -7,7 +7,10 @@ import {
 import type { DiscoveryService } from '@nestjs/core'
 import { RefusedError } from '../errors.js'
 import type { Keeper } from '../keeper.js'
-import type { CloseOptions, ShutdownOptions } from '../lifecycle/running-work.js'
+import type { CloseOptions } from '../shutdown/close-options.js'
+import { NESTJS_POLICY } from '../shutdown/nestjs-policy.js'
+import { POLICY } from '../shutdown/policy.js'
+import type { ShutdownOptions } from '../shutdown/shutdown.js'
 import { jobsOf, type RunningJob } from './jobs.js'
 
 /** Starts the jobs of an application, and at its end stops them and closes the keeper. */
@@ -50,16 +53,14 @@ export class KeeperLifecycle implements OnApplicationBootstrap, OnModuleDestroy,
 
   /**
    * Nest has closed the HTTP server by now. Work may still run if its caller has hung up, or if it belongs to a module that Nest shuts
-   * down later. A call that still waits must not begin its work, because other modules may have closed what that needs.
+   * down later.
    *
    * @param signal undefined if the program has called `app.close()`, as a test does
    */
   async onApplicationShutdown(signal?: string): Promise<void> {
-    // A signal can interrupt work that releases in a `finally` block. Leaderships and memberships are held until the end.
+    // A signal can interrupt work that releases in a `finally` block.
     const waitFor = signal === undefined ? 'work' : 'release'
-    const isAwaited: ShutdownOptions['isAwaited'] = (held) =>
-      held.purpose !== 'membership' && held.purpose !== 'leadership'
-    const options: ShutdownOptions = { ...this.#closeOptions, waitFor, isAwaited, refusesNewWork: true }
+    const options: ShutdownOptions = { ...this.#closeOptions, waitFor, [POLICY]: NESTJS_POLICY }
     await this.#keeper.close(options)
   }
 }

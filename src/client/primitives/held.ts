@@ -18,14 +18,15 @@ import { type LockkeeperError, LockLostError, quote } from '../errors.js'
 import type { KeeperEvent } from '../events.js'
 import { assertKnown } from '../known-options.js'
 import { AnySignal } from '../lifecycle/any-signal.js'
-import type { WorkCount } from '../lifecycle/work-count.js'
 import { toWholeMs } from '../options.js'
 import type { NameInfo } from '../reading/info.js'
 import type { LeaseState } from '../renewal/lease.js'
 import { roughly, type TroubleReport, troubleReport } from '../reports/report.js'
 import { type OnLimit, type ReleaseEffects, UNNUMBERED } from '../session/requests.js'
+import type { RunningWork, WorkKind } from '../shutdown/running-work.js'
 import { assertText, type ScopedRequest } from './claim-options.js'
 import { type ClaimPurpose, purposeOf, type WantedClaim } from './claim-purpose.js'
+import { type CutOffCause, type HandleEvent, type HandleState, hasEnded, stateAfter } from './handle-state.js'
 import type { ExportedLock, ExportOptions } from './locks/exported-lock.js'
 import { MaxHoldTimer } from './max-hold-timer.js'
 
@@ -92,13 +93,14 @@ export interface AcquireHandlers<H> {
 
 /** What a session and its handles need of their keeper. */
 export interface SessionKeeper {
-  readonly work: WorkCount
+  readonly shutdown: {
+    readonly work: RunningWork
+    readonly closed: AbortSignal
+    admits(claim: WantedClaim): boolean
+  }
   /** The listeners are called later, so they can't interfere with what the session does next. */
   emit(event: KeeperEvent): void
   report(report: TroubleReport): void
-  /** Aborted when the keeper is closed. */
-  closed(): AbortSignal
-  admits(claim: WantedClaim): boolean
   get(name: string): Promise<NameInfo>
   export(held: HeldClaim, request: AcquireRequest, options: ExportOptions): Promise<ExportedLock>
 }
@@ -129,6 +131,8 @@ export interface HandleSession {
   ): () => void
   /** @param onSlow called if there is no reply within `connectTimeoutMs`; the release continues */
   release(held: HeldClaim, effects?: ReleaseEffects, onSlow?: () => void): Promise<ReleaseOutcome>
+  /** See `HeldClaim.releaseLeaving`. */
+  releaseLeaving(held: HeldClaim, cooldownMs: number): Promise<boolean>
   /** Releases it for a caller that does not wait. Returns false, and does nothing, if the caller has to wait. */
   queueRelease(held: HeldClaim, claim: AcquireRequest): boolean
   /** All handles of the same claim, which are several if it is reentrant. */
@@ -176,18 +180,14 @@ export class HeldClaim implements Held {
     previous: undefined,
     next: undefined,
   }
-  /** Set when this handle has ended, whatever happens to its session afterwards. */
-  #end: { readonly state: 'lost' | 'released'; readonly error: LockkeeperError | undefined } | undefined
-  #releasing: Promise<ReleaseOutcome> | undefined
+  #handleState: HandleState = 'live'
+  /** Why it has ended, unless the program has released it. */
+  #error: LockkeeperError | undefined
+  /** The outcome of its release, unless that was refused. */
+  #release: Promise<ReleaseOutcome> | undefined
   #aborter: AbortController | undefined
   #stateListeners: Set<(state: LockState) => void> | undefined
   #requestListeners: Set<(note: string) => void> | undefined
-  /** The functions and `await using` blocks that run under this handle. */
-  #works = 0
-  #contexts = 0
-  #isCounted = false
-  #onUnused: (() => void) | undefined
-  #isCutOff = false
   /** The program has asked for the state after the loss, or had a listener for it. */
   #isLossKnown = false
   #limit: MaxHoldTimer | undefined
@@ -216,10 +216,10 @@ export class HeldClaim implements Held {
 
   get #state(): LockState {
     this.checkLimit()
-    if (this.#end !== undefined) return this.#end.state
+    if (hasEnded(this.#handleState)) return this.#handleState === 'lost' ? 'lost' : 'released'
     // The session may find out only now that it is lost; it then ends this handle before it returns.
     const leaseState = this.session.leaseState()
-    return this.#releasing !== undefined && leaseState !== 'lost' ? 'released' : leaseState
+    return this.#handleState === 'releasing' && leaseState !== 'lost' ? 'released' : leaseState
   }
 
   get remainingMs(): number {
@@ -235,7 +235,7 @@ export class HeldClaim implements Held {
   get signal(): AbortSignal {
     if (this.#aborter === undefined) {
       this.#aborter = new AbortController()
-      if (!this.isHeld && this.#end?.error !== undefined) this.#aborter.abort(this.#end.error)
+      if (!this.isHeld && this.#error !== undefined) this.#aborter.abort(this.#error)
     }
     if (this.#aborter.signal.aborted) this.#isLossKnown = true
     return this.#aborter.signal
@@ -243,7 +243,7 @@ export class HeldClaim implements Held {
 
   assertHeld(): void {
     if (this.isHeld) return
-    throw this.#end?.error ?? LockLostError.released(this)
+    throw this.#error ?? LockLostError.released(this)
   }
 
   onStateChange(listener: (state: LockState) => void): () => void {
@@ -286,9 +286,9 @@ export class HeldClaim implements Held {
 
   /** `await using` reads this when its block begins, and calls the result when it ends. */
   get [Symbol.asyncDispose](): () => Promise<void> {
-    this.beginWork()
+    this.beginWork('block')
     return async () => {
-      const isUnreleased = this.#releasing === undefined
+      const isUnreleased = !this.isReleasing
       const isLost = this.#state === 'lost'
       const isUnknown = !this.#isLossKnown
       const outcome = await this.endScope()
@@ -312,7 +312,7 @@ export class HeldClaim implements Held {
   }
 
   #warnOfLoss(): void {
-    const { message } = this.#end?.error ?? LockLostError.of(this, 'it was taken by force')
+    const { message } = this.#error ?? LockLostError.of(this, 'it was taken by force')
     process.emitWarning(message, {
       code: 'LOCKKEEPER_UNSEEN_LOSS',
       detail:
@@ -320,36 +320,22 @@ export class HeldClaim implements Held {
     })
   }
 
-  /** The work lasts until `endWork()` or the release. */
-  beginWork(hasContext = false): void {
-    if (hasContext) this.#contexts++
-    this.#works++
-    this.#count(this.#releasing === undefined)
-  }
-
-  endWork(): void {
-    this.#contexts--
-    if (--this.#works > 0) return this.session.keeper.work.changed()
-    this.#workWatch?.abort()
-    this.#unused()
-  }
-
-  #unused(): void {
-    this.#count(false)
-    this.#onUnused?.()
-  }
-
-  #count(hasWork: boolean): void {
-    if (this.#isCounted !== hasWork) this.session.keeper.work.add(hasWork ? 1 : -1)
-    this.#isCounted = hasWork
+  /** Returns the function that ends the work. A shutdown waits for that, or for the release. */
+  beginWork(kind: WorkKind): () => void {
+    const { work } = this.session.keeper.shutdown
+    const end = work.begin(this, kind, this.#release === undefined)
+    return () => {
+      end()
+      if (this.#workWatch !== undefined && !work.runsUnder(this)) this.#workWatch.abort()
+    }
   }
 
   /** The work was asked to end for this reason. It is reported if it still runs after a TTL, unless the keeper is closed by then. */
   protected async watchWork(reason: string): Promise<void> {
-    if (this.#works === 0 || this.#workWatch !== undefined || this.#end?.error?.code === 'CLOSED') return
     const { clock, ttlMs, keeper } = this.session
+    if (this.#workWatch !== undefined || !keeper.shutdown.work.runsUnder(this)) return
     this.#workWatch = new AbortController()
-    using over = new AnySignal(this.#workWatch.signal, keeper.closed())
+    using over = new AnySignal(this.#workWatch.signal, keeper.shutdown.closed)
     await pause(clock, ttlMs, over.signal)
     if (over.signal.aborted) return
     const { isHeld } = this
@@ -378,20 +364,16 @@ export class HeldClaim implements Held {
 
   /** Its own maximum hold has passed, or that of the claim to which it belongs. */
   endOverdue(maxHoldMs: number): void {
-    if (this.#end === undefined && !this.isReleasing)
-      this.session.endOverdue(this, this.request.owner, maxHoldMs)
+    if (this.#handleState === 'live') this.session.endOverdue(this, this.request.owner, maxHoldMs)
   }
 
   checkLimit(): void {
     this.#limit?.check()
   }
 
+  /** True if the program has released it, or has begun to. */
   get isReleasing(): boolean {
-    return this.#releasing !== undefined
-  }
-
-  get isAwaitedWithoutContext(): boolean {
-    return this.#isCounted && this.#contexts === 0
+    return this.#release !== undefined
   }
 
   get purpose(): ClaimPurpose {
@@ -402,27 +384,22 @@ export class HeldClaim implements Held {
     return this.request.mode === ClaimMode.MEMBER
   }
 
-  /** True if its keeper is closing and has aborted it, but keeps the claim for its work. It can still be released with effects. */
-  get isKeptForWork(): boolean {
-    return this.#end?.error?.code === 'CLOSED' && !this.#isCutOff && this.#releasing === undefined
+  /** It says more than `state`, but does not look at the clock. */
+  get handleState(): HandleState {
+    return this.#handleState
   }
 
-  /** True if its session was closed before the program released it. */
-  get isCutOff(): boolean {
-    return this.#isCutOff
+  /** Declares for how long its names must be granted to nobody if it is cut off, in ms. An exit keeps the lock delay, as a crash does. */
+  cooldownWhenCutOff(cause: CutOffCause): number {
+    return cause === 'exit' ? this.#entry.lockDelayMs : 0
   }
 
-  /** For the session, which is about to close. A release can still be sent. */
-  cutOff(): void {
-    this.#isCutOff = this.#releasing === undefined
-  }
-
-  /** Resolves when no work runs under this handle. */
-  async keepForWork(): Promise<void> {
-    if (this.#works === 0 || this.#releasing !== undefined) return
-    await new Promise<void>((resolve) => {
-      this.#onUnused = resolve
-    })
+  /**
+   * Releases it with a cooldown that no close of its keeper can cancel. Resolves with false if the session was left to expire instead.
+   * Never rejects.
+   */
+  releaseLeaving(cooldownMs: number): Promise<boolean> {
+    return this.session.releaseLeaving(this, cooldownMs)
   }
 
   /** Replaces the data that others can read. Rejects with a `LockLostError`, or a `RefusedError`. */
@@ -434,20 +411,21 @@ export class HeldClaim implements Held {
 
   /** The cluster may refuse the effects: the claim is then held as before. */
   releaseWith(effects?: ReleaseEffects, onSlow?: () => void): Promise<ReleaseOutcome> {
-    this.#unused()
-    if (this.#releasing !== undefined) return this.#releasing
+    this.session.keeper.shutdown.work.release(this)
+    if (this.#release !== undefined) return this.#release
     if (this.state === 'lost') {
       this.#workWatch?.abort()
       return Promise.resolve('lost')
     }
     const outcome = this.session.release(this, effects, onSlow)
-    this.#releasing = outcome
-    if (effects === undefined) this.end('released', undefined)
-    else
+    this.#release = outcome
+    this.transition(effects === undefined ? 'confirm' : 'release')
+    if (effects !== undefined)
       outcome.then(
-        () => this.end('released', undefined),
+        () => this.transition('confirm'),
         () => {
-          this.#releasing = undefined
+          this.#release = undefined
+          this.transition('refuse')
           this.checkLimit()
         },
       )
@@ -461,9 +439,9 @@ export class HeldClaim implements Held {
 
   /** For the session: another claim has replaced this one. */
   replaced(): void {
-    this.#releasing ??= Promise.resolve('released')
-    this.#unused()
-    this.end('released', undefined)
+    this.#release ??= Promise.resolve('released')
+    this.session.keeper.shutdown.work.release(this)
+    this.transition('confirm')
   }
 
   /** For the session: the state has changed. */
@@ -476,10 +454,13 @@ export class HeldClaim implements Held {
     for (const listener of this.#requestListeners ?? []) callSafely(() => listener(note))
   }
 
-  /** For the session: this handle protects nothing from now on. With an error, the signal is aborted. */
-  end(state: 'lost' | 'released', error: LockkeeperError | undefined): void {
-    if (this.#end !== undefined) return
-    this.#end = { state, error }
+  /** Makes a transition. If that ends the handle, its listeners are called, and an error aborts its signal. */
+  transition(event: HandleEvent, error?: LockkeeperError): void {
+    const before = this.#handleState
+    this.#handleState = stateAfter(before, event)
+    if (hasEnded(before) || !hasEnded(this.#handleState)) return
+    const state = event === 'lose' ? 'lost' : 'released'
+    this.#error = error
     this.#limit?.cancel()
     if (state === 'lost' && error instanceof LockLostError && !this.isMember)
       void this.watchWork(`its lock was lost: ${error.reason}`)

@@ -78,7 +78,7 @@ export async function withRetries<H>(
           await blockerOf(context, names, error),
         )
     }
-    using over = new AnySignal(signal, context.closed)
+    using over = new AnySignal(signal, context.shutdown.closed)
     await pause(clock, backoffMs(n, delayMs, Math.max(delayMs, DELAY_MS_MAX), random), over.signal)
   }
 }

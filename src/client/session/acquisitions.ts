@@ -65,15 +65,6 @@ export class Acquisitions {
     return this.#submitClaim(operation, request, { onResult, onFailed }, limit)
   }
 
-  /** Rejects the calls that wait for a claim that the keeper no longer admits. */
-  refuseUnadmitted(): void {
-    const { keeper } = this.#session
-    this.#requests.cancelClaims(
-      () => new KeeperClosedError(),
-      (claim) => keeper.admits(claim),
-    )
-  }
-
   #submitClaim(
     operation: Operation,
     request: ScopedRequest,
@@ -81,7 +72,7 @@ export class Acquisitions {
     limit?: Limit,
   ) {
     const claim = { purpose: purposeOf(request), origin: currentOrigin() }
-    if (!this.#session.keeper.admits(claim)) throw new KeeperClosedError()
+    if (!this.#session.keeper.shutdown.admits(claim)) throw new KeeperClosedError()
     const handlers = { onResult, onFailed, claim }
     const after = this.#releases.queued.aheadOf(request)
     const pending = this.#requests.submit(operation, handlers, limit?.atMs, limit?.onLimit, after)

@@ -2,13 +2,13 @@ import type { Clock } from '../../platform/clock.js'
 import type { AcquireRequest, ClientHello } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import type { Operation } from '../../protocol/operations.js'
 import type { AcquireOutcome } from '../primitives/acquire.js'
-import type { ClaimPurpose } from '../primitives/claim-purpose.js'
 import type { HandleClass, HeldClaim } from '../primitives/held.js'
 import type { WaitOptions } from '../primitives/wait-options.js'
 import type { ClaimInfo, NameInfo } from '../reading/info.js'
 import type { ClaimList } from '../reading/reads.js'
 import type { WatchEvent, WatchOptions } from '../reading/watch.js'
 import type { TroubleReport } from '../reports/report.js'
+import type { Shutdown } from '../shutdown/shutdown.js'
 import type { Escrow } from './escrow.js'
 
 /** What a keeper offers to the primitives that are built on it. */
@@ -16,10 +16,7 @@ export interface ClientContext {
   readonly clock: Clock
   /** Milliseconds since 1970. */
   readonly wallMs: () => number
-  /** Aborted, with a `KeeperClosedError`, when the keeper begins to close. No term of a leader and no scheduled run may start afterwards. */
-  readonly finishing: AbortSignal
-  /** Aborted in the same way after `finishMs`, when the keeper takes no more calls. */
-  readonly closed: AbortSignal
+  readonly shutdown: Pick<Shutdown, 'finishing' | 'closed' | 'admits' | 'onStrictWorkFailed'>
   readonly connectTimeoutMs: number
   /** The TTL of the keeper's sessions. */
   readonly ttlMs: number
@@ -35,8 +32,6 @@ export interface ClientContext {
   perform(operation: Operation): Promise<number>
   /** Opens or resumes an escrow session. @throws KeeperClosedError */
   escrow(hello: ClientHello): Escrow
-  assertAdmits(purpose: ClaimPurpose): void
-  onStrictWorkFailed(): void
   report(report: TroubleReport): void
   get(name: string): Promise<NameInfo>
   claims(name: string, list: ClaimList): AsyncGenerator<ClaimInfo, void, undefined>

@@ -20,8 +20,6 @@ export class Handles {
   readonly #owned = new Map<number, { handleCount: number; readonly lockDelayMs: number }>()
   /** How each token was lost, other than with the session: a repeated reply may grant what has been lost since. */
   readonly #losses = new Map<number, ClaimLoss>()
-  /** The handles whose claims are kept while the keeper waits for their work. */
-  #aborted: HeldClaim[] = []
 
   /** Returns undefined if the claim is held, and the error if it was lost before the grant arrived. */
   add(
@@ -67,7 +65,7 @@ export class Handles {
       this.#remember(token, { errorOf })
       this.#endToken(token, (held) => {
         const error = errorOf(held)
-        held.end('lost', error)
+        held.transition('lose', error)
         onForced(error)
       })
     }
@@ -87,7 +85,7 @@ export class Handles {
       this.delete(each)
       if (!each.isReleasing) loss.free()
     }
-    for (const each of all) each.end('lost', loss.errorOf(each))
+    for (const each of all) each.transition('lose', loss.errorOf(each))
   }
 
   get all(): HeldClaim[] {
@@ -107,28 +105,11 @@ export class Handles {
     return times
   }
 
-  /** The keeper is closing, and keeps the claims. Returns the handles. */
-  abortAll(error: () => LockkeeperError): HeldClaim[] {
-    this.#aborted = [...this.#aborted, ...this.all]
-    return this.endAll('released', error)
-  }
-
-  /** The session is about to close. */
-  cutOff(): void {
-    for (const held of [...this.#aborted, ...this.all]) held.cutOff()
-  }
-
-  /** The process exits during the work of the aborted handles. A session that is closed would leave no lock delay. */
-  leaveLockDelays(): void {
-    for (const held of this.#aborted)
-      if (held.entry.lockDelayMs > 0) void held.releaseWith({ cooldownMs: held.entry.lockDelayMs })
-  }
-
-  /** The session is over. Returns the handles. */
-  endAll(state: 'lost' | 'released', error: (held: HeldClaim) => LockkeeperError): HeldClaim[] {
+  /** The session is lost, or its keeper is closing. Returns the handles. */
+  endAll(event: 'lose' | 'abort' | 'close', error: (held: HeldClaim) => LockkeeperError): HeldClaim[] {
     const { all } = this
     for (const held of all) this.delete(held)
-    for (const held of all) held.end(state, error(held))
+    for (const held of all) held.transition(event, error(held))
     return all
   }
 

@@ -3,6 +3,7 @@ import { type LockkeeperError, LockLostError } from '../errors.js'
 import { KEPT_MS_MAX } from '../options.js'
 import type { HandleSession, HeldClaim, ReleaseOutcome } from '../primitives/held.js'
 import { troubleReport } from '../reports/report.js'
+import { OwedCooldowns } from '../shutdown/owed-cooldowns.js'
 import type { Handles } from './handles.js'
 import { assertFits } from './outbox.js'
 import { OverdueClaims } from './overdue-claims.js'
@@ -13,6 +14,7 @@ import { type ReleaseEffects, releaseOf, type SessionRequests } from './requests
 /** The three ways in which an open session gives up a claim: its program waits for that, has gone on, or has held it for too long. */
 export class SessionReleases {
   readonly queued = new QueuedReleases()
+  readonly cooldowns: OwedCooldowns
   readonly overdue: OverdueClaims
   readonly #session: HandleSession
   readonly #handles: Handles
@@ -22,7 +24,8 @@ export class SessionReleases {
     this.#session = session
     this.#handles = handles
     this.#requests = requests
-    this.overdue = new OverdueClaims(session.clock, requests)
+    this.cooldowns = new OwedCooldowns(session.clock)
+    this.overdue = new OverdueClaims(requests, this.cooldowns)
   }
 
   /** See `HandleSession.release`. */

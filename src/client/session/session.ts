@@ -20,7 +20,7 @@ import {
   UnreachableError,
 } from '../errors.js'
 import type { ConnectSettings } from '../options.js'
-import type { LastRequests, Ports, Problem } from '../ports.js'
+import type { Ports, Problem } from '../ports.js'
 import type {
   AcquireHandlers,
   HandleClass,
@@ -34,9 +34,10 @@ import { Heartbeats } from '../renewal/heartbeats.js'
 import { Lease, type LeaseState } from '../renewal/lease.js'
 import { LeaseRenewer } from '../renewal/lease-renewer.js'
 import { LongWaits } from '../reports/long-waits.js'
+import type { SessionClosing } from '../shutdown/session-closing.js'
+import { SessionShutdown } from '../shutdown/session-shutdown.js'
 import { withOutcome } from '../work/outcome.js'
 import { Acquisitions } from './acquisitions.js'
-import { leavesRecord, SessionClosing } from './closing.js'
 import { expiryReason } from './expiry-reason.js'
 import { Handles } from './handles.js'
 import { assertFits } from './outbox.js'
@@ -80,7 +81,7 @@ export class ClientSession implements HandleSession {
   #end: LockkeeperError | undefined
   /** The cluster has confirmed that it was closed. */
   #isClosed = false
-  #closing: SessionClosing | undefined
+  #shutdown: SessionShutdown | undefined
 
   constructor(ports: Ports, route: Route, settings: ConnectSettings, keeper: SessionKeeper) {
     this.#ports = ports
@@ -174,6 +175,15 @@ export class ClientSession implements HandleSession {
     return this.#releases.release(held, effects, onSlow)
   }
 
+  releaseLeaving(held: HeldClaim, cooldownMs: number): Promise<boolean> {
+    return this.#releases.cooldowns
+      .leave(cooldownMs, (ms) => held.releaseWith(ms === 0 ? undefined : { cooldownMs: ms }))
+      .then(
+        (outcome) => outcome === 'released' || !(this.#end instanceof KeeperClosedError),
+        () => false,
+      )
+  }
+
   queueRelease(held: HeldClaim, claim: AcquireRequest): boolean {
     return this.#releases.queue(held, claim)
   }
@@ -199,65 +209,27 @@ export class ClientSession implements HandleSession {
     })
   }
 
-  get handles(): readonly HeldClaim[] {
-    return this.#handles.all
-  }
-
-  /** Resolves when the calls in progress have their replies. Returns undefined if there are none. */
-  answered(): Promise<unknown> | undefined {
-    return this.#requests.answered((_, isAwaited) => isAwaited)
-  }
-
-  /**
-   * Ends all waits and handles, and returns the handles. The cluster keeps their claims until they are released, or until `close`. They
-   * share no error, because a wrapper changes the outcome of the error that its work throws.
-   */
-  abortAll(): HeldClaim[] {
-    const newError = (): KeeperClosedError => new KeeperClosedError()
-    this.#handles.checkLimits()
-    this.#requests.cancelClaims(newError)
-    return this.#handles.abortAll(newError)
-  }
-
-  /** For a process that exits while its keeper is closing. */
-  lastRequests(): LastRequests | 'is over' | 'must expire' {
-    if (this.isOver || this.#id === 0) return 'is over'
-    // The process may exit during `finishMs`.
-    if (this.#closing === undefined) this.abortAll()
-    if (this.#releases.overdue.isUncertain || this.#releases.overdue.isKeeping) return 'must expire'
-    if (this.#closing === undefined) this.#handles.leaveLockDelays()
-    return {
-      addresses: [...new Set([this.address ?? this.#route.next(), ...this.#route.seeds])],
-      hello: this.hello(),
-      releases: this.#requests.releases(),
-      close: this.#own.close(),
-    }
-  }
-
-  /**
-   * Ends the session and everything it holds. Resolves when the cluster has confirmed that, or after two seconds: the session then
-   * expires after its TTL. Never rejects.
-   */
-  close(closed: KeeperClosedError): Promise<void> {
-    this.#handles.checkLimits()
-    if (this.#closing !== undefined) return this.#closing.ended
-    this.#handles.cutOff()
-    if (this.isOver) return Promise.resolve()
-    this.#handles.endAll('released', () => closed)
-    const { overdue } = this.#releases
-    const { isUncertain } = overdue
-    this.#requests.failAllButReleases(closed)
-    if (this.#id === 0) {
-      this.#finish(closed, closed)
-      return Promise.resolve()
-    }
-    this.#stopRenewing()
-    this.#closing = new SessionClosing(this.clock, closed, {
-      send: () => this.#stream.send(this.#own.close()),
-      onTimeout: () => this.#finish(closed, closed),
+  get shutdown(): SessionShutdown {
+    this.#shutdown ??= new SessionShutdown({
+      clock: this.clock,
+      handles: this.#handles,
+      requests: this.#requests,
+      releases: this.#releases,
+      state: () => (this.isOver ? 'over' : this.#id === 0 ? 'opening' : 'open'),
+      stopRenewing: () => this.#stopRenewing(),
+      sendClose: () => this.#stream.send(this.#own.close()),
+      giveUp: (error) => this.#finish(error, error),
+      handOver: () => ({
+        addresses: [...new Set([this.address ?? this.#route.next(), ...this.#route.seeds])],
+        hello: this.hello(),
+        close: this.#own.close(),
+      }),
     })
-    if (!isUncertain) this.#closing.sendAfter([overdue.freed, this.#requests.answered(leavesRecord)])
-    return this.#closing.ended
+    return this.#shutdown
+  }
+
+  get #closing(): SessionClosing | undefined {
+    return this.#shutdown?.closing
   }
 
   // ---- called by the stream
@@ -441,7 +413,7 @@ export class ClientSession implements HandleSession {
   #lose(reason: string): void {
     const error = new SessionLostError(reason)
     this.#end = error
-    this.#handles.endAll('lost', (held) => LockLostError.of(held, reason))
+    this.#handles.endAll('lose', (held) => LockLostError.of(held, reason))
     this.#finish(error, error)
     this.keeper.emit({ kind: 'lost', error })
   }
@@ -455,7 +427,7 @@ export class ClientSession implements HandleSession {
     this.#stopRenewing()
     this.#requests.finish(requestError)
     this.#settleOpened?.reject(end)
-    this.#releases.overdue.stop()
+    this.#releases.cooldowns.stop()
     this.#closing?.end()
   }
 }

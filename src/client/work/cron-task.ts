@@ -1,8 +1,8 @@
 import type { Keeper } from '../keeper.js'
 import { assertKnown } from '../known-options.js'
-import { type ClosingKeeper, IS_FINISHING } from '../lifecycle/running-work.js'
 import { toKeptMs } from '../options.js'
 import { type Lock, runAndRelease } from '../primitives/locks/lock.js'
+import { type ClosingKeeper, IS_FINISHING } from '../shutdown/closing-keeper.js'
 import type { Duration } from '../time/durations.js'
 
 export interface CronTaskOptions {

@@ -37,12 +37,12 @@ export async function runInLockContext<L extends CurrentLock, T>(
   const scope = { lock, isOver: false }
   // Work that starts its next round with a timer would otherwise inherit the locks of all earlier rounds.
   const outer = storage.getStore()?.filter(({ isOver }) => !isOver) ?? []
-  if (lock instanceof HeldClaim) lock.beginWork(true)
+  const endWork = lock instanceof HeldClaim ? lock.beginWork('context') : undefined
   try {
     return await storage.run([scope, ...outer], work, lock)
   } finally {
     scope.isOver = true
-    if (lock instanceof HeldClaim) lock.endWork()
+    endWork?.()
   }
 }
 

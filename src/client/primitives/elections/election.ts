@@ -48,7 +48,7 @@ export class Election {
     const request = toAcquireRequest(this.name, { ...options, data: value }, { lockDelayMs })
     request.usualHoldMs = Number.POSITIVE_INFINITY
     request.purpose = 'leadership'
-    using over = new AnySignal(options.signal, this.#context.finishing)
+    using over = new AnySignal(options.signal, this.#context.shutdown.finishing)
     return heldOf(await this.#context.acquire(HeldLeadership, request, { ...options, signal: over.signal }))
   }
 

@@ -65,7 +65,7 @@ export async function lead(
   const request = toAcquireRequest(name, { ...options, data: value }, { lockDelayMs })
   request.usualHoldMs = Number.POSITIVE_INFINITY
   request.purpose = 'leadership'
-  using over = new AnySignal(options.signal, context.finishing)
+  using over = new AnySignal(options.signal, context.shutdown.finishing)
   const { signal } = over
   const report = (error: unknown): void => callSafely(() => onError?.(error))
   let nextTermMs = Number.NEGATIVE_INFINITY

@@ -158,7 +158,7 @@ export async function runAndRelease<T>(
     throw withOutcome(error, 'done', result)
   })
   if (release === 'released' && !wasAborted) return result
-  if (release === 'released' && lock instanceof HeldClaim && !lock.isCutOff)
+  if (release === 'released' && lock instanceof HeldClaim && lock.handleState !== 'cutOff')
     throw LockLostError.afterAbort(lock, result)
   throw LockLostError.afterWork(lock, 'before its release was confirmed, though the work had ended', result)
 }

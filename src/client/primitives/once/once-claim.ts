@@ -50,7 +50,8 @@ export async function storeResult(
   data: string,
   ttlMs: number,
 ): Promise<boolean> {
-  const { clock, random, closed } = context
+  const { clock, random } = context
+  const { closed } = context.shutdown
   const again: ScopedRequest = {
     ...request,
     priority: PRIORITY_MAX,
@@ -65,7 +66,7 @@ export async function storeResult(
   do {
     const beganMs = clock.nowMs()
     try {
-      if ((held.signal.aborted || held.state === 'released') && !held.isKeptForWork) {
+      if ((held.signal.aborted || held.state === 'released') && held.handleState !== 'kept') {
         const turn = await acquireKey(context, again, {})
         // The token is one of ours if only the reply to the release was lost.
         if (turn.stored !== undefined) return tokens.has(turn.stored.token)
@@ -113,7 +114,7 @@ async function acquireKey(
       // There was a stored result, the reply got lost, and the result's TTL passed before the request was repeated.
       if (!hasCode(error, 'STALE_REQUEST')) throw error
       const pauseMs = backoffMs(failures, RETRY_FIRST_MS, RETRY_MAX_MS, context.random)
-      if (failures > 0) await pause(context.clock, pauseMs, waiting.signal ?? context.closed)
+      if (failures > 0) await pause(context.clock, pauseMs, waiting.signal ?? context.shutdown.closed)
     }
   }
 }

@@ -100,7 +100,7 @@ export async function once<T>(
   try {
     result = await runInLockContext(held, work)
   } catch (error) {
-    if (atMostOnce) context.onStrictWorkFailed()
+    if (atMostOnce) context.shutdown.onStrictWorkFailed()
     const hasEffect = mayHaveTakenEffect(error)
     const isDeclared = acceptDeclaration(error) && !hasEffect
     const isInterrupted =

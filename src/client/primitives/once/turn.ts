@@ -1,9 +1,11 @@
 import { KEY_SUFFIXES } from '../../../protocol/once-keys.js'
-import { RefusedError } from '../../errors.js'
+import { KeeperClosedError, RefusedError } from '../../errors.js'
 import type { ClientContext } from '../../session/context.js'
+import { currentOrigin } from '../../work/lock-context.js'
 import { abortErrorOf } from '../../work/outcome.js'
 import { heldOf } from '../acquire.js'
 import { type ScopedRequest, toAcquireRequest } from '../claim-options.js'
+import type { CutOffCause } from '../handle-state.js'
 import { HeldClaim, releaseQuietly } from '../held.js'
 import type { WaitOptions } from '../wait-options.js'
 import { descriptionName } from './description.js'
@@ -28,20 +30,13 @@ class RunningMark extends HeldClaim {
   }
 
   /** Keeps later callers from running the work. Never rejects: if the cluster has no room for the cooldown, the mark is still held. */
-  async leave(): Promise<void> {
+  async startCooldown(): Promise<void> {
     await this.releaseWith({ cooldownMs: this.request.lockDelayMs }).catch(() => undefined)
   }
 
-  /** A closing keeper waits until the end of the work is recorded, which releases the mark. */
-  override keepForWork(): Promise<void> {
-    this.beginWork()
-    return super.keepForWork()
-  }
-
-  /** A session that is closed leaves no lock delay. */
-  override cutOff(): void {
-    if (this.hasWorkBegun) void this.leave()
-    super.cutOff()
+  /** Work that has begun must not run again, however its keeper ends. */
+  override cooldownWhenCutOff(cause: CutOffCause): number {
+    return this.hasWorkBegun ? this.request.lockDelayMs : super.cooldownWhenCutOff(cause)
   }
 }
 
@@ -86,7 +81,8 @@ export class OnceTurn {
         held.assertHeld()
         if (waiting.signal?.aborted) throw abortErrorOf(waiting.signal)
         // A closing keeper may have stopped to admit strict work since the mark was granted.
-        context.assertAdmits('mark')
+        if (!context.shutdown.admits({ purpose: 'mark', origin: currentOrigin() }))
+          throw new KeeperClosedError()
         // The work may hang for ever, and the mark must not wait for it.
         if (first.maxHoldMs !== undefined)
           held.signal.addEventListener('abort', () => {
@@ -115,16 +111,16 @@ export class OnceTurn {
     if (!this.#isRerun) {
       const isStored = await storing()
       // A closed keeper has stopped trying, so only the mark shows that the work has run.
-      if (!isStored && this.#context.closed.aborted) void this.#running?.leave()
+      if (!isStored && this.#context.shutdown.closed.aborted) void this.#running?.startCooldown()
       else {
         // The marker has no text, so the cooldown keeps the description.
-        if (data === MARKERS.unknown && this.#running?.hasDescription) await this.#running.leave()
+        if (data === MARKERS.unknown && this.#running?.hasDescription) await this.#running.startCooldown()
         await releaseQuietly(this.#running)
       }
       return isStored
     }
     // The cooldown outlasts the key's marker, and unlike a second marker it can be settled again.
-    void this.#running?.leave()
+    void this.#running?.startCooldown()
     return await (data === MARKERS.unknown ? releaseQuietly(held).then(() => true) : storing())
   }
 

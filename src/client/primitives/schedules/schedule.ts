@@ -73,7 +73,7 @@ export class Schedule implements AsyncDisposable {
     const atLeastMs = toWholeMs('atLeast', atLeast)
     const request = toAcquireRequest(name, { label, data }, { minHoldMs: atLeastMs, lockDelayMs: atLeastMs })
     const report = (error: unknown): void => callSafely(() => options.onError(error))
-    const over = new AnySignal(this.#stopping.signal, context.finishing)
+    const over = new AnySignal(this.#stopping.signal, context.shutdown.finishing)
     const job = new ScheduledJob(context, name, {
       request,
       atMostMs,

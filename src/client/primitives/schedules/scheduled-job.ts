@@ -98,14 +98,15 @@ export class ScheduledJob {
     due?: Date,
   ): Promise<{ readonly end: RunEnd; readonly isCutShort: boolean }> {
     const overrun = new AbortController()
-    held.beginWork(true)
+    // The release below ends it, also after an overrun.
+    held.beginWork('context')
     const working = this.#work(held, AbortSignal.any([held.signal, overrun.signal]), due)
     this.working = working
     void this.#reportSkippedRuns(working, overrun.signal)
     const end = await this.#atMost(working, overrun)
     const isLossReported = held.signal.aborted
     if (await this.release(held, end === 'interrupted' ? 0 : cooldownMs())) return { end, isCutShort: false }
-    if (!isLossReported && !this.context.closed.aborted && end === 'returned')
+    if (!isLossReported && !this.context.shutdown.closed.aborted && end === 'returned')
       this.settings.report(
         LockLostError.afterWork(held, 'before the end of its run was confirmed', undefined),
       )

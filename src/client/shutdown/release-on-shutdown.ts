@@ -2,8 +2,12 @@ import { RefusedError } from '../errors.js'
 import type { Keeper } from '../keeper.js'
 import { assertKnown } from '../known-options.js'
 import { toWholeMs } from '../options.js'
+import type { CloseOptions } from './close-options.js'
+import { type ClosingKeeper, FREE_AT_EXIT } from './closing-keeper.js'
 import { ExitWatch, endBy, SIGNALS } from './exit-watch.js'
-import { type CloseOptions, type ClosingKeeper, FREE_AT_EXIT, type ShutdownOptions } from './running-work.js'
+import { POLICY } from './policy.js'
+import type { ShutdownOptions } from './shutdown.js'
+import { signalPolicy } from './signal-policy.js'
 
 /** With the closing itself, this stays below the ten seconds after which Docker kills a process. */
 const WAIT_MS = 5_000
@@ -52,11 +56,9 @@ async function shutDown(signal: NodeJS.Signals): Promise<void> {
   const beforeClosed = async (): Promise<void> => {
     if (--openCount === 0) await watch.stop()
   }
-  await Promise.all(
-    open.map(([keeper, options]) =>
-      keeper.close({ ...options, awaitsProgram: isHandled, beforeClosed } as ShutdownOptions),
-    ),
-  )
+  const terms = { awaitsProgram: isHandled, beforeClosed }
+  const bySignal: ShutdownOptions = { ...terms, [POLICY]: signalPolicy(terms) }
+  await Promise.all(open.map(([keeper, options]) => keeper.close({ ...options, ...bySignal })))
   await watch.stop()
   if (!isHandled) endBy(signal)
 }

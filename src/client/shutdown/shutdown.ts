@@ -1,0 +1,236 @@
+import { pause } from '../../platform/pause.js'
+import { KeeperClosedError } from '../errors.js'
+import { toWholeMs } from '../options.js'
+import type { Ports } from '../ports.js'
+import type { WantedClaim } from '../primitives/claim-purpose.js'
+import type { HeldClaim } from '../primitives/held.js'
+import type { CloseOptions } from './close-options.js'
+import { LazyAborter } from './lazy-aborter.js'
+import { POLICY, PROGRAM_POLICY, type ShutdownPolicy } from './policy.js'
+import { RunningWork } from './running-work.js'
+import type { SessionShutdown } from './session-shutdown.js'
+import { type SignalTerms, signalPolicy } from './signal-policy.js'
+
+/**
+ * A keeper passes through these in order, and skips those that have no time.
+ *
+ * | phase       | claims                  | handles                           | ends                                        |
+ * | ----------- | ----------------------- | --------------------------------- | ------------------------------------------- |
+ * | `open`      | are granted             | live                              | with `close()`                              |
+ * | `finishing` | as the policy admits    | live                              | when nothing runs or waits, or `finishMs`   |
+ * | `keeping`   | are refused             | aborted, and kept for their work  | when that work has ended, or `waitMs`       |
+ * | `closing`   | are refused             | cut off                           | when the session has ended, or two seconds  |
+ * | `closed`    | are refused             |                                   |                                             |
+ */
+export type ShutdownPhase = 'open' | 'finishing' | 'keeping' | 'closing' | 'closed'
+
+export interface ShutdownOptions extends CloseOptions {
+  readonly [POLICY]?: ShutdownPolicy
+}
+
+/** What a shutdown needs of its keeper. */
+export interface ClosableKeeper {
+  /** The newest session, which may be over. */
+  session(): SessionShutdown | undefined
+  stopReading(): void
+  onClosed(): void
+}
+
+/** The first call of `close()`. */
+interface CloseCall {
+  readonly options: CloseOptions
+  readonly policy: ShutdownPolicy
+  readonly ended: Promise<void>
+}
+
+/** Owns the end of one keeper. */
+export class Shutdown {
+  readonly work = new RunningWork()
+  readonly #ports: Ports
+  readonly #keeper: ClosableKeeper
+  readonly #finishing = new LazyAborter()
+  readonly #closed = new LazyAborter()
+  #phase: ShutdownPhase = 'open'
+  #call: CloseCall | undefined
+  #hasStrictWorkFailed = false
+
+  constructor(ports: Ports, keeper: ClosableKeeper) {
+    this.#ports = ports
+    this.#keeper = keeper
+  }
+
+  get phase(): ShutdownPhase {
+    return this.#phase
+  }
+
+  get takesCalls(): boolean {
+    return this.#phase === 'open' || this.#phase === 'finishing'
+  }
+
+  /** Aborted, with a `KeeperClosedError`, when the keeper begins to close. No term of a leader and no scheduled run may start afterwards. */
+  get finishing(): AbortSignal {
+    return this.#finishing.signal
+  }
+
+  /** Aborted in the same way when the keeper takes no more calls. */
+  get closed(): AbortSignal {
+    return this.#closed.signal
+  }
+
+  /** See `Keeper.close()`. */
+  close(options: ShutdownOptions | undefined): Promise<void> {
+    if (this.#call !== undefined) {
+      this.work.release(this.#call)
+      return this.#call.ended
+    }
+    let finishMs: number
+    try {
+      finishMs = toWholeMs('finishMs', options?.finishMs ?? 0)
+    } catch (error) {
+      return Promise.reject(error)
+    }
+    let settle!: (running: Promise<void>) => void
+    const ended = new Promise<void>((resolve) => {
+      settle = resolve
+    })
+    // It is set first, because the listeners of the aborted signals may use this keeper.
+    this.#call = { options: options ?? {}, policy: policyOf(options), ended }
+    settle(this.#run(this.#call, finishMs))
+    return ended
+  }
+
+  /** For a process that exits during the shutdown: see `Ports.sendAtExit`. */
+  freeAtExit(): (() => boolean) | undefined {
+    const last = this.#keeper.session()?.lastRequests() ?? 'is over'
+    if (last === 'is over') return undefined
+    return last === 'must expire' ? () => false : this.#ports.sendAtExit?.(last)
+  }
+
+  admits(claim: WantedClaim): boolean {
+    return this.#phase !== 'finishing' || (this.#admission()?.(claim) ?? true)
+  }
+
+  onStrictWorkFailed(): void {
+    if (this.#phase !== 'finishing') return
+    this.#hasStrictWorkFailed = true
+    this.#refuseUnadmitted()
+  }
+
+  async #run(call: CloseCall, finishMs: number): Promise<void> {
+    if (finishMs > 0) await this.#finish(call, finishMs)
+    const { waitMs } = call.options
+    this.#phase = waitMs ? 'keeping' : 'closing'
+    this.#keeper.stopReading()
+    const error = new KeeperClosedError()
+    if (waitMs) await this.#keep(call, waitMs, error)
+    this.#phase = 'closing'
+    const closing = this.#keeper.session()?.close(error)
+    // Afterwards, so that waits end with the session instead of being cancelled one by one.
+    this.#abortSignals(error)
+    await closing
+    this.#ports.connector.close()
+    await call.policy.beforeClosed()
+    this.#phase = 'closed'
+    this.#keeper.onClosed()
+  }
+
+  async #finish(call: CloseCall, finishMs: number): Promise<void> {
+    const { clock } = this.#ports
+    // The program's own `close()` releases this owner.
+    if (call.policy.awaitsProgram) this.work.begin(call, 'block')
+    this.#phase = 'finishing'
+    this.#finishing.abort(new KeeperClosedError())
+    this.#refuseUnadmitted()
+    const stopRefusing = this.#refuseAfterWork()
+    const over = new AbortController()
+    const limit = pause(clock, finishMs, over.signal).then(() => over.abort())
+    while (!over.signal.aborted) {
+      await call.policy.yieldToWork(clock)
+      const session = this.#keeper.session()
+      for (const held of session?.handles ?? []) if (this.#awaitsReleaseOf(held)) held.beginWork('block')
+      const running = this.work.ended() ?? session?.answered()
+      if (running === undefined) over.abort()
+      else await Promise.race([running, limit])
+    }
+    stopRefusing()
+  }
+
+  async #keep({ policy }: CloseCall, waitMs: number, error: KeeperClosedError): Promise<void> {
+    const { clock } = this.#ports
+    const handles = this.#keeper.session()?.keepClaims() ?? []
+    this.#abortSignals(error)
+    // A mark is released when the end of its work is recorded.
+    for (const held of handles)
+      if (held.purpose === 'mark' || this.#awaitsReleaseOf(held)) held.beginWork('block')
+    const ended = new AbortController()
+    void Promise.resolve(this.work.ended(handles)).then(() => ended.abort())
+    await pause(clock, waitMs, ended.signal)
+    // The work's last step, such as storing the result of `once`, is sent before the session ends.
+    if (ended.signal.aborted) await policy.yieldToWork(clock)
+    else warnOfRunningWork(waitMs)
+  }
+
+  #awaitsReleaseOf({ purpose }: HeldClaim): boolean {
+    const { options, policy } = this.#call!
+    return options.waitFor === 'release' && policy.awaitsReleaseOf(purpose)
+  }
+
+  /** A claim may have been admitted only for work that then ends. Returns a function that stops this. */
+  #refuseAfterWork(): () => void {
+    let isDue = false
+    return this.work.onEnd(() => {
+      if (isDue) return
+      isDue = true
+      // The release that has ended the work is complete by then.
+      void Promise.resolve().then(() => {
+        isDue = false
+        this.#refuseUnadmitted()
+      })
+    })
+  }
+
+  #refuseUnadmitted(): void {
+    const admits = this.#admission()
+    if (admits !== undefined && this.#phase === 'finishing') this.#keeper.session()?.refuseClaims(admits)
+  }
+
+  /** Returns the policy's verdict on claims at this moment, or undefined if it admits all. */
+  #admission(): ((claim: WantedClaim) => boolean) | undefined {
+    const { admits } = this.#call!.policy
+    let isAwaited: boolean | undefined
+    const keeper = {
+      hasStrictWorkFailed: this.#hasStrictWorkFailed,
+      awaitsLockWithoutContext: () => (isAwaited ??= this.#awaitsLockWithoutContext()),
+    }
+    return admits && ((claim) => admits(claim, keeper))
+  }
+
+  #awaitsLockWithoutContext(): boolean {
+    return (this.#keeper.session()?.handles ?? []).some(
+      (held) =>
+        held.purpose === 'lock' &&
+        !held.isReleasing &&
+        !this.work.runsUnder(held, 'context') &&
+        (this.work.isAwaited(held) || this.#awaitsReleaseOf(held)),
+    )
+  }
+
+  #abortSignals(error: KeeperClosedError): void {
+    this.#finishing.abort(error)
+    this.#closed.abort(error)
+  }
+}
+
+function policyOf(options: (ShutdownOptions & Partial<SignalTerms>) | undefined): ShutdownPolicy {
+  return options?.[POLICY] ?? (options?.beforeClosed ? signalPolicy(options as SignalTerms) : PROGRAM_POLICY)
+}
+
+function warnOfRunningWork(waitMs: number): void {
+  process.emitWarning(
+    `work still runs ${waitMs} ms after its signal was aborted, and its locks are released now`,
+    {
+      code: 'LOCKKEEPER_WORK_STILL_RUNS',
+      detail: 'Stop the work at lock.signal, or raise waitMs.',
+    },
+  )
+}
