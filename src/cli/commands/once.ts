@@ -4,7 +4,6 @@ import { type Command, Option } from 'commander'
 import { type Held, LockLostError, NoResultError, NotDoneError, RefusedError } from '../../client/index.js'
 import { toJson } from '../../client/primitives/once/stored-result.js'
 import { LIMITS } from '../../machine/commands/limits.js'
-import { untilAborted } from '../../platform/pause.js'
 import { CliError, EXIT } from '../exit-codes.js'
 import { isLoss } from '../jobs/state.js'
 import { releaseAfterLoss, runWhileHeld } from '../jobs/wrapper/held-command.js'
@@ -147,34 +146,28 @@ async function runOnce(
   const { keep, fingerprint = digestOf(command), label = command[0]! } = flags
   const { strict = false, atMostOnce = strict, notDoneCode } = flags
   let hasRun = false
-  const abandoned = new AbortController()
   const work = async (held: Held): Promise<StoredOutput> => {
     hasRun = true
     using limit = new JobLimit(flags.maxHold)
     try {
       return await resultOf(held, command, session, { limit, output })
     } catch (error) {
-      // The lock delay of `once` is the TTL.
-      const needsDelay = !atMostOnce && error instanceof CommandFailed && error.wasLost
-      if (needsDelay && !(await releaseAfterLoss(held, session, session.ttlMs))) {
-        abandoned.abort(error)
-        // If the work ended, the client would release the key without that delay.
-        await new Promise(() => {})
-      }
       // Closing releases the key, and waits less for an unavailable cluster. With `atMostOnce` it would leave the outcome unknown.
-      if (!atMostOnce) await session.close()
+      if (!atMostOnce) {
+        // The lock delay of `once` is the TTL.
+        if (error instanceof CommandFailed && error.wasLost)
+          await releaseAfterLoss(held, session, session.ttlMs)
+        else await session.keeper.close()
+      }
       throw didNothing(error, notDoneCode)
         ? new NotDoneError('the command did nothing', { cause: error })
         : error
     }
   }
   try {
-    const running = acquire(session, [key], (waiting) =>
+    const result = await acquire(session, [key], (waiting) =>
       session.keeper.once(key, work, { ...waiting, ttl: keep, fingerprint, label, atMostOnce, strict }),
     )
-    await Promise.race([running, untilAborted(abandoned.signal)])
-    abandoned.signal.throwIfAborted()
-    const result = await running
     if (!hasRun) process.stdout.write(outputOf(result))
     if (result?.isCut) printError(`"${key}" has succeeded; its output was too long to be stored`)
     return 0

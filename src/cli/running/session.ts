@@ -28,10 +28,6 @@ export interface CliSession {
   readonly waiting: { readonly waitMs?: number; readonly signal: AbortSignal }
   /** A name that is taken needs no message. */
   readonly skipsQuietly: boolean
-  /** Closes the session, unless it was abandoned. */
-  close(): Promise<void>
-  /** Leaves the session to expire, so that its lock delays apply. */
-  abandon(): void
 }
 
 /** Without a wait limit, or with one of 0, which only concerns the queue. */
@@ -51,11 +47,6 @@ export async function withSession<T>(
   const signals = new SignalForwarder(target)
   const { interrupted: signal } = signals
   let keeper: Keeper | undefined
-  let isAbandoned = false
-  const close = async (): Promise<void> => (isAbandoned ? undefined : await keeper?.close())
-  const abandon = (): void => {
-    isAbandoned = true
-  }
   try {
     if (command.length > 0) supervisors.prepare()
     const beganMs = systemClock.nowMs()
@@ -64,12 +55,12 @@ export async function withSession<T>(
     const leftMs = waitMs === undefined || tookMs < CONNECT_MS_USUAL ? waitMs : Math.max(0, waitMs - tookMs)
     const waiting = leftMs === undefined ? { signal } : { signal, waitMs: leftMs }
     const skipsQuietly = isQuietTry(request)
-    return await use({ keeper, ttlMs, supervisors, signals, waiting, skipsQuietly, close, abandon })
+    return await use({ keeper, ttlMs, supervisors, signals, waiting, skipsQuietly })
   } catch (error) {
     signal.throwIfAborted()
     throw error
   } finally {
-    await close().finally(() => supervisors[Symbol.asyncDispose]())
+    await Promise.resolve(keeper?.close()).finally(() => supervisors[Symbol.asyncDispose]())
     signals.close()
     await flushMessages()
   }

@@ -1,13 +1,11 @@
 import { setTimeout } from 'node:timers/promises'
 import { type Keeper, type Leadership, LockkeeperError } from '../../client/index.js'
-import { releaseWithCooldown } from '../../client/primitives/cooldown.js'
+import type { HeldLeadership } from '../../client/primitives/elections/leadership.js'
 import { isOutage } from '../../client/primitives/repeat.js'
 import { Cadence } from '../../client/reports/cadence.js'
-import { processClock } from '../../client/system.js'
 import { systemClock } from '../../platform/clock.js'
 import { messageOf } from '../../platform/error-message.js'
-import { pause } from '../../platform/pause.js'
-import { RELEASE_MS, unconfirmedText } from '../jobs/wrapper/held-command.js'
+import { unconfirmedText } from '../jobs/wrapper/held-command.js'
 import { printInBackground } from '../printing/background.js'
 import { acquire } from '../running/acquire.js'
 import { isQuietTry, openKeeper, type SessionRequest } from '../running/session.js'
@@ -75,15 +73,7 @@ export class Campaigner {
 
   /** Nobody waits for a release, except `close`. It ends at the latest when the session is lost. */
   release(leadership: Leadership, cooldownMs: number): void {
-    const done = releaseWithCooldown(
-      cooldownMs,
-      (ms) => leadership.release({ cooldownMs: ms }),
-      () => pause(processClock, cooldownMs),
-    ).then(
-      () => true,
-      () => false,
-    )
-    this.#release = { done, cooldownMs }
+    this.#release = { done: (leadership as HeldLeadership).releaseLeaving(cooldownMs), cooldownMs }
   }
 
   /** Follows the leader until `close`. */
@@ -113,13 +103,12 @@ export class Campaigner {
   async close(): Promise<void> {
     this.#closed.abort()
     const { done = true, cooldownMs = 0 } = this.#release ?? {}
-    if (await Promise.race([done, setTimeout(RELEASE_MS, false)]))
-      await this.#keeper?.then(
-        (keeper) => keeper.close(),
-        () => undefined,
-      )
-    // A close would start no lock delay, so the session is left to expire.
-    else printInBackground(unconfirmedText([this.#request.name], this.#request.ttl + cooldownMs))
+    await this.#keeper?.then(
+      (keeper) => keeper.close(),
+      () => undefined,
+    )
+    if (!(await done))
+      printInBackground(unconfirmedText([this.#request.name], this.#request.ttl + cooldownMs))
   }
 
   async #campaignOnce(signal: AbortSignal): Promise<Leadership> {

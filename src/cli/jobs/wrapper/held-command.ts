@@ -1,4 +1,3 @@
-import { setTimeout } from 'node:timers/promises'
 import { quote } from '../../../client/errors.js'
 import { LockkeeperError, LockLostError } from '../../../client/index.js'
 import { messageOf } from '../../../platform/error-message.js'
@@ -15,11 +14,9 @@ import { isLoss, type JobState } from '../state.js'
 import type { Demoter } from './demoter.js'
 import { environmentOfJob } from './environment.js'
 import { JobLimit } from './job-limit.js'
-import type { JobLocks } from './job-locks.js'
+import { claimsOf, type JobLocks } from './job-locks.js'
 import { type JobControls, type JobEnding, type JobWrapper, runJob } from './run-job.js'
 
-/** A keeper that closes waits as long for the cluster. */
-export const RELEASE_MS = 2_000
 const CRASH_SIGNALS = ['SIGABRT', 'SIGBUS', 'SIGFPE', 'SIGILL', 'SIGSEGV']
 /** Matches an operator, an assignment, a keyword, or a builtin that usually begins a line. */
 const SHELL_SYNTAX =
@@ -167,21 +164,16 @@ export function lossText({ names, signal }: JobLocks, kind: LossKind, limit: Job
   return `the lock on ${quote(names)} was lost: ${error instanceof LockLostError ? error.reason : messageOf(error)}`
 }
 
-/**
- * The cluster may still count the names as held, and it starts no lock delay at a release or a close. So the release carries the delay
- * as a cooldown. If that is not confirmed, the session must expire, and this resolves with false.
- */
+/** The cluster may still count the names as held, so the release carries their lock delay as a cooldown. It then closes the keeper. */
 export async function releaseAfterLoss(
   held: JobLocks,
   session: CliSession,
-  cooldownMs: number,
-): Promise<boolean> {
-  if (cooldownMs === 0) return true
-  const releasing = held.release({ cooldownMs }).catch(() => undefined)
-  if ((await Promise.race([releasing, setTimeout(RELEASE_MS)])) !== undefined) return true
-  session.abandon()
-  printError(unconfirmedText(held.names, session.ttlMs + cooldownMs))
-  return false
+  lockDelayMs: number,
+): Promise<void> {
+  const leaving = lockDelayMs === 0 ? [] : claimsOf(held).map((claim) => claim.releaseLeaving(lockDelayMs))
+  await session.keeper.close()
+  if ((await Promise.all(leaving)).includes(false))
+    printError(unconfirmedText(held.names, session.ttlMs + lockDelayMs))
 }
 
 export function unconfirmedText(names: readonly string[], lockedMs: number): string {

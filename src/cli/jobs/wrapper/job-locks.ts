@@ -1,4 +1,5 @@
 import type { Held } from '../../../client/index.js'
+import type { HeldClaim } from '../../../client/primitives/held.js'
 
 /** What a command runs under: one claim, or several that are kept and released together. */
 export interface JobLocks
@@ -6,12 +7,20 @@ export interface JobLocks
   readonly permitNumbers?: readonly number[]
   /** The token of each name, if they differ. */
   readonly tokens?: readonly number[]
+  /** The claims, if there are several. */
+  readonly locks?: readonly Held[]
   onReleaseRequested(listener: (note: string) => void): unknown
+}
+
+/** Returns the client's own handles. */
+export function claimsOf(held: JobLocks): readonly HeldClaim[] {
+  return (held.locks ?? [held]) as readonly HeldClaim[]
 }
 
 /** It is lost as soon as one of the locks is. There must be at least one. */
 export function heldTogether(locks: readonly Held[]): JobLocks {
   return {
+    locks,
     name: locks[0]!.name,
     token: locks[0]!.token,
     names: locks.map(({ name }) => name),
