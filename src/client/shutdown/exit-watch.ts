@@ -1,5 +1,6 @@
 import { constants } from 'node:os'
 import { setImmediate } from 'node:timers/promises'
+import { afterMicrotasks } from '../time/microtasks.js'
 
 export const SIGNALS = ['SIGINT', 'SIGTERM'] as const
 /** A process ignores this signal by default. */
@@ -29,6 +30,8 @@ export class ExitWatch {
    * delivered in order, so this removes the listeners when a signal of its own arrives, or else after one turn of the loop.
    */
   async stop(): Promise<void> {
+    // A keeper that has closed in the same turn may be about to let its program raise one.
+    await afterMicrotasks()
     if (this.#isOver) return
     try {
       process.on(MARKER, this.#removeListeners).kill(process.pid, MARKER)

@@ -89,6 +89,12 @@ describe('a program that ends', () => {
     ['after the close', '', 'await keeper.close(); if (process.listenerCount(signal) > 0) return'],
     ['after the first of two keepers', 'releaseOnShutdown(await connect(addresses))', 'await keeper.close()'],
     [
+      'after the first of two keepers whose closes are confirmed together',
+      `const second = await connect(addresses); await second.lock('second'); releaseOnShutdown(second)
+      const block = () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 300)`,
+      'setTimeout(() => setImmediate(setImmediate, block)); await keeper.close()',
+    ],
+    [
       'after its own earlier close',
       `process.prependOnceListener('SIGTERM', () => keeper.close())`,
       'await keeper.close()',
