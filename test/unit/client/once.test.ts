@@ -205,6 +205,25 @@ describe('once() when replies get lost', () => {
   })
 })
 
+it('lets the session expire at a close if the cluster refuses the cooldown of strict work', async () => {
+  const world = new World()
+  const keeper = await world.connect()
+  void keeper.once('key', () => new Promise(() => {}), { ...MINUTE, strict: true })
+  for (const token of [7, 8]) {
+    await world.clock.turn()
+    world.link.grant(world.link.last('acquire'), token)
+  }
+  await world.clock.turn()
+  const { link } = world
+  const closed = keeper.close()
+  await world.clock.turn()
+  assert.equal(link.last('release').operation.value.cooldownMs, 60_000)
+  link.refuse(link.last('release'), 'LIMIT')
+  await world.clock.pass(2_000)
+  await closed
+  assert.deepEqual([link.count('release'), link.count('closeSession')], [1, 0])
+})
+
 describe('once() with a full cluster at feature level 1', () => {
   async function start(work: () => unknown) {
     const world = new World()
