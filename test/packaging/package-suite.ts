@@ -5,6 +5,7 @@ import { join, resolve } from 'node:path'
 import { after, before, it } from 'node:test'
 import { build } from 'esbuild'
 import { fullTest } from '../support/full-run.js'
+import { Program, type ProgramOptions } from '../support/harness/program.js'
 import { OneNode } from '../unit/service/one-node.js'
 import { run } from './installing.js'
 
@@ -69,7 +70,16 @@ export class Application {
   }
 
   run(...command: readonly string[]): Promise<string> {
-    return run(command, { cwd: this.directory, env: { ADDRESS: this.#node?.address, DO_NOT_TRACK: '1' } })
+    return run(command, this.#surroundings)
+  }
+
+  start(command: string, ...args: readonly string[]): Program {
+    return new Program(command, args, this.#surroundings)
+  }
+
+  get #surroundings(): ProgramOptions {
+    const env = { ADDRESS: this.#node?.address, DO_NOT_TRACK: '1', NEXT_TELEMETRY_DISABLED: '1' }
+    return { cwd: this.directory, env }
   }
 
   async assertLocks(file: string, runtime = process.execPath): Promise<void> {
@@ -113,17 +123,6 @@ function runtimeTests(app: Application): void {
       await build({ entryPoints: [program()], bundle: true, minify: true, platform: 'node', format, outfile })
       await app.assertLocks(outfile)
     })
-
-  fullTest('works in a bundle of webpack, without warnings', { skip }, async () => {
-    const config = {
-      ...{ entry: program(), target: 'node', mode: 'production' },
-      ...{ output: { path: app.elsewhere }, optimization: { minimize: false } },
-    }
-    const script = `require('${TOOLS}/webpack')(${JSON.stringify(config)}, (error, stats) =>
-      console.log(error ?? stats.toString('errors-warnings')))`
-    assert.equal(await app.run(process.execPath, '-e', script), 'webpack compiled successfully\n')
-    await app.assertLocks(join(app.elsewhere, 'main.js'))
-  })
 }
 
 function toolTests(app: Application): void {

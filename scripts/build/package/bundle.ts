@@ -1,6 +1,7 @@
 import { isBuiltin } from 'node:module'
 import { resolve } from 'node:path'
 import { type BuildOptions, build, type Plugin } from 'esbuild'
+import { DISPOSE_SYMBOLS } from './dispose-symbols.js'
 import { entryPoints, own } from './manifest.js'
 
 const OPTIONS = {
@@ -24,7 +25,7 @@ export async function bundle(target: string): Promise<string[]> {
     bundle: true,
     splitting: true,
     metafile: true,
-    inject: ['scripts/build/package/dispose-symbols.ts'],
+    ...DISPOSE_SYMBOLS,
     plugins: [
       externalPeers,
       importedBuiltins,
