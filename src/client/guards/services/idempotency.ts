@@ -104,7 +104,7 @@ export function idempotencyMiddleware<Request extends MiddlewareRequest>(
       if (atMostOnce && recorded.status === undefined) throw new NoResultError(name, 'unknown')
       return recorded
     }
-    const signal = closeSignal(response)
+    const signal = closeSignal(response, () => !hasRun)
     try {
       const prefix = scope(request)
       const waiting = { ttl, waitMs, signal, fingerprint: fingerprintOf(request) }
@@ -236,9 +236,9 @@ function sortKeys(_key: string, value: unknown): unknown {
   return Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1)))
 }
 
-/** A client that disconnects leaves the queue. */
-function closeSignal(response: ServerResponse): AbortSignal {
+/** A client that disconnects leaves the queue. Once the handler has begun, only the cluster can say whether its response was stored. */
+function closeSignal(response: ServerResponse, isWaiting: () => boolean): AbortSignal {
   const aborter = new AbortController()
-  response.once('close', () => aborter.abort())
+  response.once('close', () => isWaiting() && aborter.abort())
   return aborter.signal
 }

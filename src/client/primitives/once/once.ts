@@ -56,8 +56,11 @@ export const ONCE_OPTIONS = {
   maxHoldMs: true,
 } as const
 
-/** How long a caller waits for its result to be stored, in ms. The keeper keeps trying afterwards. */
-const STORE_WAIT_MS = 60_000
+/**
+ * A caller waits a minute for its result to be stored, and the keeper keeps trying afterwards. The wait has steps, so that a freeze of the
+ * process uses up only one of them.
+ */
+const STORE_WAIT = { steps: 60, stepMs: 1_000 } as const
 
 /**
  * Idempotent execution: runs `work` unless it has been done. The first caller runs it; callers that come meanwhile wait for the result,
@@ -148,7 +151,12 @@ function waitForStore(
       // A closing keeper ends `storing` itself, and may still store the result.
       if (signal?.aborted && held.signal.aborted && !isClosed(held.signal)) finish(false)
     }
-    const timer = clock.after(STORE_WAIT_MS, () => finish(false))
+    let stepsLeft: number = STORE_WAIT.steps
+    const step = (): void => {
+      if (--stepsLeft === 0) finish(false)
+      else timer = clock.after(STORE_WAIT.stepMs, step)
+    }
+    let timer = clock.after(STORE_WAIT.stepMs, step)
     for (const each of signals) each.addEventListener('abort', onAbort)
     onAbort()
     void storing.then(finish)
