@@ -48,7 +48,9 @@ for (const signal of ['SIGINT', 'SIGTERM'] as const)
 
 await election.lead(serve, { value: url, onError })
 unfollow()
+// Every request is answered at once, so no connection has one in progress.
 server.close()
+server.closeAllConnections()
 
 /** Called for each term, which lasts until the leadership is lost, somebody asks for it, or this host stops. */
 function serve(term: Leadership): void {

@@ -1,5 +1,6 @@
 /** A shop that charges each order once, and pays out each night. docs/use/shop.md explains it. */
 import { readFile } from 'node:fs/promises'
+import type { ServerResponse } from 'node:http'
 import { setTimeout as sleep } from 'node:timers/promises'
 import express, { type NextFunction, type Request, type Response } from 'express'
 import { connect, type Lock, releaseOnShutdown, type ScheduledRun } from 'lockkeeper'
@@ -156,9 +157,24 @@ const server = app.listen(Number(PORT), (error) => {
   console.log(`the shop listens on port ${PORT}`)
 })
 
+// A proxy keeps its connections open, and server.close() waits for them.
+const responses = new Set<ServerResponse>()
+function closeIfAnswered(): void {
+  if (!server.listening && responses.size === 0) server.closeAllConnections()
+}
+server.prependListener('request', (_, response) => {
+  if (!server.listening) response.setHeader('Connection', 'close')
+  responses.add(response)
+  response.once('close', () => {
+    responses.delete(response)
+    closeIfAnswered()
+  })
+})
+
 releaseOnShutdown(keeper, { finishMs: LOCK_WAIT_MS + PROVIDER_MS, waitMs: 3_000 })
 for (const signal of ['SIGTERM', 'SIGINT'])
   process.once(signal, () => {
-    server.prependListener('request', (_, response) => response.setHeader('Connection', 'close'))
+    for (const response of responses) if (!response.headersSent) response.setHeader('Connection', 'close')
     server.close(() => keeper.close().then(() => pool.end()))
+    closeIfAnswered()
   })

@@ -54,6 +54,7 @@ describe('the JavaScript of the pages on the client', () => {
       await using program = script(
         served.address,
         `const keeper = await (await import('lockkeeper')).connect(addresses)
+        globalThis.server = (await import('node:http')).createServer()
         ${blocks.join('\n')}
         if (typeof handler === 'function') await handler({ orderId: 1 }).then(() => shared.close())
         if (typeof task === 'object') await task.destroy()
