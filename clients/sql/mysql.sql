@@ -41,8 +41,9 @@ begin
       on duplicate key update token = greatest(token, lock_token);
     select token into newest from lockkeeper_fences where name = lock_name for update;
     if (newest = lock_token) is not true then
+      -- Some drivers drop the SQLSTATE, so the message begins with it.
       signal sqlstate 'LK001'
-        set message_text = 'the token is refused: a later holder has used this database. Stop the work, or acquire the lock again';
+        set message_text = 'LK001: the token is refused: a later holder has used this database. Stop the work, or acquire the lock again';
     end if;
   end;
 end;

@@ -25,6 +25,12 @@ for (const engine of MYSQL_ENGINES)
       await session.run(WRITE)
     })
 
+    it('begins the message of a refusal with its SQLSTATE', async () => {
+      const [session] = await databases.sessions(1)
+      await session.fenced('a', 5)
+      await assert.rejects(session.fenced('a', 4), { message: /^LK001/ })
+    })
+
     it('stores nothing of a transaction that ignores a timeout', async () => {
       const [holder, waiter] = await databases.sessions(2)
       await holder.begin()

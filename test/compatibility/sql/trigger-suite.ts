@@ -10,7 +10,8 @@ const TABLES = `
   create table payouts (cents int)`
 
 const trigger = (table: string, args: string, when = 'after', level = 'row') =>
-  `create or replace trigger fenced ${when} insert or update or delete on ${table}
+  `drop trigger if exists fenced on ${table};
+   create trigger fenced ${when} insert or update or delete on ${table}
    for each ${level} execute function lockkeeper_require_fence(${args})`
 
 /** The tests of lockkeeper_require_fence, which begin with the triggers of the page. */

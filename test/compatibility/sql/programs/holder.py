@@ -25,7 +25,9 @@ def main():
     from pay import pay
 
     with connection.schema_editor() as editor:
-        migrations.RunSQL(Path(sys.argv[1]).read_text()).database_forwards("shop", editor, ProjectState(), ProjectState())
+        migrations.RunSQL(Path(sys.argv[1]).read_text()).database_forwards(
+            "shop", editor, ProjectState(), ProjectState()
+        )
     lock = lockkeeper.connect(ttl=8).lock("accounts/7")
     while True:
         try:
