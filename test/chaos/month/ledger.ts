@@ -33,6 +33,8 @@ export class MonthLedger {
   dues: number[] = []
   /** For each period of the crontab, how many hosts ran the job. */
   readonly cronRuns: number[] = []
+  /** The periods that the cron job has stored through the procedure, in the order of their tokens. */
+  storedCronRuns: number[] = []
   readonly shipments = { sent: 0, confirmed: 0, stored: 0 }
   /** The output of both candidates of the election. */
   reminders = ''

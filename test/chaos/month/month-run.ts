@@ -40,6 +40,7 @@ export async function runMonth({
   await using nodes = await MonthNodes.start(await install(earlier), folder)
   await using database = await DatabaseServer.postgres()
   const pool = await withOrders(database.url, minutes * ORDERS_PER_MINUTE_MAX)
+  await addCronRuns(pool, nodes.installation.project)
   await using provider = new Provider(ledger, seeded(seed + 1))
   const applications = applicationsOf(nodes, database.url, await provider.listen())
   const all = [...applications.shops, ...applications.shippers]
@@ -58,7 +59,7 @@ export async function runMonth({
     oneOf,
     mistakeMs: isWhole ? 70_000 : 3_000,
   }
-  const workload = new MonthWorkload(ledger, applications, nodes, seeded(seed + 2))
+  const workload = new MonthWorkload(ledger, applications, nodes, database.url, seeded(seed + 2))
   await workload.start()
   const fromMs = Date.now()
   try {
@@ -113,11 +114,19 @@ async function withOrders(url: string, count: number): Promise<pg.Pool> {
   return pool
 }
 
+async function addCronRuns(pool: pg.Pool, project: string): Promise<void> {
+  await pool.query(readFileSync(join(project, 'node_modules/lockkeeper/clients/sql/postgres.sql'), 'utf8'))
+  await pool.query(`create table cron_runs (token bigint primary key, period int not null);
+    create trigger fenced after insert on cron_runs for each row execute function lockkeeper_require_fence('payout')`)
+}
+
 async function readDatabase(ledger: MonthLedger, pool: pg.Pool, onCall: OnCall): Promise<void> {
   const paid = `select id::int as order, charge as id, cents, extract(epoch from payout)::float8 * 1000 as "payoutMs"
     from orders where charge is not null`
   ledger.storedOrders = (await pool.query(paid)).rows
   ledger.shipments.stored = (await pool.query('select from shipments')).rowCount!
+  const runs = await pool.query('select period from cron_runs order by token')
+  ledger.storedCronRuns = runs.rows.map(({ period }) => period)
   await onCall.closeAttempts()
   const { rowCount } = await pool.query(paid)
   if (rowCount !== ledger.charges.length)

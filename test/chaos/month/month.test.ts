@@ -35,6 +35,7 @@ const PLANTED: readonly [RegExp, (ledger: MonthLedger) => unknown][] = [
   [/was missed/, ({ dues }) => dues.push(0)],
   [/cents instead of/, ({ payouts }) => payouts.map((payout) => payout.cents++)],
   [/cron job ran 2 times/, ({ cronRuns }) => cronRuns.push(2)],
+  [/cron job has stored/, ({ storedCronRuns }) => storedCronRuns.pop()],
   [
     /overlap/,
     (ledger) =>

@@ -58,6 +58,8 @@ function* judgeRuns(ledger: MonthLedger) {
   }
   for (const [period, runs] of cronRuns.entries())
     if (runs !== 1) yield `the cron job ran ${runs} times in period ${period}`
+  if (ledger.storedCronRuns.join() !== [...cronRuns.keys()].join())
+    yield `the cron job has stored the periods ${ledger.storedCronRuns} instead of each once`
 }
 
 /** A term ends when its leader says so, or when its process is halted. Only Go begins its lines with a date. */

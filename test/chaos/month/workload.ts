@@ -18,6 +18,14 @@ const SHIPPING_PATIENCE_MS = 30_000
 const MIN_HOLD_MS = 20_000
 /** With two such claims a second, the log of a node reaches its budget within ten minutes. */
 const LARGE_DATA = 'x'.repeat(16_000)
+/** The cron job. It has no library, so it calls the procedure, without which a trigger refuses its row. It outlasts a restart of the database. */
+const RECORD_RUN = `
+for attempt in $(seq 30); do
+  psql "$DATABASE_URL" -X -q -1 -v ON_ERROR_STOP=1 -c "call lockkeeper_fence('payout', $LOCKKEEPER_TOKEN)" \\
+    -c "insert into cron_runs values ($LOCKKEEPER_TOKEN, $PERIOD) on conflict do nothing" && exec echo ran
+  sleep 1
+done
+exit 1`
 const SHORT_SESSION = `
 import sys, lockkeeper
 with lockkeeper.connect() as keeper, keeper.lock("visits/" + sys.argv[1], timeout=15):
@@ -34,6 +42,7 @@ export class MonthWorkload {
     readonly ledger: MonthLedger,
     readonly applications: Applications,
     readonly nodes: MonthNodes,
+    readonly databaseUrl: string,
     readonly random: () => number,
   ) {}
 
@@ -132,6 +141,8 @@ export class MonthWorkload {
       ...pythonEnvironment(project),
       ...this.nodes.environmentOf('jobs'),
       MIN_HOLD: `${MIN_HOLD_MS}ms`,
+      DATABASE_URL: this.databaseUrl,
+      PERIOD: String(this.ledger.cronRuns.length),
     }
     const runAfter = async (ms: number, program: string, ...args: string[]): Promise<string> => {
       await sleep(ms)
@@ -142,8 +153,8 @@ export class MonthWorkload {
       return stdout
     }
     const outputs = await Promise.all([
-      runAfter(0, 'examples/nightly.sh', 'echo', 'ran'),
-      runAfter(2_000, 'examples/nightly.sh', 'echo', 'ran'),
+      runAfter(0, 'examples/nightly.sh', 'sh', '-c', RECORD_RUN),
+      runAfter(2_000, 'examples/nightly.sh', 'sh', '-c', RECORD_RUN),
       runAfter(4_000, PYTHON, '-c', SHORT_SESSION, randomUUID()),
     ])
     this.ledger.cronRuns.push(outputs.filter((output) => output === 'ran\n').length)
