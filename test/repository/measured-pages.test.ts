@@ -10,6 +10,10 @@ it('the benchmark replaces only the table after a mark', () => {
     fillMarks(page('| 1 |\n| 2 |'), (name) => `| ${name} $& |`),
     page('| b $& |'),
   )
+  assert.equal(
+    fillMarks(page('| 1 |'), () => undefined),
+    page('| 1 |'),
+  )
 })
 
 it('each table of the benchmark has one place in the pages, and each mark has a table', () => {

@@ -5,6 +5,7 @@ import { Command, InvalidArgumentError, Option } from 'commander'
 import { callsTable, measureCalls } from './calls/meter.js'
 import { COMMAND_RUNS, measureCommandStart } from './command-start.js'
 import { countOption, parseCount } from './count-option.js'
+import { FENCE_TIMES, measureFences } from './fences.js'
 import { measureFullLoad } from './full-load.js'
 import { measureLargeState } from './large-state.js'
 import { THIS_CHECKOUT } from './other-build.js'
@@ -25,6 +26,7 @@ interface BenchOptions {
   readonly calls?: boolean
   readonly command?: boolean
   readonly pages?: boolean
+  readonly fences?: boolean
   readonly rounds: number
   readonly chart?: string
   readonly workers: number
@@ -85,6 +87,12 @@ const program = new Command('npm run bench --')
       '--pages',
       'measure and write the tables of the README and the page on performance, and the chart',
     ).conflicts([...LOAD_OPTIONS, 'calls', 'command', 'against']),
+  )
+  .addOption(
+    new Option(
+      '--fences',
+      'measure a transaction in PostgreSQL without a fence, with the procedure, the guard or an advisory lock, and write that table of the page on performance',
+    ).conflicts([...LOAD_OPTIONS, 'calls', 'command', 'against', 'pages']),
   )
   .option('--stalls', "also show the longest turn of each node's event loop, and count elections")
   .option('--secure', 'with TLS')
@@ -166,6 +174,7 @@ async function bench(options: BenchOptions): Promise<void> {
 
 function measure(options: BenchOptions & BenchTimes): Promise<unknown> {
   if (options.pages) return benchPages()
+  if (options.fences) return benchFences()
   if (options.command) return benchCommand(options.against)
   if (options.calls) return benchCalls(options.against ?? THIS_CHECKOUT)
   return options.peers ? benchPeers(options, options.peers) : benchAlone(options)
@@ -175,6 +184,13 @@ async function benchPages(): Promise<unknown> {
   const { writePages } = await import('./pages/write.js')
   const figures = await measurePages()
   writePages(figures)
+  return figures
+}
+
+async function benchFences(): Promise<unknown> {
+  const { writeFences } = await import('./pages/write.js')
+  const figures = await measureFences(FENCE_TIMES)
+  writeFences(figures)
   return figures
 }
 

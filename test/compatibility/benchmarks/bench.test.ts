@@ -6,6 +6,7 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { measureCommandStart } from '../../../scripts/measure/bench/command-start.js'
+import { FENCE_WAYS, measureFences } from '../../../scripts/measure/bench/fences.js'
 import { measureFullLoad } from '../../../scripts/measure/bench/full-load.js'
 import { measureLargeState } from '../../../scripts/measure/bench/large-state.js'
 import { withKeepers } from '../../../scripts/measure/bench/load.js'
@@ -21,7 +22,7 @@ import { measureTwoBuilds } from '../../../scripts/measure/bench/two-builds.js'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { socketsTo } from '../../chaos/processes.js'
 import { fullTest } from '../../support/full-run.js'
-import { NO_REDIS } from '../guards/database-server.js'
+import { NO_POSTGRES, NO_REDIS } from '../guards/database-server.js'
 
 const NO_PEERS =
   !['etcd', 'zookeeper'].every((peer) => existsSync(join(PINNED_PEERS, peer, 'installed'))) &&
@@ -268,4 +269,15 @@ test('the meter finds the work of a cycle in the processes that do it', () => {
   assert.deepEqual(isCalled('in gateway'), [false, true, false, false])
   assert.deepEqual(isCalled('in machine'), [false, false, true, true])
   assert.deepEqual(isCalled('turns of the event loop'), [true, true, true, true])
+})
+
+test('each way of fencing a transaction has a rate with 1 and 32 workers', {
+  skip: NO_POSTGRES,
+}, async () => {
+  const { loads } = await measureFences({ rounds: 1, measuredMs: 1_500, warmUpMs: 500 })
+  assert.deepEqual(
+    loads.map(({ workers }) => workers),
+    [1, 32],
+  )
+  for (const { rounds } of loads) for (const way of FENCE_WAYS) assert.ok(rounds[0]![way] > 0, way)
 })

@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { COMMAND_RUNS, type CommandTime, measureCommandStart } from '../command-start.js'
+import { FENCE_TIMES, type FenceFigures, measureFences } from '../fences.js'
 import { type ComparisonOptions, type ComparisonRow, compare } from '../peers/compare.js'
 
 const PROGRAM_MS_MAX = 600_000
@@ -40,6 +41,7 @@ export interface PageFigures {
   readonly cores: number
   readonly commands: readonly CommandTime[]
   readonly comparisons: Readonly<Record<ComparisonName, readonly ComparisonRow[]>>
+  readonly fences: FenceFigures
   readonly failovers: readonly {
     leader: string
     measured: string
@@ -55,6 +57,7 @@ export async function measurePages(): Promise<PageFigures> {
   return {
     cores: availableParallelism(),
     commands: await measureCommandStart(COMMAND_RUNS),
+    fences: await measureFences(FENCE_TIMES),
     reconnect: await figuresOf('reconnect', '--clients=50000', '--processes=1', '--ttl=10'),
     failovers: await figuresOf('failover', '--trials=7'),
     comparisons: await compareAll(),

@@ -2,6 +2,7 @@ import { type Cells, count, table } from '../../../build/generate/markdown.js'
 import { type ComparisonRow, isWithinCapacity } from '../peers/compare.js'
 import { format, median, type RoundFigure } from '../peers/report.js'
 import { WORKLOADS } from '../peers/workloads.js'
+import { FENCE_TABLES } from './fence-tables.js'
 import type { PageFigures } from './measurements.js'
 
 type ComparisonRows = readonly ComparisonRow[]
@@ -17,6 +18,8 @@ const AT_FULL_SPEED = {
 
 /** The Markdown for each mark in the pages. */
 export const PAGE_TABLES: Readonly<Record<string, (figures: PageFigures) => string>> = {
+  ...FENCE_TABLES,
+
   headlines: ({ comparisons: { speed, failover, slowDisks, idle, aged } }) => {
     const rate = (name: keyof typeof AT_FULL_SPEED): Cells => [
       `cycles/s of ${AT_FULL_SPEED[name]}`,

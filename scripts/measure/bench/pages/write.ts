@@ -1,6 +1,8 @@
 import { readFileSync, writeFileSync } from 'node:fs'
+import type { FenceFigures } from '../fences.js'
 import { sweepChart } from '../peers/chart.js'
-import { fillMarks, MEASURED_PAGES } from './marks.js'
+import { FENCE_TABLES } from './fence-tables.js'
+import { fillMarks, MEASURED_PAGES, PERFORMANCE_PAGE } from './marks.js'
 import type { PageFigures } from './measurements.js'
 import { PAGE_TABLES } from './tables.js'
 
@@ -14,4 +16,15 @@ export function writePages(figures: PageFigures): void {
     )
   for (const [path, text] of files) writeFileSync(path, text)
   console.log(`Wrote ${[...files.keys()].join(', ')}. Check that the sentences around the tables still hold.`)
+}
+
+/** That section states its own conditions, so it may be from another run than the rest of its page. */
+export function writeFences(fences: FenceFigures): void {
+  const page = readFileSync(PERFORMANCE_PAGE, 'utf8')
+  writeFileSync(
+    PERFORMANCE_PAGE,
+    fillMarks(page, (name) => FENCE_TABLES[name]?.({ fences })),
+  )
+  console.log(FENCE_TABLES.fences!({ fences }))
+  console.log(`Wrote ${PERFORMANCE_PAGE}. Check that the sentences around the table still hold.`)
 }
