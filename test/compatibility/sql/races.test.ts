@@ -81,6 +81,24 @@ for (const engine of [...POSTGRES_ENGINES, ...MYSQL_ENGINES])
     if (engine === POSTGRES)
       describe('next to the guard of another language', { skip: NO_TOOLS }, () => {
         const served = new Served()
+
+        fullTest('pass a trigger if the work of the guard calls the procedure', async () => {
+          const url = await databases.installed()
+          const admin = await databases.open(url)
+          await admin.run(`create table counters as select 'a' as name, 0 as n;
+            create trigger fenced after insert on log for each row execute function lockkeeper_require_fence('a')`)
+          for (const language of LANGUAGES) {
+            await using driver = await ClientDriver.connect(language, served.address)
+            const token = await driver.call('lock', { name: 'a' })
+            const work = (sql: string) =>
+              driver.call('increment', { name: 'a', url: `${url}?sslmode=disable`, token, sql })
+            await assert.rejects(work('insert into log values (0, 0)'), /needs the lock/)
+            await work(`call lockkeeper_fence('a', ${token}); insert into log values (0, 0)`)
+            await driver.call('close', {})
+          }
+          assert.deepEqual(await admin.column('select count(*) from log'), [String(LANGUAGES.length)])
+        })
+
         for (const language of LANGUAGES.filter((each) => each !== 'TypeScript'))
           for (const level of LEVELS.slice(1))
             fullTest(`lose no update with ${language} at "${level}"`, async () => {
