@@ -35,6 +35,11 @@ export class ByteQueue {
     return bytes
   }
 
+  dropFrom(position: number): void {
+    this.#pages.length = Math.ceil(position / PAGE_BYTES) - this.#droppedPages
+    this.#end = position
+  }
+
   dropBefore(position: number): void {
     const dropped = this.#pages.splice(0, this.#pageOf(position))
     this.#droppedPages += dropped.length

@@ -5,6 +5,10 @@ import type { Configuration, Entry, LogIndex, Term } from './types.js'
 const ENTRY_OVERHEAD_BYTES = 64
 /** Entries are packed once there are this many, or this many bytes of them. The newest ones are those that are read. */
 const PACKED_AT_ONCE = { entries: 32, bytes: 256 * 1024 } as const
+/** Older entries are packed even if they are not committed. Followers have at most this many in flight. */
+const UNPACKED_MAX = 4_096
+/** Iteration makes this many objects at a time. */
+const UNPACKED_AT_ONCE = 32
 
 /** What an entry takes on disk or in a message, approximately. A packed entry takes less than that in memory. */
 export function entryBytes({ payload }: Entry): number {
@@ -13,10 +17,10 @@ export function entryBytes({ payload }: Entry): number {
 
 /**
  * The entries of a log. As an object, a small entry takes some 400 bytes of the heap, and its payload may keep a much larger buffer
- * alive. So committed entries are packed: each then takes its payload outside of the heap and one number in it, and is an object
- * again only when it is read. Callers pass only indexes that are here.
+ * alive. So all but the newest entries are packed: each then takes its payload outside of the heap and one number in it, and is an
+ * object again only when it is read. Callers pass only indexes that are here. `length`, `at` and `findLast` are those of an array.
  */
-export class Entries {
+export class Entries implements Iterable<Entry> {
   /** The index before the first entry. */
   #start: LogIndex
   /** For the start and each entry: the position in `#payloads` at which its payload ends, or will end once it is packed. */
@@ -33,7 +37,41 @@ export class Entries {
     this.#lastPacked = start
   }
 
-  at(index: LogIndex): Entry {
+  /** `entries` are contiguous, from the entry after `start` on. */
+  static from(start: LogIndex, entries: Iterable<Entry>): Entries {
+    const all = new Entries(start)
+    for (const entry of entries) all.append(entry)
+    return all
+  }
+
+  get length(): number {
+    return this.#ends.length - 1
+  }
+
+  at(position: number): Entry | undefined {
+    const offset = position < 0 ? this.length + position : position
+    return offset >= 0 && offset < this.length ? this.get(this.#start + 1 + offset) : undefined
+  }
+
+  findLast(isWanted: (entry: Entry) => boolean): Entry | undefined {
+    for (let index = this.#start + this.length; index > this.#start; index--) {
+      const entry = this.get(index)
+      if (isWanted(entry)) return entry
+    }
+    return undefined
+  }
+
+  [Symbol.iterator](): Iterator<Entry> {
+    return this.after(this.#start)
+  }
+
+  *after(index: LogIndex): Generator<Entry, void> {
+    const last = this.#start + this.length
+    for (let from = index + 1; from <= last; from += UNPACKED_AT_ONCE)
+      yield* this.slice(from, Math.min(last, from + UNPACKED_AT_ONCE - 1))
+  }
+
+  get(index: LogIndex): Entry {
     const packed = this.#lastPacked
     return index > packed ? this.#unpacked[index - packed - 1]! : this.#unpack(index, index)[0]!
   }
@@ -59,17 +97,25 @@ export class Entries {
   append(entry: Entry): void {
     this.#ends.push(this.#ends.at(-1)! + entry.payload.length)
     this.#unpacked.push(entry)
+    if (this.#unpacked.length > UNPACKED_MAX) this.#pack(this.#lastPacked + PACKED_AT_ONCE.entries)
   }
 
-  /** The entries up to `index` will never be truncated, and may be packed. */
-  onCommitted(index: LogIndex): void {
+  /** The entries up to `index` will rarely be read again, and may be packed. */
+  allowPacking(index: LogIndex): void {
     const count = index - this.#lastPacked
+    if (count <= 0) return
     if (count >= PACKED_AT_ONCE.entries || this.bytesBetween(this.#lastPacked, index) >= PACKED_AT_ONCE.bytes)
       this.#pack(index)
   }
 
   /** Drops the entries from `from` on, which are not committed. */
   truncate(from: LogIndex): void {
+    if (from <= this.#lastPacked) {
+      this.#payloads.dropFrom(this.#endOf(from - 1))
+      while (this.#terms.length > 0 && this.#terms[0]!.index >= from) this.#terms.shift()
+      for (const each of this.#configs.keys()) if (each >= from) this.#configs.delete(each)
+      this.#lastPacked = from - 1
+    }
     this.#unpacked.length = from - this.#lastPacked - 1
     this.#ends.length = from - this.#start
   }

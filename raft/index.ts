@@ -1,6 +1,6 @@
 export { assert, InvariantError } from './assert.js'
 export { RAFT_DEFAULTS, type RaftConfig } from './config.js'
-export { entryBytes } from './entries.js'
+export { Entries, entryBytes } from './entries.js'
 export { checkLog, checkState, checkTransition, type NodeView } from './invariants.js'
 export type {
   FollowerProgress,

@@ -109,7 +109,7 @@ export interface Output {
   readonly write: Write | undefined
   readonly send: readonly OutgoingMessage[]
   readonly sendAfterWrite: readonly OutgoingMessage[]
-  /** Newly committed entries: contiguous, each reported exactly once. */
+  /** Newly committed entries: contiguous, each reported exactly once. See `RaftNode.step` for a driver that reads them itself. */
   readonly committed: readonly Entry[]
   readonly reads: readonly ReadResult[]
   /**

@@ -11,8 +11,8 @@ const NONE: readonly Entry[] = Object.freeze([])
 export interface RecoveredState {
   readonly hardState: HardState
   readonly start: LogStart
-  /** Contiguous, from the entry after `start` on. */
-  readonly entries: readonly Entry[]
+  /** Contiguous, from the entry after `start` on. The node takes `Entries` over, so that a long log is in memory only once. */
+  readonly entries: Entries | readonly Entry[]
   /**
    * The checkpoint of the state machine covers the log up to here. These entries are committed and not reported again.
    * From `start.index` to the last entry.
@@ -35,11 +35,11 @@ export class Log {
 
   constructor({ start, entries, appliedIndex }: Omit<RecoveredState, 'hardState'>) {
     this.#start = start
-    this.#entries = new Entries(start.index)
+    this.#entries = entries instanceof Entries ? entries : Entries.from(start.index, entries)
     this.#lastIndex = start.index
     this.#lastTerm = start.term
     this.configurations = new ConfigurationHistory(start)
-    for (const entry of entries) this.append(entry)
+    for (const entry of entries) this.#continueWith(entry)
     assert(appliedIndex >= start.index && appliedIndex <= this.lastIndex, 'appliedIndex is in the log', {
       start: start.index,
       appliedIndex,
@@ -47,7 +47,7 @@ export class Log {
     })
     this.#commitIndex = appliedIndex
     this.#reportedIndex = appliedIndex
-    this.#entries.onCommitted(appliedIndex)
+    this.#entries.allowPacking(appliedIndex)
     this.writes = new WriteTracker(this.lastIndex)
   }
 
@@ -74,7 +74,7 @@ export class Log {
 
   /** Undefined if the log has no such entry. */
   entryAt(index: LogIndex): Entry | undefined {
-    return index > this.#start.index && index <= this.#lastIndex ? this.#entries.at(index) : undefined
+    return index > this.#start.index && index <= this.#lastIndex ? this.#entries.get(index) : undefined
   }
 
   /** Undefined if the log has no such entry. The term of the start is known, although its entry was compacted. */
@@ -152,11 +152,15 @@ export class Log {
   }
 
   append(entry: Entry): void {
+    this.#continueWith(entry)
+    this.#entries.append(entry)
+  }
+
+  #continueWith(entry: Entry): void {
     const lastIndex = this.#lastIndex
     const lastTerm = this.#lastTerm
     assert(entry.index === lastIndex + 1, 'the log has no gap', { index: entry.index, last: lastIndex })
     assert(entry.term >= lastTerm, 'terms never decrease along the log', { term: entry.term, last: lastTerm })
-    this.#entries.append(entry)
     this.#lastIndex = entry.index
     this.#lastTerm = entry.term
     if (entry.config !== undefined) this.configurations.append(entry.index, entry.config)
@@ -194,13 +198,13 @@ export class Log {
     this.#commitIndex = index
   }
 
-  /** The entries committed since the last call. */
-  takeCommitted(): readonly Entry[] {
+  /** The entries committed since the last call. Unless they are listed, they only count as reported. */
+  takeCommitted(isListed = true): readonly Entry[] {
     if (this.#reportedIndex === this.#commitIndex) return NONE
     const from = this.#reportedIndex + 1
     this.#reportedIndex = this.#commitIndex
-    const committed = this.#entries.slice(from, this.#commitIndex)
-    this.#entries.onCommitted(this.#commitIndex)
+    const committed = isListed ? this.#entries.slice(from, this.#commitIndex) : NONE
+    this.#entries.allowPacking(this.#commitIndex)
     return committed
   }
 

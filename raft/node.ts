@@ -54,14 +54,19 @@ export class RaftNode {
 
   /**
    * Handles a batch of inputs in order and returns the effects. The driver carries out every output, in the order of
-   * the steps.
+   * the steps. One step can commit more entries than fit into the heap as objects. So a driver may do without the list
+   * `committed`, and read them with `committedEntries` as it applies them.
    */
-  step(inputs: readonly Input[]): Output {
+  step(inputs: readonly Input[], options?: { readonly listsCommitted: boolean }): Output {
     for (const input of inputs) this.#handle(input)
     this.#role.flush()
     this.#checkInvariants()
     const state = this.#state
-    return state.output.take(state.takeWrite(), state.log.takeCommitted(), this.status())
+    return state.output.take(
+      state.takeWrite(),
+      state.log.takeCommitted(options?.listsCommitted),
+      this.status(),
+    )
   }
 
   status(): Status {
@@ -87,6 +92,21 @@ export class RaftNode {
    */
   quietTicks(): number {
     return this.#role.quietTicks
+  }
+
+  /** The entries from `from` to `to`, both included. They must be committed and not compacted. */
+  committedEntries(from: LogIndex, to: LogIndex): readonly Entry[] {
+    const { log } = this.#state
+    assert(from >= log.firstIndex && to <= log.commitIndex, 'only committed entries are applied', {
+      from,
+      to,
+    })
+    return log.slice(from, to)
+  }
+
+  /** The sum of `entryBytes` of the entries after `after` up to `upTo`, which must be in the log. */
+  bytesBetween(after: LogIndex, upTo: LogIndex): number {
+    return this.#state.log.bytesBetween(after, upTo)
   }
 
   /** The followers as this leader sees them; none if this node doesn't lead. */

@@ -1,11 +1,4 @@
-import {
-  type Entry,
-  entryBytes,
-  type LogIndex,
-  type LogStart,
-  type NodeId,
-  type Term,
-} from '../../raft/index.js'
+import type { Entry, LogIndex, LogStart, NodeId, RaftNode, Term } from '../../raft/index.js'
 import type { Command, CommandReply, MachineEvent } from '../machine/commands/command.js'
 import type { Expiry } from '../machine/entry-events.js'
 import type { Machine } from '../machine/machine.js'
@@ -50,6 +43,7 @@ export interface ApplierParts {
   /** As of `index`. */
   readonly machine: Machine
   readonly index: LogIndex
+  readonly raft: Pick<RaftNode, 'committedEntries' | 'bytesBetween'>
   readonly clock: Clock
   readonly budget: ApplyBudget
   readonly divergence: DivergenceDetector
@@ -66,13 +60,14 @@ export interface ApplierHandlers {
   readonly onEntryDone: (entry: Entry, isFirstOfTerm: boolean) => void
 }
 
-/** Applied entries are removed from memory when there are this many. */
-const APPLIED_MAX = 4_096
+/** Entries wait in the log, where they are packed. This many are read at a time. */
+const READ_AT_ONCE = 32
 
 /**
  * Applies committed entries to the machine, in the order of the log. What one turn of the event loop has no time for waits for the next.
  */
 export class Applier {
+  readonly #raft: ApplierParts['raft']
   readonly #clock: Clock
   readonly #budget: ApplyBudget
   readonly #divergence: DivergenceDetector
@@ -82,14 +77,13 @@ export class Applier {
   #index: LogIndex
   #term: Term = 0
   #appliedAtMs: number
-  /** Committed entries; those from `#next` on are still to be applied. */
-  #entries: Entry[] = []
-  #next = 0
-  #backlogBytes = 0
+  #commitIndex: LogIndex
 
-  constructor({ machine, index, clock, budget, divergence }: ApplierParts, handlers: ApplierHandlers) {
+  constructor({ machine, index, raft, clock, budget, divergence }: ApplierParts, handlers: ApplierHandlers) {
     this.#machine = machine
     this.#index = index
+    this.#commitIndex = index
+    this.#raft = raft
     this.#clock = clock
     this.#budget = budget
     this.#divergence = divergence
@@ -119,20 +113,17 @@ export class Applier {
 
   /** Committed entries wait to be applied. */
   get isBehind(): boolean {
-    return this.#next < this.#entries.length
+    return this.#index < this.#commitIndex
   }
 
   /** See `ApplyBudget.backlogBytes`. */
   get isFarBehind(): boolean {
-    return this.#backlogBytes > this.#budget.backlogBytes
+    return this.#raft.bytesBetween(this.#index, this.#commitIndex) > this.#budget.backlogBytes
   }
 
-  /** Adds entries to be applied next. */
-  enqueue(entries: readonly Entry[]): void {
-    for (const entry of entries) {
-      this.#entries.push(entry)
-      this.#backlogBytes += entryBytes(entry)
-    }
+  /** The entries up to here are to be applied. */
+  onCommitted(index: LogIndex): void {
+    this.#commitIndex = index
   }
 
   /** Applies as many of the waiting entries as one turn has time for, and at least one. */
@@ -141,14 +132,16 @@ export class Applier {
     const endMs = nowMs + this.#budget.ms
     let commands = this.#budget.commands
     while (this.isBehind) {
-      if (isMigrated(this.#entries[this.#next]!.payload)) this.#applyMigrated()
-      else commands -= 1 + this.#applyEntry(this.#entries[this.#next++]!, nowMs)
-      nowMs = this.#clock.nowMs()
-      if (commands <= 0 || nowMs >= endMs) break
+      const last = Math.min(this.#commitIndex, this.#index + READ_AT_ONCE)
+      for (const entry of this.#raft.committedEntries(this.#index + 1, last)) {
+        // Migrated entries are applied together.
+        if (entry.index <= this.#index) continue
+        if (isMigrated(entry.payload)) this.#applyMigrated()
+        else commands -= 1 + this.#applyEntry(entry, nowMs)
+        nowMs = this.#clock.nowMs()
+        if (commands <= 0 || nowMs >= endMs) return
+      }
     }
-    if (this.isBehind && this.#next < APPLIED_MAX) return
-    this.#entries.splice(0, this.#next)
-    this.#next = 0
   }
 
   /** Nothing was committed after the checkpoint that this process started from, whose last entry has this term. */
@@ -162,33 +155,26 @@ export class Applier {
     this.#index = index
     this.#term = term
     this.#appliedAtMs = this.#clock.nowMs()
-    this.#entries = []
-    this.#next = 0
-    this.#backlogBytes = 0
+    this.#commitIndex = index
     this.#divergence.onRestored()
   }
 
   /** Applies all waiting entries up to the last migrated one, in one step. Those between them have no commands. */
   #applyMigrated(): void {
-    const end = this.#entries.map(({ payload }) => isMigrated(payload)).lastIndexOf(true) + 1
-    const entries = this.#entries.slice(this.#next, end)
+    const waiting = this.#raft.committedEntries(this.#index + 1, this.#commitIndex)
+    const entries = waiting.slice(0, waiting.map(({ payload }) => isMigrated(payload)).lastIndexOf(true) + 1)
     const payloads = entries.map(({ payload }) => payload).filter(isMigrated)
     this.#machine = this.#migrated.apply(this.#machine, payloads)
-    this.#next = end
     this.#index = entries.at(-1)!.index
     this.#term = entries.at(-1)!.term
     this.#appliedAtMs = this.#clock.nowMs()
     this.#handlers.onReplaced()
-    for (const entry of entries) {
-      this.#backlogBytes -= entryBytes(entry)
-      this.#handlers.onEntryDone(entry, false)
-    }
+    for (const entry of entries) this.#handlers.onEntryDone(entry, false)
   }
 
   /** Returns the number of commands in the entry. */
   #applyEntry(entry: Entry, beganMs: number): number {
     const isFirstOfTerm = entry.term !== this.#term
-    this.#backlogBytes -= entryBytes(entry)
     this.#index = entry.index
     this.#term = entry.term
     // A new leader continues from the last time in the log, however old that is.

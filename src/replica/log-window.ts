@@ -4,7 +4,7 @@ import type { FollowerProgress, LogIndex, LogStart, NodeId, RaftNode } from '../
 const WINDOW_INTERVALS = 8
 /**
  * The window never exceeds this, and the next checkpoint is due when the log after the last one reaches it. The bytes limit the packed
- * entries in memory. The count limits the heap at a start, when every entry is an object.
+ * entries in memory. The count limits the time of a start.
  */
 export const LOG_BUDGET = { bytes: 16 * 1024 * 1024, entries: 50_000 } as const
 /** At most this much stays, even if followers that make progress, or receive a snapshot, will need more. */

@@ -38,8 +38,8 @@ export async function recover(
   const appliedIndex = (checkpoint ?? beginning).index
   const raft = new RaftNode(config, { hardState, start: beginning, entries, appliedIndex }, random)
   const machine = orLaterFormat(() => restorer.finish())
-  const unapplied = entries.filter(({ index }) => index > appliedIndex)
-  const addresses = unapplied.flatMap((entry) => addressesIn(entry, machine.level))
+  const addresses: SetMemberAddresses[] = []
+  for (const entry of entries.after(appliedIndex)) addresses.push(...addressesIn(entry, machine.level))
   return { raft, machine, addresses }
 }
 

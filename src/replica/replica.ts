@@ -56,6 +56,8 @@ export interface ReplicaParts {
 }
 
 const NO_COMMANDS = new Uint8Array(0)
+/** The applier reads the committed entries from the log. */
+const STEP = { listsCommitted: false } as const
 
 /**
  * The loop that drives Raft: collects the inputs of a turn of the event loop, steps once, and carries out the effects.
@@ -138,7 +140,7 @@ export class Replica {
     const divergence = this.#divergence
     const index = this.#status.commitIndex
     this.#applier = new Applier(
-      { machine, index, clock, budget: applyBudget, divergence },
+      { machine, index, raft, clock, budget: applyBudget, divergence },
       {
         onApplied: (applied) => this.#handlers?.onApplied(applied),
         onForbidden: (origin, op) => this.#handlers?.onForbidden(origin, op),
@@ -353,7 +355,7 @@ export class Replica {
       if (this.#status.serving) this.#propose()
       const inputs = this.#inputs
       this.#inputs = []
-      if (inputs.length > 0) this.#carryOut(this.#parts.raft.step(inputs))
+      if (inputs.length > 0) this.#carryOut(this.#parts.raft.step(inputs, STEP))
       if (!this.#applyPaused && this.#applier.isBehind) this.#apply()
       if (this.#applier.term === 0) this.#confirmCheckpoint()
       this.#sleep()
@@ -403,7 +405,7 @@ export class Replica {
     this.#updateStatus(output.status)
     if (output.ignored.length > 0) this.#ignored(output.ignored)
     for (const { from, message } of output.violations) transport.closeInbound(from, message)
-    this.#applier.enqueue(output.committed)
+    this.#applier.onCommitted(output.status.commitIndex)
     if (output.reads.length > 0) this.#reads.resolve(output.reads, this.appliedIndex)
     for (const peer of output.snapshots) void this.#sender.send(peer)
     const { commitIndex, persistedIndex } = this.#parts.raft.view()
@@ -485,7 +487,7 @@ export class Replica {
       const isWritten = ({ kind }: Input): boolean => kind === 'written'
       const written = this.#inputs.filter(isWritten)
       this.#inputs = this.#inputs.filter((input) => !isWritten(input))
-      if (written.length > 0) this.#carryOut(this.#parts.raft.step(written))
+      if (written.length > 0) this.#carryOut(this.#parts.raft.step(written, STEP))
     } while (this.#disk.busy && !this.#stopped)
   }
 

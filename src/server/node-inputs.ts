@@ -62,7 +62,7 @@ export interface NodePorts {
   readonly probeDisk: () => Promise<void>
   /** The free space of that disk. */
   readonly freeDiskBytes: () => Promise<number>
-  readonly heap: Pick<Heap, 'limitBytes' | 'freeBytes' | 'start' | 'stop'>
+  readonly heap: Pick<Heap, 'limitBytes' | 'freeBytes' | 'start' | 'forgetMeasurement' | 'stop'>
   readonly transport: Pick<
     PeerTransport,
     'start' | 'update' | 'send' | 'closeInbound' | 'connected' | 'roundTripsMs' | 'levels' | 'fence' | 'stop'

@@ -30,6 +30,7 @@ import { Attachments } from '../service/attachments/attachments.js'
 import { diskGauge, memoryGauge } from '../service/reserves/gauges.js'
 import { Reserves } from '../service/reserves/reserves.js'
 import { ServedClients } from '../service/served-clients.js'
+import { CatchUpGarbage } from './catch-up-garbage.js'
 import { LaggingClockLog } from './lagging-clock.js'
 import { AppliedLog } from './metrics/applied-log.js'
 import { NodeMetrics } from './metrics/node-metrics.js'
@@ -151,11 +152,12 @@ export class Node {
 
   #replicaHandlers(): ReplicaHandlers {
     const { replica, proposals, attachments, reconciler, servedClients, metrics, api } = this.parts
-    const { logger, transport, clock } = this.#ports
+    const { logger, clock, heap } = this.#ports
     const lastIndexAtStart = replica.status.lastIndex
     const appliedLog = new AppliedLog(logger, replica)
     const stalledDisk = new StalledDiskLog(logger)
     const laggingClock = new LaggingClockLog(logger, clock)
+    const garbage = new CatchUpGarbage(replica, heap)
     return {
       // Replies come before events: a request whose claim was queued must listen before the claim is decided.
       onApplied: (applied) => {
@@ -187,6 +189,7 @@ export class Node {
         logger.info({ index: replica.appliedIndex }, 'caught up by a snapshot')
         servedClients.onRestored()
         metrics.onSnapshot()
+        garbage.onRestored()
         proposals.onRestored()
         reconciler.onApplied()
       },
@@ -194,6 +197,7 @@ export class Node {
         reconciler.onStepped(durableIndex)
         stalledDisk.onStepped(replica.writingForMs)
         laggingClock.onStepped(replica.clockLagMs)
+        garbage.onStepped()
       },
       onLogWritten: (tookMs) => {
         stalledDisk.onWritten()
@@ -205,6 +209,13 @@ export class Node {
         logger.debug(checkpoint, 'checkpoint written')
         metrics.onCheckpoint(checkpoint)
       },
+      ...this.#faultHandlers(),
+    }
+  }
+
+  #faultHandlers(): Pick<ReplicaHandlers, 'onDifference' | 'onForbidden' | 'onFatal'> {
+    const { logger, transport } = this.#ports
+    return {
       onDifference: (difference) =>
         logger.error(
           difference,

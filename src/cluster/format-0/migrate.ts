@@ -79,7 +79,7 @@ async function discardReplacement(directory: string): Promise<void> {
 async function build(directory: string, old: OldDisk): Promise<void> {
   const { identity, checkpoint, start = checkpoint } = old
   const machine = new OldMachine(old.records)
-  const tail = old.entries.filter(({ index }) => index > (checkpoint?.index ?? 0))
+  const tail = [...old.entries.after(checkpoint?.index ?? 0)]
   const entries = tail.map((entry) => convertEntry(machine, entry))
   await withDisk(directory, old, (disk) => write(disk, old, entries))
   await withDisk(directory, old, check)
@@ -120,7 +120,7 @@ async function check(disk: LevelNodeDisk): Promise<void> {
   const { entries }: RecoveredDisk = await disk.load(restorer.take)
   const machine = restorer.finish()
   checkMachine(machine)
-  const payloads = entries.map(({ payload }) => payload).filter(isMigrated)
+  const payloads = Array.from(entries, ({ payload }) => payload).filter(isMigrated)
   if (payloads.length > 0) checkMachine(new MigratedEntries().apply(machine, payloads))
 }
 

@@ -117,32 +117,37 @@ async function verifyCopy(directory: string, use: UseDisk | undefined): Promise<
 
 /** Returns the machine after the log. Throws a `PayloadError` or a `FeatureLevelError` for entries of a later version. */
 function replay(restored: Machine, { entries, checkpoint }: RecoveredDisk): Machine {
-  const tail = entries.filter(({ index }) => index > (checkpoint?.index ?? 0))
-  const migrated = tail.map(({ payload }) => payload).filter(isMigrated)
-  const entriesToApply = tail
-    .filter(({ payload, config }) => payload.length > 0 && config === undefined && !isMigrated(payload))
-    .map(({ payload }) => decodePayload(payload))
+  const appliedIndex = checkpoint?.index ?? 0
+  const migrated: Uint8Array[] = []
+  for (const { payload } of entries.after(appliedIndex)) if (isMigrated(payload)) migrated.push(payload)
   try {
     checkMachine(restored)
     const machine = migrated.length === 0 ? restored : new MigratedEntries().apply(restored, migrated)
-    for (const { at, batches } of entriesToApply)
+    for (const { payload, config } of entries.after(appliedIndex)) {
+      if (payload.length === 0 || config !== undefined || isMigrated(payload)) continue
+      const { at, batches } = decodePayload(payload)
       machine.apply({ at, commands: commandsOf(batches, machine.level) })
+    }
     checkMachine(machine)
     return machine
   } catch (error) {
-    throw error instanceof FeatureLevelError ? error : new BrokenMachineError(error)
+    const isOfLaterVersion = error instanceof FeatureLevelError || error instanceof PayloadError
+    throw isOfLaterVersion ? error : new BrokenMachineError(error)
   }
 }
 
 function lastOf({ start, entries }: RecoveredDisk): LogStart {
-  return entries.reduce<LogStart>(
-    (before, { index, term, config = before.config }) => ({ index, term, config }),
-    start ?? { index: 0, term: 0, config: NO_MEMBERS },
-  )
+  const beginning = start ?? { index: 0, term: 0, config: NO_MEMBERS }
+  const { index, term } = entries.at(-1) ?? beginning
+  return {
+    index,
+    term,
+    config: entries.findLast(({ config }) => config !== undefined)?.config ?? beginning.config,
+  }
 }
 
 function diskFigures({ hardState, entries, checkpoint }: RecoveredDisk, records: number) {
-  const [from, to] = [entries[0]?.index, entries.at(-1)?.index]
+  const [from, to] = [entries.at(0)?.index, entries.at(-1)?.index]
   return {
     term: hardState.term,
     checkpoint: checkpoint && { index: checkpoint.index, term: checkpoint.term, records },

@@ -1,4 +1,4 @@
-import type { Entry, HardState, LogIndex, LogStart, Term, Write } from '../../../raft/index.js'
+import type { Entries, HardState, LogIndex, LogStart, Term, Write } from '../../../raft/index.js'
 
 /**
  * The log on the disk of one node. One write at a time: `write` is not called again before the last one settled.
@@ -21,8 +21,8 @@ export interface RecoveredLog {
   readonly hardState: HardState
   /** Where the entries begin; undefined if nothing was ever compacted: they begin with index 1. */
   readonly start: LogStart | undefined
-  /** Contiguous. */
-  readonly entries: readonly Entry[]
+  /** They are packed as in a running node, and belong to the caller. */
+  readonly entries: Entries
 }
 
 /** Identifies one entry, and with it the whole log up to there: two logs that have it are the same up to it (Log Matching, §3.5). */

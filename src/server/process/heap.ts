@@ -49,6 +49,11 @@ export class Heap {
     return Math.max(0, this.limitBytes - this.#heldBytes() - otherBytes)
   }
 
+  /** What the last full collection has found is partly garbage now. An idle node would never have another one. */
+  forgetMeasurement(): void {
+    this.#otherBytes = IDLE_BYTES
+  }
+
   stop(): void {
     this.#stopObserving()
   }

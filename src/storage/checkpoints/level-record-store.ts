@@ -10,6 +10,7 @@ import { generationsIn, openRecords, removeOthers } from './directories.js'
 import { LevelDraft } from './draft.js'
 import { loadRecords } from './load.js'
 import { SharedSnapshot } from './shared-snapshot.js'
+import { CopyMemory } from './snapshot-copy.js'
 import { LevelStaging } from './staging.js'
 
 /** The checkpoints, in a LevelDB of their own: so the synced writes of the log do not queue behind a large one. */
@@ -25,6 +26,7 @@ export class LevelRecordStore implements RecordStore {
   #staging: LevelStaging | undefined
   /** The newest checkpoint, if it has been opened for reading. */
   #snapshot: SharedSnapshot | undefined
+  readonly #copyMemory = new CopyMemory()
   #writing = false
   /** Resolves when the last write is over. Meanwhile the records may be neither those of the old checkpoint nor of the new one. */
   #written: Promise<unknown> = Promise.resolve()
@@ -110,7 +112,7 @@ export class LevelRecordStore implements RecordStore {
   async openSnapshot(): Promise<SnapshotSource> {
     while (this.#writing) await this.#written
     if (this.#snapshot === undefined || this.#snapshot.isClosed)
-      this.#snapshot = new SharedSnapshot(this.#database)
+      this.#snapshot = new SharedSnapshot(this.#database, this.#copyMemory)
     return await this.#snapshot.openReader()
   }
 

@@ -1,7 +1,7 @@
 import { NoSuchChunkError, type SnapshotChunk, type SnapshotSource } from '../../replica/ports/snapshot.js'
 import type { Database } from '../leveldb/database.js'
 import { closedSnapshot, LevelSnapshotSource } from './snapshot.js'
-import { SnapshotCopy } from './snapshot-copy.js'
+import { type CopyMemory, SnapshotCopy } from './snapshot-copy.js'
 
 /**
  * One checkpoint, for all backups and peers that read it. They read the records themselves until the next checkpoint is to be
@@ -10,14 +10,16 @@ import { SnapshotCopy } from './snapshot-copy.js'
 export class SharedSnapshot {
   readonly #database: Database
   readonly #source: Promise<LevelSnapshotSource>
+  readonly #memory: CopyMemory
   #copy: SnapshotCopy | undefined
-  /** Why the copy lacks its remaining chunks. */
+  /** Why the copy has failed. */
   #failure: unknown
   #readers = 0
   #isClosed = false
   #newest: Promise<unknown> = Promise.resolve()
 
-  constructor(database: Database) {
+  constructor(database: Database, memory: CopyMemory) {
+    this.#memory = memory
     this.#database = database
     this.#source = LevelSnapshotSource.open(database)
     database.attachResource(this)
@@ -47,11 +49,11 @@ export class SharedSnapshot {
     }
   }
 
-  /** Resolves when the records may change. Never rejects: a reader gets the error when it reaches the chunk that could not be read. */
+  /** Resolves when the records may change. Never rejects: if the copy fails, it is freed, and the readers get the error. */
   async detach(): Promise<void> {
     try {
       const source = await this.#source
-      const copy = new SnapshotCopy(this.#database.location, source.start)
+      const copy = new SnapshotCopy(this.#database.location, source.start, this.#memory)
       this.#copy = copy
       while (!copy.isComplete) await this.#inOrder(async () => copy.add(await source.chunk(copy.length)))
     } catch (error) {
@@ -59,6 +61,7 @@ export class SharedSnapshot {
     }
     // A read of the records may have been queued before the copy failed.
     await this.#newest
+    if (this.#failure !== undefined) await this.#copy?.close()
   }
 
   async close(): Promise<void> {
@@ -73,10 +76,10 @@ export class SharedSnapshot {
   }
 
   async #chunk(source: LevelSnapshotSource, sequence: number): Promise<SnapshotChunk> {
+    if (this.#failure !== undefined) throw this.#failure
     const copy = this.#copy
     if (copy !== undefined && sequence < copy.length) return await copy.chunk(sequence)
     if (copy?.isComplete) throw new NoSuchChunkError(source.start, sequence)
-    if (this.#failure !== undefined) throw this.#failure
     return await source.chunk(sequence)
   }
 

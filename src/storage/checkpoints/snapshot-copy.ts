@@ -8,6 +8,14 @@ import { chunkFault, type SnapshotId } from './chunks.js'
 const FREE_BYTES_MIN = 512 * 1024 * 1024
 const FILE_NAME = 'snapshot-copy'
 
+/** The copies of one node keep at most this much in memory together. A single one may keep more, so that some reader always finishes. */
+export const COPIES_IN_MEMORY_BYTES_MAX = 64 * 1024 * 1024
+
+/** Counts what the copies of all checkpoints of a node keep in memory. */
+export class CopyMemory {
+  bytes = 0
+}
+
 interface FileRange {
   readonly position: number
   readonly length: number
@@ -15,17 +23,20 @@ interface FileRange {
 
 /**
  * The chunks of a snapshot, in a file that has no name, so that not even a crash leaves it behind. Chunks that the disk has no room
- * for stay in memory, where a node reserves room for a second state. Calls must not overlap.
+ * for stay in memory, up to `COPIES_IN_MEMORY_BYTES_MAX`. Calls must not overlap.
  */
 export class SnapshotCopy {
   readonly #directory: string
   readonly #id: SnapshotId
   readonly #chunks: (FileRange | Uint8Array)[] = []
+  readonly #memory: CopyMemory
+  #memoryBytes = 0
   #file: FileHandle | undefined
   #fileBytes = 0
   #isComplete = false
 
-  constructor(directory: string, id: SnapshotId) {
+  constructor(directory: string, id: SnapshotId, memory: CopyMemory) {
+    this.#memory = memory
     this.#directory = directory
     this.#id = id
   }
@@ -39,8 +50,9 @@ export class SnapshotCopy {
     return this.#isComplete
   }
 
+  /** Rejects with a `ClosedSnapshotError` if neither the disk nor the memory has room. */
   async add({ data, isLast }: SnapshotChunk): Promise<void> {
-    this.#chunks.push((await this.#write(data)) ?? data)
+    this.#chunks.push((await this.#write(data)) ?? this.#keep(data))
     this.#isComplete = isLast
   }
 
@@ -53,8 +65,21 @@ export class SnapshotCopy {
 
   async close(): Promise<void> {
     this.#chunks.length = 0
+    this.#memory.bytes -= this.#memoryBytes
+    this.#memoryBytes = 0
     // A delayed write may have failed, but nobody needs the content any more.
     await this.#file?.close().catch(() => undefined)
+  }
+
+  #keep(data: Uint8Array): Uint8Array {
+    const isAlone = this.#memory.bytes === this.#memoryBytes
+    if (!isAlone && this.#memory.bytes + data.length > COPIES_IN_MEMORY_BYTES_MAX)
+      throw new ClosedSnapshotError(
+        'neither the disk nor the memory has room for another copy of a checkpoint',
+      )
+    this.#memory.bytes += data.length
+    this.#memoryBytes += data.length
+    return data
   }
 
   /** Undefined if the disk does not take it. */

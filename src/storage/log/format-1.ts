@@ -72,10 +72,8 @@ export async function convertLog(
 /** Each payload is copied to a segment, and LevelDB may copy it once more while it deletes the rows. */
 async function checkRoom(directory: string, { entries }: LoadedLog): Promise<void> {
   if (entries.length === 0) return
-  const neededBytes = entries.reduce(
-    (sum, { payload }) => sum + 2 * payload.length + ROOM_PER_ENTRY_BYTES,
-    MIB,
-  )
+  let neededBytes = MIB
+  for (const { payload } of entries) neededBytes += 2 * payload.length + ROOM_PER_ENTRY_BYTES
   const { bavail, bsize } = await statfs(directory)
   if (bavail * bsize >= neededBytes) return
   throw new UnusableDirectoryError(

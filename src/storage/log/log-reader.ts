@@ -1,4 +1,4 @@
-import type { Entry, HardState, LogIndex, Term } from '../../../raft/index.js'
+import { Entries, type HardState, type LogIndex, type Term } from '../../../raft/index.js'
 import type { RecoveredLog } from '../../replica/ports/log-store.js'
 import {
   damaged,
@@ -24,13 +24,25 @@ export class LogReader {
   #hardState: HardState | undefined
   #head: Head | undefined
   #base = FIRST_BASE
-  readonly #entries: Entry[] = []
+  #entries = new Entries(0)
   #lastIndex: LogIndex = 0
   #lastTerm: Term = 0
 
   /** The key of the next entry, if there is another one. */
   get nextKey(): string {
     return logKey(this.#lastIndex + 1)
+  }
+
+  get nextIndex(): LogIndex {
+    return this.#lastIndex + 1
+  }
+
+  /** Drops the entries from `from` on, which is after the start and at most `nextIndex`. */
+  truncate(from: LogIndex): void {
+    if (from === this.nextIndex) return
+    this.#entries.truncate(from)
+    this.#lastIndex = from - 1
+    this.#lastTerm = this.#entries.at(-1)?.term ?? this.#base.start?.term ?? 0
   }
 
   take(key: string, value: Buffer): void {
@@ -69,6 +81,7 @@ export class LogReader {
     this.#base = decodeBase(value)
     this.#lastIndex = this.#base.start?.index ?? 0
     this.#lastTerm = this.#base.start?.term ?? 0
+    this.#entries = new Entries(this.#lastIndex)
   }
 
   #takeEntry(key: string, value: Buffer): void {
@@ -81,7 +94,8 @@ export class LogReader {
       )
     }
     if (entry.term < previousTerm) throw damaged(key, `term ${entry.term} follows term ${previousTerm}`)
-    this.#entries.push(entry)
+    this.#entries.append(entry)
+    this.#entries.allowPacking(entry.index)
     this.#lastIndex = entry.index
     this.#lastTerm = entry.term
   }

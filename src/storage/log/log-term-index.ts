@@ -21,7 +21,7 @@ export class LogTermIndex {
   /** First index of each term, both increasing. The first element is the term of the start, if that is not 0. */
   #terms: { readonly term: Term; readonly first: LogIndex }[] = []
 
-  constructor(hardState: HardState, start: LogPosition | undefined, entries: readonly Entry[]) {
+  constructor(hardState: HardState, start: LogPosition | undefined, entries: Iterable<Entry>) {
     this.#hardState = hardState
     this.restart(start ?? BEGINNING)
     for (const entry of entries) this.#append(entry)

@@ -29,13 +29,11 @@ export class SegmentWriter {
    * That write may be a compaction, so the segments that it has outdated are removed only afterwards.
    */
   static async after(found: readonly FoundSegment[]): Promise<SegmentWriter> {
-    const needed = found.filter(({ records }) => records.length > 0)
+    const needed = found.filter(({ isNeeded }) => isNeeded)
     const outdated = found.slice(0, found.indexOf(needed[0]!))
-    for (const { segment, records } of found.slice(outdated.length))
-      if (records.length === 0) await segment.remove()
-    for (const each of needed)
-      if (each.isSparse || each === needed.at(-1)) await each.segment.pack(each.records)
-      else await each.segment.file.remember()
+    for (const { segment, isNeeded } of found.slice(outdated.length)) if (!isNeeded) await segment.remove()
+    for (const { segment, packed } of needed)
+      await (packed === undefined ? segment.file.remember() : segment.replace(packed))
     if (outdated.length > 0) await syncDirectory(outdated[0]!.segment.location)
     for (const { segment } of outdated) await segment.remove()
     const active = await OpenSegment.create(found.at(-1)!.segment.next(), FIRST_BYTES)

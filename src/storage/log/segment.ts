@@ -63,7 +63,11 @@ export class Segment {
 
   /** Replaces the file by one with these records and no padding. */
   pack(records: readonly LogRecord[]): Promise<void> {
-    return this.replace(Buffer.concat(records.map((record) => encodeLogRecord(this.marker, record))))
+    return this.replace(this.encode(records))
+  }
+
+  encode(records: readonly LogRecord[]): Buffer {
+    return Buffer.concat(records.map((record) => encodeLogRecord(this.marker, record)))
   }
 
   /** Until the directory is synced, a power cut leaves the old file or the new one. Only one segment is replaced at a time. */

@@ -1,4 +1,4 @@
-import type { Entry, LogIndex, LogStart, Term } from '../../../raft/index.js'
+import type { Entries, LogIndex, LogStart, Term } from '../../../raft/index.js'
 import { DamagedLogError, DamagedRecordsError } from '../../replica/ports/disk-errors.js'
 import type { RecoveredDisk } from '../../replica/ports/node-disk.js'
 
@@ -28,7 +28,7 @@ export function checkConsistency({ start, entries, checkpoint }: Omit<RecoveredD
   }
 }
 
-function termAt(index: LogIndex, start: LogStart | undefined, entries: readonly Entry[]): Term | undefined {
+function termAt(index: LogIndex, start: LogStart | undefined, entries: Entries): Term | undefined {
   const begin = start?.index ?? 0
-  return index === begin ? (start?.term ?? 0) : entries[index - begin - 1]?.term
+  return index === begin ? (start?.term ?? 0) : entries.at(index - begin - 1)?.term
 }

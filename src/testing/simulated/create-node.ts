@@ -85,5 +85,7 @@ class SimulatedHeap {
     this.#heldBytes = heldBytes
   }
 
+  forgetMeasurement(): void {}
+
   stop(): void {}
 }

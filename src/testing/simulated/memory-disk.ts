@@ -1,4 +1,12 @@
-import { assert, type Entry, type HardState, type LogStart, NOBODY, type Write } from '../../../raft/index.js'
+import {
+  assert,
+  Entries,
+  type Entry,
+  type HardState,
+  type LogStart,
+  NOBODY,
+  type Write,
+} from '../../../raft/index.js'
 import type { IdentityFacts, IdentityStore } from '../../replica/ports/identity-store.js'
 import type { LogStore, RecoveredLog } from '../../replica/ports/log-store.js'
 import type { NodeDisk, RecoveredDisk } from '../../replica/ports/node-disk.js'
@@ -171,7 +179,7 @@ export class MemoryLogStore implements LogStore {
   async load(): Promise<RecoveredLog> {
     const { hardState, start, entries } = this.#disk
     this.#termIndex = new LogTermIndex(hardState, start, entries)
-    return { hardState, start, entries: [...entries] }
+    return { hardState, start, entries: Entries.from(start?.index ?? 0, entries) }
   }
 
   async write(write: Write): Promise<void> {

@@ -163,6 +163,7 @@ function loggerOf(self: NodeId, observer: NodeObserver): Logger {
 
 function observeRaft(raft: RaftNode, observer: NodeObserver): void {
   const step = raft.step.bind(raft)
+  // The checks need the list of committed entries, which the replica does not ask for.
   raft.step = (inputs) => {
     const output = step(inputs)
     observer.stepped(raft.view(), output)

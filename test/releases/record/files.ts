@@ -169,7 +169,7 @@ async function assertHasEveryKind(directory: string): Promise<void> {
     for (const { key } of records) missing.delete(key.split('/')[0]!)
   })
   await disk.close()
-  for (const { payload } of entries.filter(({ payload, config }) => payload.length > 0 && !config))
+  for (const { payload } of [...entries].filter(({ payload, config }) => payload.length > 0 && !config))
     for (const { op } of commandsOf(decodePayload(payload).batches, FEATURE_LEVEL)) missing.delete(op)
   assert.deepEqual([...missing], [])
 }

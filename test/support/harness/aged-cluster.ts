@@ -40,7 +40,7 @@ async function addEntries(cluster: LocalCluster, clusterId: string): Promise<voi
   const nodes = await Promise.all(
     cluster.nodes.map(async ({ id }) => {
       const { log } = await openLog(cluster.dataDirectory(id), { clusterId, nodeId: id })
-      return { log, entries: (await log.load()).entries }
+      return { log, entries: [...(await log.load()).entries] }
     }),
   )
   const longest = nodes.map(({ entries }) => entries).sort((a, b) => b.length - a.length)[0]!

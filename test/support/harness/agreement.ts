@@ -30,7 +30,7 @@ export async function assertSameLogs(cluster: LocalCluster): Promise<void> {
       const { log: store } = await openLog(cluster.dataDirectory(id), identity)
       const { entries } = await store.load()
       await store.close()
-      return entries
+      return [...entries]
         .slice(0, commitIndex)
         .map(({ index, term, payload }) => `${index} ${term} ${Buffer.from(payload).toString('base64')}`)
     }),

@@ -269,5 +269,9 @@ export function run(from: number, to: number, term: number): Entry[] {
 
 /** With payloads that can be compared: a store may return any subclass of Uint8Array. */
 export function plain({ hardState, start, entries }: RecoveredLog): RecoveredLog {
-  return { hardState, start, entries: entries.map((e) => ({ ...e, payload: new Uint8Array(e.payload) })) }
+  return {
+    hardState,
+    start,
+    entries: Array.from(entries, (e) => ({ ...e, payload: new Uint8Array(e.payload) })),
+  }
 }

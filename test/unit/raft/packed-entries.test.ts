@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { type Entry, entryBytes } from '../../../raft/index.js'
+import { Entries, type Entry, entryBytes } from '../../../raft/index.js'
 import { Log } from '../../../raft/log.js'
 import fc from '../../support/fast-check.js'
 import { votersOnly } from './one-node.js'
@@ -14,19 +14,43 @@ const round = fc.record({
   committed: share,
   compacted: share,
   hasConfig: fc.boolean(),
+  restarts: fc.boolean(),
 })
 
 function between(low: number, high: number, part: number): number {
   return low + Math.round((high - low) * part)
 }
 
+/** As after a start, when even the entries that are not committed are packed. */
+function loaded(log: Log): Log {
+  const entries = Entries.from(log.start.index, log.slice(log.firstIndex, log.lastIndex))
+  entries.allowPacking(log.lastIndex)
+  return new Log({ start: log.start, entries, appliedIndex: log.commitIndex })
+}
+
+it('a log packs the older ones of many entries that are not committed, and can still replace them', () => {
+  const log = new Log({ start: { index: 0, term: 0, config: votersOnly(1) }, entries: [], appliedIndex: 0 })
+  const entryOf = (index: number, term: number): Entry => ({
+    index,
+    term,
+    payload: Uint8Array.of(index, term),
+  })
+  const all = Array.from({ length: 10_000 }, (_, k) => entryOf(k + 1, k < 100 ? 1 : 2))
+  log.merge(all)
+  assert.notEqual(log.entryAt(5_000), all[4_999], 'the object is not kept')
+  assert.deepEqual(log.slice(1, 10_000), all)
+  log.merge([entryOf(50, 3)])
+  assert.deepEqual(log.slice(1, log.lastIndex), [...all.slice(0, 49), entryOf(50, 3)])
+})
+
 it('a log returns the entries that it was given, whichever of them it has packed, truncated or compacted', () => {
   const start = { index: 0, term: 0, config: votersOnly(1) }
   const property = fc.property(fc.array(round, { minLength: 3, maxLength: 6 }), (rounds) => {
-    const log = new Log({ start, entries: [], appliedIndex: 0 })
+    let log = new Log({ start, entries: [], appliedIndex: 0 })
     const all: Entry[] = []
     const earlierReads: (readonly Entry[])[] = []
-    for (const [before, { sizes, kept, committed, compacted, hasConfig }] of rounds.entries()) {
+    for (const [before, { sizes, kept, committed, compacted, hasConfig, restarts }] of rounds.entries()) {
+      if (restarts) log = loaded(log)
       const from = between(log.commitIndex, log.lastIndex, kept) + 1
       const added = sizes.map((size, k): Entry => {
         const payload = new Uint8Array(size).fill(from + k).fill(before, size / 3)

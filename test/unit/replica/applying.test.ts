@@ -102,6 +102,19 @@ describe('a backlog of committed entries', () => {
     assert.deepEqual(node.logged[logged]!.firsts, [1, 2], 'both have waited for the same entry')
   })
 
+  it('leaves no measurement of the heap behind if it was long, because that has counted its garbage', async () => {
+    const node = await follower(1_000)
+    const forgottenAfter = async (from: number, to: number): Promise<number> => {
+      await takes(node, append(entries(from, to)))
+      while (node.replica.appliedIndex < to) await node.clock.nextTurn()
+      await node.clock.pass(200)
+      return node.forgottenMeasurements
+    }
+    assert.equal(await forgottenAfter(1, 10), 1, 'after the start')
+    assert.equal(await forgottenAfter(11, 500), 1)
+    assert.equal(await forgottenAfter(501, 6_000), 2)
+  })
+
   it('is applied for no longer than a turn may take', async () => {
     const node = await follower(1_000)
     node.onApplied = () => node.clock.stall(3)

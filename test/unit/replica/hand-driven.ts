@@ -108,6 +108,8 @@ export class HandDrivenNode {
   onCheckpoint: () => Promise<void> = async () => undefined
   /** How many snapshots of peers were installed. */
   restored = 0
+  /** How often the heap was told that its last measurement includes garbage. */
+  forgottenMeasurements = 0
   diskStalled = false
   /** The disk is behind with the changes of the checkpoint in progress. */
   isDraftFull = false
@@ -415,6 +417,7 @@ export class HandDrivenNode {
           return freeHeapBytes()
         },
         start: () => undefined,
+        forgetMeasurement: () => void this.forgottenMeasurements++,
         stop: () => undefined,
       },
       transport: this.#transport(),

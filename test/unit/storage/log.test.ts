@@ -56,7 +56,7 @@ describe('a memory disk whose process crashes', () => {
     syncs.shift()?.()
     await new Promise(setImmediate)
     assert.deepEqual(settled, [], 'a dead process is not notified')
-    return disk.open().log.load()
+    return plain(await disk.open().log.load())
   }
 
   it('keeps acknowledged writes, and may lose all of the write in progress', async () => {

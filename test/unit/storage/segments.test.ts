@@ -60,6 +60,16 @@ describe('a log in segments', () => {
     assert.equal(records[0]!.bytes.length, 32 * BLOCK)
   })
 
+  it('ignores replaced entries after its start, although they follow another entry than the start', async () => {
+    await append(4, 6)
+    const entries = run(3, 5, 2)
+    await onLog(async (log) => {
+      await log.write(write({ hardState: { term: 2, vote: 2 }, truncateFrom: 3, entries }))
+      await log.compact({ index: 4, term: 2, config: { voters: [1], outgoing: [], learners: [] } })
+    })
+    assert.deepEqual((await load()).entries, entries.slice(2))
+  })
+
   it('drops a last write of which any blocks are missing, unless it was acknowledged', async () => {
     const before = await load()
     const entries = [entry(3, 2, 'x'.repeat(2.5 * BLOCK))]

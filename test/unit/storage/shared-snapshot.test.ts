@@ -9,6 +9,7 @@ import { ClassicLevel } from 'classic-level'
 import { ClosedSnapshotError, type SnapshotSource } from '../../../src/replica/ports/snapshot.js'
 import { LevelRecordStore } from '../../../src/storage/checkpoints/index.js'
 import { BATCH_BYTES_MAX } from '../../../src/storage/checkpoints/pending.js'
+import { COPIES_IN_MEMORY_BYTES_MAX } from '../../../src/storage/checkpoints/snapshot-copy.js'
 import { writeCheckpoint } from '../../support/suites/checkpoint.js'
 import { startAt } from '../../support/suites/log-store-suite.js'
 
@@ -133,6 +134,24 @@ describe('a checkpoint that is being read', () => {
     await rewriteAll(store, 2)
     assert.deepEqual(await opened(), [])
     assert.ok(expected.equals(await readAll(source)))
+  })
+
+  it('shares one limit of memory with the copies of other checkpoints, of which the oldest stay', async (t) => {
+    const store = await filledStore(t)
+    mockDisk(t, 0)
+    let index = 1
+    const copied = async (): Promise<SnapshotSource> => {
+      const source = await store.openSnapshot()
+      await rewriteAll(store, ++index)
+      return source
+    }
+    const { length: copyBytes } = await readAll(await store.openSnapshot())
+    const kept: SnapshotSource[] = []
+    while ((kept.length + 1) * copyBytes <= COPIES_IN_MEMORY_BYTES_MAX) kept.push(await copied())
+    await assert.rejects((await copied()).chunk(0), ClosedSnapshotError)
+    assert.equal((await readAll(kept.pop()!)).length, copyBytes)
+    kept.push(await copied())
+    for (const source of kept) assert.equal((await readAll(source)).length, copyBytes)
   })
 
   it('is reported as closed if its copy is damaged, and the next one can be read', async (t) => {

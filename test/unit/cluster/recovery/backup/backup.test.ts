@@ -71,7 +71,7 @@ describe('a backup', () => {
     const restorer = new MachineRestorer()
     const recovered = await disk.load(restorer.take)
     await disk.close()
-    return { ...recovered, machine: restorer.finish() }
+    return { ...recovered, entries: [...recovered.entries], machine: restorer.finish() }
   }
 
   it('has a header that describes it', async () => {
