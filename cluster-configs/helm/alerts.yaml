@@ -58,6 +58,14 @@ groups:
         annotations:
           summary: "Cluster {{ $labels.cluster }} refuses new sessions and locks, because too many nodes have too little disk space or memory."
           runbook: docs/operate/troubleshooting.md#lockkeeperrefusesnewlocks
+      - alert: LockkeeperRefusesNewResults
+        expr: max by (cluster) (lockkeeper_refuses_new_results) == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Cluster {{ $labels.cluster }} starts no work of once or cron for new keys, because stored results fill the heaps of its nodes."
+          runbook: docs/operate/troubleshooting.md#lockkeeperrefusesnewresults
       - alert: LockkeeperLowDisk
         expr: lockkeeper_free_bytes{resource="disk"} < 2 * lockkeeper_reserve_bytes
         for: 5m

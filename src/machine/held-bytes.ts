@@ -54,6 +54,8 @@ export const BYTES = {
   loss: 80,
   /** A cooldown, a suspension or a stored result. */
   nameAttribute: 210,
+  /** What a stored result takes more, without its text. */
+  storedResult: 100,
   /** Of any text. Half of it if all characters are Latin. */
   character: 2,
 } as const
@@ -117,9 +119,11 @@ export function lossBytes(losses: readonly Notice[]): number {
   return losses.reduce((bytes, loss) => bytes + BYTES.loss + textSizeOfNotice(loss, textBytes), 0)
 }
 
-/** With its name, which may have no claim that counts it. */
+/** With its name, which may have no claim that counts it. The text of a result counts with the size that it really has. */
 export function nameAttributeBytes(attribute: NameAttribute): number {
-  return BYTES.nameAttribute + textSizeOfMachineRecord(attribute, textBytes)
+  const bytes = BYTES.nameAttribute + textSizeOfMachineRecord(attribute, textBytes)
+  if (attribute.kind !== 'storedResult') return bytes
+  return bytes + BYTES.storedResult + attribute.dataHeapBytes - textBytes(attribute.data)
 }
 
 export function textBytes(text: string): number {

@@ -39,7 +39,7 @@ export interface ReadonlyMachine
   readonly disks: Readonly<Pick<Machine['disks'], 'all' | 'revision'>>
   readonly access: Readonly<Pick<Machine['access'], 'policy' | 'revision' | 'rules'>>
   readonly revocations: Readonly<Pick<Machine['revocations'], 'all' | 'has' | 'revision'>>
-  readonly resultQuota: Pick<Machine['resultQuota'], 'count' | 'quotaBytes' | 'usedBytes'>
+  readonly resultQuota: Pick<Machine['resultQuota'], 'count' | 'heldBytes' | 'quotaBytes' | 'usedBytes'>
   readonly interventions: Pick<Machine['interventions'], 'all' | 'of'>
   readonly nameAttributes: { readonly counts: Readonly<Machine['nameAttributes']['counts']> }
   readonly founding: Readonly<Pick<Machine['founding'], 'earliestMs' | 'id' | 'isAwaited'>>

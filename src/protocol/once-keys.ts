@@ -11,6 +11,12 @@ export const KEY_SUFFIXES = {
   about: '#about-',
 } as const
 
+/** The names that record a settlement have this fingerprint. */
+export const SETTLEMENT_FINGERPRINT = '(settlement)'
+
+/** A caller that has lost its key during the work takes it again with this priority, ahead of all others. */
+export const RETAKE_PRIORITY = 255
+
 /** What a name has that matters to the outcome of a key. */
 export interface KeyFacts {
   readonly storedResult?: { readonly data: string; readonly token: number } | undefined

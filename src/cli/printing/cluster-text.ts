@@ -2,6 +2,13 @@ import type { NodeInfo } from '../../client/index.js'
 import { FEATURE_LEVEL } from '../../machine/cluster/feature-level.js'
 import { memberName } from '../../platform/member-id.js'
 import { isLoopback, parseAddress } from '../../platform/net/address.js'
+import {
+  areResultsSubstantial,
+  heapForResults,
+  heapOf,
+  resultThreshold,
+  roomForResults,
+} from '../../protocol/heap-stages.js'
 import { formatBytes } from './bytes.js'
 import {
   FENCED_OFF,
@@ -52,6 +59,7 @@ export function warningsOf(reports: readonly Report[], rows: readonly NodeRow[])
   return [
     ...(shortage === '' ? [] : [`New sessions and locks are refused because of ${shortage}.`]),
     ...resultsWarning(reports),
+    ...resultHeapWarning(reports, rows),
     ...slowDiskWarning(rows),
     ...rows.flatMap(certificateWarning),
     ...joinWarning(rows),
@@ -66,6 +74,41 @@ function resultsWarning(reports: readonly Report[]): string[] {
     `Stored results use ${formatBytes(usedBytes)} of their quota of ${formatBytes(quotaBytes)}. When it is full, no work of once or cron starts.`,
     '  Raise it with "lockkeeper results --set-quota".',
   ]
+}
+
+/** A few results say little about the size of the others. Until there are more, the quota must fit at least with the largest ones. */
+const TYPICAL_RESULTS_MIN = 100
+
+function resultHeapWarning(reports: readonly Report[], rows: readonly NodeRow[]): string[] {
+  const results = (leaderOf(reports) ?? followerOf(reports))?.results
+  const heaps = rows.flatMap(({ id, status }) =>
+    (status?.reserves ?? [])
+      .filter(({ resource }) => resource === 'memory')
+      .map((reserve) => ({ ...reserve, id: id! })),
+  )
+  const [smallest] = heaps.sort((a, b) => a.reserveBytes - b.reserveBytes)
+  if (results === undefined || smallest === undefined) return []
+  const { count, usedBytes, quotaBytes } = results
+  const heapPerByte =
+    count >= TYPICAL_RESULTS_MIN ? heapForResults(count, usedBytes) / usedBytes : heapForResults(0, 1)
+  const fittingBytes = roomForResults(smallest.reserveBytes) / heapPerByte
+  const full = heaps.filter(
+    ({ freeBytes, reserveBytes }) =>
+      freeBytes < resultThreshold(reserveBytes) &&
+      areResultsSubstantial(heapForResults(count, usedBytes), reserveBytes),
+  )
+  const heap = `the heap of node ${memberName(smallest.id)} (${formatBytes(heapOf(smallest.reserveBytes))})`
+  const lines = [
+    ...(full.length > heaps.length / 2
+      ? ['Stored results fill the heap, so once and cron start no work for new keys.']
+      : []),
+    ...(fittingBytes < quotaBytes
+      ? [
+          `The quota of results is ${formatBytes(quotaBytes)}, but ${heap} has room for about ${formatBytes(Math.floor(fittingBytes))} of them.`,
+        ]
+      : []),
+  ]
+  return lines.length === 0 ? [] : [...lines, '  Size both as docs/operate/checklist.md says.']
 }
 
 function slowDiskWarning(rows: readonly NodeRow[]): string[] {

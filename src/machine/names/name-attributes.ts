@@ -17,6 +17,7 @@ export class NameAttributes {
   #dataHeapBytes = 0
   #heldBytes = 0
   #resultQuotaBytes = 0
+  #resultHeldBytes = 0
 
   constructor(
     deadlines: Deadlines,
@@ -46,6 +47,11 @@ export class NameAttributes {
   /** See `quotaBytesOf`. */
   get resultQuotaBytes(): number {
     return this.#resultQuotaBytes
+  }
+
+  /** The part of `heldBytes` that stored results take. */
+  get resultHeldBytes(): number {
+    return this.#resultHeldBytes
   }
 
   /** Estimated memory: see `BYTES`. */
@@ -108,9 +114,11 @@ export class NameAttributes {
 
   #count(attribute: NameAttribute, sign: 1 | -1): void {
     this.counts[attribute.kind] += sign
-    this.#heldBytes += sign * nameAttributeBytes(attribute)
+    const bytes = nameAttributeBytes(attribute)
+    this.#heldBytes += sign * bytes
     if ('user' in attribute) this.#usages.countAttribute(attribute.user, sign)
     if (attribute.kind !== 'storedResult') return
+    this.#resultHeldBytes += sign * bytes
     this.#dataHeapBytes += sign * attribute.dataHeapBytes
     this.#resultQuotaBytes += sign * quotaBytesOf(attribute.dataHeapBytes)
   }

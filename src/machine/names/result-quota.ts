@@ -6,7 +6,7 @@
 import type { Claims } from '../claims/claims.js'
 import { LIMITS } from '../commands/limits.js'
 import { limitReached, type Refused } from '../commands/refusals.js'
-import { heapBytesOf, quotaBytesOf } from '../held-bytes.js'
+import { BYTES, heapBytesOf, quotaBytesOf } from '../held-bytes.js'
 import type { NameAttributes } from './name-attributes.js'
 
 /** Stored in place of a result for which there is no room. It is part of the contract: see `StoredResult` in lockkeeper.proto. */
@@ -57,6 +57,11 @@ export class ResultQuota {
 
   get count(): number {
     return this.#nameAttributes.resultCount
+  }
+
+  /** Estimated memory of the results, each of which keeps a name in use. No result of a command depends on it. */
+  get heldBytes(): number {
+    return this.#nameAttributes.resultHeldBytes + this.count * BYTES.queue
   }
 
   /** Includes the reservations. It exceeds the quota only if that was lowered, or did not apply yet. */

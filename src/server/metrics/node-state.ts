@@ -14,7 +14,7 @@ export interface ObservedParts {
     Replica,
     'machine' | 'status' | 'appliedIndex' | 'lag' | 'clusterNow' | 'writingForMs' | 'clockLagMs'
   >
-  readonly reserves: Pick<Reserves, 'readings' | 'shortage'>
+  readonly reserves: Pick<Reserves, 'readings' | 'shortage' | 'resultShortage'>
   /** Peers with a live stream. */
   readonly connected: () => ReadonlySet<NodeId>
   readonly roundTripsMs: () => ReadonlyMap<NodeId, number>
@@ -210,6 +210,11 @@ function reserveMetrics({ reserves }: ObservedParts): readonly MetricSpec[] {
       name: 'lockkeeper_refuses_new_locks',
       help: '1 while new sessions and locks are refused, because too many nodes have too little disk space or memory.',
       read: () => reserves.shortage !== undefined,
+    },
+    {
+      name: 'lockkeeper_refuses_new_results',
+      help: '1 while once and cron start no work for new keys, because stored results fill the heaps of too many nodes.',
+      read: () => reserves.resultShortage !== undefined,
     },
   ]
 }

@@ -1,8 +1,6 @@
 import { constants, PerformanceObserver } from 'node:perf_hooks'
 import { getHeapStatistics } from 'node:v8'
-
-/** What a node without state takes of the heap: 30 MiB on Node.js 20, 32 on Node.js 26. */
-const IDLE_BYTES = 32 * 1024 * 1024
+import { IDLE_HEAP_BYTES } from '../../protocol/heap-stages.js'
 
 /**
  * The limit that V8 reports includes the young generation, which can't hold lasting state and does not shrink with
@@ -30,7 +28,7 @@ export class Heap {
   #heldBytes: () => number = () => 0
   #promisedBytes: () => number = () => 0
   /** Live bytes that `heldBytes` does not count. */
-  #otherBytes = IDLE_BYTES
+  #otherBytes = IDLE_HEAP_BYTES
 
   /**
    * `heldBytes` returns the size of the node's state, as the node counts it, and `promisedBytes` the part of that which is
@@ -45,13 +43,13 @@ export class Heap {
   }
 
   get freeBytes(): number {
-    const otherBytes = Math.max(IDLE_BYTES, Math.min(this.#otherBytes, this.#uncountedBytes()))
+    const otherBytes = Math.max(IDLE_HEAP_BYTES, Math.min(this.#otherBytes, this.#uncountedBytes()))
     return Math.max(0, this.limitBytes - this.#heldBytes() - otherBytes)
   }
 
   /** What the last full collection has found is partly garbage now. An idle node would never have another one. */
   forgetMeasurement(): void {
-    this.#otherBytes = IDLE_BYTES
+    this.#otherBytes = IDLE_HEAP_BYTES
   }
 
   stop(): void {

@@ -5,6 +5,7 @@ import { traitsOf } from '../../replica/command-traits/command-traits.js'
 import { LARGE_SESSION } from '../../replica/command-traits/growth.js'
 import type { ReplyListener } from '../../replica/proposals/proposals.js'
 import type { ServiceContext } from '../service-context.js'
+import { finishesWork, takesNewKey } from './once-steps.js'
 
 /**
  * Proposes a command, or returns a refusal if there is no room. That is always `BUSY`, which invites a retry: the command
@@ -45,8 +46,8 @@ function shortageRefusal(
   machine: ReadonlyMachine,
 ): RefusalError | undefined {
   const traits = traitsOf(command)
-  const { shortage, nearShortage, criticalShortage } = reserves
-  if (shortage !== undefined && traits.growsState(command, machine))
+  const { shortage, nearShortage, resultShortage, criticalShortage } = reserves
+  if (shortage !== undefined && traits.growsState(command, machine) && !finishesWork(command, machine))
     return new RefusalError(
       'BUSY',
       `nothing new is accepted because of ${shortage}. Releases and renewals are accepted; send the same request again later`,
@@ -59,10 +60,19 @@ function shortageRefusal(
       'BUSY',
       `this node accepts nothing that takes memory because of ${criticalShortage}. Send the same request again later, or to another node`,
     )
-  if (nearShortage !== undefined && traits.growsLargeSession(command, machine))
+  if (
+    nearShortage !== undefined &&
+    traits.growsLargeSession(command, machine) &&
+    !finishesWork(command, machine)
+  )
     return new RefusalError(
       'BUSY',
       `sessions with ${LARGE_SESSION.claims} claims or more, or with ${LARGE_SESSION.slots} slots, may not grow because of ${nearShortage}. Send the same request again later`,
+    )
+  if (resultShortage !== undefined && takesNewKey(command, machine))
+    return new RefusalError(
+      'BUSY',
+      `the work was not started because of ${resultShortage}. Send the same request again later`,
     )
   return undefined
 }

@@ -1,3 +1,4 @@
+import { MEMORY_RESERVE_SHARE } from '../../protocol/heap-stages.js'
 import type { Gauge } from './reserves.js'
 
 const BYTES_PER_MIB = 1024 * 1024
@@ -6,8 +7,6 @@ const DISK_RESERVE_BYTES_MIN = 128 * BYTES_PER_MIB
 const DISK_RESERVE_CHECKPOINTS = 16
 /** Clients can add some 50 MB of locks per second. */
 const MEMORY_EVERY_MS = 100
-/** While a node installs a peer's snapshot, it has two state machines of about the same size. */
-const MEMORY_RESERVE_SHARE = 1 / 2
 
 /**
  * The reserve lets a node continue when nothing new is accepted: renewals and releases are also logged and

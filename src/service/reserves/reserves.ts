@@ -1,6 +1,12 @@
 import type { Logger } from 'pino'
 import { type NodeId, quorumValue } from '../../../raft/index.js'
 import type { Clock, Timer } from '../../platform/clock.js'
+import {
+  areResultsSubstantial,
+  largeSessionThreshold,
+  MARGIN_BYTES_MAX,
+  resultThreshold,
+} from '../../protocol/heap-stages.js'
 import type { LowItem, Resource, Transport } from '../../replica/ports/transport.js'
 import type { Replica } from '../../replica/replica.js'
 
@@ -42,12 +48,21 @@ const TRANSFER_EVERY_MS = 30_000
 /** This is ten times as fast as clients can add to the state. */
 const GROWTH_BYTES_PER_MS_MAX = 500_000
 const SLEEP_MS_MAX = 1_000
+/** Large results can use up a margin between two ordinary measurements. */
+const RESULTS_EVERY_MS = 20
 
-/** The last memory above the reserve is kept for sessions with few claims: this part of the reserve, within a limit. */
-const MARGIN_SHARE = 1 / 8
-const MARGIN_BYTES_MAX = 32 * BYTES_PER_MIB
+interface ShortageText {
+  readonly shortage: string
+  readonly remedy: string
+}
 
-const RESOURCES: Readonly<Record<Resource, { shortage: string; remedy: string }>> = {
+const RESULTS: ShortageText = {
+  shortage: 'low memory for stored results',
+  remedy:
+    'wait until results expire, store them for a shorter time, or start the nodes with a larger heap (--max-old-space-size)',
+}
+
+const RESOURCES: Readonly<Record<Resource, ShortageText>> = {
   disk: {
     shortage: 'low disk space',
     remedy: 'remove other files from the disk, or enlarge it',
@@ -70,7 +85,8 @@ interface ShortageReport {
  * one such node stops nobody, and releases and renewals still have the reserve. A leader whose disk is nearly full
  * transfers its leadership if another node is not low.
  *
- * Memory is reported a little earlier, so that the sessions which use it up can be refused before all others are.
+ * Memory is reported a little earlier, so that the sessions which use it up can be refused before all others are. While stored results
+ * take much of it, it is reported earlier still, so that they stop growing before any lock is refused.
  */
 export class Reserves {
   readonly #parts: ReservesParts
@@ -79,6 +95,8 @@ export class Reserves {
   readonly #readings = new Map<Resource, Reading>()
   readonly #timers = new Map<Gauge, Timer>()
   #nextTransferMs = Number.NEGATIVE_INFINITY
+  /** The warnings that this node has logged and not taken back. */
+  readonly #warned = new Set<ShortageText>()
   #stopped = false
 
   constructor(parts: ReservesParts) {
@@ -110,15 +128,24 @@ export class Reserves {
     if (this.#low.disk.size === 0 && this.#low.memory.size === 0) return undefined
     const [disk, memory] = [this.#lowNodes('disk'), this.#lowNodes('memory')]
     if (this.#hasMajorityWithout((id) => disk.has(id) || memory.has(id))) return undefined
-    const shortages = [describe('disk', disk), describe('memory', memory)].filter((text) => text !== '')
+    const shortages = [describe(RESOURCES.disk, disk), describe(RESOURCES.memory, memory)].filter(
+      (text) => text !== '',
+    )
     return shortages.join('; and ')
   }
 
   /** Like `shortage`, but of memory alone, and defined already when it comes near the reserve. */
   get nearShortage(): string | undefined {
     if (this.#low.memory.size === 0) return undefined
-    const reports = this.#reports('memory')
-    return this.#hasMajorityWithout((id) => reports.has(id)) ? undefined : describe('memory', reports)
+    const low = this.#lowNodes('memory', isNearReserve)
+    return this.#hasMajorityWithout((id) => low.has(id)) ? undefined : describe(RESOURCES.memory, low)
+  }
+
+  /** Like `nearShortage`, but defined earlier, and only while stored results take much of the heap. */
+  get resultShortage(): string | undefined {
+    if (this.#low.memory.size === 0) return undefined
+    const low = this.#lowNodes('memory', (item) => this.#isFullOfResults(item))
+    return this.#hasMajorityWithout((id) => low.has(id)) ? undefined : describe(RESULTS, low)
   }
 
   /** Like `shortage`, but of this node alone: half of its reserve of memory is used up too. */
@@ -126,7 +153,7 @@ export class Reserves {
     const { self } = this.#parts
     const report = this.#low.memory.get(self)
     if (report === undefined || report.item.freeBytes >= report.item.reserveBytes / 2) return undefined
-    return describe('memory', new Map([[self, report]]))
+    return describe(RESOURCES.memory, new Map([[self, report]]))
   }
 
   /** Also true if there is no majority at all: then the missing majority is the problem to report. */
@@ -140,8 +167,22 @@ export class Reserves {
     return !isMajority(isAvailable) || isMajority((id) => isAvailable(id) && !isLow(id))
   }
 
-  #lowNodes(resource: Resource): ReadonlyMap<NodeId, ShortageReport> {
-    return new Map([...this.#reports(resource)].filter(([, { item }]) => item.freeBytes < item.reserveBytes))
+  #lowNodes(
+    resource: Resource,
+    isLow: (reading: Reading) => boolean = isBelowReserve,
+  ): ReadonlyMap<NodeId, ShortageReport> {
+    return new Map([...this.#reports(resource)].filter(([, { item }]) => isLow(item)))
+  }
+
+  #isFullOfResults(reading: Reading): boolean {
+    return reading.freeBytes < resultThreshold(reading.reserveBytes) && this.#hasManyResults(reading)
+  }
+
+  #hasManyResults({ resource, reserveBytes }: Omit<Reading, 'freeBytes'>): boolean {
+    return (
+      resource === 'memory' &&
+      areResultsSubstantial(this.#parts.replica.machine.resultQuota.heldBytes, reserveBytes)
+    )
   }
 
   #reports(resource: Resource): ReadonlyMap<NodeId, ShortageReport> {
@@ -167,26 +208,39 @@ export class Reserves {
   }
 
   /** Far above its reserve, a gauge sleeps for as long as clients need at least to get there. */
-  #sleepMs({ resource, reserveBytes, everyMs }: Gauge): number {
-    const spareBytes = (this.#readings.get(resource)?.freeBytes ?? 0) - reserveBytes - MARGIN_BYTES_MAX
-    return Math.max(everyMs, Math.min(SLEEP_MS_MAX, Math.floor(spareBytes / GROWTH_BYTES_PER_MS_MAX)))
+  #sleepMs(gauge: Gauge): number {
+    const { resource, reserveBytes, everyMs } = gauge
+    const spareBytes = (this.#readings.get(resource)?.freeBytes ?? 0) - reserveBytes - 2 * MARGIN_BYTES_MAX
+    const mayFillSoon = this.#hasManyResults(gauge) && !this.#warned.has(RESULTS)
+    const leastMs = mayFillSoon ? RESULTS_EVERY_MS : everyMs
+    return Math.max(leastMs, Math.min(SLEEP_MS_MAX, Math.floor(spareBytes / GROWTH_BYTES_PER_MS_MAX)))
   }
 
   #measured({ resource, reserveBytes, leaderBytesMin }: Gauge, freeBytes: number): void {
-    const { self, replica, transport, logger } = this.#parts
-    const { shortage, remedy } = RESOURCES[resource]
-    const wasLow = this.#low[resource].has(self)
-    this.#readings.set(resource, { resource, freeBytes, reserveBytes })
-    if (freeBytes >= reserveBytes + marginBytes(resource, reserveBytes)) {
+    const { self, replica, transport } = this.#parts
+    const reading = { resource, freeBytes, reserveBytes }
+    this.#readings.set(resource, reading)
+    const isLow = resource === 'memory' ? isNearReserve(reading) : isBelowReserve(reading)
+    const isFullOfResults = this.#isFullOfResults(reading)
+    if (resource === 'memory') this.#logChange(RESULTS, isFullOfResults, reading)
+    this.#logChange(RESOURCES[resource], isLow, reading)
+    if (!isLow && !isFullOfResults) {
       this.#low[resource].delete(self)
-      if (wasLow) logger.info({ resource, freeBytes, reserveBytes }, `no more ${shortage}`)
       return
     }
-    if (!wasLow) logger.warn({ resource, freeBytes, reserveBytes }, `${shortage}: ${remedy}`)
     const item: LowItem = { kind: 'low', resource, freeBytes, reserveBytes }
     this.onReceived(self, item)
     for (const peer of transport.connected()) transport.send(peer, item)
     if (freeBytes < leaderBytesMin && replica.status.role === 'leader') this.#transferLeadership()
+  }
+
+  #logChange(text: ShortageText, isShort: boolean, reading: Reading): void {
+    const { logger } = this.#parts
+    if (isShort && !this.#warned.has(text)) {
+      this.#warned.add(text)
+      logger.warn(reading, `${text.shortage}: ${text.remedy}`)
+    }
+    if (!isShort && this.#warned.delete(text)) logger.info(reading, `no more ${text.shortage}`)
   }
 
   #transferLeadership(): void {
@@ -198,13 +252,16 @@ export class Reserves {
   }
 }
 
-function marginBytes(resource: Resource, reserveBytes: number): number {
-  return resource === 'memory' ? Math.min(MARGIN_BYTES_MAX, reserveBytes * MARGIN_SHARE) : 0
+function isBelowReserve({ freeBytes, reserveBytes }: Reading): boolean {
+  return freeBytes < reserveBytes
 }
 
-function describe(resource: Resource, low: ReadonlyMap<NodeId, ShortageReport>): string {
+function isNearReserve({ freeBytes, reserveBytes }: Reading): boolean {
+  return freeBytes < largeSessionThreshold(reserveBytes)
+}
+
+function describe({ shortage, remedy }: ShortageText, low: ReadonlyMap<NodeId, ShortageReport>): string {
   if (low.size === 0) return ''
-  const { shortage, remedy } = RESOURCES[resource]
   const nodes = [...low].map(([id, { item }]) => {
     return `node ${id} (${mib(item.freeBytes)} MiB free, its reserve is ${mib(item.reserveBytes)} MiB)`
   })

@@ -12,6 +12,7 @@ tests:
       - { series: 'up{job="lockkeeper",instance="a"}', values: "1x400" }
       - { series: 'lockkeeper_has_leader{cluster="c",node="1"}', values: "1x400" }
       - { series: 'lockkeeper_refuses_new_locks{cluster="c",node="1"}', values: "0x400" }
+      - { series: 'lockkeeper_refuses_new_results{cluster="c",node="1"}', values: "0x400" }
       - { series: 'lockkeeper_free_bytes{cluster="c",node="1",resource="disk"}', values: "300x400" }
       - { series: 'lockkeeper_reserve_bytes{cluster="c",node="1",resource="disk"}', values: "100x400" }
       - { series: 'lockkeeper_free_bytes{cluster="c",node="1",resource="memory"}', values: "199x400" }
@@ -52,6 +53,7 @@ tests:
       - { series: 'up{job="lockkeeper",instance="a"}', values: "0x400" }
       - { series: 'lockkeeper_has_leader{cluster="c",node="1"}', values: "0x400" }
       - { series: 'lockkeeper_refuses_new_locks{cluster="c",node="1"}', values: "1x400" }
+      - { series: 'lockkeeper_refuses_new_results{cluster="c",node="1"}', values: "1x400" }
       - { series: 'lockkeeper_free_bytes{cluster="c",node="1",resource="disk"}', values: "199x400" }
       - { series: 'lockkeeper_reserve_bytes{cluster="c",node="1",resource="disk"}', values: "100x400" }
       - { series: 'lockkeeper_free_bytes{cluster="c",node="1",resource="memory"}', values: "119x400" }
@@ -92,6 +94,7 @@ tests:
           - { labels: '{alertname="LockkeeperNoMajority"}', value: 1 }
           - { labels: '{alertname="LockkeeperNodeDown"}', value: 1 }
           - { labels: '{alertname="LockkeeperRefusesNewLocks"}', value: 1 }
+          - { labels: '{alertname="LockkeeperRefusesNewResults"}', value: 1 }
           - { labels: '{alertname="LockkeeperLowDisk"}', value: 1 }
           - { labels: '{alertname="LockkeeperLowMemory"}', value: 1 }
           - { labels: '{alertname="LockkeeperDiskStalls"}', value: 1 }

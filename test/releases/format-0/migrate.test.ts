@@ -13,7 +13,7 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, describe, it } from 'node:test'
-import { RAFT_DEFAULTS } from '../../../raft/index.js'
+import { Entries, RAFT_DEFAULTS } from '../../../raft/index.js'
 import { migrateDirectory } from '../../../src/cluster/format-0/migrate.js'
 import { OldMachine } from '../../../src/cluster/format-0/replay/machine.js'
 import { verifyDisk } from '../../../src/cluster/recovery/verify-disk.js'
@@ -142,7 +142,7 @@ describe('a data directory of format 0', () => {
     const load = async () => ({
       hardState: { term: 1, vote: 1 },
       start,
-      entries: [{ index: 1, term: 1, payload }],
+      entries: Entries.from(0, [{ index: 1, term: 1, payload }]),
     })
     const { addresses } = await recover({ load }, { ...RAFT_DEFAULTS, id: 1 }, start.config, () => 0)
     assert.deepEqual(addresses, [

@@ -164,10 +164,35 @@ describe('lockkeeper status', () => {
       statusText([
         replied(1, 'leader', 2, { results: { count: 9, usedBytes: usedMiB * MIB, quotaBytes: 64 * MIB } }),
       ])
-    assert.doesNotMatch(textAt(57), /quota/)
+    assert.doesNotMatch(textAt(57), /their quota/)
     assert.match(
       textAt(58),
       /^Stored results use 58(\.0)? MiB of their quota of 64(\.0)? MiB.*\n.*--set-quota/m,
+    )
+  })
+
+  it('warns if the quota of results cannot fit into the smallest heap, and when results have filled the heap', () => {
+    const textWith = (heapsMiB: number[], count: number, freeShare = 0.9): string =>
+      statusText(
+        heapsMiB.map((heapMiB, k) =>
+          replied(k + 1, k === 0 ? 'leader' : 'follower', 2, {
+            results: { count, usedBytes: 185 * count, quotaBytes: 64 * MIB },
+            reserves: [
+              { resource: 'memory', freeBytes: freeShare * heapMiB * MIB, reserveBytes: (heapMiB * MIB) / 2 },
+            ],
+          }),
+        ),
+      )
+    assert.doesNotMatch(textWith([2_048, 2_048, 2_048], 50_000) + textWith([768], 1), /results/)
+    assert.match(
+      textWith([2_048, 160, 2_048], 0),
+      /quota of results is 64.* node 2 \(160(\.0)? MiB\) has room for about 28/,
+    )
+    assert.match(textWith([768], 1_000), /has room for about 60/)
+    assert.doesNotMatch(textWith([160], 1_000, 0.6), /start no work/)
+    assert.match(
+      textWith([160], 30_000, 0.6),
+      /^Stored results fill the heap, so once and cron start no work/m,
     )
   })
 

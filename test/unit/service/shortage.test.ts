@@ -125,7 +125,7 @@ describe('while the disks are low on space (fault 29)', () => {
     assert.deepEqual(released, ['released'])
   })
 
-  it('a release is refused only if its cooldowns or its result are larger than its claim', async () => {
+  it('a release is refused only if its cooldowns are larger than its claim, and never for its result', async () => {
     const node = await HandDrivenNode.leading()
     const names = Array.from({ length: 20 }, (_, k) => `name/${k}`)
     const work = options({ fingerprint: 'v1' })
@@ -140,10 +140,9 @@ describe('while the disks are low on space (fault 29)', () => {
     const give = (token: number, rest: Partial<Release>): (string | undefined)[] =>
       ask(node, release(1, token, { key: 1, slot: token, seq: 2, ...rest }))
     const result = (length: number) => ({ result: 'x'.repeat(length), resultTtlMs: 60_000 })
-    assert.deepEqual(give(1, { result: result(1_000) }), ['BUSY'])
     assert.deepEqual(give(4, { cooldownMs: 60_000 }), ['BUSY'])
     const replies = [
-      give(1, { result: result(20) }),
+      give(1, { result: result(1_000) }),
       give(2, { cooldownMs: 60_000 }),
       give(3, {}),
       give(4, {}),
