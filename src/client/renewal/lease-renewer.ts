@@ -3,13 +3,9 @@ import type { SessionCredentials } from '../../protocol/lockkeeper/v1/lockkeeper
 import type { RenewalChannel } from '../ports.js'
 import type { Lease, LeaseState } from './lease.js'
 import { RenewalGroup, type RenewedTogether } from './renewal-group.js'
+import { Silence } from './silence.js'
 import type { WaitingLease } from './waiting-leases.js'
 
-/**
- * How long a node may leave requests unanswered before it is sent a renewal, in ms. While a request waits in a queue, silence is
- * right, so each such renewal doubles the time until the next: a long wait costs the log only a few of them.
- */
-const SILENCE_FIRST_MS = 250
 /** A node that leaves a renewal unanswered for this long is not just slow. */
 const UNANSWERED_MS = 1_000
 /** Of the TTL: half of the time from when a renewal is due until the lease is `unsure`. */
@@ -43,36 +39,42 @@ export interface LeaseListener {
   onChange(state: LeaseState): void
 }
 
+/** The renewal that is awaited. */
+type RenewalInFlight =
+  | {
+      readonly by: 'stream'
+      readonly sentMs: number
+      /** Another one has followed it. */
+      isOverlapped: boolean
+    }
+  | {
+      readonly by: 'batch'
+      readonly sentMs: number
+      readonly batch: object
+      /** The batch is that of another session. */
+      readonly isTakenAlong: boolean
+    }
+
 /**
  * Keeps a lease renewed, with one timer: a renewal each third of the TTL, one awaited at a time. A renewal that was
  * in progress when its stream broke counts for nothing; the hello to the next node is a renewal itself.
  *
  * Where it can, it shares the regular renewals with other sessions: see `RenewalGroup`. Only the stream says why one has failed.
  *
- * When a request stays unanswered, a renewal also tests the node: one that serves answers it at once; one that is frozen, cut off,
- * or has no leader with a majority does not.
+ * When a request stays unanswered, a renewal also tests the node: see `Silence`.
  */
 export class LeaseRenewer implements RenewedTogether, WaitingLease {
   readonly credentials: SessionCredentials
   readonly #clock: Clock
   readonly #lease: Lease
   readonly #listener: LeaseListener
+  readonly #silence = new Silence()
   #state: LeaseState = 'held'
   #isAttached = false
-  /** When the renewal in flight was sent. */
-  #sentMs: number | undefined
-  /** When the last renewal was sent that another one has overlapped. */
-  #overlappedSentMs: number | undefined
-  /** The batch that carries it; undefined if the stream does. */
-  #batch: object | undefined
-  /** Its last renewal was in the batch of another session. */
-  #isTakenAlong = false
+  #inFlight: RenewalInFlight | undefined
   #group: RenewalGroup | undefined
   /** When to send the next renewal, or to report that the one in flight is unanswered. */
   #nextMs = 0
-  /** Since when the node has left requests unanswered. */
-  #silentSinceMs: number | undefined
-  #silenceMsMax = SILENCE_FIRST_MS
   #timer: Timer | undefined
   #timerAtMs = Number.POSITIVE_INFINITY
   #armedAtMs = 0
@@ -101,7 +103,7 @@ export class LeaseRenewer implements RenewedTogether, WaitingLease {
   }
 
   get isUnanswered(): boolean {
-    return this.#sentMs !== undefined && this.#clock.nowMs() - this.#sentMs >= UNANSWERED_MS
+    return this.#inFlight !== undefined && this.#clock.nowMs() - this.#inFlight.sentMs >= UNANSWERED_MS
   }
 
   /** A node has sent its welcome to a hello that was sent at `sentMs`. */
@@ -115,16 +117,15 @@ export class LeaseRenewer implements RenewedTogether, WaitingLease {
   onDetached(): void {
     this.#leaveGroup()
     this.#isAttached = false
-    this.#sentMs = undefined
-    this.#silentSinceMs = undefined
+    this.#inFlight = undefined
+    this.#silence.restart(undefined)
     this.#arm()
   }
 
   /** A request has been sent to the attached node. */
   onRequested(): void {
-    if (this.#batch !== undefined) this.#expectReply(this.#clock.nowMs())
-    const isCounting = this.#silentSinceMs !== undefined && this.#silenceMsMax === SILENCE_FIRST_MS
-    if (this.#isAttached && !isCounting) this.#silentFrom(this.#clock.nowMs())
+    if (this.#inFlight?.by === 'batch') this.#expectReply(this.#clock.nowMs())
+    if (this.#isAttached && !this.#silence.isCounting) this.#silentFrom(this.#clock.nowMs())
   }
 
   /** Requests have been answered; `isWaiting`: others have not. */
@@ -134,23 +135,21 @@ export class LeaseRenewer implements RenewedTogether, WaitingLease {
 
   /** The renewal on the stream was acknowledged. */
   onRenewed(): void {
-    if (this.#sentMs !== undefined && this.#batch === undefined) this.#acknowledged(this.#sentMs)
+    if (this.#inFlight?.by === 'stream') this.#acknowledged(this.#inFlight.sentMs)
     this.#listener.onRenewed()
   }
 
   /** After a stall, the lease may have run out unnoticed. A renewal would then keep its locks from others for another TTL. */
   isReadyForBatch(nowMs: number): boolean {
-    if (this.#sentMs !== undefined || nowMs >= this.#lease.deadlineMs) return false
+    if (this.#inFlight !== undefined || nowMs >= this.#lease.deadlineMs) return false
     return nowMs >= this.#nextMs - this.#lease.ttlMs * EARLY_SHARE
   }
 
   /** An idle session waits at least until it is due, so its timer can stay as it is. */
   onBatched(batch: object, isTakenAlong: boolean, nowMs: number): void {
-    this.#batch = batch
-    this.#isTakenAlong = isTakenAlong
-    this.#sentMs = nowMs
+    this.#inFlight = { by: 'batch', sentMs: nowMs, batch, isTakenAlong }
     this.#nextMs = nowMs + this.#batchTimeoutMs
-    if (this.#silentSinceMs !== undefined) this.#expectReply(nowMs)
+    if (this.#silence.isAwaitingReply) this.#expectReply(nowMs)
   }
 
   isOverdue(nowMs: number, triedMs: number): boolean {
@@ -166,20 +165,22 @@ export class LeaseRenewer implements RenewedTogether, WaitingLease {
   }
 
   onBatchEnded(batch: object, isRenewed: boolean): void {
-    if (batch !== this.#batch) return
-    this.#batch = undefined
-    if (isRenewed) return this.onRenewed()
-    this.#sentMs = this.#clock.nowMs()
-    this.#nextMs = this.#sentMs + this.#lease.renewalTimeoutMs
-    this.#isTakenAlong = false
+    const renewal = this.#inFlight
+    if (renewal?.by !== 'batch' || renewal.batch !== batch) return
+    if (isRenewed) {
+      this.#acknowledged(renewal.sentMs)
+      return this.#listener.onRenewed()
+    }
+    const sentMs = this.#clock.nowMs()
+    this.#inFlight = { by: 'stream', sentMs, isOverlapped: false }
+    this.#nextMs = sentMs + this.#lease.renewalTimeoutMs
     this.#listener.sendRenewal()
     this.#arm()
   }
 
   /** The renewal in flight was refused with a transient error, as when there is no leader. */
   onPostponed(): void {
-    this.#batch = undefined
-    this.#sentMs = undefined
+    this.#inFlight = undefined
     this.#nextMs = this.#clock.nowMs() + this.#lease.renewalTimeoutMs
     this.#arm()
   }
@@ -188,6 +189,7 @@ export class LeaseRenewer implements RenewedTogether, WaitingLease {
   stop(): void {
     this.#timer?.cancel()
     this.#leaveGroup()
+    if (this.#inFlight?.by === 'batch') this.#inFlight = undefined
     this.#isAttached = false
     this.#state = 'lost'
   }
@@ -202,27 +204,25 @@ export class LeaseRenewer implements RenewedTogether, WaitingLease {
     if (this.#nextMs < this.#timerAtMs) this.#arm()
   }
 
-  /** A batch in flight counts for nothing after this. */
   #leaveGroup(): void {
     this.#group?.leave(this)
-    this.#group = this.#batch = undefined
+    this.#group = undefined
   }
 
   #silentFrom(sinceMs: number | undefined): void {
-    this.#silentSinceMs = sinceMs
-    this.#silenceMsMax = SILENCE_FIRST_MS
+    this.#silence.restart(sinceMs)
     // Not each time: a timer that finds nothing due sets itself again.
     if (this.#isAttached && this.#dueMs < this.#timerAtMs) this.#arm()
   }
 
   #acknowledged(sentMs: number): void {
     const nowMs = this.#clock.nowMs()
-    this.#sentMs = undefined
-    if (this.#silentSinceMs !== undefined) this.#silentSinceMs = nowMs
+    const isTakenAlong = this.#inFlight?.by === 'batch' && this.#inFlight.isTakenAlong
+    this.#inFlight = undefined
+    this.#silence.onRenewed(nowMs)
     const lateMs = nowMs - this.#lease.renewAtMs
     this.#lease.onRenewed(sentMs, nowMs)
-    this.#nextMs = this.#lease.renewAtMs + (this.#isTakenAlong ? this.#lease.ttlMs * FOLLOW_SHARE : 0)
-    this.#isTakenAlong = false
+    this.#nextMs = this.#lease.renewAtMs + (isTakenAlong ? this.#lease.ttlMs * FOLLOW_SHARE : 0)
     // Even if the next renewal is due, it waits for the timer: the rest of its batch is acknowledged by then, and can join it.
     if (this.state(nowMs) === 'held') this.#timerLateMs = 0
     this.#arm()
@@ -235,16 +235,16 @@ export class LeaseRenewer implements RenewedTogether, WaitingLease {
     if (this.#isAttached && nowMs >= this.#dueMs) {
       const isRegular = nowMs >= this.#nextMs
       this.#nextMs = nowMs + this.#lease.renewalTimeoutMs
-      if (this.#sentMs === undefined) this.#renew(nowMs, isRegular)
-      else this.#onUnanswered(this.#sentMs, nowMs)
+      if (this.#inFlight === undefined) this.#renew(nowMs, isRegular)
+      else this.#onUnanswered(this.#inFlight, nowMs)
     }
     this.#arm()
   }
 
-  #onUnanswered(sentMs: number, nowMs: number): void {
-    const isSlow = nowMs - sentMs >= this.#lease.ttlMs * OVERLAP_SHARE
-    if (isSlow && this.#batch === undefined && sentMs !== this.#overlappedSentMs) {
-      this.#overlappedSentMs = sentMs
+  #onUnanswered(renewal: RenewalInFlight, nowMs: number): void {
+    const isSlow = nowMs - renewal.sentMs >= this.#lease.ttlMs * OVERLAP_SHARE
+    if (isSlow && renewal.by === 'stream' && !renewal.isOverlapped) {
+      renewal.isOverlapped = true
       this.#listener.sendOverlappingRenewal()
     }
     this.#listener.onSilence()
@@ -252,8 +252,8 @@ export class LeaseRenewer implements RenewedTogether, WaitingLease {
 
   /** A renewal that tests the node takes the way of the requests. */
   #renew(nowMs: number, isRegular: boolean): void {
-    this.#sentMs = nowMs
-    if (this.#silentSinceMs !== undefined) this.#silenceMsMax *= 2
+    this.#inFlight = { by: 'stream', sentMs: nowMs, isOverlapped: false }
+    this.#silence.onRenewalSent()
     if (!isRegular || !this.#group?.renew(this, nowMs)) this.#listener.sendRenewal()
   }
 
@@ -275,7 +275,6 @@ export class LeaseRenewer implements RenewedTogether, WaitingLease {
 
   /** When to send a renewal; while one is in flight, when to report that it is unanswered. */
   get #dueMs(): number {
-    if (this.#sentMs !== undefined || this.#silentSinceMs === undefined) return this.#nextMs
-    return Math.min(this.#nextMs, this.#silentSinceMs + this.#silenceMsMax)
+    return this.#inFlight === undefined ? Math.min(this.#nextMs, this.#silence.testAtMs) : this.#nextMs
   }
 }
