@@ -55,7 +55,8 @@ export class Escrow implements StreamListener, Disposable {
     this.#timeout = clock.after(timeoutMs, () => this.#fail(new ConnectError(timeoutMs, route.tried())))
     this.#stream = new SessionStream(ports, route, this, { firstMs: SILENCE_MS, maxMs: timeoutMs })
     const findNode = (): Timer => {
-      this.#stream.findNode()
+      // It never calls `stay()`, so each of these attempts runs to its end.
+      this.#stream.findNode(this.#stream.address === undefined ? 'unattached' : 'silence')
       return clock.after(SILENCE_MS, () => {
         this.#silence = findNode()
       })

@@ -38,6 +38,7 @@ import type { SessionClosing } from '../shutdown/session-closing.js'
 import { SessionShutdown } from '../shutdown/session-shutdown.js'
 import { withOutcome } from '../work/outcome.js'
 import { Acquisitions } from './acquisitions.js'
+import { attemptTimeout } from './dialling/attempt-timeout.js'
 import { expiryReason } from './expiry-reason.js'
 import { Handles } from './handles.js'
 import { assertFits } from './outbox.js'
@@ -46,7 +47,7 @@ import { isSessionOver, isTransient, toRefusedError } from './refusals.js'
 import { SessionReleases } from './releases.js'
 import { type ReleaseEffects, SessionRequests } from './requests.js'
 import type { Route } from './route.js'
-import { attemptTimeout, SessionStream } from './stream.js'
+import { SessionStream } from './stream.js'
 import { UnansweredStreams } from './unanswered-streams.js'
 
 /**
@@ -96,7 +97,7 @@ export class ClientSession implements HandleSession {
     )
     this.#requests = new SessionRequests(ports.clock, ports.random, {
       send: (request) => this.#send(request),
-      findNode: () => this.#stream.findNode(),
+      findNode: () => this.#stream.findNode('refusal'),
     })
     this.#releases = new SessionReleases(this, this.#handles, this.#requests)
     this.acquisitions = new Acquisitions(this, this.#handles, this.#requests, this.#releases)
@@ -106,7 +107,7 @@ export class ClientSession implements HandleSession {
     })
     this.opened.catch(() => undefined)
     this.#openTimeout = ports.clock.after(settings.connectTimeoutMs, () => this.#notOpenedInTime())
-    this.#stream.findNode()
+    this.#stream.findNode('unattached')
   }
 
   get clock(): Clock {
@@ -328,7 +329,7 @@ export class ClientSession implements HandleSession {
         this.#longWaits.check()
       },
       onLate: (lateMs) => this.keeper.emit({ kind: 'lateRenewal', lateMs: Math.round(lateMs) }),
-      onSilence: () => this.#stream.findNode(true),
+      onSilence: () => this.#stream.findNode('silence'),
       onChange: (state) => this.#leaseChanged(state),
     })
     this.#startBackgroundRenewer(openSentMs, lease)
@@ -390,7 +391,7 @@ export class ClientSession implements HandleSession {
     if (result.$case !== 'refusal') return
     const refusal = toRefusedError(result.value)
     if (isSessionOver(refusal)) return this.#ended(refusal.message)
-    this.#stream.findNode()
+    this.#stream.findNode('refusal')
     this.#renewer?.onPostponed()
   }
 

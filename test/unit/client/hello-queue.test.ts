@@ -3,7 +3,7 @@ import { describe, it } from 'node:test'
 import { connectWith } from '../../../src/client/connect.js'
 import type { Keeper } from '../../../src/client/keeper.js'
 import type { RenewalChannel } from '../../../src/client/ports.js'
-import { HELLOS_MAX } from '../../../src/client/session/hello-queue.js'
+import { HELLOS_MAX } from '../../../src/client/session/dialling/hello-queue.js'
 import { led, type NodeLink, TTL_MS, World } from './peer.js'
 
 const MORE = 50

@@ -1,7 +1,7 @@
-import { type Linked, LinkedList } from '../../collections/linked-list.js'
-import type { Clock } from '../../platform/clock.js'
-import type { Problem, RenewalChannel } from '../ports.js'
-import { type WaitingLease, WaitingLeases } from '../renewal/waiting-leases.js'
+import { type Linked, LinkedList } from '../../../collections/linked-list.js'
+import type { Clock } from '../../../platform/clock.js'
+import type { Problem, RenewalChannel } from '../../ports.js'
+import { type WaitingLease, WaitingLeases } from '../../renewal/waiting-leases.js'
 
 /** Enough hellos to fill an entry of the log, and few enough that a renewal behind them is not late. */
 export const HELLOS_MAX = 256

@@ -1,0 +1,194 @@
+import type { Timer } from '../../../platform/clock.js'
+import type { AttachResponse, ClientHello, Welcome } from '../../../protocol/lockkeeper/v1/lockkeeper.js'
+import { NoReplyError } from '../../errors.js'
+import type { Link, Problem, ReaderPorts, RenewalChannel } from '../../ports.js'
+import type { WaitingLease } from '../../renewal/waiting-leases.js'
+import type { Route } from '../route.js'
+import type { AttemptTimeout } from './attempt-timeout.js'
+import { HelloQueue, type HelloTurn } from './hello-queue.js'
+import type { DialReason } from './next-dial.js'
+import { addressesToAsk, findRival, foundingOf } from './rival-check.js'
+
+/**
+ * | state      | the dial                                                            | may become                   |
+ * | ---------- | ------------------------------------------------------------------- | ---------------------------- |
+ * | `queued`   | waits for its turn in the `HelloQueue` of its address               | `greeting`                   |
+ * | `greeting` | has sent its hello                                                  | `late`, `checking`, `attached` |
+ * | `late`     | has counted as failed, but its welcome is still accepted            | `checking`, `attached`       |
+ * | `checking` | has a reply, and asks whether that came from the session's cluster  | `attached`                   |
+ * | `attached` | carries the session's stream                                        |                              |
+ *
+ * Each may also become `over`.
+ */
+export type DialState = 'queued' | 'greeting' | 'late' | 'checking' | 'attached' | 'over'
+
+export interface DialOwner {
+  readonly ports: ReaderPorts
+  readonly route: Route
+  readonly attemptTimeout: AttemptTimeout
+  hello(): ClientHello
+  /** How long the node at this address may take for its welcome, in ms. */
+  limitAt(address: string): number
+  /** The limit has passed. The owner keeps the dial as a late one, or lets it fail. */
+  onTimeout(dial: Dial, limitMs: number, problem: Problem): void
+  /** A late dial has its welcome, so it replaces any other attempt. */
+  onReturned(dial: Dial): void
+  /** It is over, and was neither attached nor late. */
+  onFailed(dial: Dial, problem: Problem): void
+  onWelcome(dial: Dial, welcome: Welcome, turn: EndedTurn): void
+  /** The attached dial has received a frame. */
+  onFrame(dial: Dial, frame: AttachResponse): void
+  /** The attached dial is over. */
+  onBroken(dial: Dial, problem: Problem): void
+}
+
+export interface EndedTurn {
+  /** Sessions have had to wait in its queue. */
+  readonly wasCrowded: boolean
+  readonly channel: RenewalChannel | undefined
+}
+
+/** One attempt to attach at one address. It owns its link and its timer, and stays as the connection if it succeeds. */
+export class Dial implements HelloTurn {
+  previous: HelloTurn | undefined
+  next: HelloTurn | undefined
+  readonly address: string
+  readonly reason: DialReason
+  readonly lease: WaitingLease | undefined
+  readonly identity: string
+  readonly #owner: DialOwner
+  #state: DialState = 'queued'
+  /** Is defined for as long as the dial has its turn. */
+  #queue: HelloQueue | undefined
+  #link: Link | undefined
+  #timer: Timer | undefined
+  #hello: { readonly sentMs: number; readonly isOpening: boolean } | undefined
+  /** The frames that have come while it is `checking`. */
+  #heldBack: AttachResponse[] | undefined
+
+  constructor(
+    owner: DialOwner,
+    address: string,
+    reason: DialReason,
+    turn: Pick<HelloTurn, 'lease' | 'identity'>,
+  ) {
+    this.#owner = owner
+    this.address = address
+    this.reason = reason
+    this.lease = turn.lease
+    this.identity = turn.identity
+  }
+
+  get state(): DialState {
+    return this.#state
+  }
+
+  get link(): Link {
+    return this.#link!
+  }
+
+  get helloSentMs(): number {
+    return this.#hello!.sentMs
+  }
+
+  /** True if its hello asks for a new session. */
+  get isOpening(): boolean {
+    return this.#hello!.isOpening
+  }
+
+  begin(): void {
+    this.#queue = HelloQueue.at(this.#owner.ports.clock, this.address)
+    this.#queue.enter(this)
+  }
+
+  /** For the queue: sends the hello. */
+  start(): void {
+    const owner = this.#owner
+    const { clock, connector } = owner.ports
+    const sentMs = clock.nowMs()
+    this.#state = 'greeting'
+    this.#link = connector.attach(this.address, {
+      onFrame: (frame) => this.#onFrame(frame),
+      onClosed: (problem) => this.fail(problem),
+    })
+    this.#limit(owner.limitAt(this.address))
+    const hello = owner.hello()
+    const isOpening = hello.session?.id === 0
+    this.#hello = { sentMs, isOpening }
+    this.#link.send({ hello: isOpening ? hello : { ...hello, ...foundingOf(owner.route) }, requests: [] })
+  }
+
+  /** Gives up its turn, but keeps its hello open for this long. */
+  keepLate(forMs: number): void {
+    this.#state = 'late'
+    this.#timer = this.#owner.ports.clock.after(forMs, () => this.close())
+    this.#leaveQueue()
+  }
+
+  /** Ends it, and tells the owner unless it was late or over. */
+  fail(problem: Problem): void {
+    const state = this.#state
+    this.close()
+    if (state === 'attached') this.#owner.onBroken(this, problem)
+    else if (state !== 'late' && state !== 'over') this.#owner.onFailed(this, problem)
+  }
+
+  /** Ends it without telling the owner. */
+  close(): void {
+    if (this.#state === 'over') return
+    this.#state = 'over'
+    this.#timer?.cancel()
+    this.#link?.close()
+    this.#leaveQueue()
+  }
+
+  #limit(limitMs: number): void {
+    this.#timer = this.#owner.ports.clock.after(limitMs, () => {
+      const problem = new NoReplyError(`no reply within ${Math.round(limitMs)} ms`)
+      this.#queue!.failWaiting(problem)
+      if (this.#state === 'greeting') this.#owner.onTimeout(this, limitMs, problem)
+    })
+  }
+
+  #onFrame(frame: AttachResponse): void {
+    if (this.#state === 'attached') this.#owner.onFrame(this, frame)
+    else if (this.#state === 'checking') this.#heldBack!.push(frame)
+    else if (frame.welcome !== undefined && this.#state !== 'over') this.#onWelcome(frame, frame.welcome)
+  }
+
+  /** A new session must not be opened on a node that may be a second cluster: see `rival-check.ts`. */
+  #onWelcome(frame: AttachResponse, welcome: Welcome): void {
+    const { ports, route, attemptTimeout } = this.#owner
+    if (this.#state === 'late') this.#owner.onReturned(this)
+    const others = this.isOpening ? addressesToAsk(welcome, this.address, route) : []
+    if (others.length === 0) return this.#attach(welcome, [frame])
+    const frames = this.#beginCheck([frame])
+    void findRival(ports.connector, welcome, others, attemptTimeout.firstMs).then((problem) => {
+      if (this.#state !== 'checking') return
+      if (problem === undefined) this.#attach(welcome, frames)
+      else this.fail(problem)
+    })
+  }
+
+  #beginCheck(frames: AttachResponse[]): AttachResponse[] {
+    this.#state = 'checking'
+    this.#timer?.cancel()
+    this.#heldBack = frames
+    return frames
+  }
+
+  #attach(welcome: Welcome, frames: readonly AttachResponse[]): void {
+    this.#state = 'attached'
+    this.#timer?.cancel()
+    this.#timer = this.#heldBack = undefined
+    const turn = { wasCrowded: this.#queue?.isCrowded ?? false, channel: this.link.renewalChannel?.() }
+    this.#leaveQueue(turn.channel)
+    this.#owner.onWelcome(this, welcome, turn)
+    for (const frame of frames) if (this.state === 'attached') this.#owner.onFrame(this, frame)
+  }
+
+  #leaveQueue(channel?: RenewalChannel): void {
+    this.#queue?.leave(this, channel)
+    this.#queue = undefined
+  }
+}
