@@ -130,6 +130,43 @@ for (const [delaysMs, signal] of [
     },
   )
 
+for (const fate of ['removed', 'SIGKILL', 'SIGTERM'] as const)
+  fullTest(
+    `keeps the locks of a follower's clients after ${fate}, while all syncs take 1.5 s`,
+    OPTIONS,
+    async (t) => {
+      await using cluster = await LocalCluster.start()
+      const leader = await cluster.settled()
+      const [follower, other] = cluster.others(leader.id)
+      const disks = await Promise.all([leader, follower, other].map(({ pid }) => Disk.slow(pid!, 1_500)))
+      try {
+        const hold = async (_, k: number) => {
+          await sleep(200 * k)
+          const options = { logger: SILENT, connectTimeoutMs: 20_000 }
+          const keeper = await connect(cluster.clientAddresses[follower.id - 1]!, options)
+          t.after(() => keeper.close())
+          return await keeper.lock(`held/${k}`)
+        }
+        const locks = await Promise.all(Array.from({ length: 16 }, hold))
+        if (fate !== 'removed') await follower.kill(fate)
+        else {
+          const { code, stderr } = await runCli([
+            'members',
+            'remove',
+            `${follower.id}`,
+            '--connect',
+            cluster.addresses,
+          ])
+          assert.equal(code, 0, stderr)
+        }
+        await sleep(15_000)
+        assert.deepEqual(locks.filter(({ state }) => state === 'lost').length, 0)
+      } finally {
+        for (const disk of disks) await disk.recover()
+      }
+    },
+  )
+
 fullTest('completes a transfer while all syncs take 0.8 s', OPTIONS, async () => {
   const transfer = async ({ addresses }: LocalCluster) =>
     assert.equal((await runCli(['transfer', '--connect', addresses])).code, 0)

@@ -57,6 +57,17 @@ describe('connecting', () => {
     assert.deepEqual([world.links[0]?.closed, world.links[1]?.closed], [false, true])
   })
 
+  it('accepts the late welcome of a resumed session while no node is attached, and counts its lease from that hello', async () => {
+    const world = new World()
+    const keeper = await world.connect()
+    world.onDial = (link) => world.clock.after(3_000, () => link.welcome(led(link.nodeId)))
+    world.link.break()
+    await world.clock.pass(3_100)
+    assert.deepEqual([world.links[1]?.closed, world.links[2]?.closed], [false, true])
+    assert.equal(keeper.session.address, world.links[1]?.address)
+    assert.ok(keeper.session.remainingMs < 6_000)
+  })
+
   it('gives each node more time after every node took too long, so that it is served in the end', async () => {
     const world = new World()
     // Each hello waits behind those of other clients.

@@ -45,7 +45,7 @@ export class Dialer implements DialOwner {
   readonly #listener: DialerListener
   #attached: AttachedNode | undefined
   #attempt: Dial | undefined
-  /** The oldest hello for a new session that has timed out. On slow disks, its welcome comes before that of any later one. */
+  /** The oldest hello that has timed out while no node was attached. On slow disks, its welcome comes before that of any later one. */
   #late: Dial | undefined
   /** Begins what `nextDial` has chosen. */
   #planned: Timer | undefined
@@ -127,7 +127,7 @@ export class Dialer implements DialOwner {
     this.#timeouts ??= new Map()
     this.#timeouts.set(dial.address, (this.#timeouts.get(dial.address) ?? 0) + 1)
     const lateMs = this.attemptTimeout.maxMs - limitMs
-    if (!dial.isOpening || lateMs <= 0 || this.#late?.state === 'late') return dial.fail(problem)
+    if (this.#attached !== undefined || lateMs <= 0 || this.#late?.state === 'late') return dial.fail(problem)
     this.#late = dial
     dial.keepLate(lateMs)
     this.onFailed(dial, problem)

@@ -9,6 +9,8 @@ export interface SlowConditions {
   readonly latencyMs: number
   /** This happens to the leader in the first half of the phase. */
   readonly leaderFate: LeaderFate | undefined
+  /** This happens to a follower to which holders have connected. */
+  readonly followerFate?: FollowerFate
   /** The voters change in this way, beginning in the first half of the phase. */
   readonly voterChange: VoterChange | undefined
   /** The holders must keep their locks with this TTL. */
@@ -24,6 +26,8 @@ interface SlowMachine {
 
 const LEADER_FATES = ['killed', 'frozen', 'stopped', 'transferred'] as const
 export type LeaderFate = (typeof LEADER_FATES)[number]
+
+export type FollowerFate = 'killed' | 'stopped' | 'removed'
 
 const VOTER_CHANGES = ['added', 'removed', 'rejoined'] as const
 export type VoterChange = (typeof VOTER_CHANGES)[number]

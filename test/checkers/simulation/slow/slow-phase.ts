@@ -21,7 +21,13 @@ import { INTEGRITY, type SimulationOptions, type SimulationResult } from '../opt
 import { LEADER_WITHIN_MS } from '../time-limits.js'
 import { Upgrade } from '../upgrade.js'
 import { ChangingVoters } from './changing-voters.js'
-import { drawConditions, FAST_DISK, type LeaderFate, type SlowConditions } from './conditions.js'
+import {
+  drawConditions,
+  FAST_DISK,
+  type FollowerFate,
+  type LeaderFate,
+  type SlowConditions,
+} from './conditions.js'
 
 const DEFAULT_TUNING: NodeTuning = {
   tickMs: 10,
@@ -100,6 +106,7 @@ export class SlowPhase {
     this.#slowDown()
     if (leaderFate !== undefined)
       this.#world.plan(this.#random.between(0, ttlMs), () => this.#endLeadership(leaderFate))
+    if (this.#conditions.followerFate !== undefined) await this.#loseFollower(this.#conditions.followerFate)
     if (change !== undefined) {
       await this.#until(this.#random.between(0, 10_000))
       void change.run(this.#random.pick(machines).syncMs).then(() => this.#counts.slowVoterChanges++)
@@ -157,6 +164,18 @@ export class SlowPhase {
     else void this.#demand('a transfer', this.#transfer(leader))
   }
 
+  /** Further holders connect to a follower when the disks are already slow, and that follower then leaves. */
+  async #loseFollower(fate: FollowerFate): Promise<void> {
+    const cluster = this.#cluster
+    const follower = cluster.ids.findLast((id) => id !== cluster.leader!.id)!
+    for (let k = 1; k <= HOLDERS; k++) void this.#hold(`late holder${k}`, [addressOf(follower)])
+    await this.#until(this.#random.between(20_000, 30_000))
+    this.#history.note('all', `the follower ${follower} is ${fate}`)
+    if (fate === 'killed') cluster.crash(follower)
+    else if (fate === 'stopped') cluster.stop(follower, () => undefined)
+    else void cluster.leader!.membership.remove(follower).catch(() => undefined)
+  }
+
   /** P7 limits the wait for a transferee that is much slower than the majority, so the operator may have to ask again. */
   async #transfer({ membership, replica }: SimulatedNode): Promise<void> {
     while (replica.status.role === 'leader')
@@ -169,14 +188,14 @@ export class SlowPhase {
     for (let k = 1; k <= HOLDERS; k++) void this.#hold(`holder${k}`)
     void this.#work()
     // The timeouts of these callers are shorter than an election on slow disks.
-    if (this.#conditions.leaderFate !== undefined) return
+    if ((this.#conditions.leaderFate ?? this.#conditions.followerFate) !== undefined) return
     void this.#visit()
     for (const { id } of this.#cluster.running) void this.#read(id)
   }
 
-  async #hold(name: string): Promise<void> {
+  async #hold(name: string, addresses?: readonly string[]): Promise<void> {
     await this.#sleep(this.#random.between(0, WARM_UP_MS))
-    const { signal } = await (await this.#connect(name)).lock(name)
+    const { signal } = await (await this.#connect(name, addresses)).lock(name)
     signal.addEventListener('abort', () => this.#broken('holders keep their locks', { name }))
   }
 
@@ -202,17 +221,17 @@ export class SlowPhase {
     for (; ; await this.#sleep(4 * REST_MS)) await this.#demand('a read', read())
   }
 
-  #connect(name: string): Promise<Keeper> {
+  #connect(name: string, addresses?: readonly string[]): Promise<Keeper> {
     const process = this.#process(name)
     const { clock } = process
     const { ttlMs } = this.#conditions
     const connector = this.#network.connector(process)
     const ports = { clock, wallMs: clock.nowMs, connector, random: this.#random.fork().next }
-    return connectWith(
-      ports,
-      this.#cluster.running.map(({ id }) => addressOf(id)),
-      { ttlMs, connectTimeoutMs: ttlMs / 2, logger: SILENT },
-    )
+    return connectWith(ports, addresses ?? this.#cluster.running.map(({ id }) => addressOf(id)), {
+      ttlMs,
+      connectTimeoutMs: ttlMs / 2,
+      logger: SILENT,
+    })
   }
 
   #process(name: string): Process {
