@@ -34,6 +34,7 @@ import type {
   WatchRequest,
   WatchResponse,
 } from '../protocol/lockkeeper/v1/lockkeeper.js'
+import type { ClusterIdentity } from './connection/cluster-identity.js'
 import type { RefusedError, UnreachableError } from './errors.js'
 import type { Heartbeat, RenewalConfig } from './renewal/renewal-config.js'
 
@@ -87,17 +88,27 @@ export type Problem = RefusedError | UnreachableError
 export interface Connector {
   /** Begins a stream at once. The first frame, or `onClosed`, shows whether the node is there. */
   attach(address: string, handlers: LinkHandlers): Link
-  /** Calls one node, once. Rejects with a `Problem`, after `timeoutMs` at the latest. */
+  /**
+   * Calls one node, once. Rejects with a `Problem`, after `timeoutMs` at the latest.
+   *
+   * @param expected makes the call fail unsent if the address leads to another cluster than this
+   */
   call<M extends ReadMethod>(
     address: string,
     method: M,
     request: Reads[M]['request'],
     timeoutMs: number,
+    expected?: ClusterIdentity,
   ): Promise<Reads[M]['response']>
   /**
    * Watches a name at one node, as fast as responses are asked for. Throws a `Problem` when the node or the signal ends it.
    */
-  watch(address: string, request: WatchRequest, signal: AbortSignal): AsyncIterable<WatchResponse>
+  watch(
+    address: string,
+    request: WatchRequest,
+    signal: AbortSignal,
+    expected?: ClusterIdentity,
+  ): AsyncIterable<WatchResponse>
   /** Closes everything that is open. No handler is called afterwards. */
   close(): void
 }

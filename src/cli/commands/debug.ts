@@ -1,6 +1,7 @@
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Argument, type Command, Option } from 'commander'
+import { type ClusterIdentity, identityOf, otherCluster } from '../../client/connection/cluster-identity.js'
 import { createConnector } from '../../client/connector.js'
 import { LockkeeperError } from '../../client/index.js'
 import { LOG_LEVELS, PROFILE_MS_MAX } from '../../platform/debugging.js'
@@ -98,11 +99,11 @@ async function saveBundle(
 ): Promise<void> {
   const connector = createConnector()
   const reports = await askAll(connector, addressesOf(self))
-  const nodes = nodesIn(reports, node)
+  const nodes = nodesIn(reports, addressesOf(self), node)
   await writeDirectory(directory, { 'status.json': JSON.stringify(statusJson(reports), undefined, 2) })
-  await forEachNode(nodes, async ({ id, address }) => {
+  await forEachNode(nodes, async ({ id, address, expected }) => {
     const request = { nodeId: id, profileMs: profile }
-    const found = await connector.call(address, 'getDiagnostics', request, profile + REPLY_MS_MAX)
+    const found = await connector.call(address, 'getDiagnostics', request, profile + REPLY_MS_MAX, expected)
     const own = join(directory, `node-${numberOf(id)}`)
     await writeDirectory(own, {
       'config.json': found.config,
@@ -117,13 +118,14 @@ async function saveBundle(
 
 async function setLogLevel(level: string, { node }: DebugFlags, self: Command): Promise<void> {
   const connector = createConnector()
-  const nodes = nodesIn(await askAll(connector, addressesOf(self)), node)
-  await forEachNode(nodes, async ({ id, address }) => {
+  const nodes = nodesIn(await askAll(connector, addressesOf(self)), addressesOf(self), node)
+  await forEachNode(nodes, async ({ id, address, expected }) => {
     const { previousLevel } = await connector.call(
       address,
       'setLogLevel',
       { nodeId: id, level },
       REPLY_MS_MAX,
+      expected,
     )
     return `the log level is ${level}, and was ${previousLevel}`
   })
@@ -133,16 +135,27 @@ async function setLogLevel(level: string, { node }: DebugFlags, self: Command): 
 interface DebuggedNode {
   readonly id: number
   readonly address: string
+  readonly expected: ClusterIdentity | undefined
 }
 
 /** All members, or the one with this number, each with the address at which it has answered. */
-function nodesIn(reports: readonly Report[], only: number | undefined): DebuggedNode[] {
+function nodesIn(all: readonly Report[], given: readonly string[], only: number | undefined): DebuggedNode[] {
+  const [own] = all.flatMap((each) =>
+    'status' in each && given.includes(each.address) ? identityOf(each.status) : [],
+  )
+  // An address that was only learned may lead to another cluster.
+  const expectedAt = (address: string): ClusterIdentity | undefined =>
+    given.includes(address) ? undefined : own
+  const reports = all.filter(
+    (each) => !('status' in each && otherCluster(expectedAt(each.address), identityOf(each.status))),
+  )
   const rows = rowsOf(reports)
   const nodes = rows.flatMap(({ id, address }) => {
     const answered = [...reports]
       .reverse()
       .find((report) => 'status' in report && report.status.nodeId === id)
-    return id === undefined ? [] : { id, address: answered?.address ?? address }
+    const at = answered?.address ?? address
+    return id === undefined ? [] : { id, address: at, expected: expectedAt(at) }
   })
   if (nodes.length === 0) throw new CliError(EXIT.unavailable, summaryOf(reports, rows))
   const chosen = nodes.filter(({ id }) => only === undefined || numberOf(id) === only)

@@ -5,13 +5,17 @@ import type { RequestTo, ResponseOf, UnaryMethod } from '../../protocol/methods.
 import { UnreachableError } from '../errors.js'
 import type { BearerToken } from '../options.js'
 import type { Connector, Link, LinkHandlers, Problem } from '../ports.js'
+import { type ClusterIdentity, identityIn, identityOf, otherCluster } from './cluster-identity.js'
 import type { Connections } from './connections.js'
 import { type CallHandlers, type CallOwner, OutgoingCall } from './outgoing-call.js'
+import type { SharedConnection } from './shared-connection.js'
 import { TokenSource } from './token-source.js'
 import type { CallName } from './transport.js'
 
 /** A frozen node accepts a connection and never replies. A live one makes a checkpoint before the first part. */
 const BACKUP_PART_MS_MAX = 15_000
+/** The call that waits for a check has its own limit. This one only ends a check whose callers are gone. */
+const CHECK_MS_MAX = 5_000
 
 export interface ConnectorSettings {
   readonly connections: Connections
@@ -25,6 +29,8 @@ export interface ConnectorSettings {
 export class NodeConnector implements Connector {
   readonly #settings: ConnectorSettings
   readonly #owner: CallOwner
+  /** What each connection has said when it was asked for its cluster with this connector's credential. */
+  #asked: WeakMap<SharedConnection, Promise<ClusterIdentity | undefined>> | undefined
 
   constructor(settings: ConnectorSettings) {
     this.#settings = settings
@@ -36,8 +42,12 @@ export class NodeConnector implements Connector {
     // A session that is attached at this address looks for another node there.
     for (const { method, connection } of this.#owner.calls)
       if (method === 'attach' && connection.destination.address === address) connection.retire()
-    return this.#callTo(address, 'attach', {
-      onResponse: onFrame,
+    const connection = this.#connectionTo(address)
+    return new OutgoingCall(this.#owner, connection, 'attach', {
+      onResponse: (frame) => {
+        if (frame.welcome !== undefined) connection.welcomedBy = identityOf(frame.welcome)
+        onFrame(frame)
+      },
       onEnd: (problem) => onClosed(problem ?? new UnreachableError('the node ended the stream')),
     }).begin()
   }
@@ -47,10 +57,23 @@ export class NodeConnector implements Connector {
     method: M,
     request: RequestTo<M>,
     timeoutMs: number,
+    expected?: ClusterIdentity,
+  ): Promise<ResponseOf<M>> {
+    return this.#callOn(() => this.#connectionTo(address), method, request, timeoutMs, expected)
+  }
+
+  /** @param connect may throw a `CredentialsError` */
+  #callOn<M extends CallName & UnaryMethod>(
+    connect: () => SharedConnection,
+    method: M,
+    request: RequestTo<M>,
+    timeoutMs: number,
+    expected?: ClusterIdentity,
   ): Promise<ResponseOf<M>> {
     return new Promise((resolve, reject) => {
       let response: ResponseOf<M> | undefined
-      this.#callTo(address, method, {
+      new OutgoingCall<M>(this.#owner, connect(), method, {
+        check: this.#checkFor(expected),
         onResponse: (only) => {
           response = only
         },
@@ -66,8 +89,9 @@ export class NodeConnector implements Connector {
     address: string,
     request: WatchRequest,
     signal: AbortSignal,
+    expected?: ClusterIdentity,
   ): AsyncGenerator<WatchResponse, void, undefined> {
-    return this.responses(address, 'watch', request, signal)
+    return this.responses(address, 'watch', request, signal, expected)
   }
 
   /** A backup of one node in parts, as fast as they are asked for. Throws a `Problem`, also if no part comes for too long. */
@@ -103,6 +127,7 @@ export class NodeConnector implements Connector {
     method: M,
     request: RequestTo<M>,
     signal: AbortSignal,
+    expected?: ClusterIdentity,
   ): AsyncGenerator<ResponseOf<M>, void, undefined> {
     signal.throwIfAborted()
     const arrived: ({ readonly response: ResponseOf<M> } | { readonly end: Problem | undefined })[] = []
@@ -111,7 +136,8 @@ export class NodeConnector implements Connector {
       arrived.push(item)
       wake()
     }
-    const call = this.#callTo(address, method, {
+    const call = new OutgoingCall<M>(this.#owner, this.#connectionTo(address), method, {
+      check: this.#checkFor(expected),
       onResponse: (response) => add({ response }),
       onEnd: (end) => add({ end }),
     }).begin(request)
@@ -136,11 +162,33 @@ export class NodeConnector implements Connector {
     }
   }
 
-  /** With the newest certificates. */
-  #callTo<M extends CallName>(address: string, method: M, handlers: CallHandlers<M>): OutgoingCall<M> {
+  /** With the newest certificates. It must be given a call at once. */
+  #connectionTo(address: string): SharedConnection {
     const { connections, credentials, isGrpcForced } = this.#settings
-    const connection = connections.to({ address, credentials: credentials?.current(), isGrpcForced })
-    return new OutgoingCall(this.#owner, connection, method, handlers)
+    return connections.to({ address, credentials: credentials?.current(), isGrpcForced })
+  }
+
+  #checkFor(expected: ClusterIdentity | undefined): CallHandlers<CallName>['check'] {
+    if (expected === undefined) return undefined
+    return (connection) => {
+      const { welcomedBy } = connection
+      if (welcomedBy !== undefined && otherCluster(expected, welcomedBy) === undefined) return undefined
+      return Promise.resolve(welcomedBy ?? this.#ask(connection)).then((found) => {
+        const problem = otherCluster(expected, found)
+        if (problem !== undefined) throw problem
+      })
+    }
+  }
+
+  /** Asks each connection once, unless that fails. */
+  #ask(connection: SharedConnection): Promise<ClusterIdentity | undefined> {
+    this.#asked ??= new WeakMap()
+    const known = this.#asked.get(connection)
+    if (known !== undefined) return known
+    const asking = identityIn(this.#callOn(() => connection, 'getStatus', {}, CHECK_MS_MAX))
+    this.#asked.set(connection, asking)
+    asking.catch(() => this.#asked?.delete(connection))
+    return asking
   }
 }
 

@@ -27,6 +27,8 @@ export interface CallHandlers<M extends CallName> {
   onResponse(response: ResponseOf<M>): void
   /** Once, unless the call was closed first. Without a problem, it has succeeded. */
   onEnd(problem: Problem | undefined): void
+  /** Is called when the connection is ready. The call is sent only if the result resolves, and otherwise fails with its `Problem`. */
+  readonly check?: ((connection: SharedConnection) => Promise<void> | undefined) | undefined
 }
 
 /** What the calls of one connector share. */
@@ -37,7 +39,7 @@ export interface CallOwner {
   readonly calls: Set<OutgoingCall<CallName>>
 }
 
-/** One call of any kind, in either protocol. It waits for its connection, then for its token, and is sent at most once. */
+/** One call of any kind, in either protocol. It waits for its connection, its check and its token, and is sent at most once. */
 export class OutgoingCall<M extends CallName> implements ConnectionUser, CallReceiver {
   readonly method: M
   readonly connection: SharedConnection
@@ -112,6 +114,15 @@ export class OutgoingCall<M extends CallName> implements ConnectionUser, CallRec
   // ---- called by the connection and its transport
 
   start(transport: CallTransport): void {
+    const checking = this.#handlers?.check?.(this.connection)
+    if (checking === undefined) return this.#authorize(transport)
+    checking.then(
+      () => this.#handlers && this.#authorize(transport),
+      (problem: Problem) => this.fail(problem),
+    )
+  }
+
+  #authorize(transport: CallTransport): void {
     const { tokens } = this.#owner
     this.#isSecondAttempt = tokens.isRefused
     const authorization = tokens.authorization()

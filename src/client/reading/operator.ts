@@ -55,7 +55,7 @@ export class Operator implements Disposable {
       if (isRepeated && !view.changing && isDone(view)) return
       if (!isRepeated || !view.changing) {
         try {
-          await this.#connector.call(this.#address, method, request, CHANGE_MS_MAX)
+          await this.#call(this.#address, method, request, CHANGE_MS_MAX)
           return
         } catch (error) {
           if (!isTransient(error)) throw error
@@ -73,12 +73,21 @@ export class Operator implements Disposable {
     const address = this.#address
     this.#route.trying(address)
     // Also a node that can't serve knows others.
-    const status = await this.#resultOf(address, this.#connector.call(address, 'getStatus', {}, READ_MS_MAX))
-    if (status?.topology !== undefined) this.#route.learn(status.topology, address)
+    const status = await this.#resultOf(address, this.#call(address, 'getStatus', {}, READ_MS_MAX))
+    if (status?.topology !== undefined) this.#route.learn(status.topology, address, status.clusterId)
     const view =
-      status && (await this.#resultOf(address, this.#connector.call(address, 'listMembers', {}, READ_MS_MAX)))
+      status && (await this.#resultOf(address, this.#call(address, 'listMembers', {}, READ_MS_MAX)))
     if (view === undefined) this.#address = this.#route.next(address)
     return view
+  }
+
+  #call<M extends LeaderMethod | 'getStatus'>(
+    address: string,
+    method: M,
+    request: RequestTo<M>,
+    timeoutMs: number,
+  ): Promise<ResponseOf<M>> {
+    return this.#connector.call(address, method, request, timeoutMs, this.#route.expectedAt(address))
   }
 
   /** Undefined if another attempt, perhaps elsewhere, may do better. */

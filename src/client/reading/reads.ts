@@ -138,7 +138,7 @@ export class Reader {
     const search = { clock, random, route: this.#route, first: this.#preferred(), timeoutMs: this.#timeoutMs }
     return await callAnyNode(search, (address, withinMs) => {
       if (this.#closed) throw new KeeperClosedError()
-      return connector.call(address, method, request, withinMs)
+      return connector.call(address, method, request, withinMs, this.#route.expectedAt(address))
     })
   }
 }

@@ -1,5 +1,6 @@
 import { backoffMs } from '../../platform/backoff.js'
 import { pause } from '../../platform/pause.js'
+import { identityOf, otherCluster } from '../connection/cluster-identity.js'
 import { ConnectError, UnreachableError } from '../errors.js'
 import { assertKnown } from '../known-options.js'
 import { AnySignal } from '../lifecycle/any-signal.js'
@@ -116,7 +117,10 @@ export class Watcher {
     if (known === undefined && (foundingId !== undefined || members.length > 0)) return foundingId
     if (!hasBegun && known !== undefined) return known
     this.#route.trying(address)
-    return (await this.#ports.connector.call(address, 'getStatus', {}, CALL_TIMEOUT_MS)).topology?.foundingId
+    const status = await this.#ports.connector.call(address, 'getStatus', {}, CALL_TIMEOUT_MS)
+    const stranger = otherCluster(this.#route.expectedAt(address), identityOf(status))
+    if (stranger !== undefined) throw stranger
+    return status.topology?.foundingId
   }
 
   #first(): string {
@@ -137,7 +141,13 @@ export class Watcher {
     over.addEventListener('abort', leave)
     try {
       this.#route.trying(address)
-      for await (const response of connector.watch(address, { name, afterRevision }, leaving.signal)) {
+      const expected = this.#route.expectedAt(address)
+      for await (const response of connector.watch(
+        address,
+        { name, afterRevision },
+        leaving.signal,
+        expected,
+      )) {
         timer.cancel()
         hasAnswered = true
         yield response

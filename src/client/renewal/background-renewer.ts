@@ -46,9 +46,14 @@ export class BackgroundRenewer {
     this.#check()
   }
 
-  heartbeat({ sentMs, topology }: Heartbeat): void {
+  heartbeat({ sentMs, topology, cluster }: Heartbeat): void {
     this.#heartbeatMs = sentMs
-    this.#route.learn(topology)
+    const foundingId = cluster?.foundingId
+    this.#route.learn(
+      foundingId === undefined ? topology : { ...topology, foundingId },
+      '',
+      cluster?.clusterId,
+    )
   }
 
   stop(): void {
@@ -77,7 +82,13 @@ export class BackgroundRenewer {
     this.#triedAddress = address
     const timeoutMs = Math.min(CALL_MS_MAX, this.#config.ttlMs)
     try {
-      await this.#connector.call(address, 'keepAlive', { session: this.#config.session }, timeoutMs)
+      await this.#connector.call(
+        address,
+        'keepAlive',
+        { session: this.#config.session },
+        timeoutMs,
+        this.#route.expectedAt(address),
+      )
       this.#triedAddress = undefined
       this.#route.onReached(address)
       this.#lease.onRenewed(nowMs, this.#clock.nowMs())

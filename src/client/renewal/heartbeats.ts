@@ -28,7 +28,8 @@ export class Heartbeats {
   }
 
   #send(): void {
-    this.#renewer.send({ sentMs: this.#clock.nowMs(), topology: this.#route.topology })
+    const { topology, cluster } = this.#route
+    this.#renewer.send({ sentMs: this.#clock.nowMs(), topology, cluster })
     this.#timer = this.#clock.after(this.#everyMs, () => this.#send())
   }
 }

@@ -1,4 +1,5 @@
 import type { SessionCredentials, Topology } from '../../protocol/lockkeeper/v1/lockkeeper.js'
+import type { ClusterIdentity } from '../connection/cluster-identity.js'
 
 /** The session that a background renewer keeps alive, and the lease that it shares with the session's owner. */
 export interface RenewalConfig {
@@ -18,4 +19,6 @@ export interface Heartbeat {
   readonly sentMs: number
   /** As the owner knows it. */
   readonly topology: Topology
+  /** The cluster from which the owner has that. */
+  readonly cluster?: ClusterIdentity | undefined
 }

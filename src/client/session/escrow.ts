@@ -25,6 +25,7 @@ export class Escrow implements StreamListener, Disposable {
   readonly attached: Promise<Welcome>
   /** Rejects when the time is over, the session has ended, or the keeper is closed. Never resolves. */
   readonly failed: Promise<never>
+  readonly isGuest = true
   readonly #stream: SessionStream
   readonly #timeout: Timer
   readonly #closed: AnySignal

@@ -1,4 +1,5 @@
 import type { Topology } from '../../protocol/lockkeeper/v1/lockkeeper.js'
+import { type ClusterIdentity, otherCluster } from '../connection/cluster-identity.js'
 import type { Tried } from '../errors.js'
 import type { Problem } from '../ports.js'
 
@@ -7,10 +8,14 @@ import type { Problem } from '../ports.js'
  * addresses that the user gave stay in use next to those from the cluster: behind address translation they may be the only ones that
  * work. So if the cluster was last reached at an address that no member has, as that of a tunnel or a load balancer, every other
  * attempt goes to such an address.
+ *
+ * An address that was only learned counts for the cluster that taught it. Another one may answer there, as behind a tunnel.
  */
 export class Route {
   readonly seeds: readonly string[]
   #topology: Topology = { leaderId: 0, members: [] }
+  /** The cluster from which the topology came. */
+  #cluster: ClusterIdentity | undefined
   /** When each address was last tried, as a count of all attempts. */
   readonly #triedAt = new Map<string, number>()
   #attempts = 0
@@ -25,8 +30,12 @@ export class Route {
     this.seeds = seeds
   }
 
-  /** A node has sent its view of the cluster, from the address `via`. */
-  learn(topology: Topology, via = ''): void {
+  /** A node of this cluster has sent its view of it, from the address `via`. A view without a founding erases none. */
+  learn(topology: Topology, via = '', clusterId = this.#cluster?.clusterId): void {
+    const known = this.#cluster?.clusterId === clusterId ? this.#cluster : undefined
+    const foundingId = topology.foundingId ?? known?.foundingId
+    if (clusterId !== undefined && (known === undefined || foundingId !== known.foundingId))
+      this.#cluster = { clusterId, foundingId }
     this.#via = via
     if (topology.leaderId !== this.#topology.leaderId) this.#leaderFailed = false
     this.#topology = topology
@@ -34,6 +43,19 @@ export class Route {
 
   get topology(): Topology {
     return this.#topology
+  }
+
+  get cluster(): ClusterIdentity | undefined {
+    return this.#cluster
+  }
+
+  /** The cluster that must answer at this address. It is undefined for an address that the user gave, where any may. */
+  expectedAt(address: string): ClusterIdentity | undefined {
+    return this.seeds.includes(address) ? undefined : this.#cluster
+  }
+
+  isOther(found: ClusterIdentity): boolean {
+    return otherCluster(this.#cluster, found) !== undefined
   }
 
   /** Where clients reach the leader, if it is known. */

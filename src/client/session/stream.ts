@@ -20,6 +20,8 @@ import type { Route } from './route.js'
 export interface StreamListener {
   /** Keeps the session alive while it waits for a welcome. */
   readonly renewer?: WaitingLease | undefined
+  /** True if it shares the route of a keeper whose own session may be open. */
+  readonly isGuest?: boolean
   /** The first frame to a node, made at the moment it is sent. */
   hello(): ClientHello
   /** Attached. Whatever was sent before and not answered must be sent again. */
@@ -92,6 +94,10 @@ export class SessionStream implements DialerListener {
 
   get renewer(): WaitingLease | undefined {
     return this.#listener.renewer
+  }
+
+  get isGuest(): boolean {
+    return this.#listener.isGuest ?? false
   }
 
   hello(): ClientHello {

@@ -1,8 +1,10 @@
 import type { Timer } from '../../../platform/clock.js'
 import type { AttachResponse, ClientHello, Welcome } from '../../../protocol/lockkeeper/v1/lockkeeper.js'
-import { NoReplyError } from '../../errors.js'
+import { identityIn, identityOf, otherCluster } from '../../connection/cluster-identity.js'
+import { NoReplyError, RefusedError, UnreachableError } from '../../errors.js'
 import type { Link, Problem, ReaderPorts, RenewalChannel } from '../../ports.js'
 import type { WaitingLease } from '../../renewal/waiting-leases.js'
+import { isTransient } from '../refusals.js'
 import type { Route } from '../route.js'
 import type { AttemptTimeout } from './attempt-timeout.js'
 import { HelloQueue, type HelloTurn } from './hello-queue.js'
@@ -109,13 +111,15 @@ export class Dial implements HelloTurn {
     this.#state = 'greeting'
     this.#link = connector.attach(this.address, {
       onFrame: (frame) => this.#onFrame(frame),
-      onClosed: (problem) => this.fail(problem),
+      onClosed: (problem) => this.#onClosed(problem),
     })
     this.#limit(owner.limitAt(this.address))
     const hello = owner.hello()
     const isOpening = hello.session?.id === 0
     this.#hello = { sentMs, isOpening }
-    this.#link.send({ hello: isOpening ? hello : { ...hello, ...foundingOf(owner.route) }, requests: [] })
+    const clusterId = hello.clusterId || (owner.route.expectedAt(this.address)?.clusterId ?? '')
+    const founding = isOpening ? {} : foundingOf(owner.route)
+    this.#link.send({ hello: { ...hello, clusterId, ...founding }, requests: [] })
   }
 
   /** Gives up its turn, but keeps its hello open for this long. */
@@ -156,9 +160,11 @@ export class Dial implements HelloTurn {
     else if (frame.welcome !== undefined && this.#state !== 'over') this.#onWelcome(frame, frame.welcome)
   }
 
-  /** A new session must not be opened on a node that may be a second cluster: see `rival-check.ts`. */
+  /** A learned address must lead to the cluster that taught it, and no session is opened on a rival: see `rival-check.ts`. */
   #onWelcome(frame: AttachResponse, welcome: Welcome): void {
     const { ports, route, attemptTimeout } = this.#owner
+    const stranger = otherCluster(route.expectedAt(this.address), identityOf(welcome))
+    if (stranger !== undefined) return this.fail(stranger)
     if (this.#state === 'late') this.#owner.onReturned(this)
     const others = this.isOpening ? addressesToAsk(welcome, this.address, route) : []
     if (others.length === 0) return this.#attach(welcome, [frame])
@@ -168,6 +174,24 @@ export class Dial implements HelloTurn {
       if (problem === undefined) this.#attach(welcome, frames)
       else this.fail(problem)
     })
+  }
+
+  /** Another cluster does not know the session, and has its own limits. So a final refusal at a learned address counts only after a check. */
+  #onClosed(problem: Problem): void {
+    const { ports, route } = this.#owner
+    const expected = this.#state === 'greeting' ? route.expectedAt(this.address) : undefined
+    if (expected === undefined || !(problem instanceof RefusedError) || isTransient(problem))
+      return this.fail(problem)
+    if (problem.code === 'WRONG_CLUSTER') return this.fail(new UnreachableError(problem.message))
+    // The node would deny its status too, which proves nothing.
+    if (problem.code === 'UNAUTHENTICATED') return this.fail(problem)
+    this.#beginCheck([])
+    void identityIn(ports.connector.call(this.address, 'getStatus', {}, this.#owner.limitAt(this.address)))
+      .then(
+        (found) => otherCluster(expected, found) ?? problem,
+        (failure: Problem) => failure,
+      )
+      .then((verdict) => this.fail(verdict))
   }
 
   #beginCheck(frames: AttachResponse[]): AttachResponse[] {

@@ -16,6 +16,8 @@ import { type DialReason, nextDial } from './next-dial.js'
 /** The stream that a dialer keeps attached. It may stop the dialer from within any of these. */
 export interface DialerListener {
   readonly renewer: WaitingLease | undefined
+  /** See `StreamListener`. */
+  readonly isGuest: boolean
   hello(): ClientHello
   onAttached(welcome: Welcome, helloSentMs: number): void
   onFrame(frame: AttachResponse): void
@@ -25,6 +27,7 @@ export interface DialerListener {
 
 interface AttachedNode {
   readonly dial: Dial
+  readonly clusterId: string
   readonly nodeId: number
   readonly sinceMs: number
   /** See `DialSituation`. */
@@ -97,7 +100,7 @@ export class Dialer implements DialOwner {
   onRequest(): void {
     if (!this.#attached?.isResting) return
     this.#attached.isResting = false
-    this.#learn(this.route.topology)
+    this.#follow(this.route.topology)
   }
 
   drop(problem: Problem): void {
@@ -151,19 +154,22 @@ export class Dialer implements DialOwner {
     this.#attached?.dial.close()
     this.#attempt = this.#late = this.#timeouts = undefined
     this.#identity = `${clusterId} ${topology?.foundingId} ${channel?.credential}`
-    const attached = { dial, nodeId, sinceMs: this.ports.clock.nowMs(), isResting: false }
+    const attached = { dial, clusterId, nodeId, sinceMs: this.ports.clock.nowMs(), isResting: false }
     this.#attached = attached
     this.route.onReached(dial.address)
+    if (topology !== undefined) this.#teach(topology)
     if (nodeId === this.#triedLeader) this.#triedLeader = 0
     this.#listener.onAttached(welcome, dial.helloSentMs)
     // The requests that it has just sent again don't count.
     attached.isResting = wasCrowded
-    if (topology !== undefined && dial.state === 'attached') this.#learn(topology)
+    if (topology !== undefined && dial.state === 'attached') this.#follow(topology)
   }
 
   onFrame(dial: Dial, frame: AttachResponse): void {
     this.#listener.onFrame(frame)
-    if (frame.topology !== undefined && dial.state === 'attached') this.#learn(frame.topology)
+    if (frame.topology === undefined || dial.state !== 'attached') return
+    this.#teach(frame.topology)
+    this.#follow(frame.topology)
   }
 
   onBroken({ address }: Dial, problem: Problem): void {
@@ -192,8 +198,14 @@ export class Dialer implements DialOwner {
     if (!this.#isStopped && this.#attached === undefined && this.#attempt === undefined) this.#plan()
   }
 
-  #learn(topology: Topology): void {
-    this.route.learn(topology, this.address)
+  /** Only the keeper's own session may bring its route to another cluster. */
+  #teach(topology: Topology): void {
+    const { clusterId, dial } = this.#attached!
+    if (!this.#listener.isGuest || !this.route.isOther({ clusterId, foundingId: topology.foundingId }))
+      this.route.learn(topology, dial.address, clusterId)
+  }
+
+  #follow(topology: Topology): void {
     if (topology.leaderId === 0 || topology.leaderId === this.nodeId) this.#triedLeader = 0
     this.#plan(topology.leaderId)
   }

@@ -33,7 +33,7 @@ export function findRival(
 }
 
 /** For the hello of an open session, which such a node must not end: see `ClientHello.foundingId`. */
-export function foundingOf({ topology }: Route): Pick<ClientHello, 'foundingId'> {
-  const { members, foundingId } = topology
-  return members.length > 1 && foundingId !== undefined ? { foundingId } : {}
+export function foundingOf({ topology, cluster }: Route): Pick<ClientHello, 'foundingId'> {
+  const foundingId = cluster?.foundingId
+  return topology.members.length > 1 && foundingId !== undefined ? { foundingId } : {}
 }
