@@ -1,3 +1,4 @@
+import { freshRandom } from '../platform/fresh-random.js'
 import { random } from '../platform/random.js'
 import { createConnector } from './connector.js'
 import { Keeper } from './keeper.js'
@@ -40,6 +41,7 @@ export function processPorts(options: Pick<ConnectOptions, 'tls' | 'token' | 'pr
     wallMs: () => Date.now(),
     connector: createConnector(tls, noted, protocol),
     random,
+    secret: freshRandom,
     startBackgroundRenewer: (config, owner) => startBackgroundRenewer(config, owner, options),
     sendAtExit: (last) => startExitThread({ last, tls, protocol, token: newestToken }),
   }

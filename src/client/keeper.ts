@@ -120,6 +120,7 @@ export class Keeper implements AsyncDisposable {
       clock: ports.clock,
       wallMs: ports.wallMs,
       random: ports.random,
+      secret: ports.secret ?? ports.random,
       connectTimeoutMs,
       ttlMs: settings.ttlMs,
       acquire: (Handle, request, waiting) => {

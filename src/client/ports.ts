@@ -45,8 +45,10 @@ export interface Ports {
   /** Milliseconds since 1970. Only cron schedules depend on it. */
   readonly wallMs: () => number
   readonly connector: Connector
-  /** At least 0, less than 1. Also makes the session's key, so it should not be guessable. */
+  /** At least 0, less than 1. Without `secret`, it also makes the session's key, so it should not be guessable. */
   readonly random: () => number
+  /** It replaces `random` for keys. Two processes that were restored from one image must not draw the same numbers from it. */
+  readonly secret?: () => number
   /** Runs a `BackgroundRenewer` in another thread. */
   startBackgroundRenewer(config: RenewalConfig, owner: BackgroundRenewerOwner): BackgroundRenewerThread
   /** Begins to send these without the event loop. The result blocks until that has ended, and says whether it has succeeded. */

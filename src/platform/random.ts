@@ -1,6 +1,6 @@
 import { randomInt } from 'node:crypto'
 
-/** Uniform in [0, 1), with 53 bits from the operating system. */
+/** Uniform in [0, 1), with 53 bits from the generator of the runtime. */
 export function random(): number {
   return bits53() / 2 ** 53
 }

@@ -22,6 +22,8 @@ export interface ClientContext {
   readonly ttlMs: number
   /** At least 0, less than 1. */
   readonly random: () => number
+  /** See `Ports.secret`. */
+  readonly secret: () => number
   /** In the keeper's session, or a new one if that is lost. @throws KeeperClosedError */
   acquire<H extends HeldClaim>(
     Handle: HandleClass<H>,

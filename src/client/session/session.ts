@@ -243,7 +243,7 @@ export class ClientSession implements HandleSession {
     const nowMs = this.#ports.clock.nowMs()
     if (this.#id === 0 && nowMs - (this.#openSentMs ?? Number.NEGATIVE_INFINITY) > this.#settings.ttlMs / 2) {
       // A session that an older hello has opened would expire soon. It holds nothing: open another one.
-      this.#key = randomKey(this.#ports.random)
+      this.#key = randomKey(this.#ports.secret ?? this.#ports.random)
       this.#openSentMs = nowMs
     }
     const { ttlMs, label } = this.#settings

@@ -46,7 +46,7 @@ export async function exportLock(
       'only an exclusive lock without reentrant and minHoldMs can be exported',
     )
   held.assertHeld()
-  const key = randomKey(context.random)
+  const key = randomKey(context.secret)
   using escrow = context.escrow({ session: { id: 0, key }, ttlMs, label: 'exported lock', clusterId: '' })
   const { session, clusterId } = await escrow.attached
   try {
@@ -104,10 +104,10 @@ export async function adoptLock<H extends HeldClaim>(
 
 /** Its owner identifies it in the queue. Its wait limit removes it if this process ends halfway. */
 function successorRequest(
-  { random, connectTimeoutMs }: ClientContext,
+  { secret, connectTimeoutMs }: ClientContext,
   { names, label, data, lockDelayMs }: Pick<EscrowedClaim, 'names' | 'label' | 'data' | 'lockDelayMs'>,
 ): AcquireRequest {
-  const owner = `handoff ${randomKey(random)}`
+  const owner = `handoff ${randomKey(secret)}`
   // Less than the time of the whole handoff, so that a suspended name is reported as a timeout, not as an outage.
   const waitMs = connectTimeoutMs * 0.8
   return toAcquireRequest(names, { label, data, owner, priority: PRIORITY, waitMs }, { lockDelayMs })

@@ -1,0 +1,35 @@
+import { createHash, randomBytes } from 'node:crypto'
+import { closeSync, openSync, readSync } from 'node:fs'
+
+const BYTES = 16
+
+/**
+ * Uniform in [0, 1), and different in two processes that were restored from one memory image. The generator of the runtime is a part
+ * of that image, and the kernel's is seeded again at a restore. Where the kernel's can't be read, the clocks tell the copies apart.
+ */
+export function freshRandom(): number {
+  const digest = createHash('sha256')
+    .update(fromKernel())
+    .update(randomBytes(BYTES))
+    .update(`${process.hrtime.bigint()} ${Date.now()} ${process.pid}`)
+    .digest()
+  return Number(digest.readBigUInt64BE() >> 11n) / 2 ** 53
+}
+
+/** Returns zeros on Windows, in a sandbox, or if no descriptor is free. */
+function fromKernel(): Uint8Array {
+  const bytes = new Uint8Array(BYTES)
+  // Deno would ask its user for the permission, and on Windows the path could name an ordinary file.
+  if ('deno' in process.versions || process.platform === 'win32') return bytes
+  try {
+    const device = openSync('/dev/urandom', 'r')
+    try {
+      readSync(device, bytes)
+    } finally {
+      closeSync(device)
+    }
+  } catch {
+    // The other sources remain.
+  }
+  return bytes
+}
