@@ -34,7 +34,7 @@ import type {
   WatchRequest,
   WatchResponse,
 } from '../protocol/lockkeeper/v1/lockkeeper.js'
-import type { ClusterIdentity } from './connection/cluster-identity.js'
+import type { KnownCluster } from './connection/cluster-identity.js'
 import type { RefusedError, UnreachableError } from './errors.js'
 import type { Heartbeat, RenewalConfig } from './renewal/renewal-config.js'
 
@@ -100,7 +100,7 @@ export interface Connector {
     method: M,
     request: Reads[M]['request'],
     timeoutMs: number,
-    expected?: ClusterIdentity,
+    expected?: KnownCluster,
   ): Promise<Reads[M]['response']>
   /**
    * Watches a name at one node, as fast as responses are asked for. Throws a `Problem` when the node or the signal ends it.
@@ -109,7 +109,7 @@ export interface Connector {
     address: string,
     request: WatchRequest,
     signal: AbortSignal,
-    expected?: ClusterIdentity,
+    expected?: KnownCluster,
   ): AsyncIterable<WatchResponse>
   /** Closes everything that is open. No handler is called afterwards. */
   close(): void

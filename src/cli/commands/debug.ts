@@ -1,7 +1,7 @@
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Argument, type Command, Option } from 'commander'
-import { type ClusterIdentity, identityOf, otherCluster } from '../../client/connection/cluster-identity.js'
+import { identityOf, type KnownCluster, otherCluster } from '../../client/connection/cluster-identity.js'
 import { createConnector } from '../../client/connector.js'
 import { LockkeeperError } from '../../client/index.js'
 import { LOG_LEVELS, PROFILE_MS_MAX } from '../../platform/debugging.js'
@@ -135,7 +135,7 @@ async function setLogLevel(level: string, { node }: DebugFlags, self: Command): 
 interface DebuggedNode {
   readonly id: number
   readonly address: string
-  readonly expected: ClusterIdentity | undefined
+  readonly expected: KnownCluster | undefined
 }
 
 /** All members, or the one with this number, each with the address at which it has answered. */
@@ -144,7 +144,7 @@ function nodesIn(all: readonly Report[], given: readonly string[], only: number 
     'status' in each && given.includes(each.address) ? identityOf(each.status) : [],
   )
   // An address that was only learned may lead to another cluster.
-  const expectedAt = (address: string): ClusterIdentity | undefined =>
+  const expectedAt = (address: string): KnownCluster | undefined =>
     given.includes(address) ? undefined : own
   const reports = all.filter(
     (each) => !('status' in each && otherCluster(expectedAt(each.address), identityOf(each.status))),

@@ -3,7 +3,7 @@ import { RefusedError, UnreachableError } from '../errors.js'
 import { isTransient } from '../session/refusals.js'
 
 /** Tells clusters apart. Two installations of one chart have the same id, but not the same founding. */
-export interface ClusterIdentity {
+export interface KnownCluster {
   readonly clusterId: string
   /** It is undefined if the node does not know it yet. */
   readonly foundingId: number | undefined
@@ -13,14 +13,14 @@ export interface ClusterIdentity {
 export function identityOf({
   clusterId,
   topology,
-}: Pick<GetStatusResponse, 'clusterId' | 'topology'>): ClusterIdentity {
+}: Pick<GetStatusResponse, 'clusterId' | 'topology'>): KnownCluster {
   return { clusterId, foundingId: topology?.foundingId }
 }
 
 /** Returns why a learned address must not be used, if it leads to another cluster. What either side does not know proves nothing. */
 export function otherCluster(
-  expected: ClusterIdentity | undefined,
-  found: ClusterIdentity | undefined,
+  expected: KnownCluster | undefined,
+  found: KnownCluster | undefined,
 ): UnreachableError | undefined {
   if (expected === undefined || found === undefined) return undefined
   const [ours, theirs] = [expected.foundingId, found.foundingId]
@@ -37,7 +37,7 @@ export function otherCluster(
 /** Resolves with undefined if the node refuses its status for good. Rejects with a problem that another attempt may avoid. */
 export function identityIn(
   status: Promise<Pick<GetStatusResponse, 'clusterId' | 'topology'>>,
-): Promise<ClusterIdentity | undefined> {
+): Promise<KnownCluster | undefined> {
   return status.then(identityOf, (problem: unknown) => {
     if (problem instanceof RefusedError && !isTransient(problem)) return undefined
     throw problem

@@ -5,7 +5,7 @@ import type { RequestTo, ResponseOf, UnaryMethod } from '../../protocol/methods.
 import { UnreachableError } from '../errors.js'
 import type { BearerToken } from '../options.js'
 import type { Connector, Link, LinkHandlers, Problem } from '../ports.js'
-import { type ClusterIdentity, identityIn, identityOf, otherCluster } from './cluster-identity.js'
+import { identityIn, identityOf, type KnownCluster, otherCluster } from './cluster-identity.js'
 import type { Connections } from './connections.js'
 import { type CallHandlers, type CallOwner, OutgoingCall } from './outgoing-call.js'
 import type { SharedConnection } from './shared-connection.js'
@@ -30,7 +30,7 @@ export class NodeConnector implements Connector {
   readonly #settings: ConnectorSettings
   readonly #owner: CallOwner
   /** What each connection has said when it was asked for its cluster with this connector's credential. */
-  #asked: WeakMap<SharedConnection, Promise<ClusterIdentity | undefined>> | undefined
+  #asked: WeakMap<SharedConnection, Promise<KnownCluster | undefined>> | undefined
 
   constructor(settings: ConnectorSettings) {
     this.#settings = settings
@@ -57,7 +57,7 @@ export class NodeConnector implements Connector {
     method: M,
     request: RequestTo<M>,
     timeoutMs: number,
-    expected?: ClusterIdentity,
+    expected?: KnownCluster,
   ): Promise<ResponseOf<M>> {
     return this.#callOn(() => this.#connectionTo(address), method, request, timeoutMs, expected)
   }
@@ -68,7 +68,7 @@ export class NodeConnector implements Connector {
     method: M,
     request: RequestTo<M>,
     timeoutMs: number,
-    expected?: ClusterIdentity,
+    expected?: KnownCluster,
   ): Promise<ResponseOf<M>> {
     return new Promise((resolve, reject) => {
       let response: ResponseOf<M> | undefined
@@ -89,7 +89,7 @@ export class NodeConnector implements Connector {
     address: string,
     request: WatchRequest,
     signal: AbortSignal,
-    expected?: ClusterIdentity,
+    expected?: KnownCluster,
   ): AsyncGenerator<WatchResponse, void, undefined> {
     return this.responses(address, 'watch', request, signal, expected)
   }
@@ -127,7 +127,7 @@ export class NodeConnector implements Connector {
     method: M,
     request: RequestTo<M>,
     signal: AbortSignal,
-    expected?: ClusterIdentity,
+    expected?: KnownCluster,
   ): AsyncGenerator<ResponseOf<M>, void, undefined> {
     signal.throwIfAborted()
     const arrived: ({ readonly response: ResponseOf<M> } | { readonly end: Problem | undefined })[] = []
@@ -168,7 +168,7 @@ export class NodeConnector implements Connector {
     return connections.to({ address, credentials: credentials?.current(), isGrpcForced })
   }
 
-  #checkFor(expected: ClusterIdentity | undefined): CallHandlers<CallName>['check'] {
+  #checkFor(expected: KnownCluster | undefined): CallHandlers<CallName>['check'] {
     if (expected === undefined) return undefined
     return (connection) => {
       const { welcomedBy } = connection
@@ -181,7 +181,7 @@ export class NodeConnector implements Connector {
   }
 
   /** Asks each connection once, unless that fails. */
-  #ask(connection: SharedConnection): Promise<ClusterIdentity | undefined> {
+  #ask(connection: SharedConnection): Promise<KnownCluster | undefined> {
     this.#asked ??= new WeakMap()
     const known = this.#asked.get(connection)
     if (known !== undefined) return known

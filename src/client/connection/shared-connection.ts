@@ -1,7 +1,7 @@
 import type { Timer } from '../../platform/clock.js'
 import { NoReplyError, UnreachableError } from '../errors.js'
 import type { Problem } from '../ports.js'
-import type { ClusterIdentity } from './cluster-identity.js'
+import type { KnownCluster } from './cluster-identity.js'
 import { explained, textOf } from './problems.js'
 import type { CallTransport, ConnectionEnvironment, Destination } from './transport.js'
 
@@ -25,7 +25,7 @@ export class SharedConnection {
   readonly environment: ConnectionEnvironment
   readonly destination: Destination
   /** The cluster from which a welcome has come over this connection. */
-  welcomedBy: ClusterIdentity | undefined
+  welcomedBy: KnownCluster | undefined
   readonly #onRetired: () => void
   readonly #users = new Set<ConnectionUser>()
   /** Undefined once the handshake is over. */

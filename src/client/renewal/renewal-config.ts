@@ -1,5 +1,5 @@
 import type { SessionCredentials, Topology } from '../../protocol/lockkeeper/v1/lockkeeper.js'
-import type { ClusterIdentity } from '../connection/cluster-identity.js'
+import type { KnownCluster } from '../connection/cluster-identity.js'
 
 /** The session that a background renewer keeps alive, and the lease that it shares with the session's owner. */
 export interface RenewalConfig {
@@ -20,5 +20,5 @@ export interface Heartbeat {
   /** As the owner knows it. */
   readonly topology: Topology
   /** The cluster from which the owner has that. */
-  readonly cluster?: ClusterIdentity | undefined
+  readonly cluster?: KnownCluster | undefined
 }

@@ -1,5 +1,5 @@
 import type { Topology } from '../../protocol/lockkeeper/v1/lockkeeper.js'
-import { type ClusterIdentity, otherCluster } from '../connection/cluster-identity.js'
+import { type KnownCluster, otherCluster } from '../connection/cluster-identity.js'
 import type { Tried } from '../errors.js'
 import type { Problem } from '../ports.js'
 
@@ -15,7 +15,7 @@ export class Route {
   readonly seeds: readonly string[]
   #topology: Topology = { leaderId: 0, members: [] }
   /** The cluster from which the topology came. */
-  #cluster: ClusterIdentity | undefined
+  #cluster: KnownCluster | undefined
   /** When each address was last tried, as a count of all attempts. */
   readonly #triedAt = new Map<string, number>()
   #attempts = 0
@@ -45,16 +45,16 @@ export class Route {
     return this.#topology
   }
 
-  get cluster(): ClusterIdentity | undefined {
+  get cluster(): KnownCluster | undefined {
     return this.#cluster
   }
 
   /** The cluster that must answer at this address. It is undefined for an address that the user gave, where any may. */
-  expectedAt(address: string): ClusterIdentity | undefined {
+  expectedAt(address: string): KnownCluster | undefined {
     return this.seeds.includes(address) ? undefined : this.#cluster
   }
 
-  isOther(found: ClusterIdentity): boolean {
+  isOther(found: KnownCluster): boolean {
     return otherCluster(this.#cluster, found) !== undefined
   }
 

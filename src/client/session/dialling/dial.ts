@@ -32,16 +32,16 @@ export interface DialOwner {
   /** How long the node at this address may take for its welcome, in ms. */
   limitAt(address: string): number
   /** The limit has passed. The owner keeps the dial as a late one, or lets it fail. */
-  onTimeout(dial: Dial, limitMs: number, problem: Problem): void
+  onTimeout(dial: SessionDial, limitMs: number, problem: Problem): void
   /** A late dial has its welcome, so it replaces any other attempt. */
-  onReturned(dial: Dial): void
+  onReturned(dial: SessionDial): void
   /** It is over, and was neither attached nor late. */
-  onFailed(dial: Dial, problem: Problem): void
-  onWelcome(dial: Dial, welcome: Welcome, turn: EndedTurn): void
+  onFailed(dial: SessionDial, problem: Problem): void
+  onWelcome(dial: SessionDial, welcome: Welcome, turn: EndedTurn): void
   /** The attached dial has received a frame. */
-  onFrame(dial: Dial, frame: AttachResponse): void
+  onFrame(dial: SessionDial, frame: AttachResponse): void
   /** The attached dial is over. */
-  onBroken(dial: Dial, problem: Problem): void
+  onBroken(dial: SessionDial, problem: Problem): void
 }
 
 export interface EndedTurn {
@@ -51,7 +51,7 @@ export interface EndedTurn {
 }
 
 /** One attempt to attach at one address. It owns its link and its timer, and stays as the connection if it succeeds. */
-export class Dial implements HelloTurn {
+export class SessionDial implements HelloTurn {
   previous: HelloTurn | undefined
   next: HelloTurn | undefined
   readonly address: string

@@ -10,7 +10,7 @@ import type { Link, Problem, ReaderPorts } from '../../ports.js'
 import type { WaitingLease } from '../../renewal/waiting-leases.js'
 import type { Route } from '../route.js'
 import { type AttemptTimeout, limitAfter } from './attempt-timeout.js'
-import { Dial, type DialOwner, type EndedTurn } from './dial.js'
+import { type DialOwner, type EndedTurn, SessionDial } from './dial.js'
 import { type DialReason, nextDial } from './next-dial.js'
 
 /** The stream that a dialer keeps attached. It may stop the dialer from within any of these. */
@@ -26,7 +26,7 @@ export interface DialerListener {
 }
 
 interface AttachedNode {
-  readonly dial: Dial
+  readonly dial: SessionDial
   readonly clusterId: string
   readonly nodeId: number
   readonly sinceMs: number
@@ -47,9 +47,9 @@ export class Dialer implements DialOwner {
   readonly attemptTimeout: AttemptTimeout
   readonly #listener: DialerListener
   #attached: AttachedNode | undefined
-  #attempt: Dial | undefined
+  #attempt: SessionDial | undefined
   /** The oldest hello that has timed out while no node was attached. On slow disks, its welcome comes before that of any later one. */
-  #late: Dial | undefined
+  #late: SessionDial | undefined
   /** Begins what `nextDial` has chosen. */
   #planned: Timer | undefined
   #failures = 0
@@ -126,7 +126,7 @@ export class Dialer implements DialOwner {
     return limitAfter(this.attemptTimeout, this.#timeouts?.get(address) ?? 0)
   }
 
-  onTimeout(dial: Dial, limitMs: number, problem: Problem): void {
+  onTimeout(dial: SessionDial, limitMs: number, problem: Problem): void {
     this.#timeouts ??= new Map()
     this.#timeouts.set(dial.address, (this.#timeouts.get(dial.address) ?? 0) + 1)
     const lateMs = this.attemptTimeout.maxMs - limitMs
@@ -136,19 +136,19 @@ export class Dialer implements DialOwner {
     this.onFailed(dial, problem)
   }
 
-  onReturned(dial: Dial): void {
+  onReturned(dial: SessionDial): void {
     this.#abandonAttempt()
     this.#cancelPlan()
     this.#attempt = dial
     this.#late = undefined
   }
 
-  onFailed({ address }: Dial, problem: Problem): void {
+  onFailed({ address }: SessionDial, problem: Problem): void {
     this.#attempt = undefined
     this.#failed(address, problem)
   }
 
-  onWelcome(dial: Dial, welcome: Welcome, { wasCrowded, channel }: EndedTurn): void {
+  onWelcome(dial: SessionDial, welcome: Welcome, { wasCrowded, channel }: EndedTurn): void {
     const { nodeId, clusterId, topology } = welcome
     this.#late?.close()
     this.#attached?.dial.close()
@@ -165,14 +165,14 @@ export class Dialer implements DialOwner {
     if (topology !== undefined && dial.state === 'attached') this.#follow(topology)
   }
 
-  onFrame(dial: Dial, frame: AttachResponse): void {
+  onFrame(dial: SessionDial, frame: AttachResponse): void {
     this.#listener.onFrame(frame)
     if (frame.topology === undefined || dial.state !== 'attached') return
     this.#teach(frame.topology)
     this.#follow(frame.topology)
   }
 
-  onBroken({ address }: Dial, problem: Problem): void {
+  onBroken({ address }: SessionDial, problem: Problem): void {
     if (this.ports.clock.nowMs() - this.#attached!.sinceMs >= STEADY_MS) this.#failures = 0
     this.#attached = this.#timeouts = undefined
     this.#cancelPlan()
@@ -184,7 +184,7 @@ export class Dialer implements DialOwner {
 
   #dial(address: string, reason: DialReason): void {
     this.route.trying(address)
-    this.#attempt = new Dial(this, address, reason, {
+    this.#attempt = new SessionDial(this, address, reason, {
       lease: this.#listener.renewer,
       identity: this.#identity,
     })
