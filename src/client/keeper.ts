@@ -90,7 +90,7 @@ export class Keeper implements AsyncDisposable {
   readonly #reader: Reader
   readonly #context: ClientContext
   readonly #eventListeners = new Set<(event: KeeperEvent) => void>()
-  readonly #reportListeners = new Set<(report: TroubleReport) => void>()
+  #reportListeners: Set<(report: TroubleReport) => void> | undefined
   readonly #acquireListeners: AcquireListeners
   readonly #shutdown: Shutdown
   /** With `lazy`, there is none before the first use. */
@@ -384,8 +384,9 @@ export class Keeper implements AsyncDisposable {
 
   /** Calls `listener` when something is stuck: a long wait, or work that outlives its lock. Returns a function that removes it. */
   onReport(listener: (report: TroubleReport) => void): () => void {
+    this.#reportListeners ??= new Set()
     this.#reportListeners.add(listener)
-    return () => this.#reportListeners.delete(listener)
+    return () => this.#reportListeners?.delete(listener)
   }
 
   /**
@@ -436,6 +437,6 @@ export class Keeper implements AsyncDisposable {
     const code = WARNING_CODES[report.topic]
     if (logger !== undefined) queueMicrotask(() => logger.warn(`lockkeeper: ${report.message}`))
     else if (code !== undefined) process.emitWarning(report.message, { code })
-    for (const listener of this.#reportListeners) queueMicrotask(() => listener(report))
+    for (const listener of this.#reportListeners ?? []) queueMicrotask(() => listener(report))
   }
 }

@@ -19,7 +19,7 @@ export class Handles {
   /** The claims that have an owner, by token. Only they can be entered again, and they keep the lock delay of the first request. */
   readonly #owned = new Map<number, { handleCount: number; readonly lockDelayMs: number }>()
   /** How each token was lost, other than with the session: a repeated reply may grant what has been lost since. */
-  readonly #losses = new Map<number, ClaimLoss>()
+  #losses: Map<number, ClaimLoss> | undefined
 
   /** Returns undefined if the claim is held, and the error if it was lost before the grant arrived. */
   add(
@@ -29,7 +29,7 @@ export class Handles {
   ): LockLostError | undefined {
     held.entry.lockDelayMs = owner === '' ? lockDelayMs : this.#enter(held.token, lockDelayMs)
     held.entry.grantedMs = nowMs
-    const loss = this.#losses.get(held.token)
+    const loss = this.#losses?.get(held.token)
     if (loss === undefined) {
       this.#live.append(held.entry)
       held.startLimit()
@@ -146,6 +146,7 @@ export class Handles {
   }
 
   #remember(token: number, loss: ClaimLoss): void {
+    this.#losses ??= new Map()
     this.#losses.set(token, loss)
     const [oldest] = this.#losses.keys()
     if (this.#losses.size > LOSSES_MAX) this.#losses.delete(oldest!)
