@@ -17,7 +17,7 @@ interface ClaimLoss {
 export class Handles {
   readonly #live = new LinkedList<HandleEntry>()
   /** The claims that have an owner, by token. Only they can be entered again, and they keep the lock delay of the first request. */
-  readonly #owned = new Map<number, { handleCount: number; readonly lockDelayMs: number }>()
+  #owned: Map<number, { handleCount: number; readonly lockDelayMs: number }> | undefined
   /** How each token was lost, other than with the session: a repeated reply may grant what has been lost since. */
   #losses: Map<number, ClaimLoss> | undefined
 
@@ -49,7 +49,7 @@ export class Handles {
   }
 
   hasSeveralOf(token: number): boolean {
-    return (this.#owned.get(token)?.handleCount ?? 0) > 1
+    return (this.#owned?.get(token)?.handleCount ?? 0) > 1
   }
 
   stateChanged(state: LeaseState): void {
@@ -115,6 +115,7 @@ export class Handles {
 
   /** Returns the lock delay of the claim. */
   #enter(token: number, lockDelayMs: number): number {
+    this.#owned ??= new Map()
     const claim = this.#owned.get(token) ?? { handleCount: 0, lockDelayMs }
     claim.handleCount++
     this.#owned.set(token, claim)
@@ -122,8 +123,8 @@ export class Handles {
   }
 
   #leave(token: number): void {
-    const claim = this.#owned.get(token)
-    if (claim !== undefined && --claim.handleCount === 0) this.#owned.delete(token)
+    const claim = this.#owned?.get(token)
+    if (claim !== undefined && --claim.handleCount === 0) this.#owned?.delete(token)
   }
 
   /** The live handles, or only those with `token`. Skips a handle that a listener has released meanwhile. */
