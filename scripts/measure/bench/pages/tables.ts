@@ -20,7 +20,7 @@ const AT_FULL_SPEED = {
 export const PAGE_TABLES: Readonly<Record<string, (figures: PageFigures) => string>> = {
   ...FENCE_TABLES,
 
-  headlines: ({ comparisons: { speed, failover, slowDisks, idle, aged } }) => {
+  headlines: ({ comparisons: { speed, failover, idle, aged } }) => {
     const rate = (name: keyof typeof AT_FULL_SPEED): Cells => [
       `cycles/s of ${AT_FULL_SPEED[name]}`,
       ...medians(only(speed, name), 'cyclesPerSecond'),
@@ -30,7 +30,6 @@ export const PAGE_TABLES: Readonly<Record<string, (figures: PageFigures) => stri
       rate('hot'),
       rate('256x256'),
       ['ms without a grant after the leader is killed, at 500 cycles/s', ...medians(failover, 'outageMs')],
-      ['locks kept, out of ten, while each disk sync takes 2 s', ...medians(slowDisks, 'liveSessions')],
       ['GB that a node writes daily for 50 idle holders', ...only(idle, 'idle-independent').map(gigabytes)],
       [
         'MiB of an aged leader at 100 cycles/s, without mapped files',

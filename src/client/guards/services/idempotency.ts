@@ -25,7 +25,7 @@ export interface IdempotencyOptions<Request> extends HandlerLimits {
   readonly scope: (request: Request) => string
   /**
    * Tells operators what the request is about, such as `order 17`. `lockkeeper locks --unknown` shows it, and everybody who may read the
-   * scope can see it. It is cut to fit into a name: to about 420 bytes less the scope. If it fails, `onError` is called, and the handler runs
+   * scope can see it. It is cut to fit into a name: to about 420 bytes minus the length of the scope. If it fails, `onError` is called, and the handler runs
    * all the same. It has no effect with `atMostOnce: false`.
    */
   readonly describe?: (request: Request) => string
