@@ -12,7 +12,7 @@ export interface Scheduled<Item> extends Linked<Scheduled<Item>> {
   readonly arrival: Arrival<Item>
 }
 
-/** Links an item to those of all users. */
+/** The place of an item in the list of all users' items, which is in the order of arrival. */
 interface Arrival<Item> extends Linked<Arrival<Item>> {
   readonly share: UserShare<Item>
 }

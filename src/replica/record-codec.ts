@@ -8,7 +8,7 @@ import { laterFormat } from '../platform/other-format-error.js'
 import { pack, unpack } from './msgpack.js'
 import type { StateRecord, StateRecordChange } from './ports/state-record.js'
 
-/** In one turn of the event loop. Not a number of steps, because clients choose how long an item takes. */
+/** A restore may take this long in one turn of the event loop. The limit is a time, because clients choose how long an item takes. */
 const RESTORE_MS = 4
 /** Between two turns in which a machine is built from a snapshot. */
 const RESTORE_PAUSE_MS = 1

@@ -13,7 +13,7 @@ export interface LockReading {
 /** Counters that only grow while the node runs. */
 export interface Counters {
   readonly atS: number
-  /** Of the waits, by the upper bound in s. Each contains those before it. */
+  /** This histogram maps each upper bound, in seconds, to the number of waits that were no longer. */
   readonly waits: ReadonlyMap<number, number>
   readonly granted: number
   readonly queued: number

@@ -134,7 +134,7 @@ export function assertText(what: string, text: unknown): void {
   if (typeof text !== 'string') throw new RefusedError('INVALID', `${what} must be a string`)
 }
 
-/** What can be sent; the cluster checks the rest. */
+/** Checks only that the count fits into its field. The cluster checks its own limits. */
 export function toCount(option: string, count = 0, max = 2 ** 32 - 1): number {
   if (Number.isInteger(count) && count >= 0 && count <= max) return count
   throw new RefusedError('INVALID', `${option} is ${count}; give a whole number, 0 or more`)

@@ -21,7 +21,10 @@ export class ConnectionMemory {
   readonly #grantedBytesMax: number
   /** Connections of this weight were admitted without room, and none was closed for them. */
   #excessBytes = 0
-  /** TLS handshakes that went on without room. One that was refused counts until this time, because its memory is freed late. */
+  /**
+   * A few TLS handshakes may go on although there is no room. The memory of one that is then refused is freed late, so it counts
+   * until the time that it has here.
+   */
   readonly #spares = new Map<{ readonly address: string }, number>()
 
   constructor(ceilingBytes: number, residentBytes: () => number = process.memoryUsage.rss) {

@@ -29,7 +29,7 @@ export class GrpcConnection {
   readonly #streams = new Set<Pausable>()
   /** Undefined once the client was asked to leave. */
   #injector: ConnectionInjector | undefined
-  /** Counts the socket, and the work that outlasts it. */
+  /** `client` stays open while this is above 0. The socket counts as one, and so does each piece of work that may outlast it. */
   #clientUsers = 1
   #isPaused = false
   #cancellations = 0

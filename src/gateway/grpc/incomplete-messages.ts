@@ -4,8 +4,8 @@ import { MESSAGE_BYTES_MAX } from '../../protocol/request-limits.js'
 /** How often each connection is measured. */
 export const MEASURE_MS = 50
 /**
- * The bytes of HTTP/2 that belong to no message: headers with each one, and pings and window updates meanwhile. Those two
- * go with bytes that the node writes, so time alone does not lower the estimate.
+ * A connection also reads bytes that belong to no message, and the estimate subtracts them. Each message has headers. Pings and window updates
+ * answer what the node writes, so their allowance follows the written bytes, and time alone does not lower the estimate.
  */
 const OVERHEAD = { bytesPerMessage: 256, bytesPerWrittenByte: 2, bytesPerMeasurement: 4 * 1024 } as const
 

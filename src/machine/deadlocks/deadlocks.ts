@@ -42,8 +42,8 @@ export class Deadlocks {
   }
 
   /**
-   * Looks for a cycle through the first waiter of a semaphore that was resized. If the cycle merely passes that waiter,
-   * refusing it would free nothing. The victim is then the claim behind it with which the cycle enters the queue.
+   * A resize can close a cycle through the first waiter of a semaphore. The cycle may enter the queue at a later claim, and merely pass
+   * the first waiter. Refusing that waiter would then free nothing, so the victim is the later claim.
    */
   victimOfResize(first: Claim): DeadlockVictim | 'postponed' | undefined {
     if (!this.#state.rules.searchesLongQueues) {

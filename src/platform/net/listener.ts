@@ -55,7 +55,7 @@ export class Listener {
   readonly #byKey = new Map<string, AcceptedConnection>()
   /** This port, and those whose connections count in the same limits. */
   #group: Listener[] = [this]
-  /** The connections of the group. */
+  /** Counts the connections from each address, over all ports of the group. */
   #countByAddress = new Map<string, number>()
   /** Why connections were refused or closed since the last sweep, with the address of the last one. */
   readonly #reasons = new Map<string, { count: number; address: string | undefined }>()

@@ -13,7 +13,10 @@ export const COMMAND_BYTES = 512
 const NAME_BYTES = COMMAND_BYTES
 /** An access policy of short names takes up to this many times the memory of its JSON. */
 const POLICY_FACTOR = 8
-/** In names. Far less than the largest claim, or one cancel of an acquire that never arrived would fill the window. See `isClaimUnknown`. */
+/**
+ * A claim that this node does not know counts as this many names: see `isClaimUnknown`. If it counted as the largest claim, one cancel of an
+ * acquire that never arrived would fill the window.
+ */
 const UNKNOWN_CLAIM_WORK = 16
 /** Each session of a batched renewal. It takes the machine about an eighth of the time of a small command. */
 const RENEWAL_BYTES = 64

@@ -20,7 +20,11 @@ export interface ProcessFigures {
 const PORT_METRICS: readonly (readonly [name: string, key: keyof PortFigures, help: string])[] = [
   ['connections', 'connections', 'Open connections.'],
   ['connections_max', 'connectionsMax', 'Connections that this port accepts.'],
-  ['calls', 'calls', 'Calls in progress, with open streams.'],
+  [
+    'calls',
+    'calls',
+    'Calls in progress, with open streams. Sessions of the native protocol are not counted.',
+  ],
   ['calls_max', 'callsMax', 'Calls that this port accepts at the same time.'],
   ['buffered_bytes', 'bufferedBytes', 'Received and not processed, or not accepted by the receiver.'],
   ['connections_refused_total', 'connectionsRefused', 'Connections that were not accepted.'],

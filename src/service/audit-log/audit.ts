@@ -159,7 +159,7 @@ export class Audit {
     if (this.#recordsAll) context.attachments.onEachChange((change) => this.#onChange(change))
   }
 
-  /** Records what is still to be said of the attempts that were too many. */
+  /** Writes the summary of the attempts that have exceeded the rate limit since the last one. */
   stop(): void {
     this.#attempts.stop()
   }

@@ -86,7 +86,7 @@ export class StreamHello {
     return id === 0 ? this.#stream.openingRefusal : undefined
   }
 
-  /** If this node did not know the session yet, its roles are compared with those of the client afterwards. */
+  /** A node that lags may not know the session yet. It then compares the session's roles with the client's after the renewal, and repeats it if they differ. */
   #resume(session: SessionCredentials): void {
     const commandNow = () => resumptionOf(session, this.#client.principal, this.#context.replica.machine)
     this.#submit(commandNow(), (reply) => {

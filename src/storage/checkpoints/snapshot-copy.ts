@@ -22,8 +22,8 @@ interface FileRange {
 }
 
 /**
- * The chunks of a snapshot, in a file that has no name, so that not even a crash leaves it behind. Chunks that the disk has no room
- * for stay in memory, up to `COPIES_IN_MEMORY_BYTES_MAX`. Calls must not overlap.
+ * The chunks of a snapshot, in a file that has no name. A kill just after its creation leaves it empty, and the next copy replaces it.
+ * Chunks that the disk has no room for stay in memory, up to `COPIES_IN_MEMORY_BYTES_MAX`. Calls must not overlap.
  */
 export class SnapshotCopy {
   readonly #directory: string
