@@ -2,6 +2,7 @@ import { isUtf8 } from 'node:buffer'
 import { createHash } from 'node:crypto'
 import { type Command, Option } from 'commander'
 import { type Held, LockLostError, NoResultError, NotDoneError, RefusedError } from '../../client/index.js'
+import { IS_INTERRUPTED } from '../../client/primitives/once/lost-reply.js'
 import { toJson } from '../../client/primitives/once/stored-result.js'
 import { LIMITS } from '../../machine/commands/limits.js'
 import { CliError, EXIT } from '../exit-codes.js'
@@ -131,8 +132,11 @@ class CommandFailed extends Error {
     readonly wasLost: boolean,
   ) {
     super(`exit code ${exitCode}`)
-    // With `atMostOnce`, `once()` does not repeat work whose error has this name.
-    if (wasStopped || exitCode > SIGNAL_CODE_BASE || exitCode === TIMEOUT_CODE) this.name = 'AbortError'
+  }
+
+  /** With `atMostOnce`, `once()` does not repeat such work. */
+  get [IS_INTERRUPTED](): boolean {
+    return this.wasStopped || this.exitCode > SIGNAL_CODE_BASE || this.exitCode === TIMEOUT_CODE
   }
 }
 

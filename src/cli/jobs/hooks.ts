@@ -1,12 +1,13 @@
 /** Hooks and checks are shell lines of the user. They run next to a job, and are not a part of it. */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { setImmediate, setTimeout } from 'node:timers/promises'
+import { setTimeout } from 'node:timers/promises'
 import { systemClock } from '../../platform/clock.js'
 import { pause } from '../../platform/pause.js'
 import { outputForHook, printInBackground } from '../printing/background.js'
 import { formatDuration } from '../printing/durations.js'
 import { JobProcesses, newMark, sendSignal } from './job-processes.js'
+import { pendingInput } from './pending-input.js'
 import { processStat } from './process-table.js'
 import { type HookStream, withRelayedOutput } from './relayed-output.js'
 
@@ -75,8 +76,7 @@ export async function runShellLine(
       env: { ...env, [mark]: '1' },
     })
     onSpawn?.(child)
-    // After a freeze of this process, an exit that has happened meanwhile comes first.
-    const due = pause(systemClock, timeoutMs, over.signal).then(() => setImmediate())
+    const due = pause(systemClock, timeoutMs, over.signal).then(pendingInput)
     await Promise.race([once(child, 'exit'), due])
     if (child.exitCode === 0) return undefined
     if (child.exitCode !== null) return `its exit code is ${child.exitCode}`

@@ -1,6 +1,7 @@
 import { hostMs, systemClock } from '../../platform/clock.js'
 import { JobProcesses, sendSignal } from './job-processes.js'
 import { advance } from './lifecycle.js'
+import { afterPendingInput } from './pending-input.js'
 import type { JobEvent, JobState } from './state.js'
 
 const POLL_MS = 20
@@ -18,8 +19,7 @@ export function driveJob(initial: JobState, onStep: (state: JobState) => void): 
 
   function tickAfter(delayMs: number): void {
     clearTimeout(timer)
-    // After a pause of this process, the events that have arrived meanwhile come first.
-    timer = setTimeout(() => setImmediate(handle, { type: 'tick' }), Math.max(0, delayMs))
+    timer = setTimeout(() => afterPendingInput(() => handle({ type: 'tick' })), Math.max(0, delayMs))
   }
 
   function handle(event: JobEvent): void {

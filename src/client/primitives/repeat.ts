@@ -42,6 +42,15 @@ export function hasGivenUp(error: unknown, signal: AbortSignal): boolean {
 }
 
 /**
+ * True if a step of `repeat` has ended only because its loop is over. Unlike `isAbort`, this accepts any `AbortError` and any closed keeper:
+ * a step is our own code, whereas the user's work may have been aborted by something else, which must be reported.
+ */
+function isEndOfLoop(error: unknown, signal: AbortSignal): boolean {
+  const isAborted = error === signal.reason || Object(error).name === 'AbortError'
+  return signal.aborted && (isAborted || error instanceof KeeperClosedError)
+}
+
+/**
  * The loop of schedules and leaders: runs `step` until `signal` is aborted, which must happen when the keeper is closed. A step that
  * fails is reported, and tried again after a pause. Rejects only with what `report` throws.
  */
@@ -56,8 +65,7 @@ export async function repeat(
       await step()
       failures = 0
     } catch (error) {
-      const isAborted = error === signal.reason || Object(error).name === 'AbortError'
-      if (signal.aborted && (isAborted || error instanceof KeeperClosedError)) return
+      if (isEndOfLoop(error, signal)) return
       report(error)
       // A failed connection has taken its time. However long the outage was, this host is back as soon as the cluster is.
       if (error instanceof LockkeeperError && error.code === 'NOT_CONNECTED') failures = 0

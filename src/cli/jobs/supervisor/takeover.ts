@@ -10,6 +10,7 @@ import {
   isGuarded,
 } from '../demotion.js'
 import { isLineRunning, killLine, runHook } from '../hooks.js'
+import { afterPendingInput } from '../pending-input.js'
 import { SUPERVISOR_TITLE, titlesOf } from '../protocol.js'
 
 const POLL_MS = 100
@@ -24,10 +25,9 @@ export function guardDemotion(report: TakeoverListener): (event: DemotionEvent) 
     const [{ takeover }, nowMs] = [state, hostMs(systemClock)]
     state = advanceDemotion(state, event, nowMs)
     timer?.cancel()
-    // After a pause of this process, the orders that have arrived meanwhile come first.
     if (isGuarded(state))
       timer = systemClock.after(Math.max(0, state.dueAtMs - nowMs), () =>
-        setImmediate(handle, { type: 'tick' }),
+        afterPendingInput(() => handle({ type: 'tick' })),
       )
     if (state.takeover !== takeover)
       void demote(state, event.type === 'tick' ? 'has not reported in time' : 'has ended', report)

@@ -1,4 +1,4 @@
-import { setImmediate, setTimeout } from 'node:timers/promises'
+import { setTimeout } from 'node:timers/promises'
 import { hostMs, systemClock, type Timer } from '../../../platform/clock.js'
 import { printInBackground } from '../../printing/background.js'
 import {
@@ -11,6 +11,7 @@ import {
 } from '../demotion.js'
 import { runHook, type ShellLine } from '../hooks.js'
 import { newMark } from '../job-processes.js'
+import { pendingInput } from '../pending-input.js'
 import type { SupervisorReport } from '../protocol.js'
 import type { JobLimit } from './job-limit.js'
 import type { JobLocks } from './job-locks.js'
@@ -162,8 +163,7 @@ export class Demoter {
       )
     }
     const replied = this.#supervisor?.send({ type: 'demotion', owed: this.isOwed ? this.#state : undefined })
-    // After a freeze of this process, a reply that has arrived meanwhile comes first.
-    await Promise.race([replied, setTimeout(REPLY_MS).then(() => setImmediate())])
+    await Promise.race([replied, setTimeout(REPLY_MS).then(pendingInput)])
   }
 
   #handle(event: DemotionEvent): void {

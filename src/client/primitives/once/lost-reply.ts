@@ -9,10 +9,14 @@ const DISCONNECTED =
 const MESSAGES =
   /^(1 CANCELLED|4 DEADLINE_EXCEEDED|13 INTERNAL: .*RST_STREAM|14 UNAVAILABLE: (?!No connection established|Name resolution failed)|Invalid JSON received from the Stripe API)/
 
+/** Marks an error of our own command line whose work was interrupted. */
+export const IS_INTERRUPTED: unique symbol = Symbol('lockkeeper.isInterrupted')
+
 /** True if work was cancelled, timed out or disconnected, so that it may have missed the reply to a request. */
 export function mayHaveLostReply(error: unknown): boolean {
   return causesOf(error).some((each) => {
     if (isOurs(each)) return false
+    if (Object(each)[IS_INTERRUPTED] === true) return true
     const { name, code, type, message, constructor: kind } = Object(each)
     const names = [name, code, kind?.name]
     return (
