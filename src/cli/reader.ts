@@ -6,6 +6,7 @@ import { Watcher } from '../client/reading/watcher.js'
 import { Route } from '../client/session/route.js'
 import { systemClock } from '../platform/clock.js'
 import { random } from '../platform/random.js'
+import { KEY_SUFFIXES } from '../protocol/once-keys.js'
 import { type ExaminedName, examined } from './printing/unknown-keys.js'
 
 const TIMEOUT_MS = 5_000
@@ -27,6 +28,18 @@ export function examine(reader: Reader, state: NameInfo): Promise<ExaminedName> 
     (name) => reader.get(name).catch(unlessUnreadable),
     (prefix) => list(prefix).catch(unlessUnreadable),
   )
+}
+
+/** Also finds that the outcome of a key is unknown if only its mark shows that, as after its caller was killed. */
+export async function examineKey(reader: Reader, state: NameInfo): Promise<ExaminedName> {
+  if (state.storedResult !== undefined || state.name.endsWith(KEY_SUFFIXES.running))
+    return await examine(reader, state)
+  const mark = await reader.get(state.name + KEY_SUFFIXES.running).catch(unlessUnreadable)
+  const { unknownKey, description } =
+    mark === undefined ? (state as ExaminedName) : await examine(reader, mark)
+  return unknownKey === state.name
+    ? { ...state, unknownKey, ...(description !== undefined && { description }) }
+    : state
 }
 
 function unlessUnreadable(error: unknown): undefined {

@@ -160,12 +160,13 @@ describe('an operator', () => {
       cli('top'),
       cli('why', 'key/lost'),
       cli('show', 'key/failed'),
+      cli('show', 'key/lost'),
     ])
-    const [unknown, locks, top, why, show] = outputs.map(({ stdout }) => stdout)
+    const [unknown, locks, top, why, show, showLost] = outputs.map(({ stdout }) => stdout)
     assert.deepEqual(unknown!.match(/^(key|row)\S*/gm), ['key/failed', 'key/lost'])
     for (const table of [locks!, top!])
       assert.deepEqual(table.match(/^key\S*(?=.*unknown$)/gm), ['key/failed', 'key/lost#running'])
-    for (const text of [why!, show!]) assert.match(text, /The outcome of "key\/\w+" is unknown/)
+    for (const text of [why!, show!, showLost!]) assert.match(text, /The outcome of "key\/\w+" is unknown/)
 
     const { code, stderr } = await cli('force-release', 'key/lost#running')
     assert.equal(code, 75)
