@@ -1,5 +1,5 @@
 import { readFile } from 'node:fs/promises'
-import { createRemoteJWKSet } from 'jose'
+import { createRemoteJWKSet, customFetch } from 'jose'
 import type { LineLogger } from '../log/logger.js'
 import { type IssuerKeys, issuerKeys, logUnusable } from './issuer-keys.js'
 
@@ -61,7 +61,10 @@ export class KeyUrl {
   async #fetch(): Promise<boolean> {
     const url = this.#url
     try {
-      const remote = createRemoteJWKSet(new URL(url), { headers: await this.#headers() })
+      const remote = createRemoteJWKSet(new URL(url), {
+        headers: await this.#headers(),
+        [customFetch]: fetchKeys,
+      })
       await remote.reload()
       const jwks = remote.jwks()!
       const text = JSON.stringify(jwks)
@@ -85,4 +88,15 @@ export class KeyUrl {
     if (!/^[!-~]+$/.test(token)) throw new Error(`${this.#tokenFile} must have one token, and nothing else`)
     return { authorization: `Bearer ${token}` }
   }
+}
+
+/** The error of jose does not name the status. */
+async function fetchKeys(url: string, options: RequestInit): Promise<Response> {
+  const response = await fetch(url, options)
+  if (response.status === 200) return response
+  await response.body?.cancel()
+  const isRedirect = response.status >= 300 && response.status < 400
+  throw new Error(
+    `the HTTP status is ${response.status}${isRedirect ? ', and redirects are not followed; give the final URL' : ''}`,
+  )
 }

@@ -118,7 +118,7 @@ describe('keys for tokens from a URL', () => {
     site.isDown = true
     const nameIn = start()
     await assert.rejects(nameIn(await issuer.token()), { name: 'KeysUnavailableError' })
-    assert.match(site.log.join(), /can't fetch the keys/)
+    assert.match(site.log.join(), /the HTTP status is 503.*can't fetch the keys/)
     Object.assign(site, { isDown: false, nowMs: 5_000 })
     assert.equal(await nameIn(await issuer.token()), 'orders')
     Object.assign(site, { isDown: true, nowMs: 86_400_000 })
