@@ -63,6 +63,17 @@ export function ruleWarnings(role: string, rules: readonly AccessRule[]): string
   return [...new Set(warnings)].map((warning) => `warning: in the role "${role}", ${warning}`)
 }
 
+/** A prefix that ends within a word may have been meant as one tenant's or one job's. */
+export function prefixNotes(rules: readonly AccessRule[]): string[] {
+  const prefixes = rules
+    .filter((rule) => !neverApplies(rule) && /[\p{L}\p{N}]$/u.test(rule.prefix))
+    .map(({ prefix }) => prefix)
+  return [...new Set(prefixes)].map(
+    (prefix) =>
+      `note: the prefix "${prefix}" also covers names such as "${prefix}2/"; if that is not intended, write "${prefix}/"`,
+  )
+}
+
 function neverApplies({ verb, prefix }: AccessRule): boolean {
   return prefix !== '' && WITHOUT_NAME.includes(verbName(verb))
 }

@@ -6,7 +6,7 @@ import { changePolicy, withOne, withoutOne } from '../policy.js'
 import { formatCount } from '../printing/count.js'
 import { exitCodes, exitCodesOfConnecting } from '../printing/help.js'
 import { printError, printEscaped } from '../printing/print.js'
-import { nameWarnings, parseRules, ruleWarnings } from '../rules.js'
+import { nameWarnings, parseRules, prefixNotes, ruleWarnings } from '../rules.js'
 
 const HELP = `
 Examples:
@@ -75,7 +75,12 @@ export function addRole(program: Command): void {
       const rules = [...allow, ...deny]
       await changePolicy(self, ({ roles }) => ({ roles: withOne(roles, { name, rules, quota }) }))
       printEscaped(`The role "${name}" has ${formatCount(rules.length, 'rule')}.`)
-      for (const warning of [...nameWarnings('role', name), ...ruleWarnings(name, rules)]) printError(warning)
+      for (const warning of [
+        ...nameWarnings('role', name),
+        ...ruleWarnings(name, rules),
+        ...prefixNotes(rules),
+      ])
+        printError(warning)
     })
   role
     .command('remove')

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { oneRole, parseRules, ruleWarnings } from '../../../src/cli/rules.js'
+import { oneRole, parseRules, prefixNotes, ruleWarnings } from '../../../src/cli/rules.js'
 import { parseVerb, ruleOf, ruleText } from '../../../src/client/reading/policy.js'
 import { AccessRules } from '../../../src/machine/access/access-rules.js'
 import { DEFAULT_USER_QUOTA } from '../../../src/machine/commands/generated.js'
@@ -51,6 +51,15 @@ describe('a rule on the command line', () => {
     assert.match(warningsOf('backup', 'a').join(), /has no effect with a prefix/)
     assert.match(warningsOf('acquire', 'read:payroll/').join(), /verbs are separated by commas/)
     assert.deepEqual(warningsOf('read', 'eu-1.app:orders/ü_'), [])
+  })
+
+  it('gets a note if its prefix ends within a word', () => {
+    assert.match(
+      prefixNotes(parseRules(false, 'acquire,read:acme')).join('\n'),
+      /^note: the prefix "acme" also covers.*"acme2\/".*$/,
+    )
+    for (const text of ['read:acme/', 'read:app:locks:', 'read'])
+      assert.deepEqual(prefixNotes(parseRules(false, text)), [])
   })
 
   it('names one role with each option', () => {
