@@ -12,6 +12,7 @@ export interface LocatedYaml {
   textOf(path: KeyPath): string | undefined
 }
 
+const TAB = /^[ -]*\t/
 const OPTIONS = { prettyErrors: false, merge: true, logLevel: 'error' } as const
 
 /** A remedy for a line with a syntax error. The first pattern that matches the line is used. */
@@ -19,7 +20,7 @@ const REMEDIES: readonly (readonly [line: RegExp, remedy: string])[] = [
   [/(?<!["'])\[[\dA-Fa-f:.]+\]:\S/, 'put an IPv6 address in quotes, as in "[::1]:7201"'],
   [/\{\{/, 'this is a template: render it first'],
   [/(?<!["'])\$\{/, 'between braces or brackets, put a value that has a variable in quotes'],
-  [/^[ -]*\t/, 'indent with spaces, not with tabs'],
+  [TAB, 'indent with spaces, not with tabs'],
   [/"[^"]*\\/, 'put a value that has a backslash in single quotes'],
   [/^[ -]*\w+:\S/, 'put a space after the colon'],
   [/^[ -]*\w+ *=/, 'write "key: value", not "key = value"'],
@@ -27,7 +28,7 @@ const REMEDIES: readonly (readonly [line: RegExp, remedy: string])[] = [
   [/^/, 'check the indentation, and compare the file with cluster-configs/three.yaml'],
 ]
 /** Text that is copied from a web page has these. YAML would take them for a part of the key. */
-const NO_BREAK_SPACE = /^[ -]*(\w+:)? *\u00a0/
+const NO_BREAK_SPACE = /^[ -]*((\w+:)? *\u00a0|\w+\u00a0+:\s)/
 
 /** Throws a `ConfigError` with the line of each syntax error. */
 export function parseYaml(file: string, text: string): LocatedYaml {
@@ -50,12 +51,12 @@ export function parseYaml(file: string, text: string): LocatedYaml {
   return { value: toValue(file, document), lineOf, textOf }
 }
 
-/** Reports only the first error of each line: the others follow from it. */
+/** Reports only the first error of each line, and only wrong spaces if there are any: the other errors follow from these. */
 function syntaxProblems(
   lines: readonly string[],
   errors: readonly { readonly line: number; readonly message: string }[],
 ): ConfigProblem[] {
-  return lines.flatMap((content, index) => {
+  const problems = lines.flatMap((content, index) => {
     const place = { line: index + 1, key: '' }
     if (NO_BREAK_SPACE.test(content))
       return { ...place, text: 'this line has a no-break space (U+00A0); replace it by a plain space' }
@@ -64,6 +65,10 @@ function syntaxProblems(
     const [, remedy] = REMEDIES.find(([pattern]) => pattern.test(content))!
     return { ...place, text: `this is not valid YAML (${error.message}); ${remedy}` }
   })
+  const spaces = problems.filter(({ line }) =>
+    [TAB, NO_BREAK_SPACE].some((space) => space.test(lines[line - 1]!)),
+  )
+  return spaces.length > 0 ? spaces : problems
 }
 
 /** Aliases and merge keys are resolved, and found to be wrong, only here. */

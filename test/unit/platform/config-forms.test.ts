@@ -76,6 +76,16 @@ describe('a configuration file', () => {
     ['the home of another user', withData('~bob/a'), /^a.yaml:7: .*whole path/],
     ['tabs as indentation', PLAIN.replace('  id', '\tid'), /^a.yaml:2: .*indent with spaces/],
     ['no-break spaces', PLAIN.replace('  id', '\u00a0\u00a0id'), /^a.yaml:2: .*no-break space/],
+    [
+      'a tab before the first of two keys',
+      PLAIN.replace('  - id', '\t- id'),
+      /^a.yaml:4: [^\n]*with tabs[^\n]*$/,
+    ],
+    [
+      'a no-break space before a colon',
+      PLAIN.replace('id: 1', 'id\u00a0: 1'),
+      /^a.yaml:4: [^\n]*no-break space[^\n]*$/,
+    ],
     ['an empty tls', `${PLAIN}    tls:\n`, /^a.yaml:8: nodes\[0\].tls is empty/],
     ['an unknown alias', withData('*a'), /^a.yaml: .*in quotes/],
   ] as const
