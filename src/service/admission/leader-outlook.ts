@@ -30,7 +30,7 @@ export class LeaderOutlook {
     const reached = voters.filter(({ id }) => id === nodeId || peers.has(id)).length
     const leaderlessMs = clock.nowMs() - this.#leaderlessSinceMs
     if (leaderlessMs < (reached * 2 > voters.length ? ELECTION_MS : RECONNECT_MS)) return undefined
-    const reach = `this node reaches ${reached} of ${voters.length} voters, itself included`
+    const reach = `this node has connections to ${reached} of ${voters.length} voters, itself included, and some may be silent`
     const remedy = 'send the same request to another node'
     return new RefusalError('NO_LEADER', `no leader with a majority is known: ${reach}; ${remedy}`)
   }

@@ -47,7 +47,7 @@ describe('a node without a majority', () => {
       assert.deepEqual([status, code], ['UNAVAILABLE', 'NO_LEADER'])
       assert.match(
         message,
-        /no leader with a majority is known: this node reaches 1 of 3 voters.*; send the same request/,
+        /no leader with a majority is known: this node has connections to 1 of 3 voters.*; send the same request/,
       )
     }
   })
