@@ -68,7 +68,7 @@ async function handlePayment(request: Request, response: Response): Promise<void
     if (response.headersSent) return
     if (!hasCalledProvider) allowRetry(response)
     if (hasCalledProvider) response.status(502).json({ error: 'we are checking your payment' })
-    else response.status(503).json({ error: 'nothing was charged; try again' })
+    else response.status(503).json({ error: 'this request has charged nothing; try again' })
   }
 }
 
@@ -106,7 +106,8 @@ async function payOut({ due }: ScheduledRun): Promise<void> {
     on conflict (due) do update set cents = excluded.cents returning cents`
   const transfer = async (): Promise<void> => {
     const { rows } = await patiently(() => pool.query(take, [due]))
-    const receipt = await callProvider('payouts', { due, cents: Number(rows[0].cents) })
+    const cents = Number(rows[0].cents)
+    const receipt = cents === 0 ? 'nothing was due' : await callProvider('payouts', { due, cents })
     if (receipt === null) throw new Error('the provider has declined the payout')
     await patiently(() => pool.query('update payouts set receipt = $2 where due = $1', [due, receipt]))
   }

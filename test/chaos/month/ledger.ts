@@ -28,6 +28,8 @@ export class MonthLedger {
   readonly listedOrders: number[] = []
   /** The same for payouts, by their due times. */
   readonly listedPayouts: number[] = []
+  /** The due times at which the shop has found nothing to pay out. */
+  emptyPayouts: number[] = []
   readonly unknownKeys: (Span & { key: string; description: string | undefined })[] = []
   /** The times at which a payout was due. */
   dues: number[] = []

@@ -124,6 +124,8 @@ async function readDatabase(ledger: MonthLedger, pool: pg.Pool, onCall: OnCall):
   const paid = `select id::int as order, charge as id, cents, extract(epoch from payout)::float8 * 1000 as "payoutMs"
     from orders where charge is not null`
   ledger.storedOrders = (await pool.query(paid)).rows
+  const empty = await pool.query('select due from payouts where cents = 0 and receipt is not null')
+  ledger.emptyPayouts = empty.rows.map(({ due }) => due.getTime())
   ledger.shipments.stored = (await pool.query('select from shipments')).rowCount!
   const runs = await pool.query('select period from cron_runs order by token')
   ledger.storedCronRuns = runs.rows.map(({ period }) => period)

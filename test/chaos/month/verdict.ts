@@ -51,7 +51,8 @@ function* judgeRuns(ledger: MonthLedger) {
     if (listedPayouts.includes(dueMs) && !isExcused(ledger, span))
       yield `the payout of ${due} needed an operator, ${during(ledger, span)}`
     if (again !== undefined) yield `the payout of ${due} was made twice`
-    if (paid === undefined && !isExcused(ledger, span))
+    if (paid?.cents === 0) yield `the payout of ${due} was made for nothing`
+    if (paid === undefined && !ledger.emptyPayouts.includes(dueMs) && !isExcused(ledger, span))
       yield `the payout of ${due} was missed, ${during(ledger, span)}`
     if ((paid?.cents ?? 0) !== owed && !listedPayouts.includes(dueMs))
       yield `the payout of ${due} was ${paid?.cents ?? 0} cents instead of ${owed}`
