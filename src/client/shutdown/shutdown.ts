@@ -167,7 +167,11 @@ export class Shutdown {
     await pause(clock, waitMs, ended.signal)
     // The work's last step, such as storing the result of `once`, is sent before the session ends.
     if (ended.signal.aborted) await policy.yieldToWork(clock)
-    else warnOfRunningWork(waitMs)
+    else
+      warnOfRunningWork(
+        waitMs,
+        handles.some((held) => held.purpose !== 'mark' && this.work.isAwaited(held)),
+      )
   }
 
   #awaitsReleaseOf({ purpose }: HeldClaim): boolean {
@@ -225,12 +229,16 @@ function policyOf(options: (ShutdownOptions & Partial<SignalTerms>) | undefined)
   return options?.[POLICY] ?? (options?.beforeClosed ? signalPolicy(options as SignalTerms) : PROGRAM_POLICY)
 }
 
-function warnOfRunningWork(waitMs: number): void {
-  process.emitWarning(
-    `work still runs ${waitMs} ms after its signal was aborted, and its locks are released now`,
-    {
-      code: 'LOCKKEEPER_WORK_STILL_RUNS',
-      detail: 'Stop the work at lock.signal, or raise waitMs.',
-    },
-  )
+/** @param isRunning false if only marks are left, whose work has ended */
+function warnOfRunningWork(waitMs: number, isRunning: boolean): void {
+  const [message, detail] = isRunning
+    ? [
+        `work still runs ${waitMs} ms after its signal was aborted, and its locks are released now`,
+        'Stop the work at lock.signal, or raise waitMs.',
+      ]
+    : [
+        `the cluster has not confirmed the end of strict work within ${waitMs} ms, so its outcome may stay unknown`,
+        'See "lockkeeper locks --unknown".',
+      ]
+  process.emitWarning(message, { code: 'LOCKKEEPER_WORK_STILL_RUNS', detail })
 }

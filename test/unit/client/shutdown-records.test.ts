@@ -134,6 +134,16 @@ describe('strict work at a shutdown', () => {
       assert.equal(await again(t), 'unknown')
     })
 
+  it('is not said to run still if only the cluster does not reply', async (context) => {
+    const warn = context.mock.method(process, 'emitWarning', () => undefined)
+    await using t = await twoHosts()
+    t.old.once('key', ({ signal }) => untilAborted(signal), STRICT).catch(String)
+    await t.advance('100ms')
+    t.cutOff(t.old)
+    await t.advanceUntil(t.old.close({ waitMs: 1_000 }))
+    assert.match(warn.mock.calls[0].arguments[0], /^the cluster has not confirmed the end of strict work/)
+  })
+
   it('reports a stored result as stored, although its caller has hung up', async () => {
     await using t = await twoHosts()
     const caller = new AbortController()
