@@ -15,12 +15,9 @@ const TOTALS: readonly (readonly [what: string, max: number])[] = [
   ['claims, held and waiting', LIMITS.claimsMax],
   ['claims of one session', LIMITS.claimsPerSessionMax],
   ['claims on one name', LIMITS.claimsPerNameMax],
+  ['cooldowns, suspensions and resized semaphores, together', LIMITS.nameAttributesMax],
   [
-    'cooldowns, suspensions and resized semaphores, together (at feature level 1, with stored results)',
-    LIMITS.nameAttributesMax,
-  ],
-  [
-    'bytes of the data of claims (two for each character unless the text is Latin-1; at feature level 1, with stored results)',
+    'bytes of the data of claims (two for each character unless the text is Latin-1)',
     LIMITS.dataHeapBytesMax,
   ],
   [
@@ -59,8 +56,6 @@ semaphore. A deadlock beyond that is not found, and ends with a wait limit.
 
 Searches of more than ${count(cycleLooksMin)} steps share a budget of ${count(cycleDebtMax)} steps, to which each log entry returns ${count(deadlockLooksPerEntryMax)}. While it is used up, an
 acquire that needs such a search is refused with \`BUSY\`, and the client libraries repeat it.
-
-Below feature level 5, about 30 waiters in one queue can hide a deadlock.
 
 ## Requests
 
