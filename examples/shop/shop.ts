@@ -1,6 +1,7 @@
 /** A shop that charges each order once, and pays out each night. docs/use/shop.md explains it. */
 import { readFile } from 'node:fs/promises'
 import type { ServerResponse } from 'node:http'
+import { Server } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import express, { type NextFunction, type Request, type Response } from 'express'
 import { connect, type Lock, releaseOnShutdown, type ScheduledRun } from 'lockkeeper'
@@ -158,10 +159,12 @@ const server = app.listen(Number(PORT), (error) => {
   console.log(`the shop listens on port ${PORT}`)
 })
 
-// A proxy keeps its connections open, and server.close() waits for them.
+// server.close() would wait for the connections that a proxy keeps, and cut off a response that is still being sent.
 const responses = new Set<ServerResponse>()
 function closeIfAnswered(): void {
-  if (!server.listening && responses.size === 0) server.closeAllConnections()
+  if (server.listening) return
+  if (responses.size === 0) server.closeAllConnections()
+  else if (![...responses].some((response) => response.writableEnded)) server.closeIdleConnections()
 }
 server.prependListener('request', (_, response) => {
   if (!server.listening) response.setHeader('Connection', 'close')
@@ -176,6 +179,6 @@ releaseOnShutdown(keeper, { finishMs: LOCK_WAIT_MS + PROVIDER_MS, waitMs: 3_000 
 for (const signal of ['SIGTERM', 'SIGINT'])
   process.once(signal, () => {
     for (const response of responses) if (!response.headersSent) response.setHeader('Connection', 'close')
-    server.close(() => keeper.close().then(() => pool.end()))
+    Server.prototype.close.call(server, () => keeper.close().then(() => pool.end()))
     closeIfAnswered()
   })

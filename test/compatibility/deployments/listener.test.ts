@@ -12,6 +12,8 @@ import { Served } from '../../unit/client/served.js'
 
 const [{ code: RECIPE }] = blocksOf('docs/use/typescript.md', { heading: 'Shutdown' })
 const LARGE = 8 * 2 ** 20
+/** The buffers of a socket hold less, so this response has ended but is not sent until its client reads. */
+const UNREAD = 32 * 2 ** 20
 
 /** No timeout of these servers closes a connection within the test. */
 const SERVERS = {
@@ -21,7 +23,7 @@ const SERVERS = {
     server.keepAliveTimeout = 600_000
     await once(server, 'listening')`,
   Fastify: `const app = (await import('fastify')).default({ keepAliveTimeout: 600_000 })
-    app.get('/:kind', (request, reply) => request.params.kind === 'plain' ? work('plain') : handle('streamed', reply.hijack().raw))
+    app.get('/:kind', (request, reply) => request.params.kind === 'plain' ? work('plain') : handle(request.params.kind, reply.hijack().raw))
     await app.listen({ host: '127.0.0.1', port: 0 })
     const { server } = app`,
 }
@@ -46,6 +48,7 @@ describe("the manual's listener for a shutdown", () => {
               return 'x'.repeat(${LARGE})
             })
             async function handle(kind, response) {
+              if (kind === 'unread') return void response.end('x'.repeat(${UNREAD}))
               if (kind === 'streamed') response.flushHeaders()
               response.end(await work(kind))
             }
@@ -57,11 +60,11 @@ describe("the manual's listener for a shutdown", () => {
           const agent = new Agent({ keepAlive: true })
           const unused = connect(port, '127.0.0.1').on('error', () => undefined)
           context.after(() => [agent.destroy(), unused.destroy()])
+          const ask = (kind: string) =>
+            once(get({ host: '127.0.0.1', port, path: `/${kind}`, agent }), 'response')
+          const [unread] = await ask('unread')
           const replies = ['plain', 'streamed'].map(async (kind) => {
-            const [response] = await once(
-              get({ host: '127.0.0.1', port, path: `/${kind}`, agent }),
-              'response',
-            )
+            const [response] = await ask(kind)
             return [(await text(response)).length, response.headers.connection]
           })
           await Promise.all([program.line(/^began plain/), program.line(/^began streamed/)])
@@ -70,6 +73,7 @@ describe("the manual's listener for a shutdown", () => {
             [LARGE, 'close'],
             [LARGE, 'keep-alive'],
           ])
+          assert.equal((await text(unread)).length, UNREAD)
           const { code, stderr } = await program.ended()
           assert.deepEqual([code, stderr], [0, ''])
         },
