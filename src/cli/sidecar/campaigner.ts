@@ -33,7 +33,7 @@ export class Campaigner {
   readonly #waitsUntilMs: number
   #keeper: Promise<Keeper> | undefined
   #hasStood = false
-  #release: { readonly done: Promise<boolean>; readonly cooldownMs: number } | undefined
+  #isReleased = Promise.resolve(true)
   #observed: { readonly token: number; readonly value: string } | undefined
   #ownToken = 0
 
@@ -73,7 +73,7 @@ export class Campaigner {
 
   /** Nobody waits for a release, except `close`. It ends at the latest when the session is lost. */
   release(leadership: Leadership, cooldownMs: number): void {
-    this.#release = { done: (leadership as HeldLeadership).releaseLeaving(cooldownMs), cooldownMs }
+    this.#isReleased = (leadership as HeldLeadership).releaseLeaving(cooldownMs)
   }
 
   /** Follows the leader until `close`. */
@@ -102,13 +102,12 @@ export class Campaigner {
 
   async close(): Promise<void> {
     this.#closed.abort()
-    const { done = true, cooldownMs = 0 } = this.#release ?? {}
     await this.#keeper?.then(
       (keeper) => keeper.close(),
       () => undefined,
     )
-    if (!(await done))
-      printInBackground(unconfirmedText([this.#request.name], this.#request.ttl + cooldownMs))
+    const { name, ttl, lockDelay } = this.#request
+    if (!(await this.#isReleased)) printInBackground(unconfirmedText([name], ttl + lockDelay))
   }
 
   async #campaignOnce(signal: AbortSignal): Promise<Leadership> {

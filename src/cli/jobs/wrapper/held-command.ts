@@ -58,7 +58,7 @@ export async function runAndRelease(
     await demoter?.cancel()
   })
   if (isLoss(how)) await releaseAfterLoss(held, session, lockDelayMs)
-  else await release(held, session)
+  else await release(held, session, lockDelayMs)
   return code
 }
 
@@ -176,6 +176,7 @@ export async function releaseAfterLoss(
     printError(unconfirmedText(held.names, session.ttlMs + lockDelayMs))
 }
 
+/** @param lockedMs the TTL, and the lock delay that follows when the session expires */
 export function unconfirmedText(names: readonly string[], lockedMs: number): string {
   return `no node confirmed the release of ${quote(names)}: it may stay locked for ${formatDuration(lockedMs)}`
 }
@@ -184,10 +185,10 @@ export function unconfirmedText(names: readonly string[], lockedMs: number): str
  * The command has ended: a release that is not confirmed does not change the exit code. Closing the keeper at the same time saves a
  * round trip, and limits the wait during an outage.
  */
-async function release(held: JobLocks, { keeper, ttlMs }: CliSession): Promise<void> {
+async function release(held: JobLocks, { keeper, ttlMs }: CliSession, lockDelayMs: number): Promise<void> {
   const releasing = held.release().catch((error: unknown) => {
     if (!(error instanceof LockkeeperError)) throw error
   })
   const [outcome] = await Promise.all([releasing, keeper.close()])
-  if (outcome !== 'released') printError(unconfirmedText(held.names, ttlMs))
+  if (outcome !== 'released') printError(unconfirmedText(held.names, ttlMs + lockDelayMs))
 }
