@@ -57,6 +57,18 @@ function discardsContract(database: typeof POSTGRES | typeof MARIADB): void {
     assert.equal((await observer.run(`select id from written where id = ${id}`)).length, 1)
   }
 
+  if (database === POSTGRES)
+    it('reports why Knex could not begin the transaction', async () => {
+      await using library = await SQL_LIBRARIES.Knex(server.url, { poolSize: 1 })
+      await library.run('begin')
+      await library.run('select 1 / 0').catch(ignore)
+      await assert.rejects(library.guard().transaction(claim(1), ignore), {
+        code: '25P02',
+        outcome: 'notDone',
+      })
+      await assertWritable(library)
+    })
+
   for (const name of [database.driver, ...ORMS]) {
     const open = () => SQL_LIBRARIES[name](server.url, { poolSize: 1 })
 

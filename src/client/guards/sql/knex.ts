@@ -27,10 +27,13 @@ export function knexGuard<
       const connection = (await knex.client.acquireConnection()) as PooledConnection & PostgresClient
       // Knex listens only to the connections that it has opened itself.
       if ('off' in connection) tolerateDisconnect(connection)
+      // Knex calls the work even if `begin` has failed, and the error of the work would hide that one.
+      const ifBegun = async (transaction: Transaction) =>
+        transaction.isCompleted() ? undefined : await work(transaction)
       await thenRelease(
         gate,
         () =>
-          knex.transaction(work, {
+          knex.transaction(ifBegun, {
             connection: behindGate(connection, gate),
             ...(isolationLevel && { isolationLevel }),
           }),
