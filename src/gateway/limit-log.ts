@@ -9,12 +9,26 @@ const periods = new WeakMap<LineLogger, { readonly endMs: number; readonly kinds
  * Clients can cause these at will, and must not crowd out the other lines of the gateway.
  */
 export function logLimit(logger: LineLogger, client: string, reason: string): void {
+  const kind = reason.replace(/\d+/g, 'N')
+  if (isDue(logger, kind)) logger.warn({ kind, reason, client }, 'a client has reached a limit')
+}
+
+/** All such refusals are of one kind, because they have one cause. */
+export function logDataWrite(logger: LineLogger, client: string, reason: string): void {
+  const kind = 'write of data'
+  if (!isDue(logger, kind)) return
+  logger.warn(
+    { kind, reason, client },
+    'the Redis port has refused a write of data: give the cache, queue or rate limit of this client a connection to Redis',
+  )
+}
+
+function isDue(logger: LineLogger, kind: string): boolean {
   const nowMs = performance.now()
   if (nowMs >= (periods.get(logger)?.endMs ?? 0))
     periods.set(logger, { endMs: nowMs + PERIOD_MS, kinds: new Set() })
   const { kinds } = periods.get(logger)!
-  const kind = reason.replace(/\d+/g, 'N')
-  if (kinds.has(kind) || kinds.size >= KINDS_MAX) return
+  if (kinds.has(kind) || kinds.size >= KINDS_MAX) return false
   kinds.add(kind)
-  logger.warn({ kind, reason, client }, 'a client has reached a limit')
+  return true
 }

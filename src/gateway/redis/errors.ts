@@ -1,5 +1,6 @@
 import { wasNotDone } from '../../protocol/key-calls.js'
 import type { CodeName, RefusalError } from '../../protocol/refusal.js'
+import { DATA_WRITES } from './data-writes.js'
 import { bytesOfText, quoted, RespError, UnsupportedError } from './resp/reply.js'
 
 /** Clients recognize the errors of Redis by their beginnings, so those are kept exactly. */
@@ -20,12 +21,37 @@ export function notForLocks(problem: string): UnsupportedError {
   )
 }
 
+/**
+ * Refuses a write of data. phpredis returns `false` for an error that begins with `ERR`, which programs take for a reply, so their jobs
+ * and counts would be lost in silence. It throws for this code, at which no library retries or reconnects.
+ */
+export class DataWriteError extends UnsupportedError {
+  /**
+   * @param refusal begins with `ERR`
+   * @param write describes the write for the log, without any text of the client
+   */
+  constructor(
+    refusal: RespError,
+    readonly write: string,
+  ) {
+    super(refusal.text.replace(/^ERR/, 'UNSUPPORTED'), refusal.limit)
+  }
+}
+
+export function unconditionalSet(
+  problem = 'a key is set only with NX, XX or IFEQ, or by a script or transaction that has read it',
+): DataWriteError {
+  return new DataWriteError(notForLocks(problem), 'a key is set without a condition')
+}
+
 export function overLimit(problem: string): UnsupportedError {
   return new UnsupportedError(notForLocks(problem).text, problem)
 }
 
 export function unknownCommand(name: string): UnsupportedError {
-  return notForLocks(`unknown command ${quoted(name)}`)
+  const refusal = notForLocks(`unknown command ${quoted(name)}`)
+  const command = name.toUpperCase()
+  return DATA_WRITES.has(command) ? new DataWriteError(refusal, command) : refusal
 }
 
 export function unknownSubcommand(name: string): UnsupportedError {

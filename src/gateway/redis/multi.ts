@@ -1,5 +1,6 @@
 import { KEY_LIMITS } from '../../protocol/key-calls.js'
-import { EXEC_ABORTED, overLimit } from './errors.js'
+import { isUnconditionalSet } from './data-writes.js'
+import { EXEC_ABORTED, overLimit, unconditionalSet } from './errors.js'
 import { nameOfKey } from './keys/arguments.js'
 import { transactionOf } from './keys/compound-operations.js'
 import type { KeyAccess } from './keys/key-access.js'
@@ -65,7 +66,11 @@ export class Multi {
     try {
       this.#queuedBytes += words.reduce((sum, { length }) => sum + length + 1, ENTRY_BYTES)
       if (this.#queuedBytes > REDIS_LIMITS.commandBytesMax) throw overLimit('the transaction is too large')
-      this.#queued!.push(operationOf())
+      const operation = operationOf()
+      // phpredis throws for the reply to a queued command, but not for the same error from EXEC.
+      if (isUnconditionalSet(words) && !operation.names.every((name) => this.#mayHaveRead(name)))
+        throw unconditionalSet()
+      this.#queued!.push(operation)
       return QUEUED
     } catch (error) {
       this.#hasFailed = true
@@ -93,5 +98,13 @@ export class Multi {
     this.#queuedBytes = 0
     this.#hasFailed = false
     return OK
+  }
+
+  /** A script may read any key. */
+  #mayHaveRead(name: string): boolean {
+    return (
+      this.#watched.has(name) ||
+      this.#queued!.some(({ names, isCompound }) => isCompound || names.includes(name))
+    )
   }
 }

@@ -1,6 +1,6 @@
 import type { Duplex } from 'node:stream'
 import type { WriteDeadlines } from '../admission/write-deadlines.js'
-import { NodeDownError } from './errors.js'
+import { DataWriteError, NodeDownError } from './errors.js'
 import { REDIS_LIMITS } from './limits.js'
 import { CommandReader, type CommandWords } from './resp/command-reader.js'
 import { encodeReply, RespError, type RespReply, type RespVersion } from './resp/reply.js'
@@ -36,6 +36,7 @@ export interface CommandHandler {
   /** The replies that wait for earlier ones have grown by this much, or have shrunk. */
   hold(bytes: number): void
   onLimit(limit: string): void
+  onDataWrite(write: string): void
 }
 
 interface ReplyPlace {
@@ -164,6 +165,7 @@ export class Pipeline {
 
   #fill(place: ReplyPlace, reply: RespReply): void {
     if (reply instanceof RespError && reply.limit !== undefined) this.#handler.onLimit(reply.limit)
+    if (reply instanceof DataWriteError) this.#handler.onDataWrite(reply.write)
     place.encoded = encodeReply(reply, this.#handler.version)
     this.#handler.hold(place.encoded.length)
   }

@@ -1,7 +1,7 @@
 import type { Duplex } from 'node:stream'
 import type { LineLogger } from '../../platform/log/logger.js'
 import type { WriteDeadlines } from '../admission/write-deadlines.js'
-import { logLimit } from '../limit-log.js'
+import { logDataWrite, logLimit } from '../limit-log.js'
 import type { ServingHealth } from '../node-health.js'
 import { NodeDownError, notForLocks, SYNTAX_ERROR, unknownSubcommand } from './errors.js'
 import { type Arity, checkArity, databaseOf } from './keys/arguments.js'
@@ -130,6 +130,10 @@ export class RedisConnection implements CommandHandler {
 
   onLimit(limit: string): void {
     logLimit(this.#options.logger, this.#accessOptions.label(), limit)
+  }
+
+  onDataWrite(write: string): void {
+    logDataWrite(this.#options.logger, this.#accessOptions.label(), write)
   }
 
   hold(bytes: number): void {

@@ -187,7 +187,7 @@ describe('unmodified Redis libraries', {
   it('run the examples of docs/use/redis.md', async (t) => {
     using project = new PageProject('docs/use/redis.md')
     const [first] = cluster.redisAddresses
-    project.write('boot.php', `<?php require '${WORKERS}/laravel.php'; boot('${first}');`)
+    project.write('boot.php', `<?php require '${WORKERS}/laravel.php'; bootWithPrefixes('${first}');`)
     project.write('lock.php', `<?php ${project.files.get('lock.php')}`)
     const commands = {
       py: CURRENT.python,

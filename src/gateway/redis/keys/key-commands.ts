@@ -1,6 +1,7 @@
 /** The commands on keys. Clients, scripts and transactions all run these, against an overlay. */
 import type { KeyLifetime } from '../../../protocol/key-calls.js'
-import { notForLocks, SYNTAX_ERROR, unknownCommand, wrongArguments } from '../errors.js'
+import { hasCondition } from '../data-writes.js'
+import { notForLocks, SYNTAX_ERROR, unconditionalSet, unknownCommand, wrongArguments } from '../errors.js'
 import type { CommandWords } from '../resp/command-reader.js'
 import { OK, quoted, RespError, type RespReply, RespStatus } from '../resp/reply.js'
 import { type Arity, checkArity, integerOf, nameOfKey, ttlMsOf } from './arguments.js'
@@ -137,7 +138,7 @@ function setOptionsOf(words: readonly string[]): SetOptions {
       options.expiry = option
       if (option !== 'KEEPTTL') options.time = argument()
     } else if (['EXAT', 'PXAT', 'IFNE', 'IFDEQ', 'IFDNE'].includes(option))
-      throw notForLocks(`SET with ${option} is not supported`)
+      throw (hasCondition(words) ? notForLocks : unconditionalSet)(`SET with ${option} is not supported`)
     else throwSyntaxError()
   }
   return options
@@ -151,7 +152,7 @@ function set(overlay: Overlay, [name, value, ...words]: readonly [string, ...str
   const { condition, expected, expiry, time, returnsOld } = setOptionsOf(words)
   const withoutTime: KeyLifetime = expiry === undefined ? FOREVER : { kind: 'unchanged' }
   const lifetime = time === undefined ? withoutTime : lifetimeOf(time, expiry === 'EX' ? 1_000 : 1, 'set')
-  if (condition === undefined && returnsOld) throw notForLocks('SET with GET needs NX, XX or IFEQ')
+  if (condition === undefined && returnsOld) throw unconditionalSet('SET with GET needs NX, XX or IFEQ')
   const old = condition === undefined ? null : overlay.examine(name)
   const holds = condition === 'XX' ? old !== null : old === (expected ?? null)
   if (holds) overlay.put(name, value!, lifetime)

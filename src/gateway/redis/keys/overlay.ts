@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import { ABSENT, KEY_LIMITS, type KeyLifetime, type KeyWrite, TAKEN } from '../../../protocol/key-calls.js'
-import { notForLocks, overLimit } from '../errors.js'
+import { overLimit, unconditionalSet } from '../errors.js'
 import { REDIS_LIMITS } from '../limits.js'
 import { PendingToken, UnsupportedError } from '../resp/reply.js'
 
@@ -94,10 +94,7 @@ export class Overlay {
   }
 
   checkExamined(name: string): void {
-    if (!this.#examined.has(name))
-      throw notForLocks(
-        'a key is set only with NX, XX or IFEQ, or by a script or transaction that has read it',
-      )
+    if (!this.#examined.has(name)) throw unconditionalSet()
   }
 
   /** The same value keeps the claim and its token. Another value is another holder, unless `keepsHolder` is set. */

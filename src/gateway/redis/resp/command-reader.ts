@@ -1,3 +1,5 @@
+import { DATA_WRITES, isUnconditionalSet } from '../data-writes.js'
+import { DataWriteError } from '../errors.js'
 import { REDIS_LIMITS } from '../limits.js'
 import { quoted, RespError } from './reply.js'
 
@@ -64,7 +66,7 @@ export class CommandReader {
       if (!/^\$\d{1,10}$/.test(line)) throw protocolError('invalid bulk length')
       this.#length = Number(line.slice(1))
       this.#commandBytes += this.#length
-      if (this.#commandBytes > commandBytesMax) throw tooLarge(`${commandBytesMax} bytes`)
+      if (this.#commandBytes > commandBytesMax) throw tooLargeCommand(this.#words)
     }
     if (this.#buffer.length - this.#at + this.#piecesBytes < this.#length + 2) return undefined
     if (this.#buffer.length - this.#at < this.#length + 2) this.#join()
@@ -116,6 +118,14 @@ function typedCommand(line: string): CommandWords {
 
 function protocolError(problem: string): RespError {
   return new RespError(`ERR Protocol error: ${problem}`)
+}
+
+/** `words` have been read so far. No lock has such a value, so a script or a `SET` is taken for a write of data, too. */
+function tooLargeCommand(words: readonly string[]): RespError {
+  const refusal = tooLarge(`${commandBytesMax} bytes`)
+  const name = words[0]?.toUpperCase() ?? ''
+  const isWrite = DATA_WRITES.has(name) || isUnconditionalSet(words) || name === 'EVAL' || name === 'EVALSHA'
+  return isWrite ? new DataWriteError(refusal, name) : refusal
 }
 
 function tooLarge(limit: string): RespError {

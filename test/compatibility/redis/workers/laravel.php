@@ -17,3 +17,14 @@ function boot(string $addresses): void
     Facade::clearResolvedInstances();
     Facade::setFacadeApplication(['redis' => $redis, 'cache' => $cache]);
 }
+
+// The configuration of the manual: only locks use Lockkeeper, and both the connections and the store have a prefix.
+function bootWithPrefixes(string $address): void
+{
+    $redis = new Illuminate\Redis\RedisManager(null, 'phpredis', [
+        'options' => ['prefix' => 'shop_database_'],
+        'locks' => ['url' => "tcp://$address"],
+    ]);
+    $store = (new Illuminate\Cache\RedisStore($redis, 'shop_cache'))->setLockConnection('locks');
+    Facade::setFacadeApplication(['redis' => $redis, 'cache' => new Illuminate\Cache\Repository($store)]);
+}

@@ -122,7 +122,7 @@ describe('a command of a Redis client', () => {
       ]
       await expectReplies(
         client,
-        [...refused, 'GET \xff'].map((line) => [line, /^-ERR .*This is Lockkeeper/]),
+        [...refused, 'GET \xff'].map((line) => [line, /^-(ERR|UNSUPPORTED) .*This is Lockkeeper/]),
       )
       assert.deepEqual(port.calls, [])
       for (const call of ["'set', 'b', 1", "'incr', 'b'"])
@@ -133,8 +133,8 @@ describe('a command of a Redis client', () => {
       await expectReplies(client, [
         ['MULTI', '+OK'],
         ['SETNX a 1', '+QUEUED'],
-        ['SET b 1', '+QUEUED'],
-        ['EXEC', /This is Lockkeeper/],
+        ['SET b 1', /This is Lockkeeper/],
+        ['EXEC', /^-EXECABORT/],
       ])
       assert.equal(port.keys.size, 0)
     },

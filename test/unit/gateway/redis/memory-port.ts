@@ -16,6 +16,7 @@ export class MemoryPort implements Disposable {
   /** The methods that were called. */
   readonly calls: string[] = []
   readonly warnings: string[] = []
+  readonly warnedFields: object[] = []
   readonly sockets: Socket[] = []
   readonly buffers = { heldBytes: 0 }
   /** Runs before each call. It may wait or throw. */
@@ -33,7 +34,10 @@ export class MemoryPort implements Disposable {
   constructor() {
     const scripts = new ScriptCache()
     const cursors = new ScanCursors()
-    const logger = { warn: (_, text) => this.warnings.push(text), error: console.error }
+    const logger = {
+      warn: (fields, text) => this.warnings.push(text) && this.warnedFields.push(fields),
+      error: console.error,
+    }
     const addresses = { own: 'node-1.example:7401', others: ['[::1]:7402'] }
     const calls = {
       readKeys: (request) => readSparingHolders((each) => this.#read(each), request),
