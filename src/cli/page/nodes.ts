@@ -5,7 +5,13 @@ import { CALLS, type PageCall } from './calls.js'
 
 const SERVICE_PATH = '/lockkeeper.v1.Lockkeeper/'
 const REPLY_MS_MAX = 3_000
-const TOKEN_KEY = 'lockkeeper-token'
+/** The node that the page comes from. A reverse proxy may serve it below a path. */
+const OWN_URL = new URL('.', location.href).href.slice(0, -1)
+/** One proxy may serve several clusters, and none must get the token of another. */
+const TOKEN_KEY = `lockkeeper-token ${OWN_URL}`
+/** With these, a proxy says that it does not reach the node. */
+const PROXY_STATUSES = [502, 503, 504]
+const REASON_LENGTH_MAX = 300
 
 /** A node has refused a request. */
 class HttpRefusalError extends Error {
@@ -13,7 +19,7 @@ class HttpRefusalError extends Error {
 
   constructor(
     message: string,
-    /** Of the Connect protocol: `unauthenticated`. */
+    /** That of the Connect protocol, such as `unauthenticated`, or else the status, such as `http 403`. */
     readonly code: string,
   ) {
     super(message)
@@ -25,9 +31,9 @@ class HttpRefusalError extends Error {
  * page outlives its own node.
  */
 export class Nodes {
-  #urls: readonly string[] = [location.origin]
+  #urls: readonly string[] = [OWN_URL]
   /** The node that replied last. */
-  #current = location.origin
+  #current = OWN_URL
   #isListed = false
 
   /** Sent along with each request from now on, until the browser window is closed. */
@@ -50,11 +56,11 @@ export class Nodes {
     return { url: reply.url, text: await reply.text() }
   }
 
-  /** What each node says of itself. Rejects if the user has to sign in. */
+  /** What each node says of itself. Rejects if the user has to sign in, or a node refuses this page. */
   async reports(): Promise<Report[]> {
     if (!this.#isListed) {
       const others = (await (await this.#ask('/other-nodes')).json()) as AdminNode[]
-      this.#urls = [location.origin, ...others.map(({ url }) => url)]
+      this.#urls = [OWN_URL, ...others.map(({ url }) => url)]
       this.#isListed = true
     }
     return await Promise.all(this.#urls.map((url) => this.#report(url)))
@@ -68,7 +74,7 @@ export class Nodes {
       const self = status.topology?.members.find(({ id }) => id === status.nodeId)
       return { address: self?.clientAddress ?? url, status }
     } catch (error) {
-      if (isUnauthenticated(error)) throw error
+      if (isUnauthenticated(error) || (url === OWN_URL && isForbidden(error))) throw error
       return { address: url, problem: (error as Error).message }
     }
   }
@@ -105,9 +111,25 @@ export class Nodes {
       throw new Error(`${url} does not answer`)
     })
     if (reply.ok) return reply
-    const { message, code } = (await reply.json().catch(() => ({}))) as { message?: string; code?: string }
-    throw new HttpRefusalError(message ?? `${url} answered with status ${reply.status}`, code ?? 'unknown')
+    throw await refusalOf(url, reply)
   }
+}
+
+/** A node refuses a call in JSON, and a request that it does not take for a call in plain text. Anything else is from a proxy. */
+async function refusalOf(url: string, reply: Response): Promise<HttpRefusalError> {
+  const problem = `${url} answered with status ${reply.status}`
+  const fallback = PROXY_STATUSES.includes(reply.status) ? 'unavailable' : `http ${reply.status}`
+  if (reply.headers.get('content-type')?.startsWith('text/plain')) {
+    const reason = (await reply.text().catch(() => '')).trim().slice(0, REASON_LENGTH_MAX)
+    return new HttpRefusalError(reason === '' ? problem : `${problem}: ${reason}`, fallback)
+  }
+  const { message, code } = (await reply.json().catch(() => ({}))) as { message?: string; code?: string }
+  return new HttpRefusalError(message ?? problem, code ?? fallback)
+}
+
+/** Whether the node does not accept the host name under which the browser knows it. */
+function isForbidden(error: unknown): boolean {
+  return error instanceof HttpRefusalError && error.code === 'http 403'
 }
 
 /** Whether the user has to sign in. */

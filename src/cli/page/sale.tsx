@@ -32,9 +32,9 @@ function SaleView() {
     value: state,
     problem,
     readAt,
-  } = useLive(async () => (await (await fetch('/state')).json()) as SalePageState, `state ${starts}`)
+  } = useLive(async () => (await (await fetch('state')).json()) as SalePageState, `state ${starts}`)
   const start = async (options: SaleOptions): Promise<void> => {
-    const response = await fetch('/start', {
+    const response = await fetch('start', {
       method: 'POST',
       headers: { 'content-type': 'application/json' },
       body: JSON.stringify(options),
