@@ -1,6 +1,5 @@
 package lockkeeper;
 
-import java.security.SecureRandom;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
@@ -74,8 +73,7 @@ final class Session {
     this.threads = threads;
     this.observer = observer;
     longWaits = new LongWaits(this, settings.ttlMs());
-    var credentials =
-        SessionCredentials.newBuilder().setKey(new SecureRandom().nextLong(1, 1L << 53));
+    var credentials = SessionCredentials.newBuilder().setKey(SessionKeys.draw());
     hello =
         ClientHello.newBuilder()
             .setSession(credentials)
