@@ -108,17 +108,21 @@ func (s *session) attach(ctx context.Context, address string, timeout time.Durat
 			c.close(errEnded)
 		}
 	}()
-	hello, sentAt := s.hello(), now()
+	hello, expected := s.helloFor(address)
+	sentAt := now()
 	stream, err := c.open("Attach", &wire.AttachRequest{Hello: hello})
 	if err != nil {
 		return err
 	}
 	var first wire.AttachResponse
 	if err := stream.receive(ctx, &first); err != nil {
-		return err
+		return expected.verifyRefusal(ctx, c, err)
 	}
 	if first.Welcome == nil {
 		return errors.New("the node has sent no welcome")
+	}
+	if err := expected.check(first.Welcome.ClusterId, first.Welcome.Topology); err != nil {
+		return err
 	}
 	if hello.Session.Id == 0 {
 		if err := s.checkRivals(address, first.Welcome, s.attemptTimeout(0)); err != nil {
@@ -131,19 +135,21 @@ func (s *session) attach(ctx context.Context, address string, timeout time.Durat
 	return err
 }
 
-func (s *session) hello() *wire.ClientHello {
+// helloFor also returns the cluster that must answer.
+func (s *session) helloFor(address string) (*wire.ClientHello, identity) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	expected := s.route.expectedAt(address)
 	hello := &wire.ClientHello{
 		Session:   &wire.SessionCredentials{Id: s.id, Key: s.key},
 		TtlMs:     milliseconds(s.config.TTL),
 		Label:     s.config.Label,
-		ClusterId: s.clusterID,
+		ClusterId: cmp.Or(s.clusterID, expected.id),
 	}
 	if s.id != 0 && len(s.route.topology.GetMembers()) > 1 {
 		hello.FoundingId = s.route.topology.FoundingId
 	}
-	return hello
+	return hello, expected
 }
 
 func (s *session) welcomed(l *link, hello *wire.ClientHello, first *wire.AttachResponse, sentAt time.Duration, isForLeader bool) error {
@@ -169,7 +175,7 @@ func (s *session) welcomed(l *link, hello *wire.ClientHello, first *wire.AttachR
 	l.connection.history = cmp.Or(welcome.Topology.GetFoundingId(), s.key)
 	s.setLink(l)
 	clear(s.route.problems)
-	s.route.learn(welcome.Topology, l)
+	s.route.learn(s.clusterID, welcome.Topology, l)
 	s.resend(func(*request) bool { return true })
 	s.handle(first)
 	s.keeper.spawn(func() { s.listen(l) })

@@ -148,6 +148,8 @@ func (c Code) isTransient() bool {
 	return c == "NO_LEADER" || c == "STOPPING" || c == "BUSY" || c == "INTERNAL"
 }
 
+func (c Code) isDenial() bool { return c == ErrUnauthenticated || c == ErrPermissionDenied }
+
 func (c Code) endsSession() bool {
 	return c == "SESSION_EXPIRED" || c == "SESSION_UNKNOWN" || c == "SESSION_FOREIGN"
 }

@@ -13,6 +13,7 @@ import (
 type route struct {
 	seeds    []string
 	topology *wire.Topology
+	cluster  identity // has sent the topology
 	// isProxied is true if the cluster was last reached at an address that no member has.
 	isProxied bool
 	// triedLeader gets no second preference, because this client may be unable to reach it.
@@ -22,12 +23,20 @@ type route struct {
 	problems    map[string]error
 }
 
-func (r *route) learn(topology *wire.Topology, from *link) {
-	r.topology = topology
+func (r *route) learn(clusterID string, topology *wire.Topology, from *link) {
+	r.topology, r.cluster = topology, r.cluster.updated(clusterID, topology)
 	r.isProxied = !slices.Contains(r.members(), from.address)
 	if leader := topology.GetLeaderId(); leader == 0 || leader == from.node {
 		r.triedLeader = 0
 	}
+}
+
+// expectedAt returns the cluster that must answer at an address. Any may at one that the user gave.
+func (r *route) expectedAt(address string) identity {
+	if slices.Contains(r.seeds, address) {
+		return identity{}
+	}
+	return r.cluster
 }
 
 func (r *route) members() (addresses []string) {

@@ -168,7 +168,7 @@ func (s *session) setLink(l *link) {
 func (s *session) handle(response *wire.AttachResponse) {
 	s.link.silentSince = 0
 	if response.Topology != nil {
-		s.route.learn(response.Topology, s.link)
+		s.route.learn(s.clusterID, response.Topology, s.link)
 		s.checkLink.notify()
 	}
 	for _, notice := range response.Notices {

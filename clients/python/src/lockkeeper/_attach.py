@@ -7,8 +7,8 @@ import logging
 from typing import Protocol
 
 from . import _wire_pb2 as wire
-from ._connection import dial
-from ._errors import SESSION_OVER, TRANSIENT, LockkeeperError, UnavailableError
+from ._connection import Call, Connection, dial
+from ._errors import SESSION_OVER, TRANSIENT, LockkeeperError, RefusedError, UnavailableError
 from ._lease import now
 from ._reports import log_soon
 from ._route import Link
@@ -92,10 +92,7 @@ async def _attach(session: Attachable, address: str, timeout: float) -> None:
     connection = await within(timeout, dial(session.settings, address))
     try:
         sent_at = now()
-        call = connection.open("Attach", wire.AttachRequest(hello=session.hello()))
-        first = await within(patience, call.receive(wire.AttachResponse))
-        if not first.HasField("welcome"):
-            raise UnavailableError("the node has sent no welcome")
+        call, first = await _greet(session, address, connection, patience)
         if is_opening:
             await session.route.check_rivals(address, first.welcome, timeout)
             if session.is_open:
@@ -108,3 +105,21 @@ async def _attach(session: Attachable, address: str, timeout: float) -> None:
     finally:
         if session.link is None or session.link.call.connection is not connection:
             connection.close()
+
+
+async def _greet(
+    session: Attachable, address: str, connection: Connection, timeout: float
+) -> tuple[Call, wire.AttachResponse]:
+    """Returns the stream and its first response, which has the welcome of a cluster that may answer here."""
+    expected, hello = session.route.expected_at(address), session.hello()
+    hello.cluster_id = hello.cluster_id or expected.id
+    call = connection.open("Attach", wire.AttachRequest(hello=hello))
+    try:
+        first = await within(timeout, call.receive(wire.AttachResponse))
+    except RefusedError as refusal:
+        await expected.verify_refusal(connection, refusal, timeout)
+        raise
+    if not first.HasField("welcome"):
+        raise UnavailableError("the node has sent no welcome")
+    expected.check(first.welcome)
+    return call, first

@@ -107,6 +107,9 @@ class Connection(asyncio.Protocol):
         with closing(self.open(method, request)) as call:
             return await call.receive(response)
 
+    async def status(self) -> wire.GetStatusResponse:
+        return await self.unary("GetStatus", wire.GetStatusRequest(), wire.GetStatusResponse)
+
     def send(self, kind: int, number: int, payload: bytes) -> None:
         self._write(_HEADER.pack(len(payload), kind, number) + payload)
 

@@ -10,6 +10,7 @@ log = logging.getLogger("lockkeeper")
 Outcome = Literal["not done", "done", "unknown"]
 
 TRANSIENT = frozenset({"NO_LEADER", "STOPPING", "BUSY", "INTERNAL"})
+DENIED = frozenset({"UNAUTHENTICATED", "PERMISSION_DENIED"})
 SESSION_OVER = frozenset({"SESSION_EXPIRED", "SESSION_UNKNOWN", "SESSION_FOREIGN"})
 
 

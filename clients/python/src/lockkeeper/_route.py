@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from . import _wire_pb2 as wire
 from ._connection import Call, dial
 from ._errors import LockkeeperError, UnavailableError
+from ._identity import Identity
 from ._settings import Settings
 from ._waiting import within
 
@@ -37,15 +38,20 @@ class Route:
         self._attempts = 0
         self._tried_at: dict[str, int] = {}
         self._members: dict[int, str] = {}
+        self._cluster = Identity()
         self.topology = wire.Topology()
         self.problems: dict[str, str] = {}
 
-    def learn(self, topology: wire.Topology, link: Link) -> None:
-        self.topology = topology
+    def learn(self, cluster_id: str, topology: wire.Topology, link: Link) -> None:
+        self.topology, self._cluster = topology, self._cluster.updated(cluster_id, topology)
         self._members = {member.id: member.client_address for member in topology.members if member.client_address}
         self._is_proxied = link.address not in self._members.values()
         if topology.leader_id in (0, link.node):
             self._tried_leader = 0
+
+    def expected_at(self, address: str) -> Identity:
+        """Returns the cluster that must answer at an address. Any may at one that the user gave."""
+        return Identity() if address in self._settings.seeds else self._cluster
 
     def untried_leader(self, link: Link | None) -> str | None:
         """Returns the address of the leader if a session with this link should move there."""
@@ -106,4 +112,4 @@ class Route:
 
     async def _status(self, address: str) -> wire.GetStatusResponse:
         with closing(await dial(self._settings, address)) as connection:
-            return await connection.unary("GetStatus", wire.GetStatusRequest(), wire.GetStatusResponse)
+            return await connection.status()

@@ -213,7 +213,7 @@ class Session:
         link.call.connection.history = first.welcome.topology.founding_id or self._credentials.key
         self._set_link(link)
         self.route.problems.clear()
-        self.route.learn(first.welcome.topology, link)
+        self.route.learn(self._cluster_id, first.welcome.topology, link)
         self.requests.resend()
         spawn(self._listen(link, first))
 
@@ -247,7 +247,7 @@ class Session:
     def _handle(self, link: Link, response: wire.AttachResponse) -> None:
         link.silent_since = None
         if response.HasField("topology"):
-            self.route.learn(response.topology, link)
+            self.route.learn(self._cluster_id, response.topology, link)
             self.check_link.set()
         for notice in response.notices:
             self._handle_notice(notice)

@@ -4,6 +4,7 @@ import java.util.concurrent.CompletableFuture;
 import lockkeeper.v1.GetStatusRequest;
 import lockkeeper.v1.GetStatusResponse;
 import lockkeeper.v1.NodeRole;
+import lockkeeper.v1.RefusalCode;
 import lockkeeper.v1.Welcome;
 
 /**
@@ -66,7 +67,7 @@ final class Attacher implements Runnable {
         if (!session.isOpen() && overdue == null) overdue = attachment;
         throw LockkeeperException.unavailable("no reply within " + limitMs() + " ms");
       }
-      var welcome = Waits.resultNow(attachment.welcome);
+      var welcome = welcomeOf(attachment, authorization);
       if (!session.isOpen() && welcome.getTopology().getMembersCount() == 1)
         refuseRival(connection.address, welcome, authorization);
       isAdopted = session.adopt(attachment, isToLeader);
@@ -74,16 +75,50 @@ final class Attacher implements Runnable {
     } catch (RuntimeException error) {
       var cause = error instanceof LockkeeperException ? error.getMessage() : error.toString();
       route.onFailed(connection.address, cause + route.token.describeFailure());
-      // An open session may outlast the cause, such as a file of tokens that is being replaced.
-      if (!session.isOpen()
-          && error instanceof LockkeeperException own
-          && own.code() != ErrorCode.UNAVAILABLE) {
-        session.end(own);
-      }
+      if (error instanceof LockkeeperException own) endIfFinal(own);
       return false;
     } finally {
       if (isAdopted) discardOverdue();
       else if (overdue == null || overdue.connection != connection) session.discard(connection);
+    }
+  }
+
+  /** An open session may outlast a cause such as a file of tokens that is being replaced. */
+  private void endIfFinal(LockkeeperException error) {
+    if (error.endsSession()) session.end(LockkeeperException.unavailable(error.getMessage()));
+    else if (!session.isOpen() && error.code() != ErrorCode.UNAVAILABLE) session.end(error);
+  }
+
+  /** The error is transient if another cluster may have refused the hello for good. */
+  private Welcome welcomeOf(Attachment attachment, String authorization)
+      throws InterruptedException {
+    try {
+      return Waits.resultNow(attachment.welcome);
+    } catch (LockkeeperException refusal) {
+      if (attachment.expected.isAny() || refusal.isDenial()) throw refusal;
+      if (refusal.is(RefusalCode.REFUSAL_CODE_WRONG_CLUSTER))
+        throw attachment.expected.wrongCluster(refusal);
+      if (refusal.code() == ErrorCode.UNAVAILABLE) throw refusal;
+      throw verified(refusal, attachment, authorization);
+    }
+  }
+
+  private LockkeeperException verified(
+      LockkeeperException refusal, Attachment attachment, String authorization)
+      throws InterruptedException {
+    try {
+      var status = statusOn(attachment.connection, authorization);
+      return attachment
+          .expected
+          .mismatch(status.getClusterId(), status.getTopology())
+          .orElse(refusal);
+    } catch (LockkeeperException error) {
+      if (error.isDenial()) return refusal;
+      return LockkeeperException.unavailable(
+          "a node of an unknown cluster refuses at this learned address ("
+              + refusal.getMessage()
+              + "), and gives no status: "
+              + error.getMessage());
     }
   }
 
@@ -95,7 +130,8 @@ final class Attacher implements Runnable {
   /** This also discards an overdue hello that has failed, or that has used up half of the TTL. */
   private boolean isOverdueWelcomed() {
     if (overdue == null) return false;
-    if (overdue.hasEnded() || BootClock.nowMs() >= overdue.helloSentMs() + settings.ttlMs() / 2)
+    boolean hasFailed = overdue.hasEnded() || overdue.welcome.isCompletedExceptionally();
+    if (hasFailed || BootClock.nowMs() >= overdue.helloSentMs() + settings.ttlMs() / 2)
       discardOverdue();
     return overdue != null && overdue.welcome.isDone();
   }
@@ -111,8 +147,12 @@ final class Attacher implements Runnable {
    */
   private void refuseRival(Address address, Welcome welcome, String authorization)
       throws InterruptedException {
+    var advertised = welcome.getTopology().getMembers(0).getClientAddress();
     for (var other : route.all()) {
-      if (other.equals(address) || !isRival(welcome, statusOf(other, authorization))) continue;
+      // The node's own address may lead elsewhere from here, and is checked when it is used.
+      boolean isOwn = other.toString().equals(advertised) && !route.expectedAt(other).isAny();
+      if (isOwn || other.equals(address)) continue;
+      if (!isRival(welcome, statusOf(other, authorization))) continue;
       throw LockkeeperException.unavailable(
           other + " is in another cluster with the same name; correct the addresses");
     }
@@ -136,14 +176,19 @@ final class Attacher implements Runnable {
     var connection = session.newConnection(address);
     try {
       open(connection);
-      var request = GetStatusRequest.getDefaultInstance();
-      return new Call<>(connection, "GetStatus", request, authorization, GetStatusResponse.parser())
-          .next(limitMs());
+      return statusOn(connection, authorization);
     } catch (LockkeeperException unknown) {
       return GetStatusResponse.getDefaultInstance();
     } finally {
       session.discard(connection);
     }
+  }
+
+  private GetStatusResponse statusOn(NodeConnection connection, String authorization)
+      throws InterruptedException {
+    var request = GetStatusRequest.getDefaultInstance();
+    return new Call<>(connection, "GetStatus", request, authorization, GetStatusResponse.parser())
+        .next(limitMs());
   }
 
   private void open(NodeConnection connection) throws InterruptedException {

@@ -19,7 +19,11 @@ final class Attachment implements NodeConnection.Listener {
   private static final long NEVER = Waits.FOREVER_MS;
 
   final NodeConnection connection;
+  final ClusterIdentity expected;
+
+  /** This fails if another cluster than the expected one sends it. */
   final CompletableFuture<Welcome> welcome = new CompletableFuture<>();
+
   private final Session session;
   private final long silenceMs;
   private int call;
@@ -36,14 +40,15 @@ final class Attachment implements NodeConnection.Listener {
   Attachment(Session session, NodeConnection connection, long ttlMs) {
     this.session = session;
     this.connection = connection;
+    expected = session.route.expectedAt(connection.address);
     silenceMs = Math.max(50, Math.min(500, ttlMs / 10));
   }
 
   void greet(ClientHello hello, String authorization) {
+    var request = AttachRequest.newBuilder().setHello(hello);
+    if (!expected.isAny()) request.getHelloBuilder().setClusterId(expected.id());
     helloSentMs = BootClock.nowMs();
-    call =
-        connection.start(
-            "Attach", AttachRequest.newBuilder().setHello(hello).build(), authorization, this);
+    call = connection.start("Attach", request.build(), authorization, this);
   }
 
   long helloSentMs() {
@@ -105,14 +110,21 @@ final class Attachment implements NodeConnection.Listener {
   @Override
   public void onMessage(byte[] message) throws InvalidProtocolBufferException {
     var response = AttachResponse.parseFrom(message);
-    if (response.hasWelcome()) welcome.complete(response.getWelcome());
-    session.onResponse(this, response);
+    if (response.hasWelcome()) onWelcome(response.getWelcome());
+    if (!welcome.isCompletedExceptionally()) session.onResponse(this, response);
+  }
+
+  private void onWelcome(Welcome received) {
+    expected
+        .mismatch(received.getClusterId(), received.getTopology())
+        .ifPresentOrElse(welcome::completeExceptionally, () -> welcome.complete(received));
   }
 
   @Override
   public void onEnd(LockkeeperException reason) {
     hasEnded = true;
     welcome.completeExceptionally(reason);
-    session.onStreamEnded(reason);
+    // The attacher judges the refusal of a hello, because another cluster may have sent it.
+    if (!welcome.isCompletedExceptionally()) session.onStreamEnded(reason);
   }
 }

@@ -110,6 +110,10 @@ public final class LockkeeperException extends RuntimeException {
     return refusal == wanted;
   }
 
+  boolean isDenial() {
+    return code == ErrorCode.UNAUTHENTICATED || code == ErrorCode.PERMISSION_DENIED;
+  }
+
   boolean endsSession() {
     return is(RefusalCode.REFUSAL_CODE_SESSION_EXPIRED)
         || is(RefusalCode.REFUSAL_CODE_SESSION_UNKNOWN)

@@ -94,7 +94,11 @@ record Reads(Keeper keeper, String name) {
   }
 
   private NodeConnection connection(long endMs) throws InterruptedException {
-    return Waits.result(keeper.session().connection(), Math.max(0, endMs - BootClock.nowMs()));
+    var session = keeper.session();
+    var next = session.connection();
+    if (Waits.isDone(next, Math.max(0, endMs - BootClock.nowMs()))) return Waits.resultNow(next);
+    throw LockkeeperException.unavailable(
+        "no node has replied in time" + session.route.describeFailures());
   }
 
   private <T> Call<T> start(

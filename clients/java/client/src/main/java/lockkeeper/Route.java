@@ -22,6 +22,7 @@ final class Route {
   private final Map<Integer, Address> members = new HashMap<>();
   private final Map<Address, Long> lastAttempt = new HashMap<>();
   private final Map<Address, String> failures = new LinkedHashMap<>();
+  private ClusterIdentity cluster = ClusterIdentity.ANY;
   private long attempts;
   private boolean isBehindProxy;
 
@@ -54,7 +55,13 @@ final class Route {
     return next;
   }
 
-  synchronized void onTopology(Address reached, Topology topology) {
+  /** Returns the cluster that must answer at an address. Any may at one that the user gave. */
+  synchronized ClusterIdentity expectedAt(Address address) {
+    return given.contains(address) ? ClusterIdentity.ANY : cluster;
+  }
+
+  synchronized void onTopology(Address reached, String clusterId, Topology topology) {
+    cluster = cluster.updated(clusterId, topology);
     members.clear();
     for (var member : topology.getMembersList()) {
       if (!member.getClientAddress().isEmpty())

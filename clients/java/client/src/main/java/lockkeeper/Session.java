@@ -330,7 +330,7 @@ final class Session {
   }
 
   private void onTopology(Topology topology) {
-    route.onTopology(current.connection.address, topology);
+    route.onTopology(current.connection.address, hello.getClusterId(), topology);
     if (topology.getMembersCount() > 1 && topology.hasFoundingId())
       hello.setFoundingId(topology.getFoundingId());
     else hello.clearFoundingId();
