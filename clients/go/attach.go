@@ -31,9 +31,10 @@ func (s *session) stayAttached() {
 	attempts, lastAt := 0, now()
 	for s.ctx.Err() == nil {
 		address, isForLeader := "", false
+		var search *search
 		s.locked(func() {
 			if isForLeader = !s.needsNode(); !isForLeader || s.route.untriedLeader(s.link.node) != "" {
-				address = s.route.next(s.link)
+				address, search = s.route.next(s.link), s.currentSearch()
 			}
 		})
 		if address == "" {
@@ -46,7 +47,7 @@ func (s *session) stayAttached() {
 		if now()-lastAt > time.Second {
 			attempts = 0
 		}
-		s.tryNode(s.ctx, address, s.attemptTimeout(attempts), isForLeader)
+		s.noteAttempt(search.ctx, address, s.resumeAt(search, address, s.attemptTimeout(attempts), isForLeader))
 		sleep(s.ctx, backoff(attempts))
 		attempts, lastAt = attempts+1, now()
 	}
@@ -63,7 +64,8 @@ func (s *session) openAtAnyNode() {
 		attempt, end := context.WithCancel(opening)
 		s.keeper.spawn(func() {
 			defer end()
-			if s.tryNode(opening, address, min(max(timeout, s.config.TTL/2), 4*timeout), false) {
+			err := s.openAt(opening, address, min(max(timeout, s.config.TTL/2), 4*timeout))
+			if s.noteAttempt(opening, address, err); err == nil {
 				stop()
 			}
 		})
@@ -74,14 +76,12 @@ func (s *session) openAtAnyNode() {
 	}
 }
 
-// tryNode reports whether the node has sent a welcome.
-func (s *session) tryNode(ctx context.Context, address string, timeout time.Duration, isForLeader bool) bool {
-	err := s.attach(ctx, address, timeout, isForLeader)
+// noteAttempt ignores an attempt that has failed because ctx has ended.
+func (s *session) noteAttempt(ctx context.Context, address string, err error) {
 	if err != nil && ctx.Err() == nil {
 		s.failedAt(address, err)
 		s.keeper.reports.add(slog.LevelInfo, "can't use a node", "address", address, "error", err)
 	}
-	return err == nil
 }
 
 func noReplyWithin(timeout time.Duration) error {
@@ -94,14 +94,18 @@ func (s *session) attemptTimeout(attempts int) time.Duration {
 	return first << min(attempts/3, 2)
 }
 
-// attach opens or resumes the session at a node. The old link stays in use until then, so a move interrupts nothing.
-func (s *session) attach(ctx context.Context, address string, timeout time.Duration, isForLeader bool) error {
+func (s *session) openAt(ctx context.Context, address string, timeout time.Duration) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, timeout, noReplyWithin(timeout))
 	defer cancel()
 	c, err := s.keeper.dial(ctx, address)
 	if err != nil {
 		return err
 	}
+	return s.greet(ctx, c, address, false)
+}
+
+// greet opens or resumes the session at a node. The old link stays in use until then, so a move interrupts nothing.
+func (s *session) greet(ctx context.Context, c *connection, address string, isForLeader bool) error {
 	isWelcomed := false
 	defer func() {
 		if !isWelcomed {
@@ -174,6 +178,7 @@ func (s *session) welcomed(l *link, hello *wire.ClientHello, first *wire.AttachR
 	}
 	l.connection.history = cmp.Or(welcome.Topology.GetFoundingId(), s.key)
 	s.setLink(l)
+	s.endSearch()
 	clear(s.route.problems)
 	s.route.learn(s.clusterID, welcome.Topology, l)
 	s.resend(func(*request) bool { return true })

@@ -40,6 +40,7 @@ type session struct {
 	lease           lease
 	link            *link
 	linkChanged     chan struct{}
+	search          *search
 	slots           slots
 	ownSeq          uint64             // numbers the requests of slot 0: renewals and the closing
 	locks           map[uint64]*handle // has the newest handle of each token

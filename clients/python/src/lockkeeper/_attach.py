@@ -4,6 +4,9 @@ from __future__ import annotations
 
 import asyncio
 import logging
+from collections.abc import Awaitable, Callable
+from contextlib import closing
+from functools import partial
 from typing import Protocol
 
 from . import _wire_pb2 as wire
@@ -31,15 +34,60 @@ async def stay_attached(session: Attachable) -> None:
     await _open(session)
     route = session.route
     attempts, last_at = 0, now()
-    while True:
-        while not session.needs_node() and not route.untried_leader(session.link):
-            session.check_link.clear()
-            await session.check_link.wait()
-        if now() - last_at > 1:
-            attempts = 0
-        await _try_node(session, route.next(session.link), _timeout(session, attempts))
-        await asyncio.sleep(backoff(attempts))
-        attempts, last_at = attempts + 1, now()
+    with closing(_Search(session)) as search:
+        while True:
+            while not session.needs_node() and not route.untried_leader(session.link):
+                session.check_link.clear()
+                await session.check_link.wait()
+            if now() - last_at > 1:
+                attempts = 0
+            await search.try_node(route.next(session.link), _timeout(session, attempts))
+            await asyncio.sleep(backoff(attempts))
+            attempts, last_at = attempts + 1, now()
+
+
+class _Search:
+    """Has the attempts to resume a session. The first welcome ends the others.
+
+    While the session has no link, one late hello stays open for half of the TTL, because on slow disks its welcome
+    comes before that of any later one. If that hello fails, nothing follows.
+    """
+
+    def __init__(self, session: Attachable) -> None:
+        self._session = session
+        self._attempt: asyncio.Task[object] | None = None
+        self._late: asyncio.Task[None] | None = None
+
+    async def try_node(self, address: str, timeout: float) -> None:
+        self._attempt = spawn(_noted(self._session, address, partial(self._resume, address, timeout)))
+        await asyncio.wait([self._attempt])
+
+    def close(self) -> None:
+        for task in (self._attempt, self._late):
+            if task and task is not asyncio.current_task():
+                task.cancel()
+
+    async def _resume(self, address: str, timeout: float) -> None:
+        session = self._session
+        is_for_leader = not session.needs_node()
+        connection = await within(timeout, dial(session.settings, address))
+
+        async def attach() -> None:
+            patience = max(timeout, session.settings.ttl / 2)
+            await _attach(session, address, connection, timeout, patience, is_for_leader=is_for_leader)
+            self.close()
+
+        hello = spawn(attach())
+        try:
+            await asyncio.wait([hello], timeout=timeout)
+            if hello.done():
+                return hello.result()
+            if session.link is None and (self._late is None or self._late.done()):
+                self._late = hello
+            raise UnavailableError(f"no reply within {timeout:g} s")
+        finally:
+            if hello is not self._late:
+                hello.cancel()
 
 
 async def _open(session: Attachable) -> None:
@@ -49,7 +97,7 @@ async def _open(session: Attachable) -> None:
     try:
         while not session.is_open:
             address, timeout = session.route.next(None), _timeout(session, attempts)
-            running.add(spawn(_try_node(session, address, timeout)))
+            running.add(spawn(_noted(session, address, partial(_open_at, session, address, timeout))))
             ended, running = await asyncio.wait(running, timeout=timeout, return_when=asyncio.FIRST_COMPLETED)
             if session.is_open:
                 return
@@ -73,9 +121,10 @@ def _timeout(session: Attachable, attempts: int) -> float:
     return min(max(settings.ttl / 5, 0.2), 2, settings.connect_timeout / 2) * 2.0 ** min(attempts // 3, 2)
 
 
-async def _try_node(session: Attachable, address: str, timeout: float) -> LockkeeperError | None:
+async def _noted(session: Attachable, address: str, attempt: Callable[[], Awaitable[None]]) -> LockkeeperError | None:
+    """Records why an attempt has failed. Returns that error, unless it has ended the session."""
     try:
-        await _attach(session, address, timeout)
+        await attempt()
     except LockkeeperError as error:
         log_soon(logging.INFO, "can't use %s: %s", address, error)
         session.route.problems[address] = str(error)
@@ -85,11 +134,22 @@ async def _try_node(session: Attachable, address: str, timeout: float) -> Lockke
     return None
 
 
-async def _attach(session: Attachable, address: str, timeout: float) -> None:
-    """The old link stays in use until the new node has sent its welcome, so a move interrupts nothing."""
-    is_for_leader, is_opening = not session.needs_node(), not session.is_open
-    patience = min(max(timeout, session.settings.ttl / 2), 4 * timeout) if is_opening else timeout
+async def _open_at(session: Attachable, address: str, timeout: float) -> None:
     connection = await within(timeout, dial(session.settings, address))
+    await _attach(session, address, connection, timeout, min(max(timeout, session.settings.ttl / 2), 4 * timeout))
+
+
+async def _attach(
+    session: Attachable,
+    address: str,
+    connection: Connection,
+    timeout: float,
+    patience: float,
+    *,
+    is_for_leader: bool = False,
+) -> None:
+    """The old link stays in use until the new node has sent its welcome, so a move interrupts nothing."""
+    is_opening = not session.is_open
     try:
         sent_at = now()
         call, first = await _greet(session, address, connection, patience)

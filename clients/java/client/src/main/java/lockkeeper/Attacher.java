@@ -19,8 +19,8 @@ final class Attacher implements Runnable {
   private int failures;
 
   /**
-   * This hello for a new session has timed out. On slow disks, its welcome comes before that of any
-   * later one.
+   * This hello has timed out while no node was attached. On slow disks, its welcome comes before
+   * that of any later one. If it fails, nothing follows.
    */
   private Attachment overdue;
 
@@ -37,7 +37,9 @@ final class Attacher implements Runnable {
       while (session.awaitNeedToMove()) {
         int leaderId = session.takeLeaderToTry();
         failures = attach(route.next(leaderId), leaderId != 0) ? 0 : failures + 1;
-        Waits.isDone(session.ended, Math.min(Waits.pauseMs(failures), settings.ttlMs() / 20));
+        // The end of the session also ends an overdue hello.
+        var news = overdue == null ? session.ended : overdue.welcome;
+        Waits.isDone(news, Math.min(Waits.pauseMs(failures), settings.ttlMs() / 20));
       }
     } catch (InterruptedException interrupt) {
       session.end(LockkeeperException.unavailable("a thread of the keeper was interrupted"));
@@ -50,26 +52,21 @@ final class Attacher implements Runnable {
     var connection = session.newConnection(address);
     boolean isAdopted = false;
     try {
-      var authorization = route.token.get(limitMs(), session.isOpen());
       var attachment = new Attachment(session, connection, settings.ttlMs());
-      if (!isOverdueWelcomed()) {
-        open(connection);
-        attachment.greet(session.hello(), authorization);
-        awaitReply(attachment);
-      }
-      if (!attachment.welcome.isDone() && isOverdueWelcomed()) {
+      if (!isOverdueWelcomed()) greet(attachment);
+      if (!attachment.isWelcomed() && isOverdueWelcomed()) {
         session.discard(connection);
         attachment = overdue;
         overdue = null;
         connection = attachment.connection;
       }
       if (!attachment.welcome.isDone()) {
-        if (!session.isOpen() && overdue == null) overdue = attachment;
+        if (!session.isAttached() && overdue == null && attachment.isSent()) overdue = attachment;
         throw LockkeeperException.unavailable("no reply within " + limitMs() + " ms");
       }
-      var welcome = welcomeOf(attachment, authorization);
+      var welcome = welcomeOf(attachment);
       if (!session.isOpen() && welcome.getTopology().getMembersCount() == 1)
-        refuseRival(connection.address, welcome, authorization);
+        refuseRival(connection.address, welcome, attachment.authorization());
       isAdopted = session.adopt(attachment, isToLeader);
       return true;
     } catch (RuntimeException error) {
@@ -90,8 +87,7 @@ final class Attacher implements Runnable {
   }
 
   /** The error is transient if another cluster may have refused the hello for good. */
-  private Welcome welcomeOf(Attachment attachment, String authorization)
-      throws InterruptedException {
+  private Welcome welcomeOf(Attachment attachment) throws InterruptedException {
     try {
       return Waits.resultNow(attachment.welcome);
     } catch (LockkeeperException refusal) {
@@ -99,15 +95,14 @@ final class Attacher implements Runnable {
       if (refusal.is(RefusalCode.REFUSAL_CODE_WRONG_CLUSTER))
         throw attachment.expected.wrongCluster(refusal);
       if (refusal.code() == ErrorCode.UNAVAILABLE) throw refusal;
-      throw verified(refusal, attachment, authorization);
+      throw verified(refusal, attachment);
     }
   }
 
-  private LockkeeperException verified(
-      LockkeeperException refusal, Attachment attachment, String authorization)
+  private LockkeeperException verified(LockkeeperException refusal, Attachment attachment)
       throws InterruptedException {
     try {
-      var status = statusOn(attachment.connection, authorization);
+      var status = statusOn(attachment.connection, attachment.authorization());
       return attachment
           .expected
           .mismatch(status.getClusterId(), status.getTopology())
@@ -122,9 +117,24 @@ final class Attacher implements Runnable {
     }
   }
 
-  private void awaitReply(Attachment attachment) throws InterruptedException {
-    var earlier = overdue == null ? attachment : overdue;
-    Waits.isDone(CompletableFuture.anyOf(attachment.welcome, earlier.welcome), limitMs());
+  /** Returns at the reply, at the limit, or as soon as the overdue hello is welcomed. */
+  private void greet(Attachment attachment) throws InterruptedException {
+    var overtaken = new CompletableFuture<Welcome>();
+    if (overdue != null) {
+      var unused = overdue.welcome.thenAccept(overtaken::complete);
+    }
+    var authorization = route.token.get(limitMs(), session.isOpen());
+    var closing = overtaken.thenRun(attachment.connection::close);
+    try {
+      open(attachment.connection);
+    } catch (LockkeeperException error) {
+      if (!overtaken.isDone()) throw error;
+    } finally {
+      closing.cancel(false);
+    }
+    if (overtaken.isDone()) return;
+    attachment.greet(session.hello(), authorization);
+    Waits.isDone(CompletableFuture.anyOf(attachment.welcome, overtaken), limitMs());
   }
 
   /** This also discards an overdue hello that has failed, or that has used up half of the TTL. */

@@ -26,6 +26,7 @@ final class Attachment implements NodeConnection.Listener {
 
   private final Session session;
   private final long silenceMs;
+  private String authorization;
   private int call;
   private long helloSentMs;
   private long renewalSeq;
@@ -45,6 +46,7 @@ final class Attachment implements NodeConnection.Listener {
   }
 
   void greet(ClientHello hello, String authorization) {
+    this.authorization = authorization;
     var request = AttachRequest.newBuilder().setHello(hello);
     if (!expected.isAny()) request.getHelloBuilder().setClusterId(expected.id());
     helloSentMs = BootClock.nowMs();
@@ -53,6 +55,18 @@ final class Attachment implements NodeConnection.Listener {
 
   long helloSentMs() {
     return helloSentMs;
+  }
+
+  String authorization() {
+    return authorization;
+  }
+
+  boolean isSent() {
+    return call != 0;
+  }
+
+  boolean isWelcomed() {
+    return welcome.isDone() && !welcome.isCompletedExceptionally();
   }
 
   boolean hasEnded() {

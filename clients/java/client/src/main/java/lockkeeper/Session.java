@@ -156,6 +156,10 @@ final class Session {
     return lease != null;
   }
 
+  synchronized boolean isAttached() {
+    return isOpen() && !current.hasEnded();
+  }
+
   synchronized long id() {
     return hello.getSession().getId();
   }
@@ -229,7 +233,7 @@ final class Session {
   }
 
   private void send(NumberedRequest request) {
-    if (isOpen() && !current.hasEnded()) current.send(request);
+    if (isAttached()) current.send(request);
   }
 
   // The attacher calls the following methods.
