@@ -57,6 +57,7 @@ class Worker:
         self.sessions: set[Losable] = set()
         self.failures = 0
         self._failure: BaseException | None = None
+        self._is_stopped = False
         self._pid = os.getpid()
         self._waiting: deque[Callable[[], object]] = deque()
         self._loop = _Loop(Selector(self.priority.report))
@@ -68,19 +69,21 @@ class Worker:
         self._loop.call_soon_threadsafe(self._enqueue, callback, context=contextvars.Context())
 
     def stop(self) -> None:
-        self.call_soon(self._loop.stop)
+        def stop_loop() -> None:
+            self._is_stopped = True
+            self._loop.stop()
+
+        self.call_soon(stop_loop)
 
     def _run(self) -> None:
         self.thread_id = thread_id()
         with closing(self._loop):
-            while True:
+            while not self._is_stopped:  # A failure stops the loop too, even in the turn of a recovery.
                 try:
                     if self._failure:
                         unpatched(time.__name__, "sleep")(_PAUSE_AFTER_FAILURE)
                         self._loop.call_soon(self._recover)
                     self._loop.run_forever()
-                    if not self._failure:
-                        return
                 except Exception as error:
                     self._failure = error
 
