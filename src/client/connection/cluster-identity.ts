@@ -34,6 +34,13 @@ export function otherCluster(
   )
 }
 
+/** The node's message alone would blame the addresses that the user gave. */
+export function wrongCluster(expected: KnownCluster, refusal: RefusedError): UnreachableError {
+  return new UnreachableError(
+    `another cluster answers at this address, which was learned from the cluster '${expected.clusterId}': ${refusal.message}`,
+  )
+}
+
 /** Resolves with undefined if the node refuses its status for good. Rejects with a problem that another attempt may avoid. */
 export function identityIn(
   status: Promise<Pick<GetStatusResponse, 'clusterId' | 'topology'>>,

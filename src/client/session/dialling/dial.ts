@@ -1,7 +1,7 @@
 import type { Timer } from '../../../platform/clock.js'
 import type { AttachResponse, ClientHello, Welcome } from '../../../protocol/lockkeeper/v1/lockkeeper.js'
-import { identityIn, identityOf, otherCluster } from '../../connection/cluster-identity.js'
-import { NoReplyError, RefusedError, UnreachableError } from '../../errors.js'
+import { identityIn, identityOf, otherCluster, wrongCluster } from '../../connection/cluster-identity.js'
+import { NoReplyError, RefusedError } from '../../errors.js'
 import type { Link, Problem, ReaderPorts, RenewalChannel } from '../../ports.js'
 import type { WaitingLease } from '../../renewal/waiting-leases.js'
 import { isTransient } from '../refusals.js'
@@ -182,7 +182,7 @@ export class SessionDial implements HelloTurn {
     const expected = this.#state === 'greeting' ? route.expectedAt(this.address) : undefined
     if (expected === undefined || !(problem instanceof RefusedError) || isTransient(problem))
       return this.fail(problem)
-    if (problem.code === 'WRONG_CLUSTER') return this.fail(new UnreachableError(problem.message))
+    if (problem.code === 'WRONG_CLUSTER') return this.fail(wrongCluster(expected, problem))
     // The node would deny its status too, which proves nothing.
     if (problem.code === 'UNAUTHENTICATED') return this.fail(problem)
     this.#beginCheck([])
