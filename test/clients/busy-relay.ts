@@ -7,9 +7,8 @@ import {
   Refusal,
   RefusalCode,
 } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
+import { END, forEachFrame, HEADER_BYTES, MESSAGE, OPEN, withPayload } from './relayed-frames.js'
 
-const [PREFACE_BYTES, HEADER_BYTES] = [16, 9]
-const [OPEN, MESSAGE, END] = [1, 2, 3]
 /** This is an encoded `Refusal`. */
 const BUSY = [0x08, RefusalCode.BUSY]
 
@@ -69,27 +68,4 @@ export class BusyRelay implements Disposable {
     response.replies = releases.map(({ slot, seq }) => ({ slot, seq, result }))
     client.write(withPayload(frame, AttachResponse.encode(response).finish()))
   }
-}
-
-function withPayload(frame: Buffer, payload: Uint8Array): Buffer {
-  const changed = Buffer.concat([frame.subarray(0, HEADER_BYTES), payload])
-  changed.writeUInt32BE(payload.length)
-  return changed
-}
-
-/** The preface counts as a frame. */
-function forEachFrame(from: Socket, to: Socket, handle: (frame: Buffer) => void): void {
-  let rest = Buffer.alloc(0)
-  let isFirst = true
-  from.on('error', () => undefined).on('close', () => to.destroy())
-  from.on('data', (data: Buffer) => {
-    rest = Buffer.concat([rest, data])
-    while (rest.length >= HEADER_BYTES) {
-      const size = isFirst ? PREFACE_BYTES : HEADER_BYTES + rest.readUInt32BE()
-      if (rest.length < size) return
-      handle(rest.subarray(0, size))
-      rest = rest.subarray(size)
-      isFirst = false
-    }
-  })
 }
