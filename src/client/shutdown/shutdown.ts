@@ -166,12 +166,9 @@ export class Shutdown {
     void Promise.resolve(this.work.ended(handles)).then(() => ended.abort())
     await pause(clock, waitMs, ended.signal)
     // The work's last step, such as storing the result of `once`, is sent before the session ends.
-    if (ended.signal.aborted) await policy.yieldToWork(clock)
-    else
-      warnOfRunningWork(
-        waitMs,
-        handles.some((held) => held.purpose !== 'mark' && this.work.isAwaited(held)),
-      )
+    if (ended.signal.aborted) return await policy.yieldToWork(clock)
+    const isRunning = handles.some((held) => held.purpose !== 'mark' && this.work.isAwaited(held))
+    warnOfRunningWork(waitMs, isRunning)
   }
 
   #awaitsReleaseOf({ purpose }: HeldClaim): boolean {
