@@ -18,6 +18,7 @@ EARLY_MAX = timedelta(milliseconds=500)
 LATE_MAX = timedelta(hours=1)
 # The cluster must remember a run for longer than LATE_MAX plus the difference between the clocks of the hosts.
 REMEMBERED = timedelta(days=1)
+RETRY_PAUSE = timedelta(seconds=2)
 
 Work = Callable[[str, lockkeeper.Lock], None]
 
@@ -34,11 +35,21 @@ def due_time(trigger: CronTrigger, now: datetime) -> datetime:
     return due
 
 
-def run_once(keeper: lockkeeper.Keeper, job: str, trigger: CronTrigger, work: Work, *, strict: bool) -> None:
+def last_attempt_time(trigger: CronTrigger, due: datetime) -> datetime:
+    """A run gives way to the next one, so that runs do not pile up in an outage."""
+    following = trigger.get_next_fire_time(None, due + timedelta(seconds=1))
+    return min(due + LATE_MAX, following) if following else due + LATE_MAX
+
+
+def run_once(
+    keeper: lockkeeper.Keeper, job: str, trigger: CronTrigger, work: Work, stopping: threading.Event, *, strict: bool
+) -> None:
     due = due_time(trigger, datetime.now(timezone.utc))
     key = f"{job}/{due:%Y-%m-%dT%H:%M:%SZ}"
+    has_begun = False
 
     def run(_: lockkeeper.Lock) -> str:
+        nonlocal has_begun
         if datetime.now(timezone.utc) > due + LATE_MAX:
             raise lockkeeper.NotDoneError("it is too late for this run")
         # The key only keeps out the same run. The lock of the job keeps out other runs.
@@ -49,13 +60,24 @@ def run_once(keeper: lockkeeper.Keeper, job: str, trigger: CronTrigger, work: Wo
         except lockkeeper.LockkeeperError as error:
             raise lockkeeper.NotDoneError(f"the lock of the job is not available: {error}") from None
         with lock:
+            has_begun = True
             work(key, lock)
         return "done"
 
-    try:
-        print(f"{key}: {keeper.once(key, run, ttl=REMEMBERED, strict=strict)}", flush=True)
-    except Exception as error:
-        print(f"{key}: {lockkeeper.outcome_of(error)}: {error}", flush=True)
+    # In an outage, the call fails on every host. So each repeats it, as long as it has not begun the work.
+    until = last_attempt_time(trigger, due)
+    while True:
+        try:
+            result = keeper.once(key, run, ttl=REMEMBERED, strict=strict)
+            break
+        except Exception as error:
+            result = f"{lockkeeper.outcome_of(error)}: {error}"
+            if has_begun or lockkeeper.outcome_of(error) != "not done":
+                break
+            logging.warning("%s has not begun: %s", key, error)
+        if stopping.wait(RETRY_PAUSE.total_seconds()) or datetime.now(timezone.utc) >= until:
+            break
+    print(f"{key}: {result}", flush=True)
 
 
 def pay_out(key: str, lock: lockkeeper.Lock) -> None:
@@ -77,7 +99,7 @@ def main() -> None:
     with lockkeeper.connect() as keeper:
         scheduler = BackgroundScheduler()
         scheduler.add_job(
-            lambda: run_once(keeper, "payout", trigger, pay_out, strict=strict),
+            lambda: run_once(keeper, "payout", trigger, pay_out, stopping, strict=strict),
             trigger,
             misfire_grace_time=int(LATE_MAX.total_seconds()),
             coalesce=True,

@@ -2,7 +2,7 @@ from datetime import datetime
 
 import pytest
 from apscheduler.triggers.cron import CronTrigger
-from apscheduler_payout import due_time
+from apscheduler_payout import due_time, last_attempt_time
 
 import lockkeeper
 
@@ -26,6 +26,13 @@ def due_at(crontab: str, now: str) -> str:
 )
 def test_a_start_belongs_to_the_latest_time_of_the_schedule(crontab: str, now: str, due: str) -> None:
     assert due_at(crontab, now) == due
+
+
+@pytest.mark.parametrize(("crontab", "until"), [("0 4 * * *", "04:00"), ("*/5 * * * *", "03:05")])
+def test_a_run_is_attempted_for_an_hour_or_until_the_next_is_due(crontab: str, until: str) -> None:
+    trigger = CronTrigger.from_crontab(crontab, timezone="Europe/Berlin")
+    due = datetime.fromisoformat("2030-01-10 03:00+00:00")
+    assert last_attempt_time(trigger, due) == datetime.fromisoformat(f"2030-01-10 {until}+00:00")
 
 
 def test_a_start_that_is_too_late_belongs_to_no_run() -> None:

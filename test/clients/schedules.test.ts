@@ -38,6 +38,7 @@ interface Call {
 class PayoutHosts {
   readonly hosts: Program[] = []
   readonly paid: string[] = []
+  cluster!: LocalCluster
   #holdsNext = false
   #held: Call | undefined
 
@@ -52,6 +53,7 @@ class PayoutHosts {
     await once(provider.listen(0, '127.0.0.1'), 'listening')
     t.after(() => provider.close().closeAllConnections())
     const cluster = await LocalCluster.start({ nodes: 1 })
+    this.cluster = cluster
     t.after(() => cluster[Symbol.asyncDispose]())
     for (const k of [0, 1]) {
       const env = {
@@ -132,6 +134,37 @@ describe('a schedule', { skip: NO_TOOLS, concurrency: effort(2, 1) }, () => {
         assert.ok(!payout.paid.includes(skipped))
         assert.deepEqual(payout.paid, [...new Set(payout.paid)])
         for (const key of payout.paid) assert.match(key, /^payout\/[\d-]{10}T\d\d:\d\d:\d[02468]Z$/)
+      })
+
+      /** Returns when the call for a run has failed on both hosts. */
+      async function duringOutage(t: TestContext, SCHEDULE: string): Promise<PayoutHosts> {
+        const payout = new PayoutHosts()
+        await payout.start(t, command, { SCHEDULE })
+        await payout.cluster.node(1).kill()
+        await eventually(
+          'both hosts report a failed call',
+          WAIT_MS_MAX,
+          () => payout.hosts.every(({ stderr }) => stderr.includes(' has not begun: ')) || undefined,
+        )
+        return payout
+      }
+
+      it('makes up for a run that was due in an outage, unless the host is stopped', async (t) => {
+        const due = new Date(Date.now() + START_MS_MAX)
+        const key = `payout/${due.toISOString().slice(0, 19)}Z`
+        const payout = await duringOutage(t, `${due.getUTCSeconds()} ${due.getUTCMinutes()} * * * *`)
+        const [stopped, staying] = payout.hosts as [Program, Program]
+        stopped.signal('SIGTERM')
+        assert.equal((await stopped.ended()).code, 0)
+        assert.match(await reportOf(stopped, key), /^not done/)
+        await payout.cluster.node(1).start()
+        assert.equal(await reportOf(staying, key), 'done')
+        assert.deepEqual(payout.paid, [key])
+      })
+
+      fullTest('gives up a run in an outage when the next one is due', async (t) => {
+        const payout = await duringOutage(t, EVERY_TWO_SECONDS)
+        for (const host of payout.hosts) await host.line(/^payout\S+ not done/)
       })
 
       const faults = {

@@ -25,6 +25,7 @@ const (
 	lateMax  = time.Hour
 	// The cluster must remember a run for longer than lateMax plus the difference between the clocks of the hosts.
 	remembered = 24 * time.Hour
+	retryPause = 2 * time.Second
 )
 
 func main() {
@@ -64,6 +65,14 @@ func dueTime(schedule cron.Schedule, now time.Time) (due time.Time, found bool) 
 	return due.UTC(), !due.IsZero()
 }
 
+// lastAttemptTime lets a run give way to the next one, so that runs do not pile up in an outage.
+func lastAttemptTime(schedule cron.Schedule, due time.Time) time.Time {
+	if next := schedule.Next(due); !next.IsZero() && next.Sub(due) < lateMax {
+		return next
+	}
+	return due.Add(lateMax)
+}
+
 type job struct {
 	name     string
 	schedule cron.Schedule
@@ -78,6 +87,7 @@ func (j job) runOnce(ctx context.Context, keeper *lockkeeper.Keeper) {
 		return
 	}
 	key := j.name + "/" + due.Format(time.RFC3339)
+	hasBegun := false
 
 	run := func(ctx context.Context, _ *lockkeeper.Lock) (string, error) {
 		if time.Since(due) > lateMax {
@@ -92,11 +102,25 @@ func (j job) runOnce(ctx context.Context, keeper *lockkeeper.Keeper) {
 			return "", lockkeeper.DidNothing(fmt.Errorf("the lock of the job is not available: %v", err))
 		}
 		defer lock.Release()
+		hasBegun = true
 		// Unlike ctx, the context of the lock outlasts a shutdown.
 		return "done", j.work(lock.Context(), key)
 	}
 
-	result, err := lockkeeper.Once(ctx, keeper, key, lockkeeper.OnceOptions{TTL: remembered, Strict: j.strict}, run)
+	// In an outage, the call fails on every host. So each repeats it, as long as it has not begun the work.
+	options, until := lockkeeper.OnceOptions{TTL: remembered, Strict: j.strict}, lastAttemptTime(j.schedule, due)
+	result, err := lockkeeper.Once(ctx, keeper, key, options, run)
+	for !hasBegun && lockkeeper.OutcomeOf(err) == lockkeeper.NotDone {
+		log.Printf("%s has not begun: %v", key, err)
+		select {
+		case <-ctx.Done():
+		case <-time.After(retryPause):
+		}
+		if ctx.Err() != nil || !time.Now().Before(until) {
+			break
+		}
+		result, err = lockkeeper.Once(ctx, keeper, key, options, run)
+	}
 	if err != nil {
 		result = fmt.Sprint(lockkeeper.OutcomeOf(err), ": ", err)
 	}

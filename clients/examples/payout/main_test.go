@@ -36,3 +36,16 @@ func TestAStartBelongsToTheLatestTimeOfTheSchedule(t *testing.T) {
 		})
 	}
 }
+
+func TestARunIsAttemptedForAnHourOrUntilTheNextIsDue(t *testing.T) {
+	due := time.Date(2030, 1, 10, 3, 0, 0, 0, time.UTC)
+	for expression, want := range map[string]time.Duration{"0 0 4 * * *": time.Hour, "0 */5 * * * *": 5 * time.Minute} {
+		schedule, err := parse(expression)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := lastAttemptTime(schedule, due).Sub(due); got != want {
+			t.Errorf("%s: got %v, want %v", expression, got, want)
+		}
+	}
+}

@@ -31,8 +31,8 @@ const PROGRAMS: Readonly<Record<string, { prints: RegExp; isService?: true }>> =
 
 describe('the JavaScript of the pages on the client', () => {
   const served = new Served()
-  for (const { file } of PAGES.flatMap((page) => blocksOf(page))) {
-    if (file === undefined) continue
+  for (const { file, language } of PAGES.flatMap((page) => blocksOf(page))) {
+    if (file === undefined || language !== 'js') continue
     it(`runs ${file} as a program of its own`, async () => {
       const { prints, isService } = PROGRAMS[file]!
       using project = new PageProject(...PAGES)
