@@ -1,6 +1,6 @@
 import { KEY_LIMITS } from '../../protocol/key-calls.js'
 import { isUnconditionalSet } from './data-writes.js'
-import { EXEC_ABORTED, overLimit, unconditionalSet } from './errors.js'
+import { DataWriteError, EXEC_ABORTED, overLimit, unconditionalSet } from './errors.js'
 import { nameOfKey } from './keys/arguments.js'
 import { transactionOf } from './keys/compound-operations.js'
 import type { KeyAccess } from './keys/key-access.js'
@@ -22,13 +22,23 @@ export class Multi {
   #queued: KeyOperation[] | undefined
   #queuedBytes = 0
   #hasFailed = false
+  #refusedWrite: DataWriteError | undefined
 
   get isOpen(): boolean {
     return this.#queued !== undefined
   }
 
+  get isWatching(): boolean {
+    return this.#watched.size > 0
+  }
+
   get hasBegun(): boolean {
-    return this.isOpen || this.#watched.size > 0
+    return this.isOpen || this.isWatching
+  }
+
+  /** The number of queued commands. */
+  get length(): number {
+    return this.#queued?.length ?? 0
   }
 
   /** Whatever follows a WATCH runs after it, also on other keys: the watched key may guard those. */
@@ -63,6 +73,8 @@ export class Multi {
 
   /** If `operationOf` throws, so does EXEC. */
   queue(words: CommandWords, operationOf: () => KeyOperation): RespReply {
+    // phpredis has thrown, and its program may go on without ending the transaction. Laravel would take QUEUED for the grant of a lock.
+    if (this.#refusedWrite !== undefined) throw this.#refusedWrite
     try {
       this.#queuedBytes += words.reduce((sum, { length }) => sum + length + 1, ENTRY_BYTES)
       if (this.#queuedBytes > REDIS_LIMITS.commandBytesMax) throw overLimit('the transaction is too large')
@@ -74,6 +86,7 @@ export class Multi {
       return QUEUED
     } catch (error) {
       this.#hasFailed = true
+      if (error instanceof DataWriteError) this.#refusedWrite = error
       throw error
     }
   }
@@ -97,6 +110,7 @@ export class Multi {
     this.#queued = undefined
     this.#queuedBytes = 0
     this.#hasFailed = false
+    this.#refusedWrite = undefined
     return OK
   }
 

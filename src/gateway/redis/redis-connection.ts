@@ -3,7 +3,7 @@ import type { LineLogger } from '../../platform/log/logger.js'
 import type { WriteDeadlines } from '../admission/write-deadlines.js'
 import { logDataWrite, logLimit } from '../limit-log.js'
 import type { ServingHealth } from '../node-health.js'
-import { NodeDownError, notForLocks, SYNTAX_ERROR, unknownSubcommand } from './errors.js'
+import { DataWriteError, NodeDownError, notForLocks, SYNTAX_ERROR, unknownSubcommand } from './errors.js'
 import { type Arity, checkArity, databaseOf } from './keys/arguments.js'
 import { scriptOperationOf } from './keys/compound-operations.js'
 import { KeyAccess, type KeyAccessOptions, type RedisCalls } from './keys/key-access.js'
@@ -68,7 +68,7 @@ export class RedisConnection implements CommandHandler {
       WATCH: [[1], (it, [, ...keys]) => it.#watch(keys)],
       UNWATCH: [[0, 0], (it) => it.#multi.reset()],
       MULTI: [[0, 0], (it) => it.#multi.open()],
-      EXEC: [[0, 0], (it) => it.#jobOf(it.#multi.close())],
+      EXEC: [[0, 0], (it) => it.#exec()],
       DISCARD: [[0, 0], (it) => it.#multi.discard()],
       SENTINEL: [[1, 2], (it, words) => alone(() => sentinelReply(words, it.#options.addresses, it.#access))],
       SCAN: [[1], (it, words) => alone(() => scanReply(words, it.#listing))],
@@ -165,6 +165,22 @@ export class RedisConnection implements CommandHandler {
     return operation.mayUseAnyName
       ? alone(run)
       : new PipelinedJob(this.#multi.withWatched(operation.names), run)
+  }
+
+  /**
+   * phpredis ignores an error in place of the replies of EXEC, and throws for one among them. After WATCH, the error stands alone, because
+   * programs take any list for success.
+   */
+  #exec(): PipelinedJob {
+    const { length, isWatching } = this.#multi
+    const job = this.#jobOf(this.#multi.close())
+    if (isWatching) return job
+    return new PipelinedJob(job.names, async (deadlineMs) => {
+      const reply = await job.run(deadlineMs)
+      if (!(reply instanceof DataWriteError)) return reply
+      this.onDataWrite(reply.write)
+      return Array.from({ length }, () => reply)
+    })
   }
 
   #ping(words: CommandWords): PipelinedJob {

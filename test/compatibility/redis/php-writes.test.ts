@@ -17,7 +17,7 @@ it('phpredis throws for each write of data, and the node logs the mistake', {
   const { stdout } = await promisify(execFile)('php', [PROGRAM, cluster.redisAddresses[0]])
   const { lock, ...writes } = JSON.parse(stdout)
   assert.equal(lock, 'returned true')
-  assert.equal(Object.keys(writes).length, 9)
+  assert.equal(Object.keys(writes).length, 11)
   for (const [write, outcome] of Object.entries(writes)) assert.match(outcome, /^threw UNSUPPORTED /, write)
   await eventually('the refusal is logged', 10_000, () =>
     /refused a write of data/.test(cluster.node(1).output()),

@@ -20,6 +20,14 @@ $attempts = [
     'lasting value' => fn () => Cache::forever('secret', 'secret'),
     'transaction' => fn () => Cache::putMany(['a' => 1, 'b' => 2], 60),
     'pipeline' => fn () => Redis::pipeline(fn ($pipe) => $pipe->incr('a')),
+    'batch of jobs' => fn () => Redis::pipeline(fn () => Redis::transaction(fn ($all) => $all->eval(PUSH, ['queues:secret', 'secret'], 1))),
+    'lock after a refused transaction' => function () {
+        try {
+            Redis::transaction(fn ($all) => $all->incr('a'));
+        } catch (RedisException) {
+        }
+        return Cache::lock('orders/42', 30)->get();
+    },
 ];
 
 $outcomes = [];

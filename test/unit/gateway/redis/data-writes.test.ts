@@ -48,6 +48,36 @@ describe('a write of data', () => {
     assert.deepEqual(await repliesTo('MULTI', 'GET b', 'SET b 1', 'EXEC'), ['+QUEUED', '*2'])
   })
 
+  it('leaves no later command of its transaction queued', async () => {
+    using port = new MemoryPort()
+    const client = await port.connect()
+    for (const end of ['EXEC', 'DISCARD']) {
+      await client.line('MULTI')
+      await client.line('INCR a')
+      assert.match(await client.line('SET lock 1 NX'), THROWN)
+      await client.line(end)
+      await client.line('MULTI')
+      assert.match(await client.line('GET lock'), /^\+QUEUED/)
+      await client.line('DISCARD')
+    }
+  })
+
+  it('that only EXEC finds is the reply to each command, or stands alone after WATCH', async () => {
+    using port = new MemoryPort()
+    const client = await port.connect()
+    const transaction = async () => {
+      await client.line('MULTI')
+      await client.line('SET lock 1 NX')
+      await client.call('EVAL', "redis.call('rpush', KEYS[1], 1)", 1, 'queue')
+      return await client.line('EXEC')
+    }
+    assert.match(await transaction(), /^\*2(\s+-UNSUPPORTED .*?redis\.md){2}\s*$/)
+    assert.match(port.warnings[0], /refused a write of data/)
+    await client.line('WATCH lock')
+    assert.match(await transaction(), THROWN)
+    assert.equal(port.keys.size, 0)
+  })
+
   it('has that code even if it is too large to be read', async () => {
     using port = new MemoryPort()
     for (const words of [
