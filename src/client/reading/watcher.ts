@@ -120,7 +120,11 @@ export class Watcher {
     const status = await this.#ports.connector.call(address, 'getStatus', {}, CALL_TIMEOUT_MS)
     const stranger = otherCluster(this.#route.expectedAt(address), identityOf(status))
     if (stranger !== undefined) throw stranger
-    return status.topology?.foundingId
+    const current = status.topology?.foundingId
+    // It may be founding a new cluster, and would then get a revision of the old one.
+    if (current === undefined && known !== undefined)
+      throw new UnreachableError('the node does not know the founding of its cluster yet')
+    return current
   }
 
   #first(): string {

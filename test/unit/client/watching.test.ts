@@ -11,7 +11,7 @@ import {
   type WatchResponse,
 } from '../../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import { PLAIN_CLAIM_STATE, PLAIN_NAME_STATE } from '../service/plain.js'
-import { World } from './peer.js'
+import { led, World } from './peer.js'
 
 const claimOf = (token: number, data: string): ClaimState => ({
   ...PLAIN_CLAIM_STATE,
@@ -97,6 +97,21 @@ describe('watching', () => {
       [undefined, 12, 20],
     )
     assert.equal(new Set(asked.slice(0, 2).map(({ address }) => address)).size, 2)
+  })
+
+  it('waits until a cluster that is created again has its founding, and starts over there', async () => {
+    const world = new World()
+    const keeper = await world.connect()
+    world.link.say({ topology: { ...led(1), foundingId: 7 } })
+    const foundings = [undefined, undefined, 8]
+    world.onCall = async () => ({ clusterId: 'c', topology: { ...led(1), foundingId: foundings.shift() } })
+    const asked = saying(world, [state(10, claimOf(5, 'a'))], [state(2, claimOf(1, 'b'))])
+    const seen = await take(world, keeper.election('e').observe(), 2)
+    assert.deepEqual(seen.map(words), ['a', 'b after a gap'])
+    assert.deepEqual(
+      asked.map(({ request }) => request.afterRevision),
+      [undefined, undefined],
+    )
   })
 
   it('continues after a revision that another program has seen, even if a leader ends there', async () => {
