@@ -1,8 +1,23 @@
 import { performance } from 'node:perf_hooks'
 import timers from 'node:timers'
 
-/** The fake timers of test runners replace it later, and a client would then send nothing. */
-export const { setImmediate } = timers
+const setImmediateAtLoad = timers.setImmediate
+
+/**
+ * Runs `action` once, in the check phase. Under a fake that nobody advances, a client would send nothing. A test may have faked the timers
+ * while this module was loaded, or may fake them now, so this asks both functions.
+ */
+export function setImmediate(action: () => void): void {
+  if (timers.setImmediate === setImmediateAtLoad) return void setImmediateAtLoad(action)
+  let hasRun = false
+  const runOnce = (): void => {
+    if (hasRun) return
+    hasRun = true
+    action()
+  }
+  setImmediateAtLoad(runOnce)
+  timers.setImmediate(runOnce)
+}
 
 /** Monotonic milliseconds and deferred work. */
 export interface Clock {
