@@ -45,6 +45,8 @@ export class LongTimer implements Timer, Linked<LongTimer> {
   }
 
   #fire(): void {
+    // The fake `clearTimeout` of a test does not cancel a real timer.
+    if (!pending.has(this)) return
     pending.remove(this)
     this.#action()
   }

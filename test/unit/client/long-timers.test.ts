@@ -21,3 +21,14 @@ it('a long timer fires within a second of a suspension that has outlasted it, un
   t.mock.timers.tick(1)
   assert.deepEqual(fired, ['due'])
 })
+
+it('a long timer does not fire if it was cancelled while a test had replaced clearTimeout', (t) => {
+  t.mock.timers.enable({ apis: ['setTimeout', 'setInterval'] })
+  const action = t.mock.fn()
+  const timer = processClock.after(5_000, action)
+  const replaced = t.mock.method(globalThis, 'clearTimeout', () => {})
+  timer.cancel()
+  replaced.mock.restore()
+  t.mock.timers.tick(5_000)
+  assert.equal(action.mock.callCount(), 0)
+})
