@@ -149,7 +149,7 @@ export class SessionDial implements HelloTurn {
   #limit(limitMs: number): void {
     this.#timer = this.#owner.ports.clock.after(limitMs, () => {
       const problem = new NoReplyError(`no reply within ${Math.round(limitMs)} ms`)
-      this.#queue!.failWaiting(problem)
+      this.#queue?.failWaiting(problem)
       if (this.#state === 'greeting') this.#owner.onTimeout(this, limitMs, problem)
     })
   }
