@@ -47,7 +47,8 @@ func (i identity) verifyRefusal(ctx context.Context, c *connection, refusal erro
 	switch err := c.unary(ctx, "GetStatus", &wire.GetStatusRequest{}, &status); {
 	case err == nil:
 		return cmp.Or(i.check(status.ClusterId, status.Topology), refusal)
-	case codeOf(err).isDenial():
+	// A cluster in which this client has no role does not know its session either.
+	case codeOf(err).isDenial() && !codeOf(refusal).endsSession():
 		return refusal
 	default:
 		return fmt.Errorf("a node of an unknown cluster refuses at this learned address (%v), and gives no status: %v", refusal, err)

@@ -202,8 +202,18 @@ describe('at an address that it has only learned, every client', { skip: NO_TOOL
     'a refusal, and may not ask for the status',
     () => twin.addresses,
     denied,
-    () => {
-      fullScenario('believes the refusal', losesItsSession)
+    (relay) => {
+      fullScenario('keeps its session', async (language, name) => {
+        await using held = await tunnelled(language, name, node.address, LONG_TTL_MS)
+        const { client, tunnel, token } = held
+        const hellos = () => relay().methods.filter((method) => method === 'Attach').length
+        const before = hellos()
+        tunnel.refuse()
+        // The four clients share the relay, and one that believes the refusal sends a single hello.
+        await eventually('they have tried there again', 30_000, () => hellos() > before + 12 || undefined)
+        tunnel.heal()
+        assert.equal(await client.call('release', { token }), 'released')
+      })
     },
   )
 

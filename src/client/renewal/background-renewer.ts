@@ -98,7 +98,9 @@ export class BackgroundRenewer {
       // Any other error is a mistake of ours. It ends the thread, and its owner reports it.
       if (!(error instanceof RefusedError || error instanceof UnreachableError)) throw error
       this.#route.onFailed(address, error)
-      if (error instanceof RefusedError && isSessionOver(error)) this.stop()
+      // At a learned address, a cluster that denies its status may have answered. The lease ends the attempts there.
+      const isOwnCluster = this.#route.expectedAt(address) === undefined
+      if (error instanceof RefusedError && isSessionOver(error) && isOwnCluster) this.stop()
     }
   }
 }

@@ -22,7 +22,7 @@ describe('a resumed session that is unknown at a learned address', () => {
     'no reply': [() => Promise.reject(new UnreachableError('connection refused')), 'held'],
     'its own founding': [status({ topology: founded(2, 7) }), 'lost'],
     'no founding': [status({ topology: founded(2) }), 'lost'],
-    'a denial': [() => Promise.reject(new RefusedError('PERMISSION_DENIED', 'no role')), 'lost'],
+    'a denial': [() => Promise.reject(new RefusedError('PERMISSION_DENIED', 'no role')), 'held'],
   }
   for (const [answer, [onCall, state]] of Object.entries(cases))
     it(`is ${state} after ${answer} there`, async () => {

@@ -4,7 +4,7 @@ from dataclasses import dataclass
 
 from . import _wire_pb2 as wire
 from ._connection import Connection
-from ._errors import DENIED, TRANSIENT, LockkeeperError, RefusedError, UnavailableError
+from ._errors import DENIED, SESSION_OVER, TRANSIENT, LockkeeperError, RefusedError, UnavailableError
 from ._waiting import within
 
 
@@ -44,7 +44,8 @@ class Identity:
         try:
             status = await within(timeout, connection.status())
         except LockkeeperError as error:
-            if error.code in DENIED:
+            # A cluster in which this client has no role does not know its session either.
+            if error.code in DENIED and refusal.code not in SESSION_OVER:
                 return
             problem = f"a node of an unknown cluster refuses at this learned address ({refusal})"
             raise UnavailableError(f"{problem}, and gives no status: {error}") from error

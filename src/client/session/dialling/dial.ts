@@ -1,10 +1,10 @@
 import type { Timer } from '../../../platform/clock.js'
 import type { AttachResponse, ClientHello, Welcome } from '../../../protocol/lockkeeper/v1/lockkeeper.js'
 import { identityIn, identityOf, otherCluster, wrongCluster } from '../../connection/cluster-identity.js'
-import { NoReplyError, RefusedError } from '../../errors.js'
+import { NoReplyError, RefusedError, UnreachableError } from '../../errors.js'
 import type { Link, Problem, ReaderPorts, RenewalChannel } from '../../ports.js'
 import type { WaitingLease } from '../../renewal/waiting-leases.js'
-import { isTransient } from '../refusals.js'
+import { isSessionOver, isTransient } from '../refusals.js'
 import type { Route } from '../route.js'
 import type { AttemptTimeout } from './attempt-timeout.js'
 import { HelloQueue, type HelloTurn } from './hello-queue.js'
@@ -188,7 +188,7 @@ export class SessionDial implements HelloTurn {
     this.#beginCheck([])
     void identityIn(ports.connector.call(this.address, 'getStatus', {}, this.#owner.limitAt(this.address)))
       .then(
-        (found) => otherCluster(expected, found) ?? problem,
+        (found) => (found === undefined ? unproven(problem) : (otherCluster(expected, found) ?? problem)),
         (failure: Problem) => failure,
       )
       .then((verdict) => this.fail(verdict))
@@ -215,4 +215,11 @@ export class SessionDial implements HelloTurn {
     this.#queue?.leave(this, channel)
     this.#queue = undefined
   }
+}
+
+/** A node that denies its status may be of a cluster in which this client has no role. That does not know the session, and must not end it. */
+function unproven(refusal: RefusedError): Problem {
+  if (!isSessionOver(refusal)) return refusal
+  const who = 'a node of an unknown cluster refuses at this learned address'
+  return new UnreachableError(`${who} (${refusal.message}), and gives no status`)
 }

@@ -108,7 +108,8 @@ final class Attacher implements Runnable {
           .mismatch(status.getClusterId(), status.getTopology())
           .orElse(refusal);
     } catch (LockkeeperException error) {
-      if (error.isDenial()) return refusal;
+      // A cluster in which this client has no role does not know its session either.
+      if (error.isDenial() && !refusal.endsSession()) return refusal;
       return LockkeeperException.unavailable(
           "a node of an unknown cluster refuses at this learned address ("
               + refusal.getMessage()
