@@ -168,7 +168,7 @@ export class Machine {
   }
 
   get #backlog(): Backlog {
-    return this.#backlogs[this.rules.backlogOrder]
+    return this.#backlogs[this.#lifecycle.rules.backlogOrder]
   }
 
   get resultQuota(): ResultQuota {

@@ -40,7 +40,7 @@ export interface AppliedEntry {
 }
 
 export interface ApplierParts {
-  /** As of `index`. */
+  /** Only this class changes these three fields. The machine is as of `index`. */
   readonly machine: Machine
   readonly index: LogIndex
   readonly raft: Pick<RaftNode, 'committedEntries' | 'bytesBetween'>
@@ -73,15 +73,18 @@ export class Applier {
   readonly #divergence: DivergenceDetector
   readonly #handlers: ApplierHandlers
   readonly #migrated = new MigratedEntries()
-  #machine: Machine
-  #index: LogIndex
-  #term: Term = 0
+  /** Only this class changes these three fields. The machine is as of `index`. */
+  machine: Machine
+  /** Of the last entry that was applied. */
+  index: LogIndex
+  /** Its term; 0 if this process has applied none yet, until `onCheckpointCurrent`. */
+  term: Term = 0
   #appliedAtMs: number
   #commitIndex: LogIndex
 
   constructor({ machine, index, raft, clock, budget, divergence }: ApplierParts, handlers: ApplierHandlers) {
-    this.#machine = machine
-    this.#index = index
+    this.machine = machine
+    this.index = index
     this.#commitIndex = index
     this.#raft = raft
     this.#clock = clock
@@ -91,21 +94,6 @@ export class Applier {
     this.#appliedAtMs = clock.nowMs()
   }
 
-  /** As of `index`. */
-  get machine(): Machine {
-    return this.#machine
-  }
-
-  /** Of the last entry that was applied. */
-  get index(): LogIndex {
-    return this.#index
-  }
-
-  /** Its term; 0 if this process has applied none yet, until `onCheckpointCurrent`. */
-  get term(): Term {
-    return this.#term
-  }
-
   /** When the cluster time was last taken from an entry, by the monotonic clock of this node. */
   get appliedAtMs(): number {
     return this.#appliedAtMs
@@ -113,12 +101,12 @@ export class Applier {
 
   /** Committed entries wait to be applied. */
   get isBehind(): boolean {
-    return this.#index < this.#commitIndex
+    return this.index < this.#commitIndex
   }
 
   /** See `ApplyBudget.backlogBytes`. */
   get isFarBehind(): boolean {
-    return this.#raft.bytesBetween(this.#index, this.#commitIndex) > this.#budget.backlogBytes
+    return this.#raft.bytesBetween(this.index, this.#commitIndex) > this.#budget.backlogBytes
   }
 
   /** The entries up to here are to be applied. */
@@ -132,10 +120,10 @@ export class Applier {
     const endMs = nowMs + this.#budget.ms
     let commands = this.#budget.commands
     while (this.isBehind) {
-      const last = Math.min(this.#commitIndex, this.#index + READ_AT_ONCE)
-      for (const entry of this.#raft.committedEntries(this.#index + 1, last)) {
+      const last = Math.min(this.#commitIndex, this.index + READ_AT_ONCE)
+      for (const entry of this.#raft.committedEntries(this.index + 1, last)) {
         // Migrated entries are applied together.
-        if (entry.index <= this.#index) continue
+        if (entry.index <= this.index) continue
         if (isMigrated(entry.payload)) this.#applyMigrated()
         else commands -= 1 + this.#applyEntry(entry, nowMs)
         nowMs = this.#clock.nowMs()
@@ -146,14 +134,14 @@ export class Applier {
 
   /** Nothing was committed after the checkpoint that this process started from, whose last entry has this term. */
   onCheckpointCurrent(term: Term): void {
-    this.#term = term
+    this.term = term
   }
 
   /** The machine has been replaced by that of a peer's snapshot, which has applied all waiting entries, and more. */
   onRestored(machine: Machine, { index, term }: LogStart): void {
-    this.#machine = machine
-    this.#index = index
-    this.#term = term
+    this.machine = machine
+    this.index = index
+    this.term = term
     this.#appliedAtMs = this.#clock.nowMs()
     this.#commitIndex = index
     this.#divergence.onRestored()
@@ -161,12 +149,12 @@ export class Applier {
 
   /** Applies all waiting entries up to the last migrated one, in one step. Those between them have no commands. */
   #applyMigrated(): void {
-    const waiting = this.#raft.committedEntries(this.#index + 1, this.#commitIndex)
+    const waiting = this.#raft.committedEntries(this.index + 1, this.#commitIndex)
     const entries = waiting.slice(0, waiting.map(({ payload }) => isMigrated(payload)).lastIndexOf(true) + 1)
     const payloads = entries.map(({ payload }) => payload).filter(isMigrated)
-    this.#machine = this.#migrated.apply(this.#machine, payloads)
-    this.#index = entries.at(-1)!.index
-    this.#term = entries.at(-1)!.term
+    this.machine = this.#migrated.apply(this.machine, payloads)
+    this.index = entries.at(-1)!.index
+    this.term = entries.at(-1)!.term
     this.#appliedAtMs = this.#clock.nowMs()
     this.#handlers.onReplaced()
     for (const entry of entries) this.#handlers.onEntryDone(entry, false)
@@ -174,9 +162,9 @@ export class Applier {
 
   /** Returns the number of commands in the entry. */
   #applyEntry(entry: Entry, beganMs: number): number {
-    const isFirstOfTerm = entry.term !== this.#term
-    this.#index = entry.index
-    this.#term = entry.term
+    const isFirstOfTerm = entry.term !== this.term
+    this.index = entry.index
+    this.term = entry.term
     // A new leader continues from the last time in the log, however old that is.
     if (isFirstOfTerm) this.#appliedAtMs = beganMs
     const isForMachine = entry.payload.length > 0 && entry.config === undefined
@@ -187,13 +175,13 @@ export class Applier {
 
   #perform({ index, payload }: Entry, beganMs: number): number {
     const { at, batches } = decodePayload(payload)
-    const before = this.#machine.at
-    const commands = commandsOf(batches, this.#machine.level, ({ origin }, op) =>
+    const before = this.machine.at
+    const commands = commandsOf(batches, this.machine.level, ({ origin }, op) =>
       this.#handlers.onForbidden(origin, op),
     )
-    const result = this.#machine.apply({ at, commands })
+    const result = this.machine.apply({ at, commands })
     const { replies, events, changes, otherNames, refusedNames, expiries } = result
-    this.#divergence.onApplied(index, before, at, this.#machine.digest)
+    this.#divergence.onApplied(index, before, at, this.machine.digest)
     this.#appliedAtMs = this.#clock.nowMs()
     let start = 0
     const replied = batches.map((batch) => {

@@ -26,10 +26,11 @@ export class CatchUpGarbage {
   }
 
   onStepped(): void {
-    const { lag, appliedIndex, hasAppliedTerm } = this.#replica
+    const { lag, appliedIndex } = this.#replica
     const behind = lag.committed - appliedIndex
     if (behind >= LAG.begin) this.#isCatchingUp = true
-    if (!this.#isCatchingUp || behind > LAG.end || lag.committed === 0 || !hasAppliedTerm) return
+    if (!this.#isCatchingUp || behind > LAG.end || lag.committed === 0 || !this.#replica.hasAppliedTerm)
+      return
     this.#isCatchingUp = false
     this.#heap.forgetMeasurement()
   }

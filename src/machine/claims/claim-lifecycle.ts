@@ -52,7 +52,8 @@ export class ClaimLifecycle {
   recheckedUpTo: string | undefined
   /** Nothing has been released after this time: the `at` of the entry before, until the commands of an entry begin. */
   unchangedSince = 0
-  #at = 0
+  /** The `at` of the newest entry. Only this class changes it. */
+  at = 0
 
   constructor(
     readonly expiries: Deadlines,
@@ -67,11 +68,6 @@ export class ClaimLifecycle {
     public rules: Rules,
   ) {
     this.resultQuota = new ResultQuota(claims, nameAttributes)
-  }
-
-  /** The `at` of the newest entry. */
-  get at(): number {
-    return this.#at
   }
 
   /** Whether something has ended, or is due, and is not removed yet. */
@@ -90,10 +86,10 @@ export class ClaimLifecycle {
   }
 
   advanceTo(at: number): void {
-    const isLater = Number.isSafeInteger(at) && at >= this.#at
-    assert(isLater, 'the clock of the log never goes back', { from: this.#at, to: at })
-    this.unchangedSince = this.#at
-    this.#at = at
+    const isLater = Number.isSafeInteger(at) && at >= this.at
+    assert(isLater, 'the clock of the log never goes back', { from: this.at, to: at })
+    this.unchangedSince = this.at
+    this.at = at
   }
 
   /** Limits and quotas count what is not removed yet. Until it is, `LIMIT` is not final, and becomes `BUSY`. */
