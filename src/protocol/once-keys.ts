@@ -11,7 +11,7 @@ export const KEY_SUFFIXES = {
   about: '#about-',
 } as const
 
-/** The names that record a settlement have this fingerprint. */
+/** The names that record a settlement have this fingerprint. It keeps a key of the user from being taken for one of them. */
 export const SETTLEMENT_FINGERPRINT = '(settlement)'
 
 /** A caller that has lost its key during the work takes it again with this priority, ahead of all others. */

@@ -1,6 +1,7 @@
 import { backoffMs } from '../../../platform/backoff.js'
 import { pause } from '../../../platform/pause.js'
 import type { AcquireRequest, StoredResult } from '../../../protocol/lockkeeper/v1/lockkeeper.js'
+import { RETAKE_PRIORITY } from '../../../protocol/once-keys.js'
 import { LockkeeperError, RefusedError } from '../../errors.js'
 import type { ClientContext } from '../../session/context.js'
 import type { ScopedRequest } from '../claim-options.js'
@@ -15,7 +16,6 @@ type Turn = { readonly held: HeldClaim; readonly stored?: never } | { readonly s
  * and results against one limit. So this reserves the room for a marker.
  */
 const RESERVATION = '(running)'
-const PRIORITY_MAX = 255
 const RETRY_FIRST_MS = 100
 const RETRY_MAX_MS = 5_000
 
@@ -54,7 +54,7 @@ export async function storeResult(
   const { closed } = context.shutdown
   const again: ScopedRequest = {
     ...request,
-    priority: PRIORITY_MAX,
+    priority: RETAKE_PRIORITY,
     waitMs: 0,
     ifAvailable: false,
     purpose: 'record',

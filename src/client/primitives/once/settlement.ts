@@ -4,7 +4,7 @@ import {
   ClaimMode,
   type StoredResult,
 } from '../../../protocol/lockkeeper/v1/lockkeeper.js'
-import { KEY_SUFFIXES } from '../../../protocol/once-keys.js'
+import { KEY_SUFFIXES, SETTLEMENT_FINGERPRINT } from '../../../protocol/once-keys.js'
 import type { ClientContext } from '../../session/context.js'
 import { toAcquireRequest } from '../claim-options.js'
 import { HeldClaim, releaseQuietly } from '../held.js'
@@ -12,17 +12,14 @@ import type { WaitOptions } from '../wait-options.js'
 
 export type ResultName = Pick<AcquireRequest, 'names' | 'fingerprint'>
 
-/** It keeps a key of the user from being taken for one of these names. */
-const FINGERPRINT = '(settlement)'
-
 /** Has the result in place of the key: the operator's, or that of the work that has run again. */
 export function settledName(key: string): ResultName {
-  return { names: [key + KEY_SUFFIXES.settled], fingerprint: FINGERPRINT }
+  return { names: [key + KEY_SUFFIXES.settled], fingerprint: SETTLEMENT_FINGERPRINT }
 }
 
 /** Has a result if the work that has stored `(unknown)` with this token did nothing. */
 export function notDoneName(key: string, token: number): ResultName {
-  return { names: [key + KEY_SUFFIXES.notDone + token], fingerprint: FINGERPRINT }
+  return { names: [key + KEY_SUFFIXES.notDone + token], fingerprint: SETTLEMENT_FINGERPRINT }
 }
 
 /** Needs no permission to read. After a failure it finds nothing, so the outcome stays unknown. */
