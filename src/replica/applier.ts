@@ -75,7 +75,7 @@ export class Applier {
   readonly #migrated = new MigratedEntries()
   /** Only this class changes these three fields. The machine is as of `index`. */
   machine: Machine
-  /** Of the last entry that was applied. */
+  /** The entry with this index was applied last. */
   index: LogIndex
   /** Its term; 0 if this process has applied none yet, until `onCheckpointCurrent`. */
   term: Term = 0

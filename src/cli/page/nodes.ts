@@ -19,7 +19,7 @@ class HttpRefusalError extends Error {
 
   constructor(
     message: string,
-    /** That of the Connect protocol, such as `unauthenticated`, or else the status, such as `http 403`. */
+    /** The code is one of the Connect protocol, such as `unauthenticated`, or else the status, such as `http 403`. */
     readonly code: string,
   ) {
     super(message)

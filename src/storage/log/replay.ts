@@ -10,7 +10,7 @@ export interface FoundSegment {
   readonly segment: Segment
   /** Whether the log needs any of its records. */
   readonly isNeeded: boolean
-  /** Those records without padding, if the file is sparse or the last one that is needed. */
+  /** This has the needed records without their padding, if the file is sparse or the last one that is needed. */
   packed: Buffer | undefined
 }
 
