@@ -23,17 +23,17 @@ export const PAGE_TABLES: Readonly<Record<string, (figures: PageFigures) => stri
   headlines: ({ comparisons: { speed, failover, idle, aged } }) => {
     const rate = (name: keyof typeof AT_FULL_SPEED): Cells => [
       `cycles/s of ${AT_FULL_SPEED[name]}`,
-      ...medians(only(speed, name), 'cyclesPerSecond'),
+      ...ranges(only(speed, name), 'cyclesPerSecond'),
     ]
     const rows = [
       rate('1'),
       rate('hot'),
       rate('256x256'),
-      ['ms without a grant after the leader is killed, at 500 cycles/s', ...medians(failover, 'outageMs')],
-      ['GB that a node writes daily for 50 idle holders', ...only(idle, 'idle-independent').map(gigabytes)],
+      ['ms without a grant after the leader is killed, at 500 cycles/s', ...ranges(failover, 'outageMs')],
+      ['GB that a node writes daily for 50 idle holders', ...gigabytes(only(idle, 'idle-independent'))],
       [
         'MiB of an aged leader at 100 cycles/s, without mapped files',
-        ...medians(only(aged, 'aged'), 'leaderMiB'),
+        ...ranges(only(aged, 'aged'), 'leaderMiB'),
       ],
     ]
     return table(
@@ -106,7 +106,7 @@ export const PAGE_TABLES: Readonly<Record<string, (figures: PageFigures) => stri
       [...oneSession, ...idle].map((row) => [
         count(row.workload.idleSessions!),
         names[row.service] ?? row.service,
-        gigabytes(row),
+        ...gigabytes([row]),
         ...medians([row], 'leaderCpu', 'followerCpu'),
       ]),
     )
@@ -141,8 +141,8 @@ export const PAGE_TABLES: Readonly<Record<string, (figures: PageFigures) => stri
     table(
       ['', ...TWO],
       [
-        ['holders that keep their locks', ...medians(slowDisks, 'liveSessions')],
-        ['cycles of the worker', ...medians(slowDisks, 'slowCycles')],
+        ['holders that keep their locks', ...ranges(slowDisks, 'liveSessions')],
+        ['cycles of the worker', ...ranges(slowDisks, 'slowCycles')],
       ],
     ),
 
@@ -163,14 +163,21 @@ function medians(rows: ComparisonRows, ...figures: readonly RoundFigure[]): Cell
   return rows.map((row) => figures.map((figure) => format(medianIn(row, figure))).join(' / '))
 }
 
+/** One cell for each row, from its lowest round to its highest. */
+function ranges(rows: ComparisonRows, figure: RoundFigure, textOf = format): Cells {
+  return rows.map(({ rounds }) => {
+    const values = rounds.map((round) => round[figure])
+    return [...new Set([Math.min(...values), Math.max(...values)].map(textOf))].join(' to ')
+  })
+}
+
 function memory(rows: ComparisonRows): Cells {
   return medians(rows, 'leaderMiB', 'leaderResidentMiB')
 }
 
 /** The writes are those of the whole device, so a smaller figure is noise. */
-function gigabytes(row: ComparisonRow): string {
-  const value = medianIn(row, 'gigabytesPerDay')
-  return value < 0.1 ? 'below 0.1' : value.toFixed(1)
+function gigabytes(rows: ComparisonRows): Cells {
+  return ranges(rows, 'gigabytesPerDay', (value) => (value < 0.1 ? 'below 0.1' : value.toFixed(1)))
 }
 
 /** The range of the first service's rate, divided by that of the second in the same round. */
