@@ -3,8 +3,10 @@ import { createInterface } from 'node:readline'
 import { type Endpoint, socketTo } from './endpoint.js'
 import { CallFailure, DISCONNECTED } from './lock-client.js'
 
+/** By the start of the reply. */
 const CODES: Readonly<Record<string, string>> = {
   '-TRYAGAIN': 'BUSY',
+  '-ERR max number of clients reached': 'BUSY',
   '-UNKNOWN': 'NO_LEADER',
   '-NOPERM': 'PERMISSION_DENIED',
   '$-1': 'TIMEOUT',
@@ -39,7 +41,7 @@ export class RedisWire {
     const reply = await new Promise<string[] | undefined>((resolve) => this.#waiting.push(resolve))
     if (reply === undefined) throw DISCONNECTED
     const head = reply[0]!
-    if (head !== expected) throw new CallFailure(CODES[head.split(' ')[0]!] ?? 'UNEXPECTED', head)
+    if (head !== expected) throw new CallFailure(codeOf(head), head)
     return reply
   }
 
@@ -68,4 +70,8 @@ export class RedisWire {
         this.#onNews()
       })
   }
+}
+
+function codeOf(head: string): string {
+  return Object.entries(CODES).find(([start]) => head.startsWith(start))?.[1] ?? 'UNEXPECTED'
 }
