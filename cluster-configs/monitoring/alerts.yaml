@@ -59,8 +59,9 @@ groups:
           summary: "Cluster {{ $labels.cluster }} refuses new sessions and locks, because too many nodes have too little disk space or memory."
           runbook: docs/operate/troubleshooting.md#lockkeeperrefusesnewlocks
       - alert: LockkeeperRefusesNewResults
-        expr: max by (cluster) (lockkeeper_refuses_new_results) == 1
-        for: 1m
+        # Each result that expires makes room for another, so the refusals of a full heap come and go.
+        expr: max by (cluster) (avg_over_time(lockkeeper_refuses_new_results[5m])) > 0.1
+        for: 30s
         labels:
           severity: critical
         annotations:
@@ -75,7 +76,15 @@ groups:
           summary: "The disk of node {{ $labels.node }} of cluster {{ $labels.cluster }} has {{ $value | humanize1024 }}B left."
           runbook: docs/operate/troubleshooting.md#lockkeeperlowdisk
       - alert: LockkeeperLowMemory
-        expr: lockkeeper_free_bytes{resource="memory"} < 1.2 * lockkeeper_reserve_bytes
+        # In a small heap, new keys of once are refused before the first condition holds. The second one warns ahead of that,
+        # if results take a sixteenth of the heap. See docs/reference/reserves.md for the figures.
+        expr: |
+          lockkeeper_free_bytes{resource="memory"} < 1.2 * lockkeeper_reserve_bytes
+          or (
+            lockkeeper_free_bytes{resource="memory"} < lockkeeper_reserve_bytes + clamp_max(lockkeeper_reserve_bytes * 3 / 8, 96 * 2^20)
+            and ignoring (resource)
+            700 * lockkeeper_stored_results + lockkeeper_stored_results_bytes > ignoring (resource) lockkeeper_reserve_bytes{resource="memory"} / 8
+          )
         for: 5m
         labels:
           severity: warning

@@ -171,6 +171,38 @@ tests:
         exp_samples: [{ labels: '{alertname="LockkeeperPermissionsDenied",cluster="c"}', value: 1 }]
       - { expr: "ALERTS", eval_time: 5m, exp_samples: [] }
 
+  - name: results approach their limit in a small heap, locks take as much of another, and a third heap has room
+    interval: 1m
+    input_series:
+      - { series: 'up{job="lockkeeper",instance="a"}', values: "1x10" }
+      - { series: 'lockkeeper_free_bytes{node="1",resource="memory"}', values: "110000000x10" }
+      - { series: 'lockkeeper_reserve_bytes{node="1",resource="memory"}', values: "83886080x10" }
+      - { series: 'lockkeeper_stored_results{node="1"}', values: "27000x10" }
+      - { series: 'lockkeeper_stored_results_bytes{node="1"}', values: "5000000x10" }
+      - { series: 'lockkeeper_free_bytes{node="2",resource="memory"}', values: "110000000x10" }
+      - { series: 'lockkeeper_reserve_bytes{node="2",resource="memory"}', values: "83886080x10" }
+      - { series: 'lockkeeper_stored_results{node="2"}', values: "100x10" }
+      - { series: 'lockkeeper_stored_results_bytes{node="2"}', values: "18500x10" }
+      - { series: 'lockkeeper_free_bytes{node="3",resource="memory"}', values: "1400000000x10" }
+      - { series: 'lockkeeper_reserve_bytes{node="3",resource="memory"}', values: "1073741824x10" }
+      - { series: 'lockkeeper_stored_results{node="3"}', values: "800000x10" }
+      - { series: 'lockkeeper_stored_results_bytes{node="3"}', values: "148000000x10" }
+    promql_expr_test:
+      - expr: 'count by (alertname, node) (ALERTS{alertstate="firing"})'
+        eval_time: 10m
+        exp_samples: [{ labels: '{alertname="LockkeeperLowMemory",node="1"}', value: 1 }]
+
+  - name: expiring results make room again and again in one cluster, and another refuses new keys for a moment
+    interval: 15s
+    input_series:
+      - { series: 'up{job="lockkeeper",instance="a"}', values: "1x40" }
+      - { series: 'lockkeeper_refuses_new_results{cluster="c"}', values: "0x20 1 0 1 1 0 0 1 0 1 1 0 1 0" }
+      - { series: 'lockkeeper_refuses_new_results{cluster="d"}', values: "0x20 1 0x11" }
+    promql_expr_test:
+      - expr: 'group by (alertname, cluster) (count_over_time(ALERTS{alertstate="firing"}[8m]))'
+        eval_time: 8m
+        exp_samples: [{ labels: '{alertname="LockkeeperRefusesNewResults",cluster="c"}', value: 1 }]
+
   - name: all pods are gone
     interval: 1m
     input_series:
