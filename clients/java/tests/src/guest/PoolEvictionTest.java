@@ -9,7 +9,9 @@ import com.mchange.v2.c3p0.ComboPooledDataSource;
 import com.zaxxer.hikari.HikariDataSource;
 import conformance.Pools;
 import io.agroal.api.AgroalDataSource;
+import io.agroal.api.configuration.supplier.AgroalDataSourceConfigurationSupplier;
 import io.agroal.api.configuration.supplier.AgroalPropertiesReader;
+import io.agroal.api.exceptionsorter.PostgreSQLExceptionSorter;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Proxy;
 import java.sql.Connection;
@@ -94,10 +96,22 @@ class PoolEvictionTest {
   @EnumSource
   void replacesAConnectionThatTheServerHasEnded(Kind kind) throws Exception {
     pool = open(kind);
-    var end = "select pg_terminate_backend(" + backend() + ", " + WAIT_MS + ")::int";
-    assertThrows(
-        LockkeeperException.class,
-        () -> new PostgresGuard(pool).transaction(lock, tx -> query(observer, end)));
+    failByDisconnect();
+    assertWritable();
+  }
+
+  @Test
+  void keepsThePlaceOfAnEndedConnectionInAgroal() throws Exception {
+    var settings = new AgroalDataSourceConfigurationSupplier();
+    settings
+        .connectionPoolConfiguration()
+        .maxSize(1)
+        .acquisitionTimeout(Duration.ofMillis(WAIT_MS))
+        .exceptionSorter(new PostgreSQLExceptionSorter())
+        .connectionFactoryConfiguration()
+        .jdbcUrl(url);
+    pool = AgroalDataSource.from(settings);
+    failByDisconnect();
     assertWritable();
   }
 
@@ -128,6 +142,13 @@ class PoolEvictionTest {
     failWith(pool, "25006");
     assertEquals(old, backend());
     assertWritable();
+  }
+
+  private void failByDisconnect() throws SQLException {
+    var end = "select pg_terminate_backend(" + backend() + ", " + WAIT_MS + ")::int";
+    assertThrows(
+        LockkeeperException.class,
+        () -> new PostgresGuard(pool).transaction(lock, tx -> query(observer, end)));
   }
 
   private void failWith(DataSource source, String state) {

@@ -39,9 +39,10 @@ final class PoolEviction {
 
   /** Ends the session on the server. The caller must still close the connection. */
   static void discard(Connection connection) throws SQLException {
-    // After an abort of its own handle, c3p0 never gets the connection's place back.
+    // After an abort of their own handle, c3p0 and Agroal never get the connection's place back.
+    // The driver does not unwrap a connection that is closed already.
     var physical = (Connection) unwrap(connection, OF_DRIVER).orElse(connection);
-    physical.abort(Runnable::run);
+    if (!physical.isClosed()) physical.abort(Runnable::run);
     unwrap(connection, OF_TOMCAT).ifPresent(PoolEviction::markDiscarded);
     try {
       connection.rollback();
