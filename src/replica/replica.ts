@@ -65,7 +65,8 @@ const STEP = { listsCommitted: false } as const
  */
 export class Replica {
   readonly lag: Lag
-  readonly #parts: ReplicaParts
+  /** The first machine is left out, so that it is freed when a snapshot replaces it. */
+  readonly #parts: Omit<ReplicaParts, 'machine'>
   readonly #disk: DiskQueue
   readonly #checkpoints: Checkpointer
   readonly #sender: SnapshotSender
@@ -89,9 +90,9 @@ export class Replica {
   /** A peer's snapshot is replacing log, checkpoint and machine. Until then Raft does not step. */
   #installing = false
 
-  constructor(parts: ReplicaParts) {
+  constructor({ machine, ...parts }: ReplicaParts) {
     this.#parts = parts
-    const { raft, machine, disk, transport, clock, checkpointBytes, applyBudget } = parts
+    const { raft, disk, transport, clock, checkpointBytes, applyBudget } = parts
     this.#status = raft.status()
     this.lag = new Lag(clock, () => this.#applier.index)
     this.#proposer = new Proposer({ ...parts, machine: () => this.#applier.machine })

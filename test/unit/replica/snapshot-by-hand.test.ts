@@ -5,6 +5,7 @@ import { Machine } from '../../../src/machine/machine.js'
 import type { Claim } from '../../../src/machine/names/queues.js'
 import { Sessions } from '../../../src/machine/sessions/sessions.js'
 import type { Backup } from '../../../src/replica/ports/snapshot.js'
+import { heapBytes } from '../../support/heap-bytes.js'
 import { snapshotChunks } from '../../support/suites/checkpoint.js'
 import { acquire, open } from '../machine/commands.js'
 import { portrait } from '../machine/portrait.js'
@@ -77,6 +78,18 @@ describe('a snapshot, chunk by chunk', () => {
         .map(({ to, message }) => [to, message.kind === 'append_entries_response' && message.index]),
       [[2, 10]],
     )
+  })
+
+  it('frees the state that it replaces', async () => {
+    const { node, give, offer, records, end } = await receiving(start)
+    const replaced = new WeakRef(node.machine)
+    await offer()
+    await give(records)
+    await give(end)
+    await new Promise(setImmediate)
+    heapBytes()
+    assert.ok(replaced.deref() === undefined)
+    assert.equal(node.replica.appliedIndex, 10)
   })
 
   it('ends the streams of clients, whose replies and events it may have skipped', async () => {
