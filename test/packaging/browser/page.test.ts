@@ -141,12 +141,14 @@ describe('the web page', { skip: NO_BROWSER, timeout: 240_000 }, () => {
     await page.getByText(`The outcome of "keys/${'b'.repeat(64)}" (<b>order/18) is unknown`).waitFor()
   })
 
-  it('names no flag of the command line if no node answers', async () => {
+  it('names no flag of the command line if no node answers, and recovers by itself', async () => {
     await open('')
     await page.route('**/*', (route) => route.abort('timedout'))
-    await page.getByText('that this browser can reach their admin ports').waitFor()
+    const remedy = page.getByText('that this browser can reach their admin ports')
+    await remedy.waitFor()
     assert.equal(await page.getByText('--connect').count(), 0)
     await page.unroute('**/*')
+    await remedy.waitFor({ state: 'detached' })
   })
 
   it('fits every width, has readable colours, and escapes what clients wrote', async (t) => {
