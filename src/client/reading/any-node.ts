@@ -1,6 +1,6 @@
 import { backoffMs } from '../../platform/backoff.js'
 import { pause } from '../../platform/pause.js'
-import { ConnectError } from '../errors.js'
+import { ConnectError, NoReplyError } from '../errors.js'
 import type { ReaderPorts } from '../ports.js'
 import { Failures } from '../session/failures.js'
 import type { Route } from '../session/route.js'
@@ -30,7 +30,9 @@ export async function callAnyNode<Response>(
       route.trying(address)
       return await call(address, Math.min(CALL_TIMEOUT_MS, leftMs))
     } catch (error) {
-      failures.add(address, error, clock.nowMs())
+      // The last attempt gets only the time that is left, so its timeout must not hide why this address has failed.
+      const isCutShort = error instanceof NoReplyError && leftMs < CALL_TIMEOUT_MS
+      if (!isCutShort || !failures.has(address)) failures.add(address, error, clock.nowMs())
     }
     await pause(clock, backoffMs(failures.count - 1, RETRY_FIRST_MS, RETRY_MAX_MS, random))
   }

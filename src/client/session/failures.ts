@@ -15,12 +15,16 @@ export class Failures {
     return [...this.#tried.values()]
   }
 
+  has(address: string): boolean {
+    return this.#tried.has(address)
+  }
+
   /** Throws the error again if it is not one that another attempt may avoid. */
   add(address: string, error: unknown, nowMs: number): void {
     const before = this.#tried.get(address)
     const attempts = (before?.attempts ?? 0) + 1
     const { message, code } = toTransient(error)
-    // The last attempt gets only the time that is left, and its timeout must not hide the cause.
+    // These causes last, so a later timeout must not hide them.
     const hidesCause =
       error instanceof NoReplyError &&
       ['certificate', MAY_BE_FULL].some((cause) => before?.problem.includes(cause))

@@ -3,6 +3,7 @@ import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { describe, it } from 'node:test'
+import { NoReplyError, UnreachableError } from '../../../src/client/errors.js'
 import {
   ConnectError,
   connect,
@@ -11,6 +12,9 @@ import {
   liveness,
   RefusedError,
 } from '../../../src/client/index.js'
+import { callAnyNode } from '../../../src/client/reading/any-node.js'
+import { Route } from '../../../src/client/session/route.js'
+import { pause } from '../../../src/platform/pause.js'
 import { noLeader } from '../../../src/protocol/refusal.js'
 import { led, TTL_MS, World } from './peer.js'
 
@@ -52,6 +56,22 @@ describe('a client during an outage', () => {
         world.clock.pass(1_600),
       ])
     }
+  })
+
+  it('says why a node has failed a read, also if the time was too short for its last attempt', async () => {
+    const { clock } = new World()
+    const search = {
+      clock,
+      random: () => 0.5,
+      route: new Route(['n1:1']),
+      first: undefined,
+      timeoutMs: 1_000,
+    }
+    const reading = callAnyNode(search, async (_, withinMs) => {
+      await pause(clock, Math.min(withinMs, 600))
+      throw withinMs < 600 ? new NoReplyError('no reply') : new UnreachableError('another cluster answers')
+    })
+    await Promise.all([assert.rejects(reading, /n1:1 \(once: another cluster answers\)/), clock.pass(2_000)])
   })
 
   it('keeps the terms of the protocol out of its errors', async () => {
