@@ -1,4 +1,4 @@
-import { quorumValue } from './membership.js'
+import { isVoter, quorumValue } from './membership.js'
 import type { NodeState } from './node-state.js'
 import { Progress } from './progress.js'
 import type { LogIndex, NodeId } from './types.js'
@@ -55,13 +55,19 @@ export class Replication {
     return quorumValue(configuration, (id) => (id === config.id ? own : reachedBy(this.#followers.get(id)!)))
   }
 
-  /** Sends each follower the entries that it lacks, or else a heartbeat if one is due, or else a newer commit index. */
-  sendUpdates(heartbeatDue: boolean, round: number): void {
+  /**
+   * Sends each follower the entries that it lacks, or else a heartbeat if one is due, or else a newer commit index.
+   *
+   * Learners get entries only from a leader that is `serving`. A learner with a later term in its log than all surviving
+   * voters could not campaign, and would refuse its vote to a candidate whose log has promoted it.
+   */
+  sendUpdates(heartbeatDue: boolean, round: number, serving: boolean): void {
     const { start, lastIndex, commitIndex } = this.#node.log
     for (const [peer, progress] of this.#followers) {
       if (progress.next <= lastIndex) {
         if (progress.beginSnapshotIfNeeded(start.index)) this.#node.output.sendSnapshot(peer)
-        if (this.#sendEntries(peer, progress, round)) continue
+        const mayGetEntries = serving || isVoter(this.#node.configuration, peer)
+        if (mayGetEntries && this.#sendEntries(peer, progress, round)) continue
       }
       if (heartbeatDue) this.#sendAppend(peer, progress, progress.next - 1, round)
       else if (progress.sentCommit < commitIndex) this.#sendCommit(peer, progress)
