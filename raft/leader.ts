@@ -188,7 +188,7 @@ export class LeaderRole implements RoleState {
     this.#advanceCommit()
     this.#continueReconfiguration()
     if (!this.#reads.isEmpty) this.#continueReads()
-    this.#replication.sendUpdates(this.#heartbeatDue, this.#reads.newest, this.serving)
+    this.#replication.sendUpdates(this.#heartbeatDue, this.#reads.newest, this.#noOpIndex)
     this.#heartbeatDue = false
     if (this.#transfer?.timeoutNowSent === false) this.#continueTransfer(this.#transfer)
     if (this.#nextTransferAt === Number.POSITIVE_INFINITY) this.#nextTransferAt = this.#node.now + 1

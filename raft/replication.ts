@@ -58,15 +58,15 @@ export class Replication {
   /**
    * Sends each follower the entries that it lacks, or else a heartbeat if one is due, or else a newer commit index.
    *
-   * Learners get entries only from a leader that is `serving`. A learner with a later term in its log than all surviving
+   * Learners get entries only once the leader's no-op is committed. A learner with a later term in its log than all surviving
    * voters could not campaign, and would refuse its vote to a candidate whose log has promoted it.
    */
-  sendUpdates(heartbeatDue: boolean, round: number, serving: boolean): void {
+  sendUpdates(heartbeatDue: boolean, round: number, noOpIndex: LogIndex): void {
     const { start, lastIndex, commitIndex } = this.#node.log
     for (const [peer, progress] of this.#followers) {
       if (progress.next <= lastIndex) {
         if (progress.beginSnapshotIfNeeded(start.index)) this.#node.output.sendSnapshot(peer)
-        const mayGetEntries = serving || isVoter(this.#node.configuration, peer)
+        const mayGetEntries = commitIndex >= noOpIndex || isVoter(this.#node.configuration, peer)
         if (mayGetEntries && this.#sendEntries(peer, progress, round)) continue
       }
       if (heartbeatDue) this.#sendAppend(peer, progress, progress.next - 1, round)
