@@ -40,7 +40,7 @@ export interface AppliedEntry {
 }
 
 export interface ApplierParts {
-  /** Only this class changes these three fields. The machine is as of `index`. */
+  /** The machine is as of `index`. */
   readonly machine: Machine
   readonly index: LogIndex
   readonly raft: Pick<RaftNode, 'committedEntries' | 'bytesBetween'>
