@@ -24,9 +24,13 @@ export class GrpcWire implements Wire {
   #isClosed = false
 
   constructor({ address, tls }: Endpoint, headers: Record<string, string>) {
-    // TLS names a server only by a host name, and the certificates of a local cluster have its IP address.
     const identity = {
-      checkServerIdentity: (_: string, shown: PeerCertificate) => checkServerIdentity(hostOf(address), shown),
+      checkServerIdentity: (_: string, shown: PeerCertificate) => {
+        // If a channel is closed after a failure, grpc-js still connects once more, and keeps that connection.
+        if (this.#isClosed) return new Error('the channel is closed')
+        // TLS names a server only by a host name, and the certificates of a local cluster have its IP address.
+        return checkServerIdentity(hostOf(address), shown)
+      },
     }
     const channel = tls
       ? credentials.createFromSecureContext(secureContextOf(tls), identity)
