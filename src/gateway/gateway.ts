@@ -16,6 +16,7 @@ import { CoreLink } from './admission/core-link.js'
 import type { WriteDeadlines } from './admission/write-deadlines.js'
 import { ClientPort } from './client-port.js'
 import { CredentialSweep } from './credential-sweep.js'
+import { residentBytesAfterGarbage } from './early-collection.js'
 import { gatewayParts } from './gateway-parts.js'
 import { ServingHealth } from './node-health.js'
 
@@ -39,6 +40,7 @@ export class Gateway {
   #revoked: ReadonlySet<string> = new Set()
   /** States are applied one after the other. */
   #applying = Promise.resolve()
+  #ceilingBytes = Number.POSITIVE_INFINITY
   #sequence = -1
   #isListening = false
   #silentReports = 0
@@ -90,6 +92,7 @@ export class Gateway {
   async #setUp(setup: GatewaySetup): Promise<void> {
     if (setup.version !== version)
       throw new Error(`this node runs version ${setup.version}, but its files are of ${version}; restart it`)
+    this.#ceilingBytes = setup.memoryBytesMax
     const parts = await gatewayParts(setup, this.#link, { logger: this.#logger, load: this.#load })
     const { admin, client, redis, listen } = parts.config
     // The status and the metrics include the figures of this process.
@@ -156,7 +159,7 @@ export class Gateway {
   #report(): void {
     this.#send({
       kind: 'report',
-      residentBytes: process.memoryUsage.rss(),
+      residentBytes: residentBytesAfterGarbage(this.#ceilingBytes),
       figures: this.#clientPort?.figures,
       isLoading: this.#loads > 0,
     })
