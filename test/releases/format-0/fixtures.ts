@@ -23,13 +23,17 @@ export function writeFiles(directory, files) {
 
 /** Compares with what a client of format 0 has read, by the names that it used. Times have moved on. */
 export async function assertAcknowledged(keeper, { names, sessions }) {
+  // A new leader continues from the time of the last entry, and the last session was opened this long before the client read the ages.
+  const unloggedMs = sessions.at(-1).openMs
   const timeless = (old, now) => {
     if (typeof old !== 'object' || old === null) return now
     if (Array.isArray(old)) return now.map((item, k) => timeless(old[k], item))
     const keys = Object.keys(old).filter((key) => !['usage', 'revision'].includes(key))
     const isTime = (key) => /^(since|ago|open)Ms$/.test(key)
     const read = (key) => (/(left|rest)Ms$/i.test(key) ? now[key] > 0 : timeless(old[key], now[key]))
-    return Object.fromEntries(keys.map((key) => [key, isTime(key) ? now[key] >= old[key] : read(key)]))
+    return Object.fromEntries(
+      keys.map((key) => [key, isTime(key) ? now[key] >= old[key] - unloggedMs : read(key)]),
+    )
   }
   for (const old of names) {
     const listed = []
