@@ -117,13 +117,18 @@ export class GrpcTransport implements CallTransport {
       credentials === undefined
         ? grpcCredentials.createInsecure()
         : grpcCredentials.createFromSecureContext(credentials.context, {
-            checkServerIdentity: (_, certificate) => checkServerIdentity(host, certificate),
+            // If a channel is closed after a failure, grpc-js still connects once more, and keeps that connection.
+            checkServerIdentity: (_, certificate) =>
+              this.#channels.has(channel)
+                ? checkServerIdentity(host, certificate)
+                : new Error('the channel is closed'),
           })
-    return new Client(this.#endpoint, security, {
+    const channel: Client = new Client(this.#endpoint, security, {
       ...CHANNEL_OPTIONS,
       'grpc.default_authority': srvNameOf(address) === undefined ? address : host,
       'grpc.ssl_target_name_override': serverNameOf(address),
     })
+    return channel
   }
 
   #problemOf({ code, details, metadata }: StatusObject): Problem | undefined {
