@@ -278,6 +278,8 @@ it('a removed node stays shut out after a restore in which another node has its 
   await addNodeCertificates(file, 3, certs())
   assert.equal((await runCli(['restore', backup, '--config', file, '--node', '3'])).code, 0)
   await cluster.node(3).start()
-  await call(certs('nodes/3/client'), 'getStatus', {}, 3)
+  // This process has just read the removed node's files at that path, and would use them for another second.
+  cpSync(certs('nodes/3/client'), certs('restored'), { recursive: true })
+  await call(certs('restored'), 'getStatus', {}, 3)
   await assert.rejects(call(certs('removed/client'), 'getStatus', {}, 3), REVOKED)
 })
