@@ -1,5 +1,5 @@
 import { hostMs, systemClock } from '../../platform/clock.js'
-import { JobProcesses, sendSignal } from './job-processes.js'
+import { JobProcesses } from './job-processes.js'
 import { advance } from './lifecycle.js'
 import { afterPendingInput } from './pending-input.js'
 import type { JobEvent, JobState } from './state.js'
@@ -25,7 +25,7 @@ export function driveJob(initial: JobState, onStep: (state: JobState) => void): 
   function handle(event: JobEvent): void {
     if (state.phase === 'ended') return
     const next = advance(state, event, hostMs(systemClock), () => processes.list(state.leader))
-    for (const [pid, signal] of next.signals) sendSignal(pid, signal)
+    processes.signal(next.signals)
     state = next.state
     const heldMs = state.how === 'lost' ? Infinity : state.lostAtMs - hostMs(systemClock)
     tickAfter(event.type === 'tick' ? Math.min(heldMs, SLOW_POLL_MS[state.phase] ?? POLL_MS) : 0)

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { environmentOfProcess, type ListedProcess, listProcesses } from './process-table.js'
-import type { JobLeader, JobPlan, JobProcess } from './state.js'
+import type { JobLeader, JobPlan, JobProcess, SignalOrder } from './state.js'
 
 /** A supervisor has this value in the mark that it shares with its jobs. */
 export const SUPERVISOR = 'supervisor'
@@ -17,16 +17,32 @@ export class JobProcesses {
   readonly #known = new Map<string, Set<string>>()
   /** From then on, the leader's pid may be given to a stranger. */
   #isLeaderGone = false
+  #listed: readonly JobProcess[] = []
 
   constructor(
     readonly plan: Pick<JobPlan, 'mark' | 'startedAt'>,
     readonly platform: NodeJS.Platform = process.platform,
   ) {}
 
-  list(leader: JobLeader | undefined): JobProcess[] {
+  list(leader: JobLeader | undefined): readonly JobProcess[] {
     const found = this.#search(leader)
     // The last process may have started another and ended while the table was read.
-    return found.some(({ group }) => group === leader?.pid) ? found : this.#search(leader)
+    this.#listed = found.some(({ group }) => group === leader?.pid) ? found : this.#search(leader)
+    return this.#listed
+  }
+
+  /** An order for a group means its members as they were last listed, so it also reaches one that has left since, as by `setsid`. */
+  signal(orders: readonly SignalOrder[]): void {
+    for (const [pid, signal] of orders) sendSignal(pid, signal)
+    for (const [pid, signal] of orders)
+      if (pid < 0) for (const left of this.#leaversOf(-pid)) sendSignal(left, signal)
+  }
+
+  #leaversOf(group: number): number[] {
+    const members = new Set(this.#listed.filter((each) => each.group === group).map(({ id }) => id))
+    return listProcesses(this.platform)
+      .filter((each) => each.group !== group && members.has(idOf(each)))
+      .map(({ pid }) => pid)
   }
 
   #search(leader: JobLeader | undefined): JobProcess[] {

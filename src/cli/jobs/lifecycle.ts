@@ -10,7 +10,7 @@
  */
 import { exitCodeOfSignal } from '../exit-codes.js'
 import { missedByTerminal, orphansIn, withoutDaemons } from './reach.js'
-import type { JobEvent, JobProcess, JobState } from './state.js'
+import type { JobEvent, JobProcess, JobState, SignalOrder } from './state.js'
 
 /** How long work in the background may go on after its command has ended by itself. */
 export const LINGER_MS = 2_000
@@ -28,9 +28,6 @@ const DISMISSED_MS = 10_000
 const KILL_MS = 2_000
 const STOP_SIGNALS: readonly NodeJS.Signals[] = ['SIGINT', 'SIGQUIT', 'SIGTERM']
 const STEP_KILLED_CODES = [exitCodeOfSignal('SIGKILL'), exitCodeOfSignal('SIGTERM')]
-
-/** As for kill(2), a negative pid stands for a group. */
-type SignalOrder = readonly [pid: number, signal: NodeJS.Signals]
 
 /** Returns the next state, and the signals to send. `list` is called at most once, and not while a job simply runs. */
 export function advance(

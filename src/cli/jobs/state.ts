@@ -40,6 +40,9 @@ export interface JobProcess {
   readonly hasLeftSession: boolean
 }
 
+/** As for kill(2), a negative pid stands for a group. */
+export type SignalOrder = readonly [pid: number, signal: NodeJS.Signals]
+
 export interface JobExit {
   /** It is 128 + n if signal n has ended the main process. */
   readonly code: number

@@ -211,6 +211,16 @@ describe('a job', { skip: needsLinux('/proc') || needs('script', 'pgrep'), concu
     assert.equal((await runCli(args)).stdout, 'ran\n')
   })
 
+  it('stops the workers that leave its group while the group is signalled', async () => {
+    const leaver = 'sleep $((900 + i * 3))e-3; exec setsid sleep 100'
+    const script = `for i in $(seq 100); do (${leaver}) & done; sleep 1; echo works; wait`
+    await using job = await start(`sh -c '${script}'`, '--kill-after 20s')
+    job.cli.signal('SIGTERM')
+    const { code, stderr } = await job.cli.ended()
+    assert.doesNotMatch(stderr, /killed what/)
+    assert.equal(code, 143, stderr)
+  })
+
   it('is killed and named after --kill-after', async () => {
     await using job = await start('worker', '--kill-after 100ms')
     job.cli.signal('SIGTERM')
