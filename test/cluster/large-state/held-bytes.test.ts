@@ -14,10 +14,13 @@ function text(prefix: string, n: number, length = 15): string {
 }
 
 const COUNT = 40_000
+/** V8 may free an earlier machine late, during the next measurement, which would then come out too small. So none is freed. */
+const kept: Machine[] = []
 
 /** What the heap grows by with `COUNT` of them, and by what the machine says that it holds. */
 function grown(make: (n: number) => Command): { real: number; estimated: number; machine: Machine } {
   const machine = new Machine()
+  kept.push(machine)
   machine.apply({ at: 1, commands: [open(101, 1_000_000)] })
   const [real, estimated] = [heapBytes(), machine.heldBytes]
   for (let n = 0; n < COUNT; n++) machine.apply({ at: 1, commands: [make(n)] })
