@@ -31,6 +31,7 @@ export class FollowerRole implements RoleState {
   #accepted: AppendEntriesResponse | undefined
   #refused: AppendEntriesResponse | undefined
   #nextSignOfLifeAt = 0
+  #awaitsWinnerUntil = 0
 
   constructor(node: NodeState) {
     this.#node = node
@@ -46,6 +47,11 @@ export class FollowerRole implements RoleState {
     return this.#leader !== NOBODY && this.#elapsedTicks < this.#node.config.electionTicks
   }
 
+  /** A slow disk has held this node's vote back until just now. It may have decided the election, and the winner needs time to say so. */
+  get awaitsWinner(): boolean {
+    return this.#node.now < this.#awaitsWinnerUntil
+  }
+
   /** Never beyond the last entry: a leader does not take back what it sent in its term. */
   get match(): LogIndex {
     return this.#match
@@ -58,10 +64,12 @@ export class FollowerRole implements RoleState {
   }
 
   tick(): Transition {
-    const { now, config, hardStatePersisted, logPersisted } = this.#node
+    const { now, config, log, hardStatePersisted, logPersisted } = this.#node
     this.#reads.expire(now - config.electionTicks)
     // A candidate's time to win begins when this node's vote can be sent.
     if (hardStatePersisted || this.#leader !== NOBODY) this.#elapsedTicks++
+    else if (log.writes.latency(now) >= config.heartbeatTicks)
+      this.#awaitsWinnerUntil = now + config.heartbeatTicks
     if (this.#elapsedTicks < this.#timeoutTicks) return 'stay'
     if (!logPersisted || !hardStatePersisted) return this.#campaignSoon()
     // A node that may not campaign forgets the silent leader, and starts another timeout.

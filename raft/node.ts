@@ -305,11 +305,14 @@ export class RaftNode {
 
   /**
    * §9.6: tells whether this node would grant its vote. Changes no state, so the response need not wait for a write.
-   * While its term or vote is being written, an election is still in progress, and the next one would only interrupt it.
+   * While its term or vote is being written, or a late vote is on its way, an election is still in progress, and the next one would only
+   * interrupt it.
    */
   #respondToPreVote(from: NodeId, { term, lastIndex, lastTerm }: RequestVote): void {
     const { log, output, term: current, hardStatePersisted } = this.#state
-    const needsElection = !this.#role.hasLiveLeader && hardStatePersisted
+    const role = this.#role
+    const isElecting = !hardStatePersisted || (role.kind === 'follower' && role.awaitsWinner)
+    const needsElection = !role.hasLiveLeader && !isElecting
     const granted = term > current && needsElection && log.isUpToDate(lastIndex, lastTerm)
     output.send(from, {
       kind: 'request_vote_response',

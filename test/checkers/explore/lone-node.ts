@@ -21,6 +21,7 @@ const TIMERS = [
   'timeoutTicks',
   'beganAt',
   'nextSignOfLifeAt',
+  'awaitsWinnerUntil',
   'commitTicks',
   'slowestCommitTicks',
 ]

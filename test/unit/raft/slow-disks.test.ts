@@ -26,14 +26,16 @@ describe('a follower that waits for its disk', () => {
     assert.deepEqual(sent, Array(60).fill({ to: 2, message: { ...SIGN_OF_LIFE, round: 7 } }))
   })
 
-  it('refuses pre-votes until its vote is on disk, and then gives its candidate a whole timeout', () => {
+  it('refuses pre-votes until its vote has had time to count, and gives its candidate a whole timeout', () => {
     const node = nodeOne()
     node.step([received(2, request(1, false)), ...ticks(1)])
     const [early] = node.step([...ticks(50), received(3, request(2, true))]).send
     assert.deepEqual(early?.message, { ...grant(1, true), granted: false })
-    const [late] = node.step([WRITTEN, received(3, request(2, true))]).send
+    const [overtaking] = node.step([WRITTEN, received(3, request(2, true))]).send
+    assert.deepEqual(overtaking?.message, early?.message)
+    const [late] = node.step([...ticks(2), received(3, request(2, true))]).send
     assert.deepEqual(late?.message, grant(2, true))
-    assert.equal(node.step(ticks(9)).status.role, 'follower')
+    assert.equal(node.step(ticks(7)).status.role, 'follower')
     assert.equal(node.step(ticks(1)).status.role, 'candidate')
   })
 
