@@ -32,7 +32,7 @@ export interface DurableIndexItem {
 
 export type Resource = 'disk' | 'memory'
 
-/** The sender has less of the resource than its reserve, or little more. Repeated as long as that is the case. */
+/** The sender has less of the resource than its reserve, or little more. Repeated as long as that is the case, and once when it has room again. */
 export interface LowItem {
   readonly kind: 'low'
   readonly resource: Resource

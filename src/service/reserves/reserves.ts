@@ -224,12 +224,11 @@ export class Reserves {
     const isFullOfResults = this.#isFullOfResults(reading)
     if (resource === 'memory') this.#logChange(RESULTS, isFullOfResults, reading)
     this.#logChange(RESOURCES[resource], isLow, reading)
-    if (!isLow && !isFullOfResults) {
-      this.#low[resource].delete(self)
-      return
-    }
     const item: LowItem = { kind: 'low', resource, freeBytes, reserveBytes }
-    this.onReceived(self, item)
+    const wasReported = this.#low[resource].delete(self)
+    if (isLow || isFullOfResults) this.onReceived(self, item)
+    // The first reading with room is sent too, or the peers would refuse requests until the last report has expired.
+    else if (!wasReported) return
     for (const peer of transport.connected()) transport.send(peer, item)
     if (freeBytes < leaderBytesMin && replica.status.role === 'leader') this.#transferLeadership()
   }

@@ -29,7 +29,7 @@ describe('the reserves of disk space (fault 29) and memory', () => {
     assert.match(reason ?? '', /node 1 \(255 MiB free, its reserve is 256 MiB\)/)
     assert.match(reason ?? '', /node 2 \(3 MiB free.*enlarge it$/)
     two!.freeBytes = RESERVE_BYTES
-    await cluster.clock.pass(3_000 + NOTICED_MS)
+    await cluster.clock.pass(NOTICED_MS)
     assert.deepEqual(shortages(cluster), [false, false, false])
   })
 
@@ -44,6 +44,16 @@ describe('the reserves of disk space (fault 29) and memory', () => {
     assert.notEqual(low!.reserves.shortage, undefined)
     await down!.boot()
     await cluster.clock.pass(NOTICED_MS)
+    assert.deepEqual(shortages(cluster), [false, false, false])
+  })
+
+  it('count as restored 3 s after the last report, if the one that says so is lost', async () => {
+    const cluster = await start()
+    const item = { kind: 'low', resource: 'disk', freeBytes: LOW, reserveBytes: RESERVE_BYTES } as const
+    for (const peer of [1, 2]) cluster.node(3).reserves.onReceived(peer, item)
+    await cluster.clock.pass(2_900)
+    assert.deepEqual(shortages(cluster), [false, false, true])
+    await cluster.clock.pass(200)
     assert.deepEqual(shortages(cluster), [false, false, false])
   })
 
@@ -87,8 +97,8 @@ describe('the reserves of disk space (fault 29) and memory', () => {
     const reason = cluster.node(3).reserves.shortage ?? ''
     assert.match(reason, /^low memory on node 1 \(255 MiB free/)
     assert.match(reason, /node 2 \(3 MiB free.*larger heap/)
-    two!.freeHeapBytes = RESERVE_BYTES
-    await cluster.clock.pass(3_000 + NOTICED_MS)
+    two!.freeHeapBytes = 2 * RESERVE_BYTES
+    await cluster.clock.pass(300)
     assert.deepEqual(shortages(cluster), [false, false, false], 'one low node stops nobody')
     two!.freeBytes = LOW
     await cluster.clock.pass(NOTICED_MS)
