@@ -225,7 +225,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: node
-          image: lockkeeper:0.9.0
+          image: lockkeeper:0.10.0
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext:
@@ -296,7 +296,7 @@ apiVersion: batch/v1
 kind: Job
 metadata:
   # A Job runs once and can't be changed, so each revision has its own.
-  name: lockkeeper-members-1200e355
+  name: lockkeeper-members-7edc00bd
   labels:
     app.kubernetes.io/name: lockkeeper-job
     app.kubernetes.io/instance: lockkeeper
@@ -346,7 +346,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: sync
-          image: lockkeeper:0.9.0
+          image: lockkeeper:0.10.0
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext:
@@ -382,7 +382,7 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: lockkeeper-join-15d5aeb3
+  name: lockkeeper-join-83c2b437
   labels:
     app.kubernetes.io/name: lockkeeper-job
     app.kubernetes.io/instance: lockkeeper
@@ -406,7 +406,7 @@ spec:
       serviceAccountName: lockkeeper-join
       containers:
         - name: join
-          image: lockkeeper:0.9.0
+          image: lockkeeper:0.10.0
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext:

@@ -13,7 +13,7 @@ leaderPriorities: []
 
 image:
   repository: lockkeeper
-  tag: 0.9.0
+  tag: 0.10.0
   pullPolicy: IfNotPresent
 
 # All sections of docs/reference/configuration.md but `cluster` and `nodes`. A change restarts the pods one by one.

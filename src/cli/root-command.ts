@@ -1,6 +1,5 @@
 import { Command } from 'commander'
 import { version } from '../platform/version.js'
-import { addDeprecated } from './deprecated.js'
 import { guardJobOptions } from './job-options.js'
 import { defaultConnectOption, tlsOption, tokenFileOption } from './options.js'
 import { shareInput } from './shared-input.js'
@@ -36,7 +35,6 @@ export function programWith(addCommands: (program: Command) => void, args: reado
     .exitOverride()
     .hook('preAction', (_, command) => assertSeparator(command, args))
   addCommands(program)
-  addDeprecated(program)
   shareInput(program)
   guardJobOptions(program)
   return program

@@ -10,12 +10,12 @@ export type { Clock, Timer } from '../platform/clock.js'
 export type {
   NameSuspension,
   NameUsage,
+  SessionState,
   StoredResult,
+  Topology,
   TopologyMember,
 } from '../protocol/lockkeeper/v1/lockkeeper.js'
 export { connect, connectWith } from './connect.js'
-export type { ListedSession as SessionState, TopologyInfo as Topology } from './deprecated/fields.js'
-export type * from './deprecated/types.js'
 export {
   ConnectError,
   DeadlockError,

@@ -1,4 +1,4 @@
-import type { DeprecatedExpiry, ListedSession } from './deprecated/fields.js'
+import type { SessionState } from '../protocol/lockkeeper/v1/lockkeeper.js'
 import { KeeperClosedError, type LockkeeperError, RefusedError } from './errors.js'
 import { type KeeperEvent, logEvent } from './events.js'
 import { assertKnown } from './known-options.js'
@@ -55,7 +55,7 @@ import { Shutdown } from './shutdown/shutdown.js'
 import { type AcquireEvent, AcquireListeners } from './work/acquire-listeners.js'
 
 /** The state of a keeper's session at this moment. */
-export interface SessionInfo extends DeprecatedExpiry {
+export interface SessionInfo {
   /** 0 while it is being opened. */
   readonly id: number
   readonly state: 'held' | 'unsure' | 'lost'
@@ -73,7 +73,6 @@ const NO_SESSION = {
   id: 0,
   state: 'unsure',
   remainingMs: 0,
-  expiresInMs: 0,
   isWaiting: false,
   nodeId: undefined,
   address: undefined,
@@ -164,7 +163,7 @@ export class Keeper implements AsyncDisposable {
     const { id, ttlMs, isWaiting, nodeId, address } = this.#session
     const state = this.#session.leaseState()
     const remainingMs = state === 'lost' ? 0 : Math.max(0, this.#session.deadlineInMs)
-    return { id, state, ttlMs, remainingMs, expiresInMs: remainingMs, isWaiting, nodeId, address }
+    return { id, state, ttlMs, remainingMs, isWaiting, nodeId, address }
   }
 
   /**
@@ -324,7 +323,7 @@ export class Keeper implements AsyncDisposable {
   }
 
   /** The open sessions. Each page is linearizable. */
-  sessions(): AsyncGenerator<ListedSession, void, undefined> {
+  sessions(): AsyncGenerator<SessionState, void, undefined> {
     return this.#reader.sessions()
   }
 

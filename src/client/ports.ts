@@ -143,16 +143,13 @@ export interface RenewalChannel {
   renew(sessions: SessionCredentials[], onDone: (ttlsMs: readonly number[]) => void): () => void
 }
 
-/** For fields that were added to a message later: a port or a mock that was written before does not give them. */
-type WithOptional<Message, Field extends keyof Message> = Omit<Message, Field> & Partial<Pick<Message, Field>>
-
 /** Unary calls that may be repeated at will, to any node. */
 export interface Reads {
   getName: { request: GetNameRequest; response: GetNameResponse }
   listClaims: { request: ListClaimsRequest; response: ListClaimsResponse }
   listSessions: { request: ListSessionsRequest; response: ListSessionsResponse }
-  listNames: { request: ListNamesRequest; response: WithOptional<ListNamesResponse, 'hidden'> }
-  getStatus: { request: GetStatusRequest; response: WithOptional<GetStatusResponse, 'results'> }
+  listNames: { request: ListNamesRequest; response: ListNamesResponse }
+  getStatus: { request: GetStatusRequest; response: GetStatusResponse }
   getAccessPolicy: { request: GetAccessPolicyRequest; response: GetAccessPolicyResponse }
   setAccessPolicy: { request: SetAccessPolicyRequest; response: SetAccessPolicyResponse }
   endSession: { request: EndSessionRequest; response: EndSessionResponse }

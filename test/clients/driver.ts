@@ -39,7 +39,6 @@ export interface DriverOnce extends DriverWork {
   /** The work returns this JSON, and the command returns the result as JSON. */
   json?: string
   fingerprint?: string
-  atMostOnce?: boolean
   strict?: boolean
   lockDelayMs?: number
   maxHoldMs?: number

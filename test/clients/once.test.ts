@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
-import { type ClientDriver, connectAll, FULL_CLIENTS, LANGUAGES, scenario } from './driver.js'
+import { type ClientDriver, connectAll, type FULL_CLIENTS, LANGUAGES, scenario } from './driver.js'
 import { ProxiedNode } from './proxied-node.js'
 import { NO_TOOLS, pathWithCommand, shell } from './tools.js'
 
@@ -24,32 +24,18 @@ describe('work that is done once', { skip: NO_TOOLS }, () => {
   }
 
   async function assertBlocked(name: string): Promise<void> {
-    for (const client of clients)
-      await assert.rejects(client.call('once', { name, atMostOnce: true }), BLOCKED)
+    for (const client of clients) await assert.rejects(client.call('once', { name, strict: true }), BLOCKED)
   }
 
   for (const end of ['forced', 'cancelled'])
-    inEach(`at most, is not repeated after it was ${end}`, async (client, name) => {
+    inEach(`strictly, is not repeated after it was ${end}`, async (client, name) => {
       client.events.length = 0
-      const running = client.call('once', { name, atMostOnce: true, lockDelayMs: 1, ends: 'when stopped' })
+      const running = client.call('once', { name, strict: true, lockDelayMs: 1, ends: 'when stopped' })
       await client.event(/working/)
       await (end === 'forced' ? node.other.forceRelease(name) : running.cancel())
       await assert.rejects(running, UNKNOWN)
       await assertBlocked(name)
     })
-
-  inEach(
-    'at most, is repeated after a plain failure, but not after a timeout',
-    async (client, name) => {
-      for (const work of [{ fails: true }, { ends: 'timed out' }] as const)
-        await assert.rejects(client.call('once', { name, atMostOnce: true, ...work }), {
-          kind: 'other',
-          ...UNKNOWN,
-        })
-      await assertBlocked(name)
-    },
-    FULL_CLIENTS,
-  )
 
   inEach('strictly, is repeated only if it declares that it has done nothing', async (client, name) => {
     await assert.rejects(client.call('once', { name, strict: true, ends: 'not done' }), {
@@ -85,15 +71,6 @@ describe('work that is done once', { skip: NO_TOOLS }, () => {
     await node.has(name, 1, 0)
     finish(null)
     await first
-  })
-
-  it('at most, by the command line, is repeated after a failure, but not after a signal', async () => {
-    const script = `for end in 'exit 1' 'kill $$' 'exit 2'; do
-      lockkeeper once command --at-most-once --fingerprint same -- sh -c "$end" || echo $?; done`
-    assert.equal(
-      await shell(script, { PATH: pathWithCommand(), LOCKKEEPER_ADDRESSES: node.address }),
-      '1\n143\n73\n',
-    )
   })
 
   it('strictly, by the command line, is repeated only if it did not start or has done nothing', async () => {

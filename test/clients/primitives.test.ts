@@ -183,7 +183,7 @@ describe('every client', { skip: NO_TOOLS }, () => {
       await first.call('proceed', {})
       for (const call of [running, ...waiting]) assert.deepEqual(await call, result)
 
-      await first.call('once', { name: `${name}/empty`, atMostOnce: true })
+      await first.call('once', { name: `${name}/empty`, strict: true })
       await assert.rejects(first.call('once', { name: `${name}/large`, result: 'x'.repeat(20_000) }), {
         outcome: 'done',
       })
@@ -202,7 +202,7 @@ describe('every client', { skip: NO_TOOLS }, () => {
     await using closed = await connectAll(node.address)
     await using others = await connectAll(node.address)
     for (const [k, client] of closed.entries()) {
-      const work = { name: `at-most-once/${k}`, atMostOnce: true }
+      const work = { name: `at-most-once/${k}`, strict: true }
       void client.call('once', { ...work, pauses: true })
       await client.event(/working/)
       await client.call('close', {})

@@ -1,6 +1,7 @@
 /**
  * What each release has left in `recorded/<version>/`. These files are written once, by `record/main.ts` in a build of that
- * release, and never again: if a test that reads them fails, today's code has broken a promise.
+ * release, and never again: if a test that reads them fails, today's code has broken a promise. The stored data of every release is kept,
+ * and what its programs rely on only for the last one.
  */
 import assert from 'node:assert/strict'
 import { readdirSync, readFileSync } from 'node:fs'
@@ -11,11 +12,15 @@ import { brotliDecompressSync } from 'node:zlib'
 export const ROOT = fileURLToPath(new URL('../../../', import.meta.url))
 export const RECORDED = join(ROOT, 'test/releases/recorded')
 
-/** The versions that have been recorded. */
+/** The versions that have been recorded, from the oldest to the newest. */
 export function releases(): string[] {
-  const versions = readdirSync(RECORDED)
+  const versions = readdirSync(RECORDED).sort(new Intl.Collator('en', { numeric: true }).compare)
   assert.notEqual(versions.length, 0)
   return versions
+}
+
+export function lastRelease(): string {
+  return releases().at(-1)!
 }
 
 /** A recording is JSON, compressed with Brotli. Its bytes are Latin-1 strings, which compress better than base64. */

@@ -17,7 +17,7 @@ const LOADED_FIRST = ['#descriptors', '#signals']
  * A job waits for these programs to start. Each is bundled alone, because the code that programs share is split into
  * dozens of files, which take longer to load than one.
  */
-const STANDALONE = [...LOADED_FIRST, '#cli', '#lock', '#once', '#supervisor', '#job-supervisor']
+const STANDALONE = [...LOADED_FIRST, '#cli', '#lock', '#once', '#supervisor']
 /** Node.js starts faster without its loader of ES modules. */
 const COMMON_JS: BuildOptions = {
   format: 'cjs',

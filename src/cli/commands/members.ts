@@ -1,5 +1,4 @@
 import type { Command } from 'commander'
-import { withDeprecatedLeader } from '../../client/deprecated/fields.js'
 import { type LeaderView, Operator } from '../../client/reading/operator.js'
 import { memberName } from '../../platform/member-id.js'
 import { addressesOf, connectOption, type JsonFlag, jsonOption } from '../options.js'
@@ -34,7 +33,7 @@ export function addMembers(program: Command): void {
     .action(async ({ json = false }: JsonFlag, self: Command) => {
       using operator = new Operator(addressesOf(self))
       const seen = await operator.members()
-      print(json ? JSON.stringify(withDeprecatedLeader(seen)) : membersText(seen))
+      print(json ? JSON.stringify(seen) : membersText(seen))
     })
   addMembersAdd(members)
   addMembersPromote(members)

@@ -2,7 +2,6 @@ import { isUtf8 } from 'node:buffer'
 import { createHash } from 'node:crypto'
 import { type Command, Option } from 'commander'
 import { type Held, LockLostError, NoResultError, NotDoneError, RefusedError } from '../../client/index.js'
-import { IS_INTERRUPTED } from '../../client/primitives/once/lost-reply.js'
 import { toJson } from '../../client/primitives/once/stored-result.js'
 import { LIMITS } from '../../machine/commands/limits.js'
 import { CliError, EXIT } from '../exit-codes.js'
@@ -60,7 +59,6 @@ interface OnceFlags extends HoldFlags {
   readonly wait?: number
   readonly keep: number
   readonly fingerprint?: string
-  readonly atMostOnce?: boolean
   readonly strict?: boolean
   readonly notDoneCode?: number
 }
@@ -85,7 +83,6 @@ export function addOnce(program: Command): void {
       'refuse the key for work with another fingerprint (default: the command)',
       validLabel,
     )
-    .option('--at-most-once', 'deprecated: as --strict, but only after a loss, a signal or exit code 124')
     .option('--strict', 'do not run the command again after any failure')
     .addOption(
       new Option(
@@ -120,8 +117,6 @@ interface StoredOutput {
   readonly isCut: boolean
 }
 
-/** Shells add this to the number of a signal that has ended a command. */
-const SIGNAL_CODE_BASE = 128
 /** The command `timeout` exits with this. */
 const TIMEOUT_CODE = 124
 
@@ -133,11 +128,6 @@ class CommandFailed extends Error {
   ) {
     super(`exit code ${exitCode}`)
   }
-
-  /** With `atMostOnce`, `once()` does not repeat such work. */
-  get [IS_INTERRUPTED](): boolean {
-    return this.wasStopped || this.exitCode > SIGNAL_CODE_BASE || this.exitCode === TIMEOUT_CODE
-  }
 }
 
 async function runOnce(
@@ -148,7 +138,7 @@ async function runOnce(
   output: OutputCopy,
 ): Promise<number> {
   const { keep, fingerprint = digestOf(command), label = command[0]! } = flags
-  const { strict = false, atMostOnce = strict, notDoneCode } = flags
+  const { strict = false, notDoneCode } = flags
   let hasRun = false
   const work = async (held: Held): Promise<StoredOutput> => {
     hasRun = true
@@ -156,8 +146,8 @@ async function runOnce(
     try {
       return await resultOf(held, command, session, { limit, output })
     } catch (error) {
-      // Closing releases the key, and waits less for an unavailable cluster. With `atMostOnce` it would leave the outcome unknown.
-      if (!atMostOnce) {
+      // Closing releases the key, and waits less for an unavailable cluster. With `strict` it would leave the outcome unknown.
+      if (!strict) {
         // The lock delay of `once` is the TTL.
         if (error instanceof CommandFailed && error.wasLost)
           await releaseAfterLoss(held, session, session.ttlMs)
@@ -170,7 +160,7 @@ async function runOnce(
   }
   try {
     const result = await acquire(session, [key], (waiting) =>
-      session.keeper.once(key, work, { ...waiting, ttl: keep, fingerprint, label, atMostOnce, strict }),
+      session.keeper.once(key, work, { ...waiting, ttl: keep, fingerprint, label, strict }),
     )
     if (!hasRun) process.stdout.write(outputOf(result))
     if (result?.isCut) printError(`"${key}" has succeeded; its output was too long to be stored`)

@@ -38,8 +38,6 @@ interface RestoreFlags {
   readonly config: string
   readonly node: number
   readonly empty?: boolean
-  /** See `deprecated.ts`. */
-  readonly tokensAfter?: number
 }
 
 export function addRestore(program: Command): void {
@@ -65,16 +63,12 @@ export function addRestore(program: Command): void {
       )
       const target = { clusterId, nodeId: id, voters, directory: data, expected, wallMs: Date.now }
       if (file === undefined) {
-        const { nextToken } = await restoreEmpty(target, options.tokensAfter)
+        const { nextToken } = await restoreEmpty(target)
         print(`Created node ${id} of cluster ${clusterId} in ${data}.`)
         return print(`State: empty, and access control is off. Next token: at least ${nextToken}.`)
       }
       const source = { name: file === '-' ? 'stdin' : file, parts: partsOf(file) }
-      const { from, takenAt, index, nextToken, kept } = await restoreBackup(
-        source,
-        target,
-        options.tokensAfter,
-      )
+      const { from, takenAt, index, nextToken, kept } = await restoreBackup(source, target)
       print(`Restored node ${id} of cluster ${clusterId} in ${data}.`)
       print(
         `State: cluster ${from} at ${takenAt}, up to log entry ${index}. Next token: at least ${nextToken}.`,

@@ -1,15 +1,11 @@
 import { type Command, InvalidArgumentError } from 'commander'
 import { LIMITS } from '../../machine/commands/limits.js'
 import { parseSize } from '../../platform/input/sizes.js'
-import { CliError, EXIT } from '../exit-codes.js'
 import { addressesOf, connectOption, type JsonFlag, jsonOption } from '../options.js'
 import { formatBytes } from '../printing/bytes.js'
 import { exitCodesOfConnecting } from '../printing/help.js'
 import { print } from '../printing/print.js'
 import { withReaders } from '../reader.js'
-
-const NOT_UPGRADED =
-  'stored results have no quota of their own until all nodes are upgraded; see "lockkeeper status"'
 
 const HELP = `
 Examples:
@@ -38,8 +34,7 @@ export function addResults(program: Command): void {
     .addHelpText('after', HELP)
     .action(async ({ setQuota, json = false }: ResultsFlags, self: Command) => {
       const usage = await withReaders(addressesOf(self), async ({ reader }) => {
-        const { results, featureLevel } = await reader.status(undefined)
-        if (results === undefined || featureLevel < 2) throw new CliError(EXIT.config, NOT_UPGRADED)
+        const results = (await reader.status(undefined)).results!
         if (setQuota === undefined) return results
         await reader.setResultQuota(setQuota)
         return { ...results, quotaBytes: setQuota }

@@ -27,7 +27,7 @@ export interface ConsumeOptions<Message> extends Omit<OnceOptions, 'fingerprint'
  *
  * Resolves whenever the message has been handled, so that it is acknowledged; with `undefined` if the result cannot be stored. Otherwise
  * it rejects as `keeper.once()` does: do not acknowledge the message then. A job of BullMQ that could not start because the
- * cluster is unavailable is delayed instead, and so is one that gives up at a shutdown, unless it is `strict` or `atMostOnce`.
+ * cluster is unavailable is delayed instead, and so is one that gives up at a shutdown, unless it is `strict`.
  */
 export function consumeOnce<Message, T>(
   keeper: Pick<Keeper, 'once'>,
@@ -45,7 +45,7 @@ export function consumeOnce<Message, T>(
     let hasStarted = false
     const work = (claim: Held): T | Promise<T> => {
       hasStarted = true
-      if (delay === undefined || rest.strict || rest.atMostOnce) return handler(message, claim)
+      if (delay === undefined || rest.strict) return handler(message, claim)
       return delayIfGivenUp(() => handler(message, claim), claim, delay)
     }
     try {

@@ -9,11 +9,6 @@ import {
   type StoredResult,
 } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import type { Operation } from '../../protocol/operations.js'
-import {
-  type DeprecatedExpiry,
-  type DeprecatedReleaseOptions,
-  toCurrentReleaseOptions,
-} from '../deprecated/fields.js'
 import { type LockkeeperError, LockLostError, quote } from '../errors.js'
 import type { KeeperEvent } from '../events.js'
 import { assertKnown } from '../known-options.js'
@@ -44,7 +39,7 @@ export type ReleaseOutcome = 'released' | 'lost'
  * A claim that was granted to this program. It is released at the end of an `await using` block, which only warns of a loss, and
  * waits for the cluster for `connectTimeoutMs` at most. `waitForRelease: false` skips that wait.
  */
-export interface Held extends AsyncDisposable, DeprecatedExpiry {
+export interface Held extends AsyncDisposable {
   /** The name, or the first of several. */
   readonly name: string
   readonly names: readonly string[]
@@ -78,7 +73,7 @@ export interface Held extends AsyncDisposable, DeprecatedExpiry {
   release(options?: ReleaseOptions): Promise<ReleaseOutcome>
 }
 
-export interface ReleaseOptions extends DeprecatedReleaseOptions {
+export interface ReleaseOptions {
   /** The names are granted to nobody for this long from now, in ms. */
   readonly cooldownMs?: number
 }
@@ -228,10 +223,6 @@ export class HeldClaim implements Held {
       : 0
   }
 
-  get expiresInMs(): number {
-    return this.remainingMs
-  }
-
   get signal(): AbortSignal {
     if (this.#aborter === undefined) {
       this.#aborter = new AbortController()
@@ -270,8 +261,7 @@ export class HeldClaim implements Held {
     return options === undefined ? this.releaseWith() : this.#releaseAs(options)
   }
 
-  async #releaseAs(given: ReleaseOptions): Promise<ReleaseOutcome> {
-    const options = toCurrentReleaseOptions(given)
+  async #releaseAs(options: ReleaseOptions): Promise<ReleaseOutcome> {
     assertKnown(options, { cooldownMs: true })
     const cooldownMs = toWholeMs('cooldownMs', options.cooldownMs ?? 0)
     return await this.releaseWith(cooldownMs === 0 ? undefined : { cooldownMs })

@@ -3,6 +3,7 @@
 import {
   ClaimMode,
   type ClaimState,
+  type GetStatusResponse,
   InterventionKind,
   type NameIntervention,
   type NameState,
@@ -10,19 +11,6 @@ import {
   ResourceKind,
   type ResourceReserve,
 } from '../../protocol/lockkeeper/v1/lockkeeper.js'
-import {
-  type DeprecatedClaimFields,
-  type DeprecatedInterventionFields,
-  type DeprecatedNameFields,
-  type DeprecatedNodeFields,
-  deprecatedOfClaim,
-  deprecatedOfIntervention,
-  deprecatedOfName,
-  deprecatedOfNode,
-} from '../deprecated/fields.js'
-import type { Reads } from '../ports.js'
-
-type NodeStatus = Reads['getStatus']['response']
 
 const MODES = {
   [ClaimMode.UNSPECIFIED]: 'unknown',
@@ -56,20 +44,18 @@ const RESOURCES = {
 } as const
 
 /** One claim on a name. */
-export interface ClaimInfo extends Omit<ClaimState, 'mode'>, DeprecatedClaimFields {
+export interface ClaimInfo extends Omit<ClaimState, 'mode'> {
   /** `unknown`, here and elsewhere: a value that only later versions of this client know. */
   readonly mode: (typeof MODES)[ClaimMode]
 }
 
 /** An intervention of an operator or another client on the name. */
-export interface InterventionInfo extends Omit<NameIntervention, 'kind'>, DeprecatedInterventionFields {
+export interface InterventionInfo extends Omit<NameIntervention, 'kind'> {
   readonly kind: (typeof INTERVENTIONS)[InterventionKind]
 }
 
 /** The state of a name. */
-export interface NameInfo
-  extends Omit<NameState, 'holders' | 'waiters' | 'members' | 'interventions' | 'usage'>,
-    DeprecatedNameFields {
+export interface NameInfo extends Omit<NameState, 'holders' | 'waiters' | 'members' | 'interventions'> {
   readonly holders: readonly ClaimInfo[]
   readonly waiters: readonly ClaimInfo[]
   readonly members: readonly ClaimInfo[]
@@ -82,34 +68,31 @@ export interface ReserveInfo extends Omit<ResourceReserve, 'resource'> {
 }
 
 /** What a node knows of itself and of the cluster. */
-export interface NodeInfo extends Omit<NodeStatus, 'role' | 'reserves' | 'topology'>, DeprecatedNodeFields {
+export interface NodeInfo extends Omit<GetStatusResponse, 'role' | 'reserves'> {
   readonly role: (typeof ROLES)[NodeRole]
   readonly reserves: readonly ReserveInfo[]
 }
 
 export function toClaimInfo(claim: ClaimState): ClaimInfo {
-  return { ...claim, ...deprecatedOfClaim(claim), mode: MODES[claim.mode] ?? 'unknown' }
+  return { ...claim, mode: MODES[claim.mode] ?? 'unknown' }
 }
 
 export function toNameInfo(state: NameState): NameInfo {
   return {
     ...state,
-    ...deprecatedOfName(state),
     holders: state.holders.map(toClaimInfo),
     waiters: state.waiters.map(toClaimInfo),
     members: state.members.map(toClaimInfo),
     interventions: state.interventions.map((intervention) => ({
       ...intervention,
-      ...deprecatedOfIntervention(intervention),
       kind: INTERVENTIONS[intervention.kind] ?? 'unknown',
     })),
   }
 }
 
-export function toNodeInfo(status: NodeStatus): NodeInfo {
+export function toNodeInfo(status: GetStatusResponse): NodeInfo {
   return {
     ...status,
-    ...deprecatedOfNode(status),
     role: ROLES[status.role] ?? 'unknown',
     reserves: status.reserves.map((reserve) => ({
       ...reserve,

@@ -5,8 +5,8 @@ import {
   ClaimRole,
   type GetAccessPolicyResponse,
   HiddenNames,
+  type SessionState,
 } from '../../protocol/lockkeeper/v1/lockkeeper.js'
-import { type ListedSession, toListedSession } from '../deprecated/fields.js'
 import { KeeperClosedError, RefusedError } from '../errors.js'
 import type { ReaderPorts, ReadMethod, Reads } from '../ports.js'
 import type { Route } from '../session/route.js'
@@ -60,7 +60,7 @@ export class Reader {
   /** Which names with this prefix `list` leaves out, because this client may not read them. */
   async hiddenNames(prefix: string): Promise<'none' | 'some' | 'all'> {
     const { hidden } = await this.#call('listNames', { prefix, after: '', pageSize: 1 })
-    if (hidden === undefined || hidden === HiddenNames.UNSPECIFIED) return 'none'
+    if (hidden === HiddenNames.UNSPECIFIED) return 'none'
     return hidden === HiddenNames.ALL ? 'all' : 'some'
   }
 
@@ -81,11 +81,11 @@ export class Reader {
     }
   }
 
-  async *sessions(): AsyncGenerator<ListedSession, void, undefined> {
+  async *sessions(): AsyncGenerator<SessionState, void, undefined> {
     let after = 0
     for (let hasMore = true; hasMore; ) {
       const page = await this.#call('listSessions', { after, pageSize: 0 })
-      yield* page.sessions.map(toListedSession)
+      yield* page.sessions
       hasMore = page.hasMore && page.sessions.length > 0
       after = page.sessions.at(-1)?.id ?? after
     }

@@ -5,9 +5,8 @@ import { toWholeMs } from '../options.js'
 import type { CloseOptions } from './close-options.js'
 import { type ClosingKeeper, FREE_AT_EXIT } from './closing-keeper.js'
 import { ExitWatch, endBy, SIGNALS } from './exit-watch.js'
-import { POLICY } from './policy.js'
+import { POLICY, PROGRAM_POLICY } from './policy.js'
 import type { ShutdownOptions } from './shutdown.js'
-import { signalPolicy } from './signal-policy.js'
 
 /** With the closing itself, this stays below the ten seconds after which Docker kills a process. */
 const WAIT_MS = 5_000
@@ -22,11 +21,7 @@ const keepers = new Map<Keeper, CloseOptions>()
  * The process then ends as it would have, unless the program listens to that signal, too. Such a program calls `keeper.close()` when it has
  * answered its last request, so that `finishMs` can end early. If the process exits meanwhile, its names are freed then.
  */
-export function releaseOnShutdown(keeper: Keeper, options: CloseOptions): void
-export function releaseOnShutdown(keeper: Keeper): void
-export function releaseOnShutdown(keeper: Keeper, given?: CloseOptions): void {
-  // `keepers.forEach(releaseOnShutdown)` passes an index or the keeper.
-  const options: CloseOptions = typeof given === 'object' && given !== keeper ? given : {}
+export function releaseOnShutdown(keeper: Keeper, options: CloseOptions = {}): void {
   assertKnown(options, { finishMs: true, waitMs: true, waitFor: true })
   const { waitFor = 'work' } = options
   if (waitFor !== 'work' && waitFor !== 'release')
@@ -56,8 +51,10 @@ async function shutDown(signal: NodeJS.Signals): Promise<void> {
   const beforeClosed = async (): Promise<void> => {
     if (--openCount === 0) await watch.stop()
   }
-  const terms = { awaitsProgram: isHandled, beforeClosed }
-  const bySignal: ShutdownOptions = { ...terms, [POLICY]: signalPolicy(terms) }
+  // A program that listens too may have accepted requests that hold nothing yet, and closes the keeper after them.
+  const bySignal: ShutdownOptions = {
+    [POLICY]: { ...PROGRAM_POLICY, awaitsProgram: isHandled, beforeClosed },
+  }
   await Promise.all(open.map(([keeper, options]) => keeper.close({ ...options, ...bySignal })))
   await watch.stop()
   if (!isHandled) endBy(signal)

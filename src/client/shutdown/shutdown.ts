@@ -9,7 +9,6 @@ import { LazyAborter } from './lazy-aborter.js'
 import { POLICY, PROGRAM_POLICY, type ShutdownPolicy } from './policy.js'
 import { RunningWork } from './running-work.js'
 import type { SessionShutdown } from './session-shutdown.js'
-import { type SignalTerms, signalPolicy } from './signal-policy.js'
 
 /**
  * A keeper passes through these in order, and skips those that have no time.
@@ -94,7 +93,7 @@ export class Shutdown {
       settle = resolve
     })
     // It is set first, because the listeners of the aborted signals may use this keeper.
-    this.#call = { options: options ?? {}, policy: policyOf(options), ended }
+    this.#call = { options: options ?? {}, policy: options?.[POLICY] ?? PROGRAM_POLICY, ended }
     settle(this.#run(this.#call, finishMs))
     return ended
   }
@@ -220,10 +219,6 @@ export class Shutdown {
     this.#finishing.abort(error)
     this.#closed.abort(error)
   }
-}
-
-function policyOf(options: (ShutdownOptions & Partial<SignalTerms>) | undefined): ShutdownPolicy {
-  return options?.[POLICY] ?? (options?.beforeClosed ? signalPolicy(options as SignalTerms) : PROGRAM_POLICY)
 }
 
 /** @param isRunning false if only marks are left, whose work has ended */

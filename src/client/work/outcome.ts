@@ -66,7 +66,7 @@ export function abortErrorOf({ reason }: AbortSignal): unknown {
 }
 
 /** Returns the error, and all that it wraps. */
-export function causesOf(error: unknown): unknown[] {
+function causesOf(error: unknown): unknown[] {
   const found = new Set([error])
   for (const each of found) {
     const { cause, errors } = Object(each)
@@ -80,7 +80,7 @@ function isReport(error: unknown): error is OutcomeReport {
 }
 
 /** False for an error of a database or of the user, even if it has been given an outcome. */
-export function isOurs(error: unknown): boolean {
+function isOurs(error: unknown): boolean {
   return isReport(error) && isReport(Object.getPrototypeOf(error))
 }
 

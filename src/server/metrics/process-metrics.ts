@@ -64,7 +64,8 @@ export function addProcessMetrics(registry: Registry, figures: () => ProcessFigu
   sampleEventLoopRarely(registry)
   for (const name of SLOW_METRICS) registry.removeSingleMetric(name)
   countDescriptorsWithoutListing(registry)
-  removeType(registry, 'nodejs_active_requests_total')
+  // Only the name of a counter may end in `_total`, and this is a gauge.
+  registry.removeSingleMetric('nodejs_active_requests_total')
   for (const metric of [...portMetrics(figures), ...otherMetrics(figures)]) addMetric(registry, metric)
 }
 
@@ -89,11 +90,6 @@ function countDescriptorsWithoutListing(registry: Registry): void {
   if (read() === 0) return
   registry.removeSingleMetric(OPEN_DESCRIPTORS)
   addMetric(registry, { name: OPEN_DESCRIPTORS, help: 'Number of open file descriptors.', read })
-}
-
-/** Only a counter may end in `_total`. This gauge of prom-client keeps its name for existing queries, and so has no type. */
-function removeType(registry: Registry, name: string): void {
-  Object.assign(registry.getSingleMetric(name) ?? {}, { type: 'untyped' })
 }
 
 function portMetrics(figures: () => ProcessFigures): readonly MetricSpec[] {

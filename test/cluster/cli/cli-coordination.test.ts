@@ -163,8 +163,8 @@ describe('the command line', { timeout: 120_000 }, () => {
     assert.match(stderr, /--keep.* must be from 1ms to 31d/)
   })
 
-  it('once --at-most-once repeats a command that failed, but not one whose caller was killed', async () => {
-    const flags = ['once', 'careful', '--at-most-once', '--fingerprint', 'v1', '--ttl', '3s'] as const
+  it('once --not-done-code repeats a command that did nothing, but not one whose caller was killed', async () => {
+    const flags = ['once', 'careful', '--not-done-code', '9', '--fingerprint', 'v1', '--ttl', '3s'] as const
     assert.equal((await run(...flags, ...SH, 'exit 9')).code, 9)
     await using killed = start(...flags, ...SH, 'echo in; sleep 60')
     await killed.line(/^in$/)

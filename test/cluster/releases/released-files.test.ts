@@ -7,13 +7,13 @@ import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect } from '../../../src/client/index.js'
 import { FEATURE_LEVEL } from '../../../src/machine/cluster/feature-level.js'
 import { verifyAuditLog } from '../../../src/service/audit-log/verify.js'
-import { readRecording, releases } from '../../releases/recordings.js'
+import { lastRelease, readRecording, releases } from '../../releases/recordings.js'
 import { CLUSTER_ID, type StoredFiles, writeFiles } from '../../releases/stored-files.js'
 import { fullTest } from '../../support/full-run.js'
 import { eventually } from '../../support/harness/eventually.js'
 
 /** The first release of each format, and the newest. The tier `releases` opens the files of all of them. */
-const IN_GATE = ['0.1.0', '0.3.0', releases().at(-1)]
+const IN_GATE = ['0.1.0', '0.3.0', lastRelease()]
 
 for (const release of releases())
   (IN_GATE.includes(release) ? test : fullTest)(

@@ -28,7 +28,7 @@ it('a sidecar of the previous release starts and guards its command after an upg
 
   const programs = join(old.directory, 'dist/programs')
   rmSync(programs, { recursive: true })
-  cpSync(new URL('.', import.meta.resolve('#job-supervisor')), programs, { recursive: true })
+  cpSync(new URL('.', import.meta.resolve('#supervisor')), programs, { recursive: true })
   process.kill(first)
   const second = await pidInTerm(2)
   assert.ok(runs(second))

@@ -170,11 +170,11 @@ const WRAPPERS = {
 
   once: throughOnce({}),
 
-  'once with atMostOnce': throughOnce({ atMostOnce: true }),
+  'once with strict': throughOnce({ strict: true }),
 
-  'consumeOnce with atMostOnce': (merchant, account) =>
+  'consumeOnce with strict': (merchant, account) =>
     twice(merchant, account, (host) => {
-      const options = { key: () => `pay/${account}`, atMostOnce: true, onError: ignore, ...DAY }
+      const options = { key: () => `pay/${account}`, strict: true, onError: ignore, ...DAY }
       return consumeOnce(host, options, () => merchant.pay(host, account))({}).then(
         () => 'paid',
         () => 'again',

@@ -107,7 +107,7 @@ describe('a module that closes its keeper', () => {
       await first()
       const paid = await t.keeper.once('a', () => 'paid', STRICT)
       await assert.rejects(t.keeper.once('b', () => Promise.reject(new NotDoneError('declined')), STRICT))
-      await assert.rejects(t.keeper.once('c', refuse, { ttl: '1h', atMostOnce: true }), REFUSED)
+      await assert.rejects(t.keeper.once('c', refuse, { ttl: '1h', strict: true }), REFUSED)
       const mailed = await t.keeper.once('d', () => 'mailed', { ttl: '1h' })
       return [paid, mailed, await t.keeper.withLock('e', () => 'locked')]
     })

@@ -101,8 +101,8 @@ describe('a command under a lock', {
       process.kill(Number(stdout), 'SIGKILL')
     })
 
-  it('does not run again with --at-most-once after it was interrupted', async () => {
-    const args = job('once charge --at-most-once', 'echo charging; exec sleep 100')
+  it('does not run again with --strict after it was interrupted', async () => {
+    const args = job('once charge --strict', 'echo charging; exec sleep 100')
     await using first = new Cli(args)
     await first.line(/charging/)
     first.signal('SIGTERM')

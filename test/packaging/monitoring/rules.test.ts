@@ -48,7 +48,6 @@ describe('alerts, dashboard and docs', { timeout: 60_000 }, () => {
   it('have metrics that promtool accepts', { skip: NO_PROMETHEUS }, () => {
     const { status, stdout, stderr } = spawnSync('promtool', ['check', 'metrics'], { input: scraped })
     assert.equal(status, 0, `${stdout}${stderr}`)
-    assert.match(scraped, /^nodejs_active_requests_total\b/m)
   })
 
   it('say in the runbook what to do about each alert', () => {

@@ -28,12 +28,6 @@ describe('a backup of format 0', () => {
     assert.deepEqual([fingerprint, data, machine.level], ['card', '{"charged":42}', 1])
   })
 
-  it('is not restored while the clock would give a token that is known to be used', async () => {
-    const { nextToken } = await restoreBackup(BACKUP, target('first'))
-    await assert.rejects(restoreBackup(BACKUP, target('second'), nextToken), { name: 'ClockBehindError' })
-    await restoreBackup(BACKUP, target('second'), nextToken - 1)
-  })
-
   it('is refused if a byte is altered', async () => {
     const bytes = readFileSync(BACKUP)
     bytes[bytes.length >> 1]! ^= 1

@@ -20,7 +20,7 @@ const compressed = (value: object): Buffer => brotliCompressSync(JSON.stringify(
 const FILES: Readonly<Record<string, () => Promise<Buffer | string>>> = {
   'logs.json.br': async () => compressed(recordLogs()),
   'contract.binpb': async () => readFileSync(join(ROOT, 'src/protocol/lockkeeper.binpb')),
-  'surface.txt': async () => `${[...(await surfaceOfBuild()).lines].join('\n')}\n`,
+  'surface.txt': async () => `${[...(await surfaceOfBuild())].join('\n')}\n`,
   'python.txt': async () => `${(await clientSurface('python')).join('\n')}\n`,
   'go.txt': async () => `${(await clientSurface('go')).join('\n')}\n`,
   'java.txt': async () => `${(await javaSurface()).join('\n')}\n`,

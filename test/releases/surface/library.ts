@@ -16,18 +16,11 @@ import {
 import { entryPoints } from '../../../scripts/build/package/manifest.js'
 import { ROOT } from '../recordings.js'
 
-/** The path of a member of a type, and that of the type. */
-export type Member = readonly [path: string, owner: string]
-
 /**
- * `required`: the members that a program must give a value which it makes itself, such as a mock. Classes have none.
- * `isListed`: whether the recorded surface has this export. Such a type is described once, under its name; any other is
- * described wherever it occurs. `directory` is for a temporary file.
+ * An exported type is described once, under its name, and any other wherever it occurs. With `recorded`, types are described in the same
+ * places as there. `directory` is for a temporary file.
  */
-export async function librarySurface(
-  directory: string,
-  isListed: (name: string) => boolean,
-): Promise<{ lines: string[]; required: Member[] }> {
+export async function librarySurface(directory: string, recorded?: readonly string[]): Promise<string[]> {
   const { name, exports, bin } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'))
   const entries = Object.keys(exports).map((path) => join(name, path))
   const files = entryPoints.map(({ file }) => join(ROOT, file.replace(/\.js$/, '.d.ts')))
@@ -45,8 +38,7 @@ export async function librarySurface(
         .map((symbol) => [`${entries[k]} ${symbol.name}`, symbol, symbol.name in modules[k]] as const),
     )
     const programs = Object.entries(bin).map(([command, path]) => `program ${command}: ${path}`)
-    const { lines, required } = new TypeLister(checker, all, isListed)
-    return { lines: [...programs, ...lines], required }
+    return [...programs, ...new TypeLister(checker, all, recorded).lines]
   } finally {
     api.close()
   }
@@ -54,23 +46,23 @@ export async function librarySurface(
 
 class TypeLister {
   readonly lines: string[] = []
-  readonly required: Member[] = []
   readonly #checker: Checker
-  readonly #isListed: (line: string) => boolean
   /** Ids of the types that are described under their own names, and of those on the way to the present path. */
   readonly #described = new Set<number>()
+  /** The paths whose members the recording lists. */
+  readonly #withMembers: ReadonlySet<string>
 
   constructor(
     checker: Checker,
     exported: readonly (readonly [name: string, symbol: Declared, isValue: boolean])[],
-    isListed: (name: string) => boolean,
+    recorded: readonly string[] | undefined,
   ) {
     this.#checker = checker
-    this.#isListed = isListed
+    this.#withMembers = new Set(recorded?.map((line) => line.replace(/\.[^.]*: .*/, '')))
     const roots = exported.flatMap(([name, alias, isValue]) => {
       const symbol = alias.flags & SymbolFlags.Alias ? checker.getAliasedSymbol(alias) : alias
       const type = symbol.flags & SymbolFlags.Type ? checker.getDeclaredTypeOfSymbol(symbol) : undefined
-      if (type !== undefined && isListed(name)) this.#described.add(type.id)
+      if (type !== undefined && (recorded?.includes(name) ?? true)) this.#described.add(type.id)
       this.lines.push(name)
       return [
         [name, type],
@@ -86,7 +78,8 @@ class TypeLister {
 
   #visit(path: string, type: Type): void {
     if (type.isIntrinsicType() || type.isLiteralType()) return this.#describe(path, type)
-    if (this.#described.has(type.id)) return this.#mention(path, type)
+    if (this.#described.has(type.id))
+      return this.#withMembers.has(path) ? this.#describe(path, type) : this.#mention(path, type)
     this.#described.add(type.id)
     this.#describe(path, type)
     this.#described.delete(type.id)
@@ -117,17 +110,11 @@ class TypeLister {
       const [first] = type.isTypeReference() ? checker.getTypeArguments(type) : []
       return first && this.#visit(`${path}<0>`, first)
     }
-    const isClass = symbol !== undefined && (symbol.flags & SymbolFlags.Class) !== 0
-    const [firstLine, firstRequired] = [this.lines.length, this.required.length]
     for (const property of checker.getPropertiesOfType(type)) {
       if (!isOurs(property) || property.name.includes('#')) continue
       const member = `${path}.${property.name.replace(/^__(@\w+)@\d+$/, '$1')}`
-      if (!isClass && (property.flags & SymbolFlags.Optional) === 0) this.required.push([member, path])
       this.#visit(member, this.#typeOf(property))
     }
-    // An older program makes no value of a new case of a `oneof`.
-    const variant = this.lines.slice(firstLine).find((line) => line.startsWith(`${path}.$case: `))
-    if (variant !== undefined && !this.#isListed(variant)) this.required.length = firstRequired
     for (const kind of [SignatureKind.Call, SignatureKind.Construct])
       for (const signature of checker.getSignaturesOfType(type, kind)) {
         for (const [k, parameter] of signature.getParameters().entries())

@@ -23,7 +23,7 @@ async function parse(t: TestContext, line: string) {
   return result
 }
 
-for (const start of ['lock a', 'once a', 'elect a me', 'group join a', '--connect 127.0.0.1:1 queue join a'])
+for (const start of ['lock a', 'once a', 'elect a me', 'group join a', '--connect 127.0.0.1:1 group join a'])
   describe(`lockkeeper ${start}`, () => {
     it('refuses what may be an option of the job, and names the remedy', async (t) => {
       for (const rest of [

@@ -224,7 +224,7 @@ it('lets the session expire at a close if the cluster refuses the cooldown of st
   assert.deepEqual([link.count('release'), link.count('closeSession')], [1, 0])
 })
 
-describe('once() with a full cluster at feature level 1', () => {
+describe('once() with a full cluster', () => {
   async function start(work: () => unknown) {
     const world = new World()
     const doing = (await world.connect()).once('key', work, MINUTE)
@@ -244,22 +244,5 @@ describe('once() with a full cluster at feature level 1', () => {
     world.link.grant(await last('acquire'), 7)
     world.link.answer(await last('release'), { $case: 'release', value: {} })
     await assert.rejects(doing, { code: 'LIMIT', outcome: 'notDone' })
-  })
-
-  it('trades its reservation for a marker, and keeps the key until that is stored', async () => {
-    const { world, doing, last } = await start(() => 'paid')
-    world.link.grant(await last('acquire'), 7)
-    const results = []
-    for (const isRefused of [true, true, true, false]) {
-      const release = await last('release')
-      results.push(release.operation.value.result)
-      if (isRefused) world.link.refuse(release, 'LIMIT')
-      else world.link.answer(release, { $case: 'release', value: {} })
-      await world.clock.turn()
-      if (results.length === 2) await world.clock.pass(200)
-    }
-    assert.deepEqual(results, ['"paid"', '(done)', '"paid"', '(done)'])
-    assert.equal((await last('update')).operation.value.data, '')
-    assert.equal(await doing, 'paid')
   })
 })

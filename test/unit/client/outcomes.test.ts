@@ -159,10 +159,10 @@ for (const name of ['once', 'consumeOnce']) {
       assert.deepEqual(await t.advanceUntil(Promise.all([first, second])), ['paid', 'paid'])
     })
 
-    it('whose host is frozen, with atMostOnce, and takes its result later', async () => {
+    it('whose host is frozen, if it is strict, and takes its result later', async () => {
       await using world = await start()
       const { t, ann, bob } = world
-      const options = { atMostOnce: true }
+      const options = { strict: true }
       const { first, second, finish } = await startBoth(world, options)
       t.freeze(ann)
       const { name, outcome } = await t.advanceUntil(second)
@@ -173,18 +173,18 @@ for (const name of ['once', 'consumeOnce']) {
       assert.equal(await run(bob, never, options), 'paid')
     })
 
-    it('whose keeper is closed, with atMostOnce', async () => {
+    it('whose keeper is closed, if it is strict', async () => {
       await using world = await start()
-      const { second } = await startBoth(world, { atMostOnce: true })
+      const { second } = await startBoth(world, { strict: true })
       await world.ann.close()
       assert.equal((await second).outcome, 'unknown')
     })
 
-    it('that times out within a transaction that a guard rolls back, with atMostOnce', async () => {
+    it('that times out within a transaction that a guard rolls back, if it is strict', async () => {
       await using world = await start()
       const timeout = withOutcome(new DOMException('the provider has not replied', 'TimeoutError'), 'notDone')
       await assert.rejects(
-        run(world.ann, () => Promise.reject(timeout), { atMostOnce: true }),
+        run(world.ann, () => Promise.reject(timeout), { strict: true }),
         { outcome: 'unknown' },
       )
       await assert.rejects(run(world.bob, never), { name: 'NoResultError', outcome: 'unknown' })
@@ -193,7 +193,7 @@ for (const name of ['once', 'consumeOnce']) {
     it('that fails after a step that may have taken effect, but repeats work that just fails', async () => {
       await using world = await start()
       const { ann, bob } = world
-      const options = { atMostOnce: true }
+      const options = { strict: false }
       await assert.rejects(
         run(ann, () => Promise.reject(new Error('declined')), options),
         /declined/,

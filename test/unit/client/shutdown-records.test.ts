@@ -81,7 +81,6 @@ describe('a job of BullMQ at a shutdown', () => {
       bullmqProcessor(keeper, { name: () => 'job' }, (_, lock) => work(lock)),
     consumeOnce: once({}),
     strict: once({ strict: true }),
-    atMostOnce: once({ atMostOnce: true }),
   }
 
   for (const [wrapper, wrap] of Object.entries(WRAPPERS))

@@ -1,4 +1,3 @@
-import { DEPRECATED_PERMITS_VARIABLE } from '../../../client/deprecated/fields.js'
 import { environmentOfProcess } from '../process-table.js'
 import type { JobLocks } from './job-locks.js'
 
@@ -23,10 +22,7 @@ export function environmentOfJob(held: JobLocks): NodeJS.ProcessEnv {
     LOCKKEEPER_NAMES: held.names.join('\n'),
     LOCKKEEPER_TOKEN: String(held.token),
     LOCKKEEPER_TOKENS: (held.tokens ?? held.names.map(() => held.token)).join('\n'),
-    ...(held.permitNumbers && {
-      LOCKKEEPER_PERMIT_NUMBERS: held.permitNumbers.join(' '),
-      [DEPRECATED_PERMITS_VARIABLE]: held.permitNumbers.join(' '),
-    }),
+    ...(held.permitNumbers && { LOCKKEEPER_PERMIT_NUMBERS: held.permitNumbers.join(' ') }),
   }
 }
 

@@ -114,7 +114,7 @@ export function idempotencyMiddleware<Request extends MiddlewareRequest>(
       const name = nameOf(prefix, key)
       const running = {
         ...waiting,
-        atMostOnce,
+        strict: atMostOnce,
         [DESCRIPTION]: descriptionOf(() => describe(request), onError),
       }
       const recorded = earlier ?? (await keeper.once(name, () => work(name), running))

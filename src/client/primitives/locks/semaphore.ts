@@ -3,7 +3,6 @@ import {
   type AcquireResponse,
   ClaimMode,
 } from '../../../protocol/lockkeeper/v1/lockkeeper.js'
-import { DEPRECATED_PERMITS, type DeprecatedPermits } from '../../deprecated/fields.js'
 import { assertKnown } from '../../known-options.js'
 import type { ClientContext } from '../../session/context.js'
 import { heldOf } from '../acquire.js'
@@ -29,7 +28,7 @@ const PERMIT_OPTIONS = {
 } as const
 
 /** Permits that were granted to this program. */
-export interface Permits extends Held, DeprecatedPermits {
+export interface Permits extends Held {
   /**
    * The numbers of these permits: from 0 to capacity - 1, the lowest that were free. No other holder has the same number at the
    * same time: it can stand for a shard, a port, a licence.
@@ -69,9 +68,5 @@ class HeldPermits extends HeldClaim implements Permits {
   constructor(session: HandleSession, request: AcquireRequest, response: AcquireResponse) {
     super(session, request, response)
     this.permitNumbers = response.permitNumbers
-  }
-
-  get [DEPRECATED_PERMITS](): readonly number[] {
-    return this.permitNumbers
   }
 }

@@ -7,14 +7,10 @@ import type { ClientContext } from '../../session/context.js'
 import type { ScopedRequest } from '../claim-options.js'
 import { HeldClaim, releaseQuietly } from '../held.js'
 import type { WaitOptions } from '../wait-options.js'
-import { MARKERS } from './stored-result.js'
 
 type Turn = { readonly held: HeldClaim; readonly stored?: never } | { readonly stored: StoredResult }
 
-/**
- * The data of the claim, as long as the longest marker. At feature level 1 the cluster reserves nothing for a result, but it counts claims
- * and results against one limit. So this reserves the room for a marker.
- */
+/** The data of the claim, by which a node tells work from a look-up. */
 const RESERVATION = '(running)'
 const RETRY_FIRST_MS = 100
 const RETRY_MAX_MS = 5_000
@@ -73,7 +69,7 @@ export async function storeResult(
         held = turn.held
         tokens.add(held.token)
       }
-      if (await releaseWithResult(held, data, ttlMs)) return true
+      if ((await held.releaseWith({ result: data, resultTtlMs: ttlMs })) === 'released') return true
     } catch (error) {
       if (hasCode(error, 'CONFLICT')) break
       // A failed connection has taken its time. Without a pause, this request is the first one of the next session.
@@ -84,19 +80,6 @@ export async function storeResult(
   } while (!closed.aborted && clock.nowMs() < untilMs)
   await releaseQuietly(held)
   return false
-}
-
-/** Resolves with false if the claim is lost. If it rejects, the claim is still held. */
-async function releaseWithResult(held: HeldClaim, result: string, resultTtlMs: number): Promise<boolean> {
-  try {
-    return (await held.releaseWith({ result, resultTtlMs })) === 'released'
-  } catch (error) {
-    if (!hasCode(error, 'LIMIT') || held.signal.aborted) throw error
-    // Both requests go out in one frame, so that hardly anything can take the room between them.
-    held.update('').catch(() => undefined)
-    const marker = result === MARKERS.unknown ? result : MARKERS.done
-    return (await held.releaseWith({ result: marker, resultTtlMs })) === 'released'
-  }
 }
 
 async function acquireKey(

@@ -12,7 +12,6 @@ import { isClosed } from '../repeat.js'
 import type { WaitOptions } from '../wait-options.js'
 import { DESCRIPTION, type Described } from './description.js'
 import type { Jsonified } from './jsonified.js'
-import { mayHaveLostReply } from './lost-reply.js'
 import { acceptDeclaration } from './not-done.js'
 import { decodeResult, encodeResult, MARKERS } from './stored-result.js'
 import { OnceTurn } from './turn.js'
@@ -33,12 +32,6 @@ export interface OnceOptions extends Pick<WaitOptions, 'waitMs' | 'signal'>, Hol
    */
   readonly lockDelayMs?: number
   /**
-   * Is like `strict`, but failed work runs again unless its error shows an abort, a timeout or a lost reply.
-   *
-   * @deprecated Use `strict`, because no list of such errors is complete.
-   */
-  readonly atMostOnce?: boolean
-  /**
    * Work that has begun runs again only if it has thrown a `NotDoneError`. If it fails otherwise, or its caller is lost or closed, others get a
    * `NoResultError` whose outcome is `unknown`, until the key has a result, is settled or expires. This takes two more round trips.
    */
@@ -51,7 +44,6 @@ export const ONCE_OPTIONS = {
   waitMs: true,
   signal: true,
   lockDelayMs: true,
-  atMostOnce: true,
   strict: true,
   maxHoldMs: true,
 } as const
@@ -88,13 +80,12 @@ export async function once<T>(
   assertFunction('work', work, 'async (claim) => …')
   // The cluster would refuse it only when the work has been done.
   const ttlMs = toKeptMs('ttl', options.ttl)
-  const { fingerprint = '', lockDelayMs = context.ttlMs, signal, strict } = options
-  const atMostOnce = Boolean(options.atMostOnce || strict)
+  const { fingerprint = '', lockDelayMs = context.ttlMs, signal, strict = false } = options
   const request = toAcquireRequest(key, options, { mode: ClaimMode.ONCE, fingerprint, lockDelayMs })
   if (usualHoldMs !== undefined) request.usualHoldMs = usualHoldMs
-  if (atMostOnce) request.purpose = 'strictKey'
+  if (strict) request.purpose = 'strictKey'
   const turn = new OnceTurn(context, request, ttlMs, (options as Described)[DESCRIPTION])
-  const held = await turn.take(atMostOnce, options)
+  const held = await turn.take(strict, options)
   if (typeof held === 'string') return decodeResult<T>(key, held)
   const store = (data: string): Promise<boolean> =>
     waitForStore(context, turn.store(held, data), held, signal)
@@ -103,15 +94,13 @@ export async function once<T>(
   try {
     result = await runInLockContext(held, work)
   } catch (error) {
-    if (atMostOnce) context.shutdown.onStrictWorkFailed()
+    if (strict) context.shutdown.onStrictWorkFailed()
     const hasEffect = mayHaveTakenEffect(error)
     const isDeclared = acceptDeclaration(error) && !hasEffect
-    const isInterrupted =
-      held.state === 'lost' || held.signal.aborted || signal?.aborted || mayHaveLostReply(error)
-    if (hasEffect || (!isDeclared && (strict || (atMostOnce && isInterrupted)))) {
+    if (hasEffect || (strict && !isDeclared)) {
       const storing = store(MARKERS.unknown)
       // After a loss, this can take as long as the outage or the lock delay. The running mark keeps others out meanwhile.
-      if (!atMostOnce || held.state !== 'lost') await storing
+      if (!strict || held.state !== 'lost') await storing
     } else await turn.giveUp(held)
     throw isDeclared ? Object.assign(error, { outcome: 'notDone' }) : thrownByWork(error)
   }

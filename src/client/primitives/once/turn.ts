@@ -60,7 +60,7 @@ export class OnceTurn {
   }
 
   /** Resolves with the claim for the work, or with a stored result or marker. Rejects as `keeper.lock()` does. */
-  async take(atMostOnce: boolean, waiting: Pick<WaitOptions, 'signal'>): Promise<HeldClaim | string> {
+  async take(isStrict: boolean, waiting: Pick<WaitOptions, 'signal'>): Promise<HeldClaim | string> {
     const [context, key, first] = [this.#context, this.#key, this.#request]
     const settled = async () => (await lookUp(context, settledName(key), waiting))?.data ?? MARKERS.unknown
     let turn = await takeTurn(context, first, waiting)
@@ -73,7 +73,7 @@ export class OnceTurn {
     }
     if (turn.stored !== undefined) return turn.stored.data
     const { held } = turn
-    if (!atMostOnce && !this.#isRerun) return held
+    if (!isStrict && !this.#isRerun) return held
     try {
       const isMarked = await this.#markRunning(held.token)
       // If the marker has expired meanwhile, another caller may have run the work.

@@ -50,15 +50,10 @@ export interface Kept {
 /**
  * Makes the data directory of one node from a backup. All nodes of the new cluster begin with the same state, which has
  * no sessions and no claims: see `Machine.restoredCluster`. Nothing is written unless the backup is intact.
- * Its tokens are also greater than `tokensAfter`, which must be the same for all nodes.
  * Rejects with a `DamagedBackupError`, a `SameClusterError`, a `ClockBehindError`, an `UnusableDirectoryError`, a
  * `LockedDirectoryError`, or the system's error if the backup can't be read.
  */
-export async function restoreBackup(
-  source: BackupSource,
-  target: RestoreTarget,
-  tokensAfter = 0,
-): Promise<Restored> {
+export async function restoreBackup(source: BackupSource, target: RestoreTarget): Promise<Restored> {
   const { header, machine } = await readBackup(source)
   const { clusterId, index, term, takenAt } = header
   if (clusterId === target.clusterId) {
@@ -68,7 +63,6 @@ export async function restoreBackup(
   }
   const successor = machine.restoredCluster(Date.parse(takenAt))
   successor.revocations.addFormerCluster(clusterId)
-  successor.founding.awaitedAfter = Math.max(successor.founding.awaitedAfter, tokensAfter)
   return { from: clusterId, takenAt, index, ...(await seedSuccessor(successor, { index, term }, target)) }
 }
 
@@ -76,9 +70,8 @@ export async function restoreBackup(
 const EMPTY_START: LogPosition = { index: 1_000_000, term: 1 }
 
 /** As `restoreBackup`, without a backup: the new cluster has nothing, and takes its first token from the clock. */
-export function restoreEmpty(target: RestoreTarget, tokensAfter = 0): Promise<Seeded> {
+export function restoreEmpty(target: RestoreTarget): Promise<Seeded> {
   const successor = new Machine().restoredCluster(0)
-  successor.founding.awaitedAfter = Math.max(successor.founding.awaitedAfter, tokensAfter)
   return seedSuccessor(successor, EMPTY_START, target)
 }
 
