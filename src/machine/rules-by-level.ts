@@ -1,11 +1,11 @@
 /** This is the only file of the machine that asks which feature level has what. The rules of a released level never change. */
 
 import { LEFTOVERS } from './backlog/leftovers.js'
-import * as level1 from './backlog/level-1.js'
 import { FeatureLevelError } from './cluster/feature-level.js'
 import type { Command } from './commands/command.js'
 import { COMMAND_LEVELS } from './commands/generated.js'
 import { RESERVED_ROOM } from './names/result-quota.js'
+import * as level1 from './old-levels/backlog.js'
 import type { Rules } from './rules.js'
 
 const COMMANDS = Object.keys(COMMAND_LEVELS) as Command['op'][]
@@ -25,7 +25,6 @@ export function rulesAt(level: number): Rules {
     allowsLongKeyTtls: level >= 4,
     searchesLongQueues: level >= 5,
     forgetsEndedGrants: level >= 5,
-    writesHaveDeadlines: level >= 5,
     allowsTokensFromClock: level >= 6,
     revokesOtherClusters: level >= 6,
   }

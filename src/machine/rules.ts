@@ -30,8 +30,6 @@ export interface Rules {
   readonly searchesLongQueues: boolean
   /** A large reply to `acquireAny` is forgotten with its claims. */
   readonly forgetsEndedGrants: boolean
-  /** The writes of adapters may have a deadline. */
-  readonly writesHaveDeadlines: boolean
   /** A new cluster can take its first token from the clock. */
   readonly allowsTokensFromClock: boolean
   /** A revocation can name a node of another cluster. */

@@ -1,6 +1,6 @@
 /**
  * The calls through which adapters for other protocols reach the core. Both ends are one build, so they are not in the
- * public contract. Each rejects with a `RefusalError`: `UNSUPPORTED` while the cluster is below feature level 3.
+ * public contract. Each rejects with a `RefusalError`.
  *
  * A **key** is an exclusive claim with a value. A **raw key** is the whole name: it is created only if the name is free,
  * and never waits. A **queue key** is one of several contenders for a name: it waits in the same queue as native claims.
@@ -30,7 +30,7 @@ export const KEY_LIMITS = {
   writtenBytesMax: 64 * 1024,
   /** The size of all values in one response. A read of more is refused with `LIMIT`. */
   readBytesMax: 1024 * 1024,
-  /** The longest TTL of a key is 100,000 years. Below feature level 4, it is that of a lease. */
+  /** The longest TTL of a key is 100,000 years. */
   keyTtlMsMax: 100_000 * 365.25 * 24 * 60 * 60 * 1000,
   /** The longest TTL of a lease. */
   ttlMsMax: 31 * 24 * 60 * 60 * 1000,

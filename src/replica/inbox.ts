@@ -17,7 +17,7 @@ const BATCH_OVERHEAD_BYTES = 64
 
 /**
  * Batches that wait for the disk on a leader. It takes from each node in turn, so that no node waits for the flood of another.
- * The leader's own batches come first.
+ * The leader's own batches come first, in an entry of their own: they may raise the feature level by which the next entry is decoded.
  */
 export class Inbox {
   readonly #batches = new FairQueue<ProposalBatch>(INBOX_BYTES_MAX)
@@ -35,12 +35,12 @@ export class Inbox {
 
   /** The entries of one write. What is left waits for the next one. */
   takeEntries(): ProposalBatch[][] {
-    let entry = this.#own
+    let entry: ProposalBatch[] = []
+    const entries = [this.#own, entry]
     this.#own = []
-    const entries = [entry]
-    let commands = countOf(entry)
+    let commands = 0
     let entryBytes = 0
-    let batches = entry.length
+    let batches = 0
     for (let bytes = 0; bytes < WRITE_BYTES; ) {
       const taken = this.#batches.take()
       if (taken === undefined) break
@@ -58,15 +58,11 @@ export class Inbox {
       entryBytes += taken.bytes
       bytes += taken.bytes
     }
-    return entries
+    return entries.filter(({ length }) => length > 0)
   }
 
   clear(): void {
     this.#own = []
     this.#batches.clear()
   }
-}
-
-function countOf(batches: readonly ProposalBatch[]): number {
-  return batches.reduce((sum, { count }) => sum + count, 0)
 }

@@ -111,6 +111,18 @@ describe('the chart', { skip: needs('helm') }, () => {
     assert.equal(status, 0, `${stdout}${stderr}`)
   })
 
+  it('refuses an unknown key and a quoted switch, and accepts the keys of a parent chart', () => {
+    for (const [values, key] of [
+      [{ node: 5 }, /node/],
+      [{ image: { pullSecrets: [] } }, /pullSecrets/],
+      [{ tls: { secret: 'a', enabled: false } }, /enabled/],
+      [{ storage: { type: 'ssd' } }, /type/],
+      [{ serviceMonitor: 'true' }, /serviceMonitor/],
+    ] as const)
+      assert.match(helm(values).stderr, key)
+    render({ global: { team: 'payments' }, enabled: true })
+  })
+
   it('gives nodes their priorities, and restarts them for a change', () => {
     const { config, template } = render({ leaderPriorities: [2, 0] })
     assert.deepEqual(
@@ -138,7 +150,7 @@ describe('the chart', { skip: needs('helm') }, () => {
       { image: { tag: '0.10.0' } },
     ])
       assert.ok(isSet(values), JSON.stringify(values))
-    for (const values of [{ tokensFromClock: false }, { join: true }, { image: { tag: '0.4.0' } }])
+    for (const values of [{ tokensFromClock: false }, { join: true }])
       assert.ok(!isSet(values), JSON.stringify(values))
   })
 

@@ -41,9 +41,7 @@ data:
   {{- end }}
   lockkeeper.yaml: |
     cluster:
-    {{- /* Versions before 0.5.0 refuse this key, and their pods may restart during an upgrade. Nodes that join don't need it. */}}
-    {{- $isOld := regexMatch "^v?0\\.[0-4]($|[^0-9])" (include "lockkeeper.text" .Values.image.tag) }}
-    {{- if not (or $isOld (include "lockkeeper.exists" .) (eq (toString .Values.tokensFromClock) "false")) }}
+    {{- if not (or (include "lockkeeper.exists" .) (eq (toString .Values.tokensFromClock) "false")) }}
       tokensFromClock: true
     {{- end }}
     {{- include "lockkeeper.config" . | trimPrefix "cluster:\n" | nindent 4 }}

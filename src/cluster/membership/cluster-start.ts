@@ -34,8 +34,6 @@ export class ClusterStart {
       onClockBehind(new ClockBehindError(nowMs, earliestMs))
       return []
     }
-    const found: Command = { op: 'foundCluster', foundingId, wallMs: nowMs, tokensFromClock }
-    // The level need not wait for absent members: a version that does not know it refuses this configuration anyway.
-    return tokensFromClock ? [{ op: 'raiseFeatureLevel', level: 6 }, found] : [found]
+    return [{ op: 'foundCluster', foundingId, wallMs: nowMs, tokensFromClock }]
   }
 }

@@ -5,6 +5,9 @@ import type { Proposals } from '../../replica/proposals/proposals.js'
 import type { Replica } from '../../replica/replica.js'
 import type { ClusterStart } from './cluster-start.js'
 
+/** Every release that can be upgraded to this one knows this level, so a member that is not connected can come back to it. */
+const LEVEL_OF_ABSENT_MEMBER = 6
+
 export interface FeatureLevelParts {
   readonly self: NodeId
   readonly replica: Pick<Replica, 'status' | 'hasAppliedTerm' | 'machine'>
@@ -59,6 +62,7 @@ export class FeatureLevel {
     const { self, replica, levels } = this.#parts
     const known = levels()
     const ids = membersOf(replica.status.config)
-    return Math.min(...ids.map((id) => (id === self ? replica.machine.levelMax : (known.get(id) ?? 0))))
+    const ofPeers = ids.filter((id) => id !== self).map((id) => known.get(id) ?? LEVEL_OF_ABSENT_MEMBER)
+    return Math.min(replica.machine.levelMax, ...ofPeers)
   }
 }

@@ -1,11 +1,11 @@
 import { readUnsigned, writeUnsigned } from '../../protocol/schema/big-endian.js'
-import { isOldPeer, OLD_PEER } from '../format-0/wire.js'
 import { FrameError } from './frame-error.js'
 
 /** On the wire, a frame is its type (1 byte), the length of its payload (4 bytes, big-endian), and the payload. */
 export const FRAME_TYPE = { data: 1, ping: 2, pong: 3, close: 4 } as const
 const HEADER_BYTES = 5
-const CHECK_SETUP = 'check the addresses, and that all nodes use TLS or none does'
+const CHECK_SETUP =
+  'check that no client port is given as a peer address, and that all nodes use TLS or none does'
 
 export function withHeader(type: number, payload: Uint8Array): Buffer {
   const frame = Buffer.allocUnsafe(HEADER_BYTES + payload.length)
@@ -54,9 +54,7 @@ export class FrameReader {
   #checkedLength(): number {
     const type = this.#header[0]!
     if (type < FRAME_TYPE.data || type > FRAME_TYPE.close)
-      throw new FrameError(
-        `this is not the peer protocol; ${isOldPeer(this.#header) ? OLD_PEER : CHECK_SETUP}`,
-      )
+      throw new FrameError(`this is not the peer protocol; ${CHECK_SETUP}`)
     const length = readUnsigned(this.#header, 1, 4)
     if (length > this.bytesMax) throw new FrameError(`${length} bytes; the limit is ${this.bytesMax} bytes`)
     return length

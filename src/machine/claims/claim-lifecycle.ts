@@ -40,7 +40,7 @@ export class ClaimLifecycle {
   readonly resultQuota: ResultQuota
   readonly budget = new Budget()
   readonly deadlocks: Deadlocks = new Deadlocks(this)
-  /** For searches for claims that an owner may hold again, and for those of `deadlocks/level-1.ts`. */
+  /** For searches for claims that an owner may hold again, and for those of `old-levels/deadlocks.ts`. */
   readonly searchBudget = new Budget()
   /** For searches for leftovers. */
   readonly sweepBudget = new Budget()

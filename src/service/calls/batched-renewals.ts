@@ -46,13 +46,7 @@ export class BatchedRenewals {
 
   /** Resolves with the TTL of each session; 0 if it was not renewed. */
   async #renew(sessions: readonly RenewedSession[], caller: Caller): Promise<number[]> {
-    const servedClients = this.#servedClients
-    if (servedClients.context.replica.machine.rules.missingCommands.has('keepAliveSessions'))
-      return await inGroups(sessions, async (session) => {
-        const reply = await propose(servedClients, caller, { op: 'keepAlive', ...session })
-        return reply.kind === 'renewed' ? reply.ttlMs : 0
-      })
-    const reply = await propose(servedClients, caller, { op: 'keepAliveSessions', sessions })
+    const reply = await propose(this.#servedClients, caller, { op: 'keepAliveSessions', sessions })
     if (reply.kind === 'refused') throw RefusalError.of(reply)
     if (reply.kind !== 'renewedEach') throw new Error(`a batched renewal got the reply '${reply.kind}'`)
     return [...reply.ttlsMs]
@@ -85,12 +79,10 @@ export class BatchedRenewals {
   }
 }
 
-async function inGroups<Item, Result>(
+async function inGroups<Item>(
   items: readonly Item[],
-  perform: (item: Item) => Promise<Result>,
-): Promise<Result[]> {
-  const results: Result[] = []
+  perform: (item: Item) => Promise<unknown>,
+): Promise<void> {
   for (let from = 0; from < items.length; from += SINGLES_AT_ONCE)
-    results.push(...(await Promise.all(items.slice(from, from + SINGLES_AT_ONCE).map(perform))))
-  return results
+    await Promise.all(items.slice(from, from + SINGLES_AT_ONCE).map(perform))
 }

@@ -82,12 +82,7 @@ export async function revokeWithRemoval(
   const { replica, directory } = servedClients.context
   const selector = nodeSelector(numberOf(id))
   // Clients without a name exist only without TLS.
-  if (
-    replica.machine.rules.missingCommands.has('revokeCertificates') ||
-    caller.principal.name === '' ||
-    !directory.peers().has(id)
-  )
-    return
+  if (caller.principal.name === '' || !directory.peers().has(id)) return
   if (replica.machine.revocations.has(selector) === rejoins)
     await revoke(servedClients, caller, { selector, note: 'removed from the cluster', undo: rejoins })
 }

@@ -63,8 +63,8 @@ export class WriteCalls {
     const { ttlMs, label } = request
     const key = request.key === 0 ? this.#randomKey() : request.key
     const opening = openingOf({ key, ttlMs, label }, caller.principal)
-    const { level, access } = this.#servedClients.context.replica.machine
-    const isOperator = request.forInterventions && level >= 5 && access.rules.mayIntervene(caller.principal)
+    const { access } = this.#servedClients.context.replica.machine
+    const isOperator = request.forInterventions && access.rules.mayIntervene(caller.principal)
     const command: Command = isOperator ? { ...opening, op: 'openOperator' } : opening
     const reply = await propose(this.#servedClients, caller, command)
     if (reply.kind !== 'opened') throw refusalIn(reply)

@@ -54,7 +54,7 @@ export class AdapterSessions {
         const leftMs = checkTimeLeft(write, clock)
         // While an adapter session is open, the leader logs its time about every 300 ms. An older time only shortens the limit.
         // Later attempts keep it, because the clock of a suspended machine may have stood still.
-        if (replica.machine.rules.writesHaveDeadlines) notAfter ??= replica.machine.at + leftMs
+        notAfter ??= replica.machine.at + leftMs
         const reply = await this.#attempt(session, caller, (numbers) => make(numbers, notAfter))
         if (reply.kind === 'refused' && reply.code === 'TIMEOUT') throw LATE_WRITE
         if (reply === SESSION_EXPIRED) session.id = 0

@@ -20,13 +20,6 @@ import { checkQuery, snapshotOf } from './key-messages.js'
 
 const SLOW_CONSUMER = new RefusalError('BUSY', 'this watch has fallen too far behind; watch again')
 
-/** Throws `UNSUPPORTED` below feature level 3. This node's state must be at least as new as the call. */
-export function checkLevel({ context }: ServedClients): void {
-  if (!context.replica.machine.rules.missingCommands.has('swap')) return
-  const message = `keys and leases need feature level 3, and ${context.levelProblem()}`
-  throw new RefusalError('UNSUPPORTED', message)
-}
-
 /** The calls that read and watch keys, by name. */
 export class KeyReads {
   readonly #servedClients: ServedClients
@@ -123,7 +116,7 @@ export class KeyReads {
     })
   }
 
-  /** Undefined if this node would refuse: its level or its access policy may be out of date. */
+  /** Undefined if this node would refuse: its access policy may be out of date. */
   #guess(query: KeysQuery, caller: Caller): Buffer | undefined {
     try {
       caller.permission.check()
@@ -136,7 +129,6 @@ export class KeyReads {
 
   /** A guess omits no key for want of a permission, because its policy may be out of date. */
   #encoded(query: KeysQuery, { principal }: Caller, use: 'guess' | 'read' | 'watch'): Buffer {
-    checkLevel(this.#servedClients)
     const { replica } = this.#servedClients.context
     const checkWatched = (watched: readonly { readonly name: string }[]): void => {
       if (use !== 'watch') return

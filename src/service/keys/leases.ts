@@ -14,8 +14,7 @@ import type { Caller } from '../access/caller.js'
 import { propose } from '../requests/proposal.js'
 import type { StateReads } from '../requests/state-reads.js'
 import type { ServedClients } from '../served-clients.js'
-import { type AdapterSessions, beforeProposing } from './adapter-sessions.js'
-import { checkLevel } from './key-reads.js'
+import type { AdapterSessions } from './adapter-sessions.js'
 import { checkTimeLeft } from './late-writes.js'
 
 const LEASE_ID = /^-?[1-9]\d{0,18}$/
@@ -46,9 +45,6 @@ export class Leases {
     const lease = request.lease || String(this.#randomKey())
     if (!LEASE_ID.test(lease))
       throw new RefusalError('INVALID', 'the id of a lease must be a 64-bit integer other than 0')
-    if (this.#servedClients.context.replica.machine.rules.missingCommands.has('grantLease'))
-      await beforeProposing(this.#reads.confirm(caller))
-    checkLevel(this.#servedClients)
     const reply = await this.#sessions.perform(caller, request, (numbers, notAfter) => ({
       op: 'grantLease',
       ...numbers,
@@ -120,7 +116,6 @@ export class Leases {
 
   /** This node's state must be at least as new as the call. @throws RefusalError */
   #own(lease: LeaseId, { principal }: Caller): ReadonlySession | undefined {
-    checkLevel(this.#servedClients)
     const session = this.#open(lease)
     if (session !== undefined && session.principal.name !== principal.name)
       throw RefusalError.of(LEASE_FOREIGN)

@@ -11,7 +11,6 @@ import type { StateReads } from '../requests/state-reads.js'
 import type { ServedClients } from '../served-clients.js'
 import { type AdapterSessions, beforeProposing } from './adapter-sessions.js'
 import { snapshotOf, toStep } from './key-messages.js'
-import { checkLevel } from './key-reads.js'
 
 const NOTHING = Buffer.alloc(0)
 const ANY_NUMBERS = { session: 1, key: 1, slot: 0, seq: 1 } as const
@@ -74,9 +73,7 @@ export class Swaps {
 
   /** Whether it writes something, and this node's state, which may be old, gives no reason against it. */
   #mayApply(steps: readonly KeyStep[], caller: Caller): boolean {
-    const { machine } = this.#servedClients.context.replica
-    if (machine.rules.missingCommands.has('swap') || this.#refusalOf(steps, caller) !== undefined)
-      return false
+    if (this.#refusalOf(steps, caller) !== undefined) return false
     return steps.some(isWrite) && steps.every((step) => this.#isAsSeen(step) || this.#mayBeFreeSoon(step))
   }
 
@@ -99,7 +96,6 @@ export class Swaps {
   /** The response, if the confirmed state decides it; otherwise `NOTHING`. */
   #withoutLog(steps: readonly KeyStep[], caller: Caller): Buffer {
     const { machine } = this.#servedClients.context.replica
-    checkLevel(this.#servedClients)
     const denied = this.#refusalOf(steps, caller)
     if (denied !== undefined) throw RefusalError.of(denied)
     if (!steps.every((step) => this.#isAsSeen(step))) return encoded(this.#changed(steps, caller))

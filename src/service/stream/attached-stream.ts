@@ -1,4 +1,3 @@
-import { OLD_CLIENT } from '../../cluster/format-0/wire.js'
 import type { ClaimId, Notice, Refused } from '../../machine/commands/command.js'
 import { validateCommand } from '../../machine/commands/validate.js'
 import type { QueuedWork } from '../../platform/work-queue.js'
@@ -192,7 +191,6 @@ export class AttachedStream implements RequestSource, GreetedStream, SendingStre
 
   #processPart(part: FramePart, charge: Charge): void {
     if (part.kind === 'unreadable') this.refuse(malformedRefusal())
-    else if (part.kind === 'oldHello') this.refuse(new RefusalError('UNSUPPORTED', OLD_CLIENT))
     else if (this.#hello !== undefined) this.#hello.process(part)
     else if (part.kind === 'request') this.#submit(part.request, charge)
   }

@@ -1,4 +1,3 @@
-import { isOldHello } from '../../cluster/format-0/wire.js'
 import { ClientHello, NumberedRequest } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import { REQUEST_LIMITS } from '../../protocol/request-limits.js'
 import type { RequestReader } from '../../protocol/request-reader.js'
@@ -9,7 +8,6 @@ export type FramePart =
   | { readonly kind: 'request'; readonly request: NumberedRequest }
   | { readonly kind: 'end' }
   | { readonly kind: 'unreadable' }
-  | { readonly kind: 'oldHello' }
 
 /** Number and wire type of the fields of an `AttachRequest`. */
 const HELLO_TAG = (1 << 3) | 2
@@ -22,7 +20,7 @@ export function nextPart(reader: RequestReader): FramePart {
   try {
     while (reader.pos < reader.len) {
       const tag = reader.uint32()
-      if (tag === HELLO_TAG) return helloIn(reader)
+      if (tag === HELLO_TAG) return { kind: 'hello', hello: messageIn(reader, ClientHello) }
       if (tag === REQUESTS_TAG) return { kind: 'request', request: messageIn(reader, NumberedRequest) }
       reader.skipField(tag & 7)
     }
@@ -30,13 +28,6 @@ export function nextPart(reader: RequestReader): FramePart {
   } catch {
     return UNREADABLE
   }
-}
-
-function helloIn(reader: RequestReader): FramePart {
-  const start = reader.pos
-  const isOld = reader.uint32() > 0 && isOldHello(reader.uint32())
-  reader.pos = start
-  return isOld ? { kind: 'oldHello' } : { kind: 'hello', hello: messageIn(reader, ClientHello) }
 }
 
 /** Throws if no valid message is as long: to decode megabytes takes too long. */

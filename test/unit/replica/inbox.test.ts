@@ -26,3 +26,12 @@ it('an entry has few batches, with neither too many commands nor too large ones,
   assert.deepEqual(lengths(3, 1, 40_000), [1, 1, 1])
   assert.deepEqual(lengths(3, 1, 100_000), [1, 1, 1])
 })
+
+it('the batches of the leader come first, in an entry of their own, so that the others are decoded by the level that they set', () => {
+  const inbox = batches(2, 1)
+  inbox.push({ origin: 1, first: -1, count: 1, commands: Buffer.alloc(8) })
+  assert.deepEqual(
+    inbox.takeEntries().map((entry) => entry.map(({ first }) => first)),
+    [[-1], [1, 2]],
+  )
+})

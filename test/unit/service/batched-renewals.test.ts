@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { LIMITS } from '../../../src/machine/commands/limits.js'
-import { rulesAt } from '../../../src/machine/rules-by-level.js'
 import { commandsOf } from '../../../src/replica/payload.js'
 import { boundKey } from '../../../src/service/access/session-key.js'
 import { acquire, open } from '../machine/commands.js'
@@ -45,20 +44,18 @@ describe('KeepAliveSessions', () => {
     assert.equal(await endOf(served.call('keepAliveSessions', { sessions: [] })), 'INVALID')
   })
 
-  for (const level of [2, 3])
-    it(`renews only the open sessions of its user, at level ${level}`, async (t) => {
-      const served = await ServedNode.start()
-      const [first, second] = await sessionsAt(served, 2)
-      await served.submit({ op: 'closeSession', session: 2, key: boundKey(102, 'ann') })
-      t.mock.getter(served.node.machine, 'rules', () => rulesAt(level))
-      const sessions = [{ id: 0, key: 0 }, first!, second!, { id: 1, key: 5 }, { id: 9, key: 5 }]
-      const before = commandCount(served)
-      assert.deepEqual((await served.call('keepAliveSessions', { sessions })).ttlMs, [0, 1_001, 0, 0, 0])
-      assert.equal(commandCount(served) - before, level === 2 ? sessions.length : 1)
-      assert.deepEqual((await served.call('keepAliveSessions', { sessions: [first!] }, 'ben')).ttlMs, [0])
-      const { client, result } = served.audited.at(-1)!
-      assert.deepEqual([client, result], ['ben', 'SESSION_FOREIGN'])
-    })
+  it('renews only the open sessions of its user', async () => {
+    const served = await ServedNode.start()
+    const [first, second] = await sessionsAt(served, 2)
+    await served.submit({ op: 'closeSession', session: 2, key: boundKey(102, 'ann') })
+    const sessions = [{ id: 0, key: 0 }, first!, second!, { id: 1, key: 5 }, { id: 9, key: 5 }]
+    const before = commandCount(served)
+    assert.deepEqual((await served.call('keepAliveSessions', { sessions })).ttlMs, [0, 1_001, 0, 0, 0])
+    assert.equal(commandCount(served) - before, 1)
+    assert.deepEqual((await served.call('keepAliveSessions', { sessions: [first!] }, 'ben')).ttlMs, [0])
+    const { client, result } = served.audited.at(-1)!
+    assert.deepEqual([client, result], ['ben', 'SESSION_FOREIGN'])
+  })
 
   it('gives sessions the present roles of their client, beyond its rate', async () => {
     const served = await ServedNode.start()

@@ -21,16 +21,6 @@ describe('hello', () => {
     return `${status} ${code}`
   }
 
-  it('of format 0, which begins with a version, is refused with "upgrade", and opens no session', async () => {
-    // protocol_version 1, a session with key 7, ttl_ms 10000, label "old".
-    const hello = Buffer.from('08011a02100720904e2a036f6c64', 'hex')
-    const stream = new RawStream(node.client)
-    stream.sendRaw(Buffer.concat([Buffer.from([0x0a, hello.length]), hello]))
-    const { code, message } = await stream.end()
-    assert.deepEqual([code, stream.frames], ['UNSUPPORTED', []])
-    assert.match(message, /upgrade the client/)
-  })
-
   it('is answered with a session and the topology', async () => {
     const key = newKey()
     const stream = await RawStream.attach(node.client, { id: 0, key })

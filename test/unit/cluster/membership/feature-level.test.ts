@@ -8,9 +8,9 @@ import { Machine } from '../../../../src/machine/machine.js'
 
 const ALONE: Configuration = { voters: [1], outgoing: [], learners: [] }
 
-/** What node 1 proposes if it leads, knows level 3, and these peers have reported their levels. */
+/** What node 1 proposes if it leads, knows level 8, and these peers have reported their levels. */
 function proposed(config: Configuration, levels: readonly [number, number][], isLeader = true): Command[] {
-  const machine = new Machine(undefined, 3)
+  const machine = new Machine(undefined, 8)
   machine.apply({
     at: 1,
     commands: [{ op: 'foundCluster', foundingId: 5, wallMs: 1, tokensFromClock: false }],
@@ -34,24 +34,22 @@ describe('the feature level of a cluster (fault 18)', () => {
   const config = { voters: [1, 2], outgoing: [], learners: [3] }
 
   it('is raised by the leader to the lowest that its members know, learners too', () => {
-    assert.deepEqual(proposed(ALONE, []), [{ op: 'raiseFeatureLevel', level: 3 }])
+    assert.deepEqual(proposed(ALONE, []), [{ op: 'raiseFeatureLevel', level: 8 }])
     const levels: [number, number][] = [
-      [2, 4],
-      [3, 2],
+      [2, 9],
+      [3, 7],
       [9, 1],
     ]
-    assert.deepEqual(proposed(config, levels), [{ op: 'raiseFeatureLevel', level: 2 }])
+    assert.deepEqual(proposed(config, levels), [{ op: 'raiseFeatureLevel', level: 7 }])
     assert.deepEqual(proposed(config, levels, false), [])
   })
 
-  it('stays while a member knows no more, or has not reported its level', () => {
-    assert.deepEqual(
-      proposed(config, [
-        [2, 3],
-        [3, 1],
-      ]),
-      [],
-    )
-    assert.deepEqual(proposed(config, [[2, 3]]), [])
+  it('rises to exactly 6 while a member is not connected', () => {
+    assert.deepEqual(proposed(config, [[2, 8]]), [{ op: 'raiseFeatureLevel', level: 6 }])
+    assert.deepEqual(proposed(config, []), [{ op: 'raiseFeatureLevel', level: 6 }])
+  })
+
+  it('stays while a connected member knows no more', () => {
+    assert.deepEqual(proposed(config, [[3, 1]]), [])
   })
 })

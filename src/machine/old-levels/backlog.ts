@@ -3,10 +3,10 @@
  * is done in the order of its arrival, with the budget of the commands too, and leftovers count until they are removed.
  */
 
+import { Backlog } from '../backlog/backlog.js'
+import type { LeftoverRules, LeftoverState } from '../backlog/leftovers.js'
 import type { LinkedClaims } from '../names/queues.js'
 import type { ResultRoom } from '../names/result-quota.js'
-import { Backlog } from './backlog.js'
-import type { LeftoverRules, LeftoverState } from './leftovers.js'
 
 export class BacklogByArrival extends Backlog {
   override beforeCommand(): void {

@@ -3,9 +3,16 @@
 import { capacityOf, isGrantable } from '../claims/grant-rule.js'
 import type { PermitsMode, Refused } from '../commands/command.js'
 import { LIMITS } from '../commands/limits.js'
+import { deadlockRefusal } from '../deadlocks/refusal.js'
+import {
+  isInTheWay,
+  isSameTask,
+  looksAt,
+  type SearchedState,
+  type WaitForEdge,
+  waitsOf,
+} from '../deadlocks/wait-for.js'
 import type { Claim, Queue } from '../names/queues.js'
-import { deadlockRefusal } from './refusal.js'
-import { isInTheWay, isSameTask, looksAt, type SearchedState, type WaitForEdge, waitsOf } from './wait-for.js'
 
 /** The searches of one log entry have a common budget. A short search is always made. */
 export function check(claim: Claim, lifecycle: SearchedState): Refused | undefined {
