@@ -18,8 +18,8 @@ const preface = "LOCKKEEPER/1\r\n\r\n"
 
 const mayBeFull = "a node also closes new connections when it is full"
 
-var errNotNative = errors.New("it does not speak the native protocol, so it may be an HTTP/2 proxy, a node of " +
-	"release 0.1, or not the port for clients; connect directly or through a TCP proxy, to release 0.2 or later")
+var errNotNative = errors.New("it does not speak the native protocol, so it may be an HTTP/2 proxy, or not " +
+	"the port for clients; connect directly or through a TCP proxy")
 
 // dial connects to a node. It sends no token to a server that has not replied in the native protocol.
 func (k *Keeper) dial(ctx context.Context, address string) (*connection, error) {

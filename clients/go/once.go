@@ -30,11 +30,6 @@ type OnceOptions struct {
 	// LockDelay is how long nobody takes over if the caller that runs the work is lost. That gives it time
 	// to reconnect and store its result. The default is the TTL of the session.
 	LockDelay time.Duration
-	// AtMostOnce is like Strict, but failed work runs again unless its context has ended, or its error shows a
-	// cancellation, a timeout or a lost reply.
-	//
-	// Deprecated: Use Strict, because no list of such errors is complete.
-	AtMostOnce bool
 	// Strict lets work that has begun run again only if it has returned [DidNothing]. If it fails otherwise, panics
 	// or dies, others get [ErrNoResult] with the outcome [Unknown].
 	Strict bool
@@ -54,7 +49,6 @@ type OnceOptions struct {
 func Once[T any](ctx context.Context, k *Keeper, key string, options OnceOptions, work func(context.Context, *Lock) (T, error)) (T, error) {
 	var none T
 	options.LockDelay = cmp.Or(options.LockDelay, k.config.TTL)
-	options.AtMostOnce = options.AtMostOnce || options.Strict
 	t := &turn{keeper: k, key: key, OnceOptions: options}
 	stored, err := t.take(ctx)
 	if err != nil {
@@ -67,7 +61,7 @@ func Once[T any](ctx context.Context, k *Keeper, key string, options OnceOptions
 	hasReturned := false
 	defer func() {
 		if !hasReturned {
-			t.fail(ctx, options.AtMostOnce)
+			t.fail(ctx, options.Strict)
 		}
 	}()
 	working, end := t.lock.bind(ctx)
@@ -77,8 +71,7 @@ func Once[T any](ctx context.Context, k *Keeper, key string, options OnceOptions
 	t.lock.isWorking.Store(false)
 	loss := t.lock.Err()
 	if err != nil {
-		isInterrupted := working.Err() != nil || loss != nil || mayHaveLostReply(err)
-		failed := t.failWith(ctx, workFailure(ctx, err), isInterrupted)
+		failed := t.failWith(ctx, workFailure(ctx, err))
 		failed.Err = withMaxHold(failed.Err, loss)
 		return none, failed
 	}

@@ -19,7 +19,7 @@ type turn struct {
 	keeper  *Keeper
 	key     string
 	lock    *Lock
-	running *Lock // with AtMostOnce
+	running *Lock // with Strict
 	// rerunOf is the token of the key's marker, if an operator has let the work run again.
 	rerunOf uint64
 }
@@ -45,7 +45,7 @@ func (t *turn) take(ctx context.Context) (*wire.StoredResult, error) {
 	if t.lock = got.lock; t.lock == nil {
 		return got.stored, got.err
 	}
-	if t.AtMostOnce || t.rerunOf != 0 {
+	if t.Strict || t.rerunOf != 0 {
 		got.err = t.markRunning(ctx)
 	}
 	// If the marker has expired meanwhile, another caller may have run the work.
@@ -63,7 +63,7 @@ func (t *turn) take(ctx context.Context) (*wire.StoredResult, error) {
 }
 
 func (t *turn) reserve(ctx context.Context) result {
-	// At feature level 1, only this data reserves the room for a marker.
+	// The data shows the node that this is work, and not a look-up.
 	got := t.acquire(ctx, &wire.AcquireRequest{Data: "(running)", LockDelayMs: milliseconds(t.LockDelay)}, t.MaxHold)
 	if errors.Is(got.err, ErrLimit) { // A result that is already stored needs no room.
 		if plain := t.acquire(ctx, &wire.AcquireRequest{}, 0); plain.lock != nil {
@@ -111,13 +111,13 @@ func (t *turn) unmark() {
 }
 
 // failWith ends the turn of work that has returned err, and returns the error for its caller.
-func (t *turn) failWith(ctx context.Context, err error, isInterrupted bool) *Error {
+func (t *turn) failWith(ctx context.Context, err error) *Error {
 	hasEffect := mayHaveTakenEffect(err)
 	if !hasEffect && declaresNothingDone(err) {
 		t.fail(ctx, false)
 		return &Error{Outcome: NotDone, Err: err, fromOnce: true}
 	}
-	isUnknown := hasEffect || t.Strict || (t.AtMostOnce && isInterrupted)
+	isUnknown := hasEffect || t.Strict
 	t.fail(ctx, isUnknown)
 	return &Error{Outcome: Unknown, Err: err, fromWork: !isUnknown, fromOnce: true}
 }
@@ -206,21 +206,11 @@ func (t *turn) store(data string) bool {
 	return false
 }
 
-// releaseWith stores data, or a marker if the cluster has no room for it.
+// releaseWith stores data. If the cluster has no room for it, the cluster stores a marker.
 func (t *turn) releaseWith(lock *Lock, data string) error {
 	var r *request
-	release := func() { r = lock.release(&wire.ReleaseRequest{Result: data, ResultTtlMs: milliseconds(t.TTL)}) }
-	lock.session.locked(release)
-	if err := (<-r.done).err; !errors.Is(err, ErrLimit) {
-		return err
-	}
-	if data != markerUnknown {
-		data = markerDone
-	}
-	freeReservation := &wire.NumberedRequest_Update{Update: &wire.UpdateRequest{Token: lock.token}}
 	lock.session.locked(func() {
-		lock.session.submit(&wire.NumberedRequest{Operation: freeReservation})
-		release()
+		r = lock.release(&wire.ReleaseRequest{Result: data, ResultTtlMs: milliseconds(t.TTL)})
 	})
 	return (<-r.done).err
 }

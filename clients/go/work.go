@@ -69,7 +69,7 @@ func workFailure(ctx context.Context, err error) error {
 }
 
 // DidNothing wraps an error of the work of [Once]. It declares that the work has had no effect, so that the
-// next caller may run it even with Strict or AtMostOnce.
+// next caller may run it even with Strict.
 func DidNothing(err error) error {
 	return &Error{Outcome: NotDone, Err: cmp.Or(err, errors.New("the work has done nothing")), isDeclared: true}
 }

@@ -14,7 +14,7 @@ const tiers = [...new Set(chosen.map(tierOf))]
 // esbuild has printed the error.
 const sources = await sourcesSufficientFor(chosen).catch(() => process.exit(1))
 const folder = sources === undefined ? 'dist' : MODULES
-if (tiers.some(usesOtherPrograms)) prepare('scripts/install', 'benchmarks', 'integrations', 'clients')
+if (tiers.some(usesOtherPrograms)) prepare('scripts/install', 'benchmarks', 'integrations')
 if (sources === undefined) prepare('npm', 'run', '--silent', 'build:tests')
 else await build({ entryPoints: sources, outbase: '.', outdir: MODULES, target: 'es2022', sourcemap: true })
 

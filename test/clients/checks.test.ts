@@ -14,7 +14,6 @@ const CHECKS = [
   'cd examples/service; go vet . lockkeeper/pgxguard',
   'cd examples/service; staticcheck . lockkeeper/pgxguard',
   'cd examples/payout; go vet .; staticcheck .',
-  'cd conformance/providers; go vet .',
   'go vet go/clock_other.go',
   'cd conformance; staticcheck . lockkeeper/...',
   `cd conformance; for check in 'go vet' staticcheck; do $check ../${BENCH}/lockkeeper.go; done`,

@@ -51,7 +51,7 @@ describe('every client', { skip: NO_TOOLS }, () => {
     },
   )
 
-  // The TypeScript client falls back to gRPC. A node of release 0.1 is such a server, too.
+  // The TypeScript client falls back to gRPC.
   fullScenario(
     'explains a server that speaks only HTTP/2',
     async (language) => {
@@ -60,7 +60,7 @@ describe('every client', { skip: NO_TOOLS }, () => {
       const address = `127.0.0.1:${(server.address() as AddressInfo).port}`
       await assert.rejects(connectOnce(language, address, SOON), {
         kind: 'unavailable',
-        message: /HTTP\/2 proxy, a node of release 0\.1/,
+        message: /it may be an HTTP\/2 proxy/,
       })
     },
     ['Python', 'Go', 'Java'],

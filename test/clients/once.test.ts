@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
-import { type ClientDriver, connectAll, type FULL_CLIENTS, LANGUAGES, scenario } from './driver.js'
+import { type ClientDriver, connectAll, LANGUAGES, scenario } from './driver.js'
 import { ProxiedNode } from './proxied-node.js'
 import { NO_TOOLS, pathWithCommand, shell } from './tools.js'
 
@@ -15,16 +15,13 @@ describe('work that is done once', { skip: NO_TOOLS }, () => {
   })
   after(() => clients?.[Symbol.asyncDispose]())
 
-  function inEach(
-    title: string,
-    run: (client: ClientDriver, name: string) => Promise<void>,
-    languages?: typeof FULL_CLIENTS,
-  ): void {
-    scenario(title, (language, name) => run(clients[LANGUAGES.indexOf(language)]!, name), languages)
+  function inEach(title: string, run: (client: ClientDriver, name: string) => Promise<void>): void {
+    scenario(title, (language, name) => run(clients[LANGUAGES.indexOf(language)]!, name))
   }
 
   async function assertBlocked(name: string): Promise<void> {
-    for (const client of clients) await assert.rejects(client.call('once', { name, strict: true }), BLOCKED)
+    for (const client of clients)
+      await assert.rejects(client.call('once', { name, strict: true }), BLOCKED)
   }
 
   for (const end of ['forced', 'cancelled'])
@@ -36,6 +33,11 @@ describe('work that is done once', { skip: NO_TOOLS }, () => {
       await assert.rejects(running, UNKNOWN)
       await assertBlocked(name)
     })
+
+  inEach('strictly, is not repeated after a timeout', async (client, name) => {
+    await assert.rejects(client.call('once', { name, strict: true, ends: 'timed out' }), UNKNOWN)
+    await assertBlocked(name)
+  })
 
   inEach('strictly, is repeated only if it declares that it has done nothing', async (client, name) => {
     await assert.rejects(client.call('once', { name, strict: true, ends: 'not done' }), {

@@ -198,11 +198,11 @@ describe('every client', { skip: NO_TOOLS }, () => {
     }
   })
 
-  it('does not take over work that a closed client of any language runs at most once', async () => {
+  it('does not take over the strict work of a closed client of any language', async () => {
     await using closed = await connectAll(node.address)
     await using others = await connectAll(node.address)
     for (const [k, client] of closed.entries()) {
-      const work = { name: `at-most-once/${k}`, strict: true }
+      const work = { name: `strict/${k}`, strict: true }
       void client.call('once', { ...work, pauses: true })
       await client.event(/working/)
       await client.call('close', {})

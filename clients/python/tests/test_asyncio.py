@@ -86,13 +86,13 @@ def test_a_loss_cancels_the_block_but_not_the_task(name, force_release):
     run(test)
 
 
-def test_cancelled_work_that_runs_at_most_once_is_not_repeated(name):
+def test_cancelled_strict_work_is_not_repeated(name):
     async def work(_):
         asyncio.current_task().cancel()
         await asyncio.Future()
 
     async def test(own):
-        await asyncio.wait([asyncio.create_task(own.once(name, work, ttl=600, at_most_once=True))])
+        await asyncio.wait([asyncio.create_task(own.once(name, work, ttl=600, strict=True))])
         with pytest.raises(lockkeeper.NoResultError, match="was started"):
             await own.once(name, work, ttl=600)
 

@@ -29,10 +29,10 @@ def wrap_timeout(_):
 
 
 @pytest.mark.parametrize("work", [interrupt, wrap_timeout])
-def test_work_that_runs_at_most_once_is_not_repeated_after_an_interruption(keeper, name, work):
+def test_strict_work_is_not_repeated_after_an_interruption(keeper, name, work):
     for error in (RuntimeError, lockkeeper.NoResultError):
         with pytest.raises(error):
-            keeper.once(name, work, ttl=600, at_most_once=True)
+            keeper.once(name, work, ttl=600, strict=True)
 
 
 def test_an_exception_that_the_caller_is_handling_says_nothing_about_the_work(keeper, name):

@@ -238,7 +238,6 @@ class Keeper:
         fingerprint: str = "",
         timeout: Duration | None = None,
         lock_delay: Duration | None = None,
-        at_most_once: bool = False,
         strict: bool = False,
         codec: Codec | None = None,
         max_hold: Duration | None = None,
@@ -253,8 +252,6 @@ class Keeper:
             fingerprint: Identifies the work. While the key is in use with another one, the call is refused.
             timeout: How long to wait for another caller that runs the work.
             lock_delay: How long nobody takes over if this caller is lost. The default is the TTL of the session.
-            at_most_once: Deprecated in favour of `strict`. Failed work runs again unless its exception shows an
-                interruption, a timeout or a lost reply, and no list of those is complete.
             strict: Work that has begun runs again only if it has raised `NotDoneError`. If it fails otherwise, or
                 this caller is lost or closed, others get `NoResultError`.
             codec: Converts a result that JSON does not have, such as a `Decimal`.
@@ -263,7 +260,7 @@ class Keeper:
         """
         if inspect.iscoroutinefunction(work):
             raise InvalidError(_NEEDS_AIO)
-        turn = Turn(self._core, key, ttl, fingerprint, timeout, lock_delay, at_most_once, strict, codec, max_hold)
+        turn = Turn(self._core, key, ttl, fingerprint, timeout, lock_delay, strict, codec, max_hold)
         claim = turn.take().block()
         if not isinstance(claim, Claim):
             return turn.decode(claim.data)

@@ -28,8 +28,8 @@ _TLS_ALERT = b"\x15\x03"
 _CERT_HAS_EXPIRED = 10  # OpenSSL has this code for a failed verification.
 _MAY_BE_FULL = "a node also closes new connections when it is full"
 _NOT_NATIVE = (
-    "it does not speak the native protocol, so it may be an HTTP/2 proxy, a node of release 0.1, or not the port "
-    "for clients; connect directly or through a TCP proxy, to release 0.2 or later"
+    "it does not speak the native protocol, so it may be an HTTP/2 proxy, or not the port for clients; "
+    "connect directly or through a TCP proxy"
 )
 
 

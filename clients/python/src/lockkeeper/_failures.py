@@ -2,24 +2,9 @@
 
 from __future__ import annotations
 
-import re
 import sys
-from typing import Any
 
-from ._caller import is_from_signal_handler
 from ._errors import LockkeeperError, NotDoneError
-
-# The deprecated `at_most_once` does not repeat work after these. The list is closed: `strict` needs none.
-_INTERRUPTION = re.compile(r"Timeout|TimedOut|TimeLimit|DeadlineExceeded|^(Cancelled|Interrupted)Error$|^QueryCanceled")
-_DISCONNECTION = re.compile(
-    r"builtins\.(ConnectionReset|ConnectionAborted|BrokenPipe)Error|ssl\.SSLEOFError"
-    r"|http\.(IncompleteRead|BadStatusLine)|urllib3\.ProtocolError|httpx\.(Read|Write|RemoteProtocol)Error"
-    r"|aiohttp\.(ServerDisconnected|ClientPayload)Error|stripe\.APIConnectionError"
-)
-_LOST_CALL = re.compile(
-    r"CANCELLED|DEADLINE_EXCEEDED|(INTERNAL|UNKNOWN) .*(RST_STREAM|Stream removed)"
-    r"|UNAVAILABLE (?!failed to connect to all addresses|DNS resolution failed|errors resolving)"
-)
 
 
 def raised_by_work(error: BaseException | None) -> None:
@@ -42,10 +27,6 @@ class Failures:
         """True if `error` or one that it wraps reports a step that is done, or whose outcome is unknown."""
         return any(isinstance(each, LockkeeperError) and each._step_outcome != "not done" for each in self._all(error))
 
-    def is_interruption(self, error: BaseException) -> bool:
-        """True if the work was cancelled, timed out or disconnected, so that it may have missed a reply."""
-        return any(map(_interrupts, self._all(error)))
-
     def _all(self, error: BaseException) -> list[BaseException]:
         found = [error]
         for each in found:
@@ -55,17 +36,3 @@ class Failures:
                 if isinstance(inner, BaseException) and all(inner is not seen for seen in found):
                     found.append(inner)
         return found
-
-
-def _interrupts(error: BaseException) -> bool:
-    if isinstance(error, LockkeeperError):
-        return False
-    is_named_so = any(_INTERRUPTION.search(kind.__name__) for kind in type(error).__mro__)
-    return is_named_so or not isinstance(error, Exception) or _is_lost_reply(error) or is_from_signal_handler(error)
-
-
-def _is_lost_reply(error: Any) -> bool:
-    kinds = [f"{kind.__module__.partition('.')[0]}.{kind.__name__}" for kind in type(error).__mro__]
-    if "grpc.Call" in kinds or "grpc.AioRpcError" in kinds:
-        return bool(_LOST_CALL.match(f"{error.code().name} {error.details()}"))
-    return any(map(_DISCONNECTION.fullmatch, kinds))

@@ -45,7 +45,6 @@ class Turn:
         fingerprint: str,
         timeout: Duration | None,
         lock_delay: Duration | None,
-        at_most_once: bool,
         strict: bool,
         codec: Codec | None,
         max_hold: Duration | None,
@@ -55,7 +54,6 @@ class Turn:
         self._core = core
         self._key = key
         self._ttl_ms = to_ms("ttl", ttl, 0.001, KEPT_MAX)  # The cluster would refuse it only after the work.
-        self._at_most_once = at_most_once or strict
         self._strict = strict
         self._codec = codec
         self._max_hold = checked_max_hold(max_hold)
@@ -112,7 +110,7 @@ class Turn:
     def fail(self, claim: Claim, error: BaseException) -> Job[object]:
         """Lets the next caller run the work, unless it may have taken effect."""
         claim.is_working = False
-        is_unknown = self._is_unknown(claim, error)
+        is_unknown = self._failures.may_have_taken_effect(error) or (self._strict and not declares_not_done(error))
         raised_by_work(error)
         if isinstance(error, NotDoneError):
             error._has_left_once = True
@@ -132,13 +130,6 @@ class Turn:
     def decode(self, data: str) -> Any:
         return decode(self._key, data, self._codec)
 
-    def _is_unknown(self, claim: Claim, error: BaseException) -> bool:
-        if self._failures.may_have_taken_effect(error):
-            return True
-        if not self._at_most_once or declares_not_done(error):
-            return False
-        return self._strict or claim.has_ended or self._failures.is_interruption(error)
-
     async def _take(self) -> Claim | wire.StoredResult:
         got = await self._reserve()
         if not isinstance(got, Claim) and got.data == UNKNOWN:
@@ -147,7 +138,7 @@ class Turn:
             self._rerun_of = got.token
             self._request.names[0], self._request.fingerprint = f"{self._key}#settled", _SETTLEMENT
             got = await self._reserve()
-        if not isinstance(got, Claim) or not (self._at_most_once or self._rerun_of):
+        if not isinstance(got, Claim) or not (self._strict or self._rerun_of):
             return got
         try:
             if await self._mark_running() and not await self._has_marker_expired():
@@ -183,7 +174,7 @@ class Turn:
 
     async def _reserve(self) -> Claim | wire.StoredResult:
         try:
-            # At feature level 1, the data reserves the room for a marker.
+            # The data shows the node that this is work, and not a look-up.
             got = await self._acquire(self._max_hold, data="(running)")
         except RefusedError as error:
             if error.code != "LIMIT":
@@ -266,7 +257,7 @@ class Turn:
                     return got.token in tokens  # It is one of ours if only the reply to the release was lost.
                 claim = got
                 tokens.add(claim.token)
-                await self._release_with(claim, data)
+                await claim.release_with(wire.ReleaseRequest(result=data, result_ttl_ms=self._ttl_ms)).reply()
                 return True
             except LockkeeperError as error:
                 if error.code == "CONFLICT":
@@ -278,15 +269,3 @@ class Turn:
         if claim:
             claim.release_with(wire.ReleaseRequest())
         return False
-
-    async def _release_with(self, claim: Claim, data: str) -> None:
-        """Stores `data`, or a marker if the cluster has no room for it."""
-        try:
-            await claim.release_with(wire.ReleaseRequest(result=data, result_ttl_ms=self._ttl_ms)).reply()
-        except RefusedError as error:
-            if error.code != "LIMIT":
-                raise
-            free_reservation = wire.UpdateRequest(token=claim.token)
-            claim.session.requests.submit(wire.NumberedRequest(update=free_reservation))
-            marker = data if data == UNKNOWN else DONE
-            await claim.release_with(wire.ReleaseRequest(result=marker, result_ttl_ms=self._ttl_ms)).reply()

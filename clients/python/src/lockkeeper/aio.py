@@ -219,13 +219,12 @@ class Keeper:
         fingerprint: str = "",
         timeout: Duration | None = None,
         lock_delay: Duration | None = None,
-        at_most_once: bool = False,
         strict: bool = False,
         codec: Codec | None = None,
         max_hold: Duration | None = None,
     ) -> Any:
         """See `lockkeeper.Keeper.once`. A loss does not cancel the work, so that its result can still be stored."""
-        turn = Turn(self._core, key, ttl, fingerprint, timeout, lock_delay, at_most_once, strict, codec, max_hold)
+        turn = Turn(self._core, key, ttl, fingerprint, timeout, lock_delay, strict, codec, max_hold)
         claim = await turn.take().wait()
         if not isinstance(claim, Claim):
             return turn.decode(claim.data)

@@ -28,7 +28,7 @@ import javax.net.ssl.SSLSocket;
 final class Dialer {
   private static final byte[] PREFACE = "LOCKKEEPER/1\r\n\r\n".getBytes(US_ASCII);
   private static final String OTHER_PROTOCOL =
-      "it does not speak the native protocol; it may be an HTTP/2 proxy, a node of release 0.1, or"
+      "it does not speak the native protocol; it may be an HTTP/2 proxy, or"
           + " a node that needs TLS with a certificate or a token (see LOCKKEEPER_TLS)";
   private static final String NODE_EXPIRED =
       "the certificate of the node, or its authority, has expired; renew it, or check the clock";
