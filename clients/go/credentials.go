@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"unicode/utf8"
 )
 
 const tokenBytesMax = 8 << 10
@@ -18,14 +19,13 @@ const tokenBytesMax = 8 << 10
 var (
 	bearerPrefix = regexp.MustCompile(`(?i)^(authorization:\s*)?bearer\s+`)
 	validToken   = regexp.MustCompile(`^[\w.~+/-]+=*$`)
-	// plainASCII undoes a byte order mark, and UTF-16 as PowerShell writes it.
-	plainASCII = strings.NewReplacer("\xef\xbb\xbf", "", "\xff\xfe", "", "\xfe\xff", "", "\x00", "")
+	lineEnds     = strings.NewReplacer("\r\n", "\n", "\r", "\n")
 )
 
 func environmentToken() func(context.Context) (string, error) {
 	if file := os.Getenv("LOCKKEEPER_AUTH_TOKEN_FILE"); unquote(file) != "" {
 		return func(context.Context) (string, error) {
-			token, err := readASCII(expandPath(file))
+			token, err := readText(expandPath(file))
 			return string(token), err
 		}
 	}
@@ -58,15 +58,15 @@ func (c *Config) loadTLS() (*tls.Config, error) {
 	}
 	directory := expandPath(c.TLS)
 	config := &tls.Config{RootCAs: x509.NewCertPool(), NextProtos: []string{"lockkeeper/1", "h2"}}
-	authorities, err := readASCII(filepath.Join(directory, "ca.crt"))
+	authorities, err := readText(filepath.Join(directory, "ca.crt"))
 	if err != nil {
 		return nil, err
 	}
 	if !config.RootCAs.AppendCertsFromPEM(authorities) {
 		return nil, fmt.Errorf("ca.crt in %s has no certificate in PEM", directory)
 	}
-	chain, chainErr := readASCII(filepath.Join(directory, "tls.crt"))
-	key, keyErr := readASCII(filepath.Join(directory, "tls.key"))
+	chain, chainErr := readText(filepath.Join(directory, "tls.crt"))
+	key, keyErr := readText(filepath.Join(directory, "tls.key"))
 	if errors.Is(chainErr, fs.ErrNotExist) && errors.Is(keyErr, fs.ErrNotExist) {
 		return config, nil
 	}
@@ -81,9 +81,15 @@ func (c *Config) loadTLS() (*tls.Config, error) {
 	return config, nil
 }
 
-func readASCII(path string) ([]byte, error) {
+// readText reads UTF-8, with or without a byte order mark, and with any line ends.
+func readText(path string) ([]byte, error) {
 	content, err := os.ReadFile(path)
-	return []byte(plainASCII.Replace(string(content))), err
+	text := string(content)
+	// UTF-16 without a mark is valid UTF-8, but has zeros.
+	if !utf8.ValidString(text) || strings.Contains(text, "\x00") {
+		return nil, fmt.Errorf("%s is not text in UTF-8; save it as UTF-8", path)
+	}
+	return []byte(lineEnds.Replace(strings.TrimPrefix(text, "\ufeff"))), err
 }
 
 // unquote removes the white space and the quotes that "docker --env-file" passes on.

@@ -100,7 +100,7 @@ describe('with TLS, every client', { skip: NO_TOOLS }, () => {
     const endMs = Date.now() + 7_000
     writeFileSync(file, await tokenUntil(endMs))
     await client.call('connect', { addresses: cluster.addresses, ttlMs: 60_000, connectTimeoutMs: 30_000 })
-    writeFileSync(file, `\ufeffBearer ${await tokenUntil(endMs + 3_600_000)}\r\n`, 'utf16le')
+    writeFileSync(file, `\ufeffBearer ${await tokenUntil(endMs + 3_600_000)}\r\n`)
     void client.call('observe', { name })
     const token = await client.call('campaign', { name, value: 'a' })
     const next = client.call('campaign', { name, value: 'b' })
@@ -170,6 +170,33 @@ describe('with TLS, every client', { skip: NO_TOOLS }, () => {
       env: { LOCKKEEPER_TLS: folder },
     })
     assert.ok((await client.call('lock', { name })) > 0)
+  })
+
+  scenario('reads files in UTF-8, and names one that has another encoding', async (language) => {
+    const folder = emptyFolder()
+    cpSync(cluster.tls, folder, { recursive: true, dereference: true })
+    writeFileSync(join(folder, 'token'), await tokenUntil(Date.now() + 3_600_000))
+    const env = { LOCKKEEPER_TLS: folder, LOCKKEEPER_AUTH_TOKEN_FILE: join(folder, 'token') }
+    const files = ['ca.crt', 'tls.crt', 'tls.key', 'token']
+    const texts = files.map((file) => readFileSync(join(folder, file), 'utf8'))
+    const saveAll = (): void => {
+      for (const [k, file] of files.entries()) {
+        const text =
+          k === 0 ? `# Autorité\n${texts[k]}`.replaceAll('\n', '\r') : texts[k]!.replaceAll('\n', '\r\n')
+        writeFileSync(join(folder, file), `\ufeff${text}`)
+      }
+    }
+    saveAll()
+    await using client = await ClientDriver.connect(language, cluster.addresses, { env })
+    await client.call('close', {})
+    for (const [k, file] of files.entries()) {
+      saveAll()
+      writeFileSync(join(folder, file), `${k % 2 === 0 ? '\ufeff' : ''}${texts[k]}`, 'utf16le')
+      await assert.rejects(
+        client.call('connect', { addresses: cluster.addresses, ttlMs: 60_000, connectTimeoutMs: 1_000 }),
+        { message: new RegExp(`/${file}.* is not text in UTF-8; save it as UTF-8`) },
+      )
+    }
   })
 
   fullScenario('reads an RSA key, which is the default of cert-manager', async (language, name) => {

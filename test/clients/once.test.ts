@@ -20,8 +20,7 @@ describe('work that is done once', { skip: NO_TOOLS }, () => {
   }
 
   async function assertBlocked(name: string): Promise<void> {
-    for (const client of clients)
-      await assert.rejects(client.call('once', { name, strict: true }), BLOCKED)
+    for (const client of clients) await assert.rejects(client.call('once', { name, strict: true }), BLOCKED)
   }
 
   for (const end of ['forced', 'cancelled'])

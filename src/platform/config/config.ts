@@ -197,7 +197,10 @@ function readText(file: string): string {
     return decodeText(readFileSync(file))
   } catch (error) {
     const reason = messageOf(error)
-    const text = `can't be read (${reason}); check the path and its permissions, or start from cluster-configs/three.yaml`
+    const text =
+      error instanceof InputError
+        ? reason
+        : `can't be read (${reason}); check the path and its permissions, or start from cluster-configs/three.yaml`
     throw new ConfigError(file, [{ line: undefined, key: '', text }])
   }
 }

@@ -22,12 +22,12 @@ const DER_READERS: readonly ((key: Buffer) => string | Buffer)[] = [
 
 /**
  * Returns the content of a file in PEM as OpenSSL reads it. The file may also be DER, or PEM in base64 as a Kubernetes
- * secret has it. Throws an `InputError` for other binary formats.
+ * secret has it. Throws an `InputError` for other binary formats, and for text that is not UTF-8.
  */
 export function toPem(bytes: Buffer): string {
+  if (bytes[0] === DER_SEQUENCE && !bytes.includes(BEGIN)) return pemOfDer(bytes)
   const text = decodeText(bytes)
   if (text.trimStart().startsWith(BEGIN_IN_BASE64)) return toPem(Buffer.from(text, 'base64'))
-  if (bytes[0] === DER_SEQUENCE && !text.includes(BEGIN)) return pemOfDer(bytes)
   return text.replace(BLOCK, (_, label: string, body: string) => {
     const lines = body.replace(/\\[rn]|\s/g, '').replace(/.{1,64}/g, '$&\n')
     return `\n${BEGIN}${label}-----\n${lines}-----END ${label}-----\n`

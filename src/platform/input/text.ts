@@ -1,18 +1,18 @@
 /** Text as editors and shells leave it. */
+import { isUtf8 } from 'node:buffer'
+import { InputError } from './input-error.js'
 
 const QUOTED = /^(?:"(.*)"|'(.*)'|[“„](.*)[”“]|‘(.*)’)$/s
 
-/** Decodes UTF-8, or UTF-16 as PowerShell writes it. The result has no byte order mark, and its lines end with `\n`. */
-export function decodeText(bytes: Buffer): string {
-  // Without a mark, the zero in the first character shows UTF-16: all our files begin with ASCII.
-  const [first, second] = bytes
-  const isLittleEndian = (first === 0xff && second === 0xfe) || (first !== 0 && second === 0)
-  const isBigEndian = (first === 0xfe && second === 0xff) || (first === 0 && second !== 0)
-  const units = bytes.subarray(0, bytes.length - (bytes.length % 2))
-  const text = isBigEndian
-    ? Buffer.from(units).swap16().toString('utf16le')
-    : bytes.toString(isLittleEndian ? 'utf16le' : 'utf8')
-  return text.replace(/^\uFEFF/, '').replace(/\r\n?/g, '\n')
+/**
+ * Decodes UTF-8. The result has no byte order mark, and its lines end with `\n`.
+ * @param subject names the file in the `InputError` for any other encoding
+ */
+export function decodeText(bytes: Buffer, subject = 'it'): string {
+  // UTF-16 without a mark is valid UTF-8, but has zeros.
+  if (!isUtf8(bytes) || bytes.includes(0))
+    throw new InputError(`${subject} is not text in UTF-8; save it as UTF-8`)
+  return new TextDecoder().decode(bytes).replace(/\r\n?/g, '\n')
 }
 
 /** Removes the white space and the quotes around a value. `docker --env-file` and cmd.exe pass both on. */

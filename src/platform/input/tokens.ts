@@ -13,7 +13,7 @@ export async function readTokenFile(file: string): Promise<string> {
   const bytes = await readFile(expandPath(file)).catch((cause: Error) => {
     throw new InputError(`can't read ${file}: ${cause.message}`, { cause })
   })
-  const token = plainToken(decodeText(bytes))
+  const token = plainToken(decodeText(bytes, file))
   if (token === '') throw new InputError(`${file} is empty`)
   if (/[^\w.~+/=-]/.test(token))
     throw new InputError(`${file} has more than a token, such as JSON or a second line; keep only the token`)

@@ -13,9 +13,8 @@ const JSON_START = /^\s*(\[\s*)?\{/
 export function readKeys(path: string, before?: IssuerKeys): IssuerKeys {
   try {
     const bytes = readFileSync(path)
-    const decoded = decodeText(bytes)
-    const isJson = JSON_START.test(decoded)
-    const text = isJson ? decoded : toPem(bytes)
+    const isJson = JSON_START.test(bytes.toString())
+    const text = isJson ? decodeText(bytes) : toPem(bytes)
     if (text === before?.text) return before
     const { keys, haveIds } = isJson
       ? keysOfJson(JSON.parse(text))

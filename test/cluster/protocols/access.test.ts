@@ -15,10 +15,10 @@ function hasCode(code: string): (error: unknown) => boolean {
   return (error) => error instanceof LockkeeperError && error.code === code
 }
 
-/** The options follow the command, and the token file is as PowerShell saves it. */
+/** The options follow the command, and the token file has a byte order mark and CRLF. */
 async function checkTypedInput(cluster: LocalCluster, tokenOnly: string, token: string): Promise<void> {
   const file = join(tokenOnly, 'token')
-  await writeFile(file, `\uFEFF${token}\r\n`, 'utf16le')
+  await writeFile(file, `\uFEFF${token}\r\n`)
   const run = (line: string, ...options: string[]) =>
     runCli([...line.split(' '), '--connect', `${cluster.addresses},`, ...options])
   const shown = await run('show orders/43', '--tls', tokenOnly, '--token-file', file)

@@ -34,8 +34,6 @@ describe('a configuration file', () => {
   const SAME = {
     'CRLF and a byte order mark': `\uFEFF${PLAIN.replaceAll('\n', '\r\n')}`,
     'CR alone': PLAIN.replaceAll('\n', '\r'),
-    'UTF-16': Buffer.from(`\uFEFF${PLAIN}`, 'utf16le'),
-    'big-endian UTF-16 without a mark': Buffer.from(PLAIN, 'utf16le').swap16(),
     'quotes around every value': PLAIN.replace(/: (.+)/g, ': "$1"'),
     'tabs after the colons': PLAIN.replaceAll(': ', ':\t'),
     'empty sections': `${PLAIN}    listen:\ntiming:\n#  tickMs: 20\nauth:\n  jwt:\nmetrics:\n  prefixes:\n`,
@@ -52,6 +50,15 @@ describe('a configuration file', () => {
   }
   for (const [what, content] of Object.entries(SAME))
     it(`means the same with ${what}`, () => assert.deepEqual(load(content), load(PLAIN)))
+
+  it('is refused in another encoding than UTF-8, with the remedy', () => {
+    const others = [
+      Buffer.from(`\uFEFF${PLAIN}`, 'utf16le'),
+      Buffer.from(PLAIN, 'utf16le').swap16(),
+      Buffer.from(`# Zürich\n${PLAIN}`, 'latin1'),
+    ]
+    for (const content of others) assert.throws(() => load(content), /a\.yaml.*save it as UTF-8/s)
+  })
 
   it('takes a priority from 0 to 100', () => {
     const priority = (text: string) => load(`${PLAIN}    leaderPriority: ${text}\n`).leaderPriority

@@ -18,7 +18,8 @@ const root = mkdtempSync(join(tmpdir(), 'lockkeeper-input-'))
 process.env.HOME = root
 after(() => rmSync(root, { recursive: true }))
 
-const utf16 = (text: string) => Buffer.from(`\uFEFF${text.replaceAll('\n', '\r\n')}`, 'utf16le')
+const withMark = (text: string) => `\uFEFF${text.replaceAll('\n', '\r\n')}`
+const utf16 = (text: string) => Buffer.from(withMark(text), 'utf16le')
 
 function saved(name: string, content: string | Buffer): string {
   writeFileSync(join(root, name), content)
@@ -78,8 +79,8 @@ describe('a token', () => {
     return bearerTokenOf(undefined)()
   }
 
-  it('may be saved by PowerShell, or copied with quotes or with its header', async () => {
-    for (const content of [utf16('a.b\n'), '"a.b"\n', 'Authorization: Bearer a.b'])
+  it('may have a byte order mark, or be copied with quotes or with its header', async () => {
+    for (const content of [withMark('a.b\n'), '"a.b"\n', 'Authorization: Bearer a.b'])
       assert.equal(await inFile(content), 'a.b')
     assert.equal(bearerTokenOf('Bearer a.b\r'), 'a.b')
     assert.equal(await bearerTokenOf(() => 'bearer a.b')(), 'a.b')
@@ -87,6 +88,7 @@ describe('a token', () => {
 
   it('is refused with the name of its file, and without its content', async () => {
     await assert.rejects(inFile('\n'), /~\/token is empty/)
+    await assert.rejects(inFile(utf16('a.b')), /~\/token is not text in UTF-8; save it as UTF-8/)
     await assert.rejects(inFile('{"a":"secret"}'), /^(?!.*secret).*~\/token has more than a token/)
   })
 })
@@ -107,7 +109,7 @@ describe('files with keys and certificates', () => {
   }
 
   const FORMS = {
-    'UTF-16': utf16,
+    'UTF-8 with a byte order mark and CRLF': withMark,
     'indented PEM': (pem: string) => pem.replace(/^/gm, '    '),
     'PEM on one line': (pem: string) => pem.replaceAll('\n', ' '),
     'a JSON string': (pem: string) => JSON.stringify(pem),
@@ -133,6 +135,7 @@ describe('files with keys and certificates', () => {
   it('are refused with the file and the cause', () => {
     const secret = { cipher: 'aes-128-cbc', passphrase: 'a' }
     const mistakes = [
+      ['ca.crt', utf16(text('ca.crt')), /ca.crt .*save it as UTF-8/],
       ['tls.key', key().export({ format: 'pem', type: 'pkcs8', ...secret }), /tls.key is encrypted/],
       ['tls.key', key().export({ format: 'pem', type: 'sec1', ...secret }), /tls.key is encrypted/],
       ['tls.key', key().export({ format: 'der', type: 'pkcs8', ...secret }), /tls.key .*an encrypted key/],
@@ -155,8 +158,9 @@ describe('files with keys and certificates', () => {
   it('may have a JWKS with a byte order mark, one JWK, or a list of them', () => {
     const jwk = createPublicKey(key()).export({ format: 'jwk' })
     const set = JSON.stringify({ keys: [jwk] })
-    for (const content of [`\uFEFF${set}`, utf16(set), JSON.stringify(jwk), JSON.stringify([jwk])])
+    for (const content of [`\uFEFF${set}`, JSON.stringify(jwk), JSON.stringify([jwk])])
       assert.deepEqual(readKeys(saved('keys', content)).find.jwks(), { keys: [jwk] })
+    assert.throws(() => readKeys(saved('keys', utf16(set))), /keys .*save it as UTF-8/)
     assert.equal(readKeys(saved('keys', JSON.stringify(jwk))).haveIds, false)
     assert.throws(
       () => readKeys(saved('keys', JSON.stringify(key().export({ format: 'jwk' })))),

@@ -6,6 +6,7 @@ import math
 import os
 import re
 from collections.abc import Iterable
+from contextlib import suppress
 from datetime import timedelta
 from pathlib import Path
 
@@ -134,6 +135,10 @@ def expand_path(written: str | os.PathLike[str]) -> Path:
     return Path(written).absolute()
 
 
-def read_ascii(path: Path) -> str:
-    """Also reads a byte order mark, and UTF-16 as PowerShell writes it."""
-    return path.read_bytes().replace(b"\0", b"").decode("ascii", "ignore")
+def read_text(path: Path) -> str:
+    """Reads UTF-8, with or without a byte order mark, and with any line ends."""
+    with suppress(UnicodeDecodeError):
+        text = path.read_text("utf-8-sig")
+        if "\0" not in text:  # UTF-16 without a mark is valid UTF-8, but has zeros.
+            return text
+    raise ValueError(f"{path} is not text in UTF-8; save it as UTF-8")

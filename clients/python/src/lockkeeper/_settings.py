@@ -13,7 +13,7 @@ from datetime import datetime
 
 from ._addresses import parse_addresses
 from ._errors import InvalidError, UnavailableError
-from ._input import DAY, Duration, checked_text, expand_path, read_ascii, to_ms, unquote
+from ._input import DAY, Duration, checked_text, expand_path, read_text, to_ms, unquote
 
 Token = str | Callable[[], str]
 
@@ -75,9 +75,12 @@ class Settings:
         context.set_alpn_protocols(["lockkeeper/1", "h2"])
         chain, key, reading = self._tls / "tls.crt", self._tls / "tls.key", "ca.crt"
         try:
-            context.load_verify_locations(cadata=read_ascii(self._tls / "ca.crt"))
+            # Module ssl takes only ASCII, and bundles have other characters in their comments.
+            context.load_verify_locations(cadata=read_text(self._tls / "ca.crt").encode("ascii", "ignore").decode())
             reading = "tls.crt and tls.key"
             if chain.exists() or key.exists():
+                for path in (chain, key):
+                    read_text(path)  # OpenSSL reads these files itself, and would not name a wrong encoding.
                 context.load_cert_chain(chain, key, password="")  # Without one, OpenSSL would ask at the terminal.
         except (OSError, ValueError) as error:
             raise InvalidError(f"can't read {reading} in {self._tls} as unencrypted PEM: {error}") from None
@@ -87,7 +90,7 @@ class Settings:
         """Blocks. A node does not say why it refuses a certificate, and module ssl can't read one."""
         with suppress(OSError, ValueError, IndexError):
             if self._tls:
-                own = read_ascii(self._tls / "tls.crt").split("-----BEGIN CERTIFICATE-----")[1].split("-")[0]
+                own = read_text(self._tls / "tls.crt").split("-----BEGIN CERTIFICATE-----")[1].split("-")[0]
                 end = datetime.strptime(_VALIDITY.findall(b64decode(own))[0].decode(), "%y%m%d%H%M%S%z")
                 if end.timestamp() < time.time():
                     return f"the certificate of this client expired at {end.isoformat()}; renew it"
@@ -97,5 +100,5 @@ class Settings:
 def _environment_token() -> Token:
     if unquote(file := os.environ.get("LOCKKEEPER_AUTH_TOKEN_FILE", "")):
         path = expand_path(file)
-        return lambda: read_ascii(path)
+        return lambda: read_text(path)
     return os.environ.get("LOCKKEEPER_AUTH_TOKEN", "")

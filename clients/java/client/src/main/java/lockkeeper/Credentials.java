@@ -1,12 +1,13 @@
 package lockkeeper;
 
-import static java.nio.charset.StandardCharsets.UTF_16;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.FileInputStream;
 import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.charset.CharacterCodingException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
@@ -15,11 +16,10 @@ import java.security.KeyStore;
 import java.security.PrivateKey;
 import java.security.PublicKey;
 import java.security.cert.Certificate;
+import java.security.cert.CertificateException;
 import java.security.cert.CertificateFactory;
 import java.security.spec.PKCS8EncodedKeySpec;
-import java.util.ArrayList;
 import java.util.Base64;
-import java.util.List;
 import java.util.regex.Pattern;
 import javax.net.ssl.KeyManager;
 import javax.net.ssl.KeyManagerFactory;
@@ -34,12 +34,16 @@ final class Credentials {
 
   private Credentials() {}
 
+  /** Reads UTF-8, with or without a byte order mark. */
   static String readText(Path path) {
     // Unlike a channel, this stream also works in an interrupted thread.
     try (var file = new FileInputStream(path.toFile())) {
-      byte[] bytes = file.readAllBytes();
-      boolean isUtf16 = bytes.length > 1 && (bytes[0] & 0xfe) == 0xfe;
-      return new String(bytes, isUtf16 ? UTF_16 : UTF_8).replace("\ufeff", "");
+      var text = UTF_8.newDecoder().decode(ByteBuffer.wrap(file.readAllBytes())).toString();
+      // UTF-16 without a mark is valid UTF-8, but has zeros.
+      if (text.contains("\0")) throw new CharacterCodingException();
+      return text.replace("\ufeff", "");
+    } catch (CharacterCodingException error) {
+      throw Arguments.invalid(path + " is not text in UTF-8; save it as UTF-8");
     } catch (IOException error) {
       throw Arguments.invalid("cannot read " + error.getMessage());
     }
@@ -94,15 +98,16 @@ final class Credentials {
     return store;
   }
 
-  private static Certificate[] certificatesIn(Path path) throws GeneralSecurityException {
-    List<Certificate> found = new ArrayList<>();
-    for (var pem = PEM.matcher(readText(path)); pem.find(); ) {
-      if (!pem.group(1).equals("CERTIFICATE")) continue;
-      var bytes = new ByteArrayInputStream(Base64.getMimeDecoder().decode(pem.group(2)));
-      found.add(CertificateFactory.getInstance("X.509").generateCertificate(bytes));
+  private static Certificate[] certificatesIn(Path path) {
+    var pem = new ByteArrayInputStream(readText(path).getBytes(UTF_8));
+    try {
+      var found = CertificateFactory.getInstance("X.509").generateCertificates(pem);
+      if (found.isEmpty()) throw new CertificateException("it is empty");
+      return found.toArray(Certificate[]::new);
+    } catch (CertificateException error) {
+      throw Arguments.invalid(
+          path + " must have certificates in PEM, and no key: " + error.getMessage());
     }
-    if (found.isEmpty()) throw Arguments.invalid(path + " has no certificate in PEM");
-    return found.toArray(Certificate[]::new);
   }
 
   private static PrivateKey keyIn(Path path, PublicKey publicKey) throws GeneralSecurityException {
