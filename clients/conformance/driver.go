@@ -20,17 +20,17 @@ import (
 )
 
 type command struct {
-	ID, Call, Permits, Capacity, Count                        int
-	Op, Addresses, Name, Value, Fingerprint, URL, SQL         string
-	JSON, Ends                                                string
-	Also, Names                                               []string
-	TTLMs, ConnectTimeoutMs, WaitMs, MinHoldMs, LockDelayMs   int
-	Token                                                     uint64
-	Shared, Try, Pauses, Fails, Strict, AfterDone bool
-	Owner                                                     string
-	MaxHoldMs, Priority                                       int
-	Lazy, Reports, Reentrant                                  bool
-	Result                                                    any
+	ID, Call, Permits, Capacity, Count                      int
+	Op, Addresses, Name, Value, Fingerprint, URL, SQL       string
+	JSON, Ends                                              string
+	Also, Names                                             []string
+	TTLMs, ConnectTimeoutMs, WaitMs, MinHoldMs, LockDelayMs int
+	Token                                                   uint64
+	Shared, Try, Pauses, Fails, Strict, AfterDone           bool
+	Owner                                                   string
+	MaxHoldMs, Priority                                     int
+	Lazy, Reports, Reentrant                                bool
+	Result                                                  any
 }
 
 var (

@@ -6,7 +6,6 @@ import { CallFailure, DISCONNECTED } from './lock-client.js'
 /** By the start of the reply. */
 const CODES: Readonly<Record<string, string>> = {
   '-TRYAGAIN': 'BUSY',
-  '-ERR max number of clients reached': 'BUSY',
   '-UNKNOWN': 'NO_LEADER',
   '-NOPERM': 'PERMISSION_DENIED',
   '$-1': 'TIMEOUT',

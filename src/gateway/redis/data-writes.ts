@@ -1,4 +1,4 @@
-/** The commands of Redis and its usual modules that write data, and that no lock needs. Their refusal must never pass for a reply. */
+/** The commands of Redis and its usual modules that write data, and that no lock needs. They decide only what the node logs. */
 
 const BY_TYPE = {
   string:

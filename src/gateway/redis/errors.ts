@@ -1,9 +1,9 @@
 import { wasNotDone } from '../../protocol/key-calls.js'
 import type { CodeName, RefusalError } from '../../protocol/refusal.js'
 import { DATA_WRITES } from './data-writes.js'
-import { bytesOfText, quoted, RespError, UnsupportedError } from './resp/reply.js'
+import { bytesOfText, ProbeError, quoted, RespError, UnsupportedError } from './resp/reply.js'
 
-/** Clients recognize the errors of Redis by their beginnings, so those are kept exactly. */
+/** These have the texts of Redis. */
 export const SYNTAX_ERROR = new RespError('ERR syntax error')
 export const NOT_AN_INTEGER = new RespError('ERR value is not an integer or out of range')
 export const EXEC_ABORTED = new RespError('EXECABORT Transaction discarded because of previous errors.')
@@ -16,25 +16,19 @@ export class NodeBusyError extends RespError {}
 
 export function notForLocks(problem: string): UnsupportedError {
   return new UnsupportedError(
-    `ERR ${problem}. This is Lockkeeper, a lock service that speaks only the part of Redis that locks need; ` +
+    `UNSUPPORTED ${problem}. This is Lockkeeper, a lock service that speaks only the part of Redis that locks need; ` +
       'keep other data in Redis. See docs/use/redis.md',
   )
 }
 
-/**
- * Refuses a write of data. phpredis returns `false` for an error that begins with `ERR`, which programs take for a reply, so their jobs
- * and counts would be lost in silence. It throws for this code, at which no library retries or reconnects.
- */
+/** Refuses a write of data. The node logs it, because it shows that a cache or a queue uses the wrong server. */
 export class DataWriteError extends UnsupportedError {
-  /**
-   * @param refusal begins with `ERR`
-   * @param write describes the write for the log, without any text of the client
-   */
+  /** @param write describes the write for the log, without any text of the client */
   constructor(
     refusal: RespError,
     readonly write: string,
   ) {
-    super(refusal.text.replace(/^ERR/, 'UNSUPPORTED'), refusal.limit)
+    super(refusal.text, refusal.limit)
   }
 }
 
@@ -56,6 +50,13 @@ export function unknownCommand(name: string): UnsupportedError {
 
 export function unknownSubcommand(name: string): UnsupportedError {
   return notForLocks(`unknown subcommand ${quoted(name)}`)
+}
+
+/** Libraries try these commands, and do without them after `ERR unknown command`. None of them writes or takes a lock. */
+export const PROBES: ReadonlySet<string> = new Set(['COMMAND', 'EVAL_RO', 'EVALSHA_RO', 'WAIT', 'WAITAOF'])
+
+export function asProbe({ text }: UnsupportedError): ProbeError {
+  return new ProbeError(text.replace(/^UNSUPPORTED/, 'ERR'))
 }
 
 export function wrongArguments(name: string): RespError {

@@ -1,6 +1,6 @@
 import { KEY_LIMITS } from '../../protocol/key-calls.js'
 import { isUnconditionalSet } from './data-writes.js'
-import { DataWriteError, EXEC_ABORTED, overLimit, unconditionalSet } from './errors.js'
+import { EXEC_ABORTED, overLimit, unconditionalSet } from './errors.js'
 import { nameOfKey } from './keys/arguments.js'
 import { transactionOf } from './keys/compound-operations.js'
 import type { KeyAccess } from './keys/key-access.js'
@@ -22,7 +22,7 @@ export class Multi {
   #queued: KeyOperation[] | undefined
   #queuedBytes = 0
   #hasFailed = false
-  #refusedWrite: DataWriteError | undefined
+  #refusal: RespError | undefined
 
   get isOpen(): boolean {
     return this.#queued !== undefined
@@ -74,7 +74,7 @@ export class Multi {
   /** If `operationOf` throws, so does EXEC. */
   queue(words: CommandWords, operationOf: () => KeyOperation): RespReply {
     // phpredis has thrown, and its program may go on without ending the transaction. Laravel would take QUEUED for the grant of a lock.
-    if (this.#refusedWrite !== undefined) throw this.#refusedWrite
+    if (this.#refusal !== undefined) throw this.#refusal
     try {
       this.#queuedBytes += words.reduce((sum, { length }) => sum + length + 1, ENTRY_BYTES)
       if (this.#queuedBytes > REDIS_LIMITS.commandBytesMax) throw overLimit('the transaction is too large')
@@ -86,7 +86,7 @@ export class Multi {
       return QUEUED
     } catch (error) {
       this.#hasFailed = true
-      if (error instanceof DataWriteError) this.#refusedWrite = error
+      if (error instanceof RespError) this.#refusal = error
       throw error
     }
   }
@@ -110,7 +110,7 @@ export class Multi {
     this.#queued = undefined
     this.#queuedBytes = 0
     this.#hasFailed = false
-    this.#refusedWrite = undefined
+    this.#refusal = undefined
     return OK
   }
 

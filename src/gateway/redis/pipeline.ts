@@ -19,10 +19,12 @@ export class PipelinedJob {
    * @param names it runs after the earlier commands with one of these names. Undefined: it runs alone, after all
    * earlier commands, and before the next one is looked at.
    * @param run gets the deadline of its writes, and may reject with a `RespError`
+   * @param errorCopies unless it is 0, an error is sent as a list that has it this often
    */
   constructor(
     readonly names: readonly string[] | undefined,
     readonly run: (deadlineMs: number) => RespReply | Promise<RespReply>,
+    readonly errorCopies = 0,
   ) {}
 }
 
@@ -163,10 +165,14 @@ export class Pipeline {
     return true
   }
 
-  #fill(place: ReplyPlace, reply: RespReply): void {
+  #fill(place: ReplyPlace, reply: RespReply, errorCopies = 0): void {
     if (reply instanceof RespError && reply.limit !== undefined) this.#handler.onLimit(reply.limit)
     if (reply instanceof DataWriteError) this.#handler.onDataWrite(reply.write)
-    place.encoded = encodeReply(reply, this.#handler.version)
+    const isCopied = reply instanceof RespError && errorCopies > 0
+    place.encoded = encodeReply(
+      isCopied ? new Array<RespReply>(errorCopies).fill(reply) : reply,
+      this.#handler.version,
+    )
     this.#handler.hold(place.encoded.length)
   }
 
@@ -175,7 +181,7 @@ export class Pipeline {
     const isAlone = planned.names === undefined
     const earlier = isAlone ? [...this.#jobs] : names.flatMap((name) => this.#newest.get(name) ?? [])
     const job: Promise<void> = this.#runAfter(earlier, run).then((reply) => {
-      this.#fill(place, reply)
+      this.#fill(place, reply, planned.errorCopies)
       this.#jobs.delete(job)
       for (const name of names) if (this.#newest.get(name) === job) this.#newest.delete(name)
       if (isAlone) this.#isBlocked = false

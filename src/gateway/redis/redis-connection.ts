@@ -3,7 +3,15 @@ import type { LineLogger } from '../../platform/log/logger.js'
 import type { WriteDeadlines } from '../admission/write-deadlines.js'
 import { logDataWrite, logLimit } from '../limit-log.js'
 import type { ServingHealth } from '../node-health.js'
-import { DataWriteError, NodeDownError, notForLocks, SYNTAX_ERROR, unknownSubcommand } from './errors.js'
+import {
+  asProbe,
+  NodeDownError,
+  notForLocks,
+  PROBES,
+  SYNTAX_ERROR,
+  unknownCommand,
+  unknownSubcommand,
+} from './errors.js'
 import { type Arity, checkArity, databaseOf } from './keys/arguments.js'
 import { scriptOperationOf } from './keys/compound-operations.js'
 import { KeyAccess, type KeyAccessOptions, type RedisCalls } from './keys/key-access.js'
@@ -14,7 +22,7 @@ import { Multi } from './multi.js'
 import type { NodeMonitor } from './node-monitor.js'
 import { type CommandHandler, Pipeline, PipelinedJob } from './pipeline.js'
 import type { CommandWords } from './resp/command-reader.js'
-import { OK, quoted, RespError, type RespReply, type RespVersion } from './resp/reply.js'
+import { OK, ProbeError, quoted, RespError, type RespReply, type RespVersion } from './resp/reply.js'
 import type { ScriptCache } from './script-cache.js'
 import { type RedisAddresses, sentinelReply } from './sentinel.js'
 import { helloReply, infoReply, ROLE_REPLY } from './server-facts.js'
@@ -63,7 +71,7 @@ export class RedisConnection implements CommandHandler {
       INFO: [[0], (it, [, ...sections]) => it.#ifHealthy(() => infoReply(sections))],
       ROLE: [[0, 0], (it) => it.#ifHealthy(() => ROLE_REPLY)],
       CONFIG: [[2], (_, [, verb]) => (verb!.toUpperCase() === 'GET' ? new Map() : unknownSubcommand(verb!))],
-      CLUSTER: [[1], () => new RespError('ERR This instance has cluster support disabled')],
+      CLUSTER: [[1], () => new ProbeError('ERR This instance has cluster support disabled')],
       SCRIPT: [[1], (it, words) => it.#script(words)],
       WATCH: [[1], (it, [, ...keys]) => it.#watch(keys)],
       UNWATCH: [[0, 0], (it) => it.#multi.reset()],
@@ -94,6 +102,8 @@ export class RedisConnection implements CommandHandler {
   #access: KeyAccess
   #database = 0
   #name = ''
+  /** phpredis does not name itself, so this is true until the client names another library. */
+  #mayBePhpredis = true
   #isClosed = false
 
   constructor(socket: Duplex, options: RedisConnectionOptions) {
@@ -149,6 +159,7 @@ export class RedisConnection implements CommandHandler {
         return this.#operationOf(name, words)
       })
     if (name === 'PING') return this.#ping(words)
+    if (PROBES.has(name)) return asProbe(unknownCommand(words[0]))
     if (command === undefined) return this.#jobOf(this.#operationOf(name, words))
     checkArity(words, command[0])
     return command[1](this, words)
@@ -168,19 +179,13 @@ export class RedisConnection implements CommandHandler {
   }
 
   /**
-   * phpredis ignores an error in place of the replies of EXEC, and throws for one among them. After WATCH, the error stands alone, because
-   * programs take any list for success.
+   * phpredis ignores an error in place of the replies of EXEC, and throws for one among them. Other libraries throw for the first form. After
+   * WATCH, the error always stands alone, because programs take any list for success.
    */
   #exec(): PipelinedJob {
     const { length, isWatching } = this.#multi
-    const job = this.#jobOf(this.#multi.close())
-    if (isWatching) return job
-    return new PipelinedJob(job.names, async (deadlineMs) => {
-      const reply = await job.run(deadlineMs)
-      if (!(reply instanceof DataWriteError)) return reply
-      this.onDataWrite(reply.write)
-      return Array.from({ length }, () => reply)
-    })
+    const { names, run } = this.#jobOf(this.#multi.close())
+    return new PipelinedJob(names, run, this.#mayBePhpredis && !isWatching ? length : 0)
   }
 
   #ping(words: CommandWords): PipelinedJob {
@@ -260,9 +265,10 @@ export class RedisConnection implements CommandHandler {
       case 'ID':
         return this.#options.id
       case 'SETINFO':
+        if (words[2]?.toUpperCase() === 'LIB-NAME') this.#mayBePhpredis = /phpredis/i.test(words[3] ?? '')
         return OK
       default:
-        return unknownSubcommand(words[1]!)
+        return asProbe(unknownSubcommand(words[1]!))
     }
   }
 

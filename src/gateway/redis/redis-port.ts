@@ -17,8 +17,8 @@ import { NodeMonitor } from './node-monitor.js'
 import { RedisConnection } from './redis-connection.js'
 import { ScriptCache } from './script-cache.js'
 
-/** Libraries know the first words from Redis. */
-const REFUSAL = Buffer.from(`-ERR max number of clients reached: ${MEMORY_IS_FULL}\r\n`)
+/** The client takes this for the reply to its first command. */
+const REFUSAL = Buffer.from(`-TRYAGAIN max number of clients reached: ${MEMORY_IS_FULL}\r\n`)
 
 /** @param own the address at which clients reach this port */
 export function redisListener(parts: GatewayParts, own: string, health: ServingHealth): Listener {

@@ -73,7 +73,7 @@ describe('a gateway and a large fleet', { timeout: 1_200_000 }, () => {
     await fill(fleet)
     assert.match(
       (await fleet.grow('redis'))!,
-      /^-ERR max number of clients reached: connections fill the memory.*\r\n$/,
+      /^-TRYAGAIN max number of clients reached: connections fill the memory.*\r\n$/,
     )
     await assert.rejects(connect(cluster.addresses), MEMORY_IS_FULL)
     await assert.rejects(connect(cluster.addresses, { protocol: 'grpc' }), /when it is full/)

@@ -111,7 +111,7 @@ describe('the Redis port of a cluster with TLS and roles', { timeout: 240_000 },
       ':0',
       ':0',
     ])
-    assert.match(await client.line('SET orders/4 v XX'), /^-ERR the name is in use/)
+    assert.match(await client.line('SET orders/4 v XX'), /^-REFUSED the name is in use/)
     await native.release()
 
     await client.line('CLIENT SETNAME invoices')
@@ -186,7 +186,7 @@ describe('the Redis port of a cluster with TLS and roles', { timeout: 240_000 },
       ['k'.repeat(600), 'v'],
       ['large', 'v'.repeat(20_000)],
     ])
-      assert.match(await client.call('SETNX', key, value), /^-ERR the command was not done/)
+      assert.match(await client.call('SETNX', key, value), /^-REFUSED the command was not done/)
   })
 
   it('lets a holder release on a new connection, beyond its rate and without its permission', async () => {

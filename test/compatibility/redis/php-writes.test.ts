@@ -8,7 +8,7 @@ import { needsLaravel } from './programs.js'
 
 const PROGRAM = 'test/compatibility/redis/workers/data-writes.php'
 
-it('phpredis throws for each write of data, and the node logs the mistake', {
+it('phpredis throws for each refusal, and the node logs a write of data', {
   skip: needsLaravel(),
   timeout: 60_000,
 }, async () => {
@@ -17,8 +17,9 @@ it('phpredis throws for each write of data, and the node logs the mistake', {
   const { stdout } = await promisify(execFile)('php', [PROGRAM, cluster.redisAddresses[0]])
   const { lock, ...writes } = JSON.parse(stdout)
   assert.equal(lock, 'returned true')
-  assert.equal(Object.keys(writes).length, 11)
-  for (const [write, outcome] of Object.entries(writes)) assert.match(outcome, /^threw UNSUPPORTED /, write)
+  assert.equal(Object.keys(writes).length, 16)
+  for (const [write, outcome] of Object.entries(writes))
+    assert.match(outcome, /^lock (with|in) /.test(write) ? /^threw REFUSED / : /^threw UNSUPPORTED /, write)
   await eventually('the refusal is logged', 10_000, () =>
     /refused a write of data/.test(cluster.node(1).output()),
   )

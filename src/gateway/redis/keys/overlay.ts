@@ -102,7 +102,7 @@ export class Overlay {
     this.checkExamined(name)
     if (this.revisionOf(name) === TAKEN)
       throw new UnsupportedError(
-        'ERR the name is in use by a client of another protocol, in cooldown or suspended',
+        'REFUSED the name is in use by a client of another protocol, in cooldown or suspended',
       )
     const present = this.examine(name)
     const earlier = this.#writes.get(name)

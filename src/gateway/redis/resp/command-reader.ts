@@ -130,6 +130,8 @@ function tooLargeCommand(words: readonly string[]): RespError {
 
 function tooLarge(limit: string): RespError {
   const problem = `a command has more than ${limit}`
-  const { text } = protocolError(`${problem}. This is Lockkeeper, which keeps locks and no other data`)
-  return new RespError(text, problem)
+  return new RespError(
+    `UNSUPPORTED ${problem}. This is Lockkeeper, which keeps locks and no other data`,
+    problem,
+  )
 }

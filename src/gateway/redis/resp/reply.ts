@@ -12,7 +12,7 @@ export class RespStatus {
 /** Also thrown. It is not an `Error`, because clients cause these as often as they like, and a stack trace is costly. */
 export class RespError {
   /**
-   * @param text begins with a code, such as `ERR`
+   * @param text begins with a code. `ERR` is what a script sees, and a client gets `REFUSED` in its place.
    * @param limit describes the limit that has caused it, for the log
    */
   constructor(
@@ -23,6 +23,9 @@ export class RespError {
 
 /** A command that Redis would perform and Lockkeeper does not. No script can catch it and continue as if it had a lock. */
 export class UnsupportedError extends RespError {}
+
+/** Tells a library that a feature is absent. Only these errors reach a client as `ERR`, which libraries look for. */
+export class ProbeError extends RespError {}
 
 /** Several replies to one command that are not requested one by one: those of SUBSCRIBE. */
 export class RespPushes {
@@ -58,7 +61,7 @@ export function encodeReply(reply: RespReply, version: RespVersion): string {
   if (reply === null) return version === 3 ? '_\r\n' : '$-1\r\n'
   if (reply === NULL_ARRAY) return version === 3 ? '_\r\n' : '*-1\r\n'
   if (reply instanceof RespStatus) return `+${oneLine(reply.text)}\r\n`
-  if (reply instanceof RespError) return `-${oneLine(reply.text)}\r\n`
+  if (reply instanceof RespError) return `-${oneLine(sentText(reply))}\r\n`
   if (reply instanceof PendingToken) return encodeReply(reply.value, version)
   const list = (head: string, items: readonly RespReply[]): string =>
     `${head}\r\n${items.map((item) => encodeReply(item, version)).join('')}`
@@ -74,6 +77,11 @@ export function sizeOfReply(reply: RespReply): number {
   if (Array.isArray(reply)) return reply.reduce((sum: number, item) => sum + sizeOfReply(item), 4)
   if (reply instanceof RespStatus || reply instanceof RespError) return 4 + reply.text.length
   return typeof reply === 'string' ? 4 + reply.length : 4
+}
+
+/** phpredis returns `false` for `ERR`, which programs take for a lock that is taken, or ignore. It throws for our other codes. */
+function sentText(error: RespError): string {
+  return error instanceof ProbeError ? error.text : error.text.replace(/^ERR /, 'REFUSED ')
 }
 
 /** Errors quote what a client has sent. A line break in that would be read as a further reply. */

@@ -21,6 +21,13 @@ $attempts = [
     'transaction' => fn () => Cache::putMany(['a' => 1, 'b' => 2], 60),
     'pipeline' => fn () => Redis::pipeline(fn ($pipe) => $pipe->incr('a')),
     'batch of jobs' => fn () => Redis::pipeline(fn () => Redis::transaction(fn ($all) => $all->eval(PUSH, ['queues:secret', 'secret'], 1))),
+    'large batch of jobs' => fn () => Redis::pipeline(fn () => Redis::transaction(function ($all) {
+        for ($k = 0; $k < 100; $k++) $all->eval(PUSH, ['queues:secret', str_repeat('x', 600)], 1);
+    })),
+    'unknown write' => fn () => Redis::rawCommand('TOPK.ADD', 'secret', 1),
+    'lock with a long name' => fn () => Cache::lock(str_repeat('x', 600), 30)->get(),
+    'lock with two lines' => fn () => Cache::lock("a\nb", 30)->get(),
+    'lock in a transaction' => fn () => Redis::transaction(fn ($all) => $all->setnx(str_repeat('x', 600), 1)),
     'lock after a refused transaction' => function () {
         try {
             Redis::transaction(fn ($all) => $all->incr('a'));

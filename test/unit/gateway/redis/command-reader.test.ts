@@ -58,7 +58,8 @@ describe('the reader of Redis commands', () => {
       )
       if (typeof results.at(-1) === 'string') failures++
       for (const result of results)
-        if (typeof result === 'string') assert.match(result, /^ERR Protocol error/)
+        if (typeof result === 'string')
+          assert.match(result, /^(ERR Protocol error|UNSUPPORTED a command has more than)/)
         else assert.ok(result.length > 0)
     }
     assert.ok(failures > 300)

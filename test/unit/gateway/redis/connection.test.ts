@@ -97,7 +97,7 @@ describe('a command of a Redis client', () => {
       `*1 :${port.keys.get('a').token}`,
     )
     for (const use of ['token + 1', 'tonumber(token)', "'' .. token"])
-      assert.match(await client.call('EVAL', `${take} return ${use}`, 1, 'b'), /^-ERR .*token/)
+      assert.match(await client.call('EVAL', `${take} return ${use}`, 1, 'b'), /^-REFUSED .*token/)
     await expectReplies(client, [
       ['MULTI', '+OK'],
       ['SET b v NX', '+QUEUED'],
@@ -122,7 +122,7 @@ describe('a command of a Redis client', () => {
       ]
       await expectReplies(
         client,
-        [...refused, 'GET \xff'].map((line) => [line, /^-(ERR|UNSUPPORTED) .*This is Lockkeeper/]),
+        [...refused, 'GET \xff'].map((line) => [line, /^-UNSUPPORTED .*This is Lockkeeper/]),
       )
       assert.deepEqual(port.calls, [])
       for (const call of ["'set', 'b', 1", "'incr', 'b'"])
@@ -142,7 +142,7 @@ describe('a command of a Redis client', () => {
 
   itWithClient('cannot forge a reply with a line break', async (client) => {
     await expectReplies(client, [
-      ['X\r\n+OK', /^-ERR unknown command 'X {2}\+OK'/],
+      ['X\r\n+OK', /^-UNSUPPORTED unknown command 'X {2}\+OK'/],
       ['PING', '+PONG'],
     ])
   })
@@ -211,9 +211,9 @@ describe('a Redis command that the core refuses', () => {
     ['NO_LEADER', 'UNKNOWN', 'TRYAGAIN', true],
     ['STOPPING', 'UNKNOWN', 'TRYAGAIN', true],
     ['NOT_LEADER', 'TRYAGAIN', 'TRYAGAIN', true],
-    ['INTERNAL', 'UNKNOWN', 'ERR', false],
+    ['INTERNAL', 'UNKNOWN', 'REFUSED', false],
     ['BUSY', 'TRYAGAIN', 'TRYAGAIN', false],
-    ['LIMIT', 'ERR', 'ERR', false],
+    ['LIMIT', 'REFUSED', 'REFUSED', false],
     ['PERMISSION_DENIED', 'NOPERM', 'NOPERM', false],
     ['UNAUTHENTICATED', 'NOAUTH', 'NOAUTH', false],
   ])
@@ -355,7 +355,7 @@ describe('a pipeline', () => {
     ])
     const other = await port.connect()
     const replies = await Promise.all([other.line('EXISTS a'), other.send('*x\r\n'), other.line('DEL a')])
-    assert.deepEqual(replies, [':1', '-ERR Protocol error: invalid multibulk length', 'closed'])
+    assert.deepEqual(replies, [':1', '-REFUSED Protocol error: invalid multibulk length', 'closed'])
   })
 })
 
@@ -435,7 +435,7 @@ describe('a node as Sentinel', () => {
       ['SENTINEL get-master-addr-by-name any', '*2 $14 node-1.example $4 7401'],
       ['SENTINEL sentinels any', /^\*1 .* ip \$3 ::1 \$4 port \$4 7402 /],
       ['SENTINEL masters', /lockkeeper .* flags \$6 master .* mymaster /],
-      ['SENTINEL constructor any', /^-ERR unknown subcommand/],
+      ['SENTINEL constructor any', /^-UNSUPPORTED unknown subcommand/],
     ]),
   )
 

@@ -80,13 +80,8 @@ describe('a write of data', () => {
 
   it('has that code even if it is too large to be read', async () => {
     using port = new MemoryPort()
-    for (const words of [
-      ['RPUSH', 'a'],
-      ['SETEX', 'a', '5'],
-      ['EVAL', 'return 1', '0'],
-    ])
+    for (const words of [['GET'], ['RPUSH', 'a'], ['SETEX', 'a', '5'], ['EVAL', 'return 1', '0']])
       assert.match(await (await port.connect()).call(...words, LARGE), THROWN)
-    assert.match(await (await port.connect()).call('GET', LARGE), /^-ERR Protocol error/)
   })
 
   it('is logged at a limited rate, without its key and value', async (t) => {
@@ -98,22 +93,4 @@ describe('a write of data', () => {
     assert.match(port.warnings[0], /refused a write of data/)
     assert.deepEqual(port.warnedFields, [{ kind: 'write of data', reason: 'RPUSH', client: 'redis test' }])
   })
-})
-
-it('commands of locks, reads and other unknown commands are refused with ERR, and are not logged', async () => {
-  using port = new MemoryPort()
-  const client = await port.connect()
-  const others = [
-    'LRANGE a 0 1',
-    'HGETALL a',
-    'TIME',
-    'COMMAND',
-    'CLIENT TRACKING ON',
-    'SET a 1 NX EXAT 9',
-    'SET a 1 NX EX 0',
-    'BLPOP a 1',
-    'PUBLISH a 1',
-  ]
-  for (const command of others) assert.match(await client.line(command), /^-ERR /, command)
-  assert.deepEqual(port.warnings, [])
 })
