@@ -1,6 +1,6 @@
 import { AccessVerb } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import { CALLS } from './calls.js'
-import type { Nodes } from './nodes.js'
+import { mayHaveBeenDone, type Nodes } from './nodes.js'
 
 /** What a user can do about a name that others hold. */
 export interface InterventionChoice {
@@ -17,7 +17,7 @@ const KEY_MAX = 2 ** 52
 const INTERVENTIONS: readonly InterventionChoice[] = [
   {
     title: 'Request release',
-    effect: 'The holders are asked to release it. They keep it until they do.',
+    effect: 'The holder is asked to release it, and keeps it until it does.',
     verb: AccessVerb.RELEASE_OTHERS,
     call: 'requestRelease',
   },
@@ -31,7 +31,7 @@ const INTERVENTIONS: readonly InterventionChoice[] = [
   {
     title: 'Force release',
     effect:
-      'This cannot be undone. The holders lose it now, and the next in the queue gets it. A holder that is still working is stopped only by its fencing token.',
+      'This cannot be undone. The holder loses it now. If it is still working, only its fencing token stops it.',
     verb: AccessVerb.FORCE,
     call: 'forceRelease',
   },
@@ -58,18 +58,19 @@ export async function allowedInterventions(
 /** What an intervention is aimed at. */
 interface InterventionTarget {
   readonly name: string
-  /** The claim to release; 0: those of all holders. */
+  /** The claim to release. With 0, all holders are asked for a release; none is ever forced. */
   readonly token: number
   /** Shown to the holders. */
   readonly note: string
 }
 
-/** Rejects if the cluster refuses, or if there is nothing to release any more. */
+/** Resolves with the number of holders that it has reached. Rejects if the cluster refuses, or if there is nothing to release any more. */
 export async function intervene(
   nodes: Nodes,
   { call }: InterventionChoice,
   { name, token, note }: InterventionTarget,
-): Promise<void> {
+): Promise<number> {
+  if (call === 'forceRelease' && token === 0) throw new Error('nothing was done: choose a holder')
   const key = 1 + Math.floor(Math.random() * KEY_MAX)
   const { session } = await nodes.call(CALLS.openSession, {
     ttlMs: SESSION_TTL_MS,
@@ -78,13 +79,21 @@ export async function intervene(
     forInterventions: true,
   })
   const numbers = { session, slot: 0, seq: 1, name, note }
+  let count: number | undefined
   try {
     if (call === 'suspend') await nodes.call(CALLS.suspend, { ...numbers, forMs: 0 })
     else if (call === 'resume') await nodes.call(CALLS.resume, numbers)
-    else if ((await nodes.call(CALLS[call], { ...numbers, token })).count === 0)
-      throw new Error('nothing was done: that claim has ended in the meantime')
+    else count = (await nodes.call(CALLS[call], { ...numbers, token })).count
+  } catch (cause) {
+    if (!mayHaveBeenDone(cause)) throw cause
+    throw new Error(
+      `this may or may not have been done (${(cause as Error).message}); it is safe to press again`,
+      { cause },
+    )
   } finally {
     // If this fails, the session expires by itself, and the outcome is the same.
     await nodes.call(CALLS.closeSession, { session }).catch(() => undefined)
   }
+  if (count === 0) throw new Error('nothing was done: that claim has ended in the meantime')
+  return count ?? 0
 }

@@ -49,6 +49,11 @@ function Page() {
           ))}
         </nav>
         {reports && <HealthLink reports={reports} />}
+        {nodes.isSignedIn && (
+          <button type="button" onClick={signOut}>
+            Sign out
+          </button>
+        )}
       </TopBar>
       <main ref={main} tabIndex={-1}>
         <Problem of={live} />
@@ -56,6 +61,12 @@ function Page() {
       </main>
     </>
   )
+}
+
+/** Loading the page again drops all that it has read with the token. */
+function signOut(): void {
+  nodes.signOut()
+  location.reload()
 }
 
 interface ViewProps {

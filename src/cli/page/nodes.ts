@@ -41,6 +41,14 @@ export class Nodes {
     sessionStorage.setItem(TOKEN_KEY, token)
   }
 
+  get isSignedIn(): boolean {
+    return sessionStorage.getItem(TOKEN_KEY) !== null
+  }
+
+  signOut(): void {
+    sessionStorage.removeItem(TOKEN_KEY)
+  }
+
   /** Rejects with a `HttpRefusalError`, or with an `Error` if no node answers. */
   async call<Request, Response>(
     { name, request, response }: PageCall<Request, Response>,
@@ -130,6 +138,14 @@ async function refusalOf(url: string, reply: Response): Promise<HttpRefusalError
 /** Whether the node does not accept the host name under which the browser knows it. */
 function isForbidden(error: unknown): boolean {
   return error instanceof HttpRefusalError && error.code === 'http 403'
+}
+
+/** Whether a write that has failed with this error may still have taken effect. */
+export function mayHaveBeenDone(error: unknown): boolean {
+  return (
+    !(error instanceof HttpRefusalError) ||
+    /^(unavailable|deadline_exceeded|internal|unknown|http 5)/.test(error.code)
+  )
 }
 
 /** Whether the user has to sign in. */

@@ -1,5 +1,5 @@
 import { memberName } from '../../platform/member-id.js'
-import { isHealthy, type NodeRow, type Report, rivalsIn, rowsOf, UNREACHABLE } from './cluster.js'
+import { hasLeader, isHealthy, type NodeRow, type Report, rivalsIn, rowsOf, UNREACHABLE } from './cluster.js'
 import { formatCount } from './count.js'
 import type { Condition } from './kinds.js'
 
@@ -17,7 +17,7 @@ const WORKING_ROLES = ['leader', 'follower', 'learner']
 
 export function healthOf(reports: readonly Report[]): ClusterHealth {
   const rows = rowsOf(reports)
-  const nodes = rows.map((row) => withHealth(row, rows))
+  const nodes = rows.map((row) => withHealth(row, rows, hasLeader(reports)))
   const replies = rows.flatMap(({ status }) => status ?? [])
   if (replies.length === 0) return { text: 'Unknown', tone: 'bad', detail: 'No node answers.', nodes }
   const down = nodes.filter(({ isUp }) => !isUp)
@@ -37,8 +37,10 @@ export function healthOf(reports: readonly Report[]): ClusterHealth {
 }
 
 /** Through a tunnel only one node can be reached. The others are up if that one is connected to them. */
-function withHealth(row: NodeRow, rows: readonly NodeRow[]): NodeHealth {
-  if (row.role !== UNREACHABLE) return { ...row, isUp: WORKING_ROLES.includes(row.role) }
+function withHealth(row: NodeRow, rows: readonly NodeRow[], isLed: boolean): NodeHealth {
+  // Beside a leader, a candidate is cut off. Without one, it does all that it can.
+  const isWorking = WORKING_ROLES.includes(row.role) || (!isLed && row.role === 'candidate')
+  if (row.role !== UNREACHABLE) return { ...row, isUp: isWorking }
   const members = rows.flatMap(({ status }) => status?.topology?.members ?? [])
   const isUp = members.some(({ id, connected }) => id === row.id && connected)
   return { ...row, isUp, role: isUp ? 'seen by peers' : UNREACHABLE }

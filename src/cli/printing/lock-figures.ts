@@ -15,6 +15,8 @@ export interface Counters {
   readonly atS: number
   /** This histogram maps each upper bound, in seconds, to the number of waits that were no longer. */
   readonly waits: ReadonlyMap<number, number>
+  /** The sum of all waits. */
+  readonly waitedS: number
   readonly granted: number
   readonly queued: number
   readonly deadlocks: number
@@ -25,13 +27,14 @@ const SAMPLE = /^lockkeeper_(\w+)\{(.*)\} (\S+)$/gm
 /** `metrics`: in the text format of Prometheus. */
 export function countersIn(metrics: string, atS: number): Counters {
   const waits = new Map<number, number>()
-  const sums = { granted: 0, queued: 0, deadlocks: 0 }
+  const sums = { waitedS: 0, granted: 0, queued: 0, deadlocks: 0 }
   for (const [, name, labels = '', value] of metrics.matchAll(SAMPLE)) {
     const count = Number(value)
     if (name === 'lock_wait_seconds_bucket') {
       const bound = Number(/le="([^"]*)"/.exec(labels)![1]!.replace('+Inf', 'Infinity'))
       waits.set(bound, (waits.get(bound) ?? 0) + count)
     } else if (name === 'lock_wait_seconds_count') sums.granted += count
+    else if (name === 'lock_wait_seconds_sum') sums.waitedS += count
     else if (name === 'lock_queued_total') sums.queued += count
     else if (name === 'refusals_total' && labels.includes('code="DEADLOCK"')) sums.deadlocks += count
   }
@@ -45,7 +48,7 @@ export function figuresBetween(before: Counters, after: Counters): LockReading |
   if (granted < 0 || seconds <= 0) return undefined
   return {
     atS: after.atS,
-    waitP99Ms: granted === 0 ? undefined : 1_000 * quantile(0.99, granted, before.waits, after.waits),
+    waitP99Ms: granted === 0 ? undefined : 1_000 * quantile(0.99, before, after),
     waitedPercent:
       granted === 0 ? undefined : Math.min(100, (100 * (after.queued - before.queued)) / granted),
     locksPerS: granted / seconds,
@@ -53,18 +56,19 @@ export function figuresBetween(before: Counters, after: Counters): LockReading |
   }
 }
 
-/** As `histogram_quantile` of Prometheus does it: linear within a bucket. */
-function quantile(part: number, count: number, before: Counters['waits'], after: Counters['waits']): number {
-  let lower = 0
-  let below = 0
-  for (const bound of [...after.keys()].sort((one, other) => one - other)) {
-    const upTo = after.get(bound)! - (before.get(bound) ?? 0)
-    if (upTo >= part * count) {
-      if (bound === Number.POSITIVE_INFINITY) return lower
-      return lower + ((bound - lower) * (part * count - below)) / Math.max(1, upTo - below)
-    }
-    lower = bound
-    below = upTo
-  }
-  return lower
+/**
+ * The least that the mean wait in the bucket of the quantile can be, so it never exceeds the longest wait. The buckets are wide: interpolating
+ * would turn one wait of 63 s into 298 s.
+ */
+function quantile(part: number, before: Counters, after: Counters): number {
+  const bounds = [...after.waits.keys()].sort((one, other) => one - other)
+  const upTo = bounds.map((bound) => after.waits.get(bound)! - (before.waits.get(bound) ?? 0))
+  const counts = upTo.map((count, k) => count - (upTo[k - 1] ?? 0))
+  const at = upTo.findIndex((count) => count >= part * (after.granted - before.granted))
+  if (at < 0) return 0
+  const othersMaxS = counts.reduce(
+    (sum, count, k) => (k === at || count === 0 ? sum : sum + count * bounds[k]!),
+    0,
+  )
+  return Math.max(bounds[at - 1] ?? 0, (after.waitedS - before.waitedS - othersMaxS) / counts[at]!)
 }

@@ -241,6 +241,60 @@ describe('the web page', { skip: NO_BROWSER, timeout: 240_000 }, () => {
     await page.keyboard.press('Escape')
   })
 
+  it('forces only the chosen one of several holders, also at a second press after a lost reply', async (t) => {
+    await using keeper = await connect(cluster.addresses)
+    const pool = keeper.semaphore('chosen', { capacity: 2 })
+    const [healthy, stuck] = [await pool.acquire(), await pool.acquire()]
+    const waiting = pool.acquire()
+    await open('name/chosen')
+    await page.getByRole('heading', { name: 'chosen' }).waitFor()
+    await page.getByRole('button', { name: 'Force release…' }).click()
+    await page
+      .getByRole('dialog')
+      .getByText(/cooldown.*--steal.*unknown/)
+      .waitFor()
+    await page.getByLabel('Which holder?').selectOption(`${stuck.token}`)
+    await page.getByLabel('Who does this, and why?').fill('carla')
+    t.after(() => page.unrouteAll())
+    await page.route('**/ForceRelease', (route) => route.fetch().then(() => route.abort()))
+    await page.keyboard.press('Enter')
+    await page.getByText('may or may not have been done').waitFor()
+    const successor = await waiting
+    await page.unrouteAll()
+    await page.getByRole('button', { name: 'Force release', exact: true }).click()
+    await page.getByText('may or may not have been done').waitFor({ state: 'detached' })
+    await page.getByRole('dialog').getByRole('alert').waitFor()
+    assert.deepEqual(
+      (await keeper.get('chosen')).holders.map(({ token }) => token),
+      [healthy.token, successor.token],
+    )
+    await page.keyboard.press('Escape')
+  })
+
+  it('gets its buttons after a failed check of access, and shows the result of a request', async (t) => {
+    await using keeper = await connect(cluster.addresses)
+    await keeper.lock('asked')
+    t.after(() => page.unrouteAll())
+    await page.route('**/CheckAccess', (route) => route.abort())
+    await open('name/asked')
+    await page.getByText('Still checking what you may do').waitFor()
+    await page.unrouteAll()
+    await page.getByRole('button', { name: 'Request release…' }).click()
+    await page.getByLabel('Who does this, and why?').fill('carla')
+    await page.keyboard.press('Enter')
+    await page.getByText('Asked 1 holder to release it').waitFor()
+    await page.getByRole('button', { name: 'Close' }).click()
+  })
+
+  it('tells long names apart that differ only in the middle', async () => {
+    await using keeper = await connect(cluster.addresses)
+    const names = ['eu', 'us'].map((region) => `long/${'a'.repeat(50)}/${region}/${'z'.repeat(50)}`)
+    for (const name of names) await keeper.lock(name)
+    await open('')
+    await page.getByLabel('Names that begin with').fill('long/')
+    for (const name of names) await page.getByText(name, { exact: true }).waitFor()
+  })
+
   it('goes on when the node dies from which it came, and shows the new leader', async () => {
     const leader = await cluster.leader()
     await open('')
@@ -270,11 +324,16 @@ it('with TLS, the web page asks for a token, and then shows all nodes', {
   await page.getByLabel('Token').fill('wrong')
   await page.getByRole('button', { name: 'Sign in' }).click()
   await page.getByText('this token is unknown').waitFor()
-  await page.getByLabel('Token').fill(stdout.trim())
+  await page.getByLabel('Token').fill('“wrong”')
+  await page.getByRole('button', { name: 'Sign in' }).click()
+  await page.getByText('characters that no token has').waitFor()
+  await page.getByLabel('Token').fill(`${stdout.trim()}\u200b`)
   await page.getByRole('button', { name: 'Sign in' }).click()
   for (const address of cluster.clientAddresses)
     await page
       .getByRole('row', { name: address })
       .getByText(/leader|follower/)
       .waitFor()
+  await page.getByRole('button', { name: 'Sign out' }).click()
+  await page.getByRole('heading', { name: 'Sign in' }).waitFor()
 })

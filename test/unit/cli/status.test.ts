@@ -73,6 +73,14 @@ describe('the health of a cluster', () => {
     )
   })
 
+  it('counts a node as up that campaigns without a majority', () => {
+    const topology = { leaderId: 0, members: MEMBERS.map((it) => ({ ...it, connected: it.id === 1 })) }
+    assert.equal(
+      healthText(replied(1, 'candidate', 7, { topology }), silent(2), silent(3)),
+      'No leader: 1 of 3 nodes are up.',
+    )
+  })
+
   it('is degraded if a node is down or fenced off, or if new locks are refused', () => {
     const two = [replied(1, 'leader', 7, without3), replied(2, 'follower', 7, without3)]
     assert.equal(

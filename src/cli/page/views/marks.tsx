@@ -39,8 +39,8 @@ export function KindIcon({ kind }: { readonly kind: NameKind }) {
 }
 
 export function NameLink({ name, text = name }: { readonly name: string; readonly text?: string }) {
-  // The beginning of a digest is enough to tell it from others.
-  const short = shortened(text.replace(/\b([0-9a-f]{8})[0-9a-f]{56}\b/g, '$1…'))
+  // The beginning of a digest is enough to tell it from others, unlike that of a padded number. Any other part may be the only difference.
+  const short = text.replace(/\b(?!0000)([0-9a-f]{8})[0-9a-f]{56}\b/g, '$1…')
   return (
     <a class="name" href={linkToName(name)} title={short === text ? undefined : printable(text)}>
       <Escaped text={short} />

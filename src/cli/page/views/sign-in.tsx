@@ -1,5 +1,8 @@
+import { useState } from 'preact/hooks'
 import { Escaped, sentenceCase } from './marks.js'
 import { TopBar } from './top-bar.js'
+
+const MALFORMED = 'This has characters that no token has. Copy only the token.'
 
 interface SignInProps {
   readonly problem: Error
@@ -8,9 +11,16 @@ interface SignInProps {
 
 /** For people whose browser has no certificate. */
 export function SignIn({ problem, onToken }: SignInProps) {
+  const [isMalformed, setMalformed] = useState(false)
   const submit = (event: SubmitEvent): void => {
     event.preventDefault()
-    onToken(String(new FormData(event.target as HTMLFormElement).get('token')).trim())
+    // Mail and chat programs add invisible characters, with which a browser sends no request at all.
+    const token = String(new FormData(event.target as HTMLFormElement).get('token'))
+      .replace(/\p{Cf}/gu, '')
+      .trim()
+    const isToken = /^[!-~]+$/.test(token)
+    setMalformed(!isToken)
+    if (isToken) onToken(token)
   }
   return (
     <>
@@ -18,7 +28,7 @@ export function SignIn({ problem, onToken }: SignInProps) {
       <main class="sign-in">
         <h1>Sign in</h1>
         <p class="note" role="status">
-          <Escaped text={sentenceCase(problem.message)} />
+          <Escaped text={isMalformed ? MALFORMED : sentenceCase(problem.message)} />
         </p>
         <form onSubmit={submit}>
           <label>
