@@ -114,7 +114,13 @@ export class Machine {
     readonly hashSeed = 0,
   ) {
     this.sessions = new Sessions(this.expiries, this.dirtyRecords, hashSeed)
-    this.claims = new Claims(this.deadlines, this.dirtyRecords, Math.min(workMax, LIMITS.workMax), hashSeed)
+    this.claims = new Claims(
+      this.deadlines,
+      this.dirtyRecords,
+      Math.min(workMax, LIMITS.workMax),
+      hashSeed,
+      (id) => this.sessions.get(id)?.use === 'lease',
+    )
     this.interventions = new InterventionLog(this.dirtyRecords, hashSeed)
     this.nameAttributes = new NameAttributes(
       this.deadlines,

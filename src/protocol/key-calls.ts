@@ -87,6 +87,8 @@ export interface QueueQuery {
   readonly createRevisionMax: number
   /** From 0 to `listedMax`. */
   readonly limit: number
+  /** Asks for `hasOthers`. The prefix that the client has named is `name` and then this. */
+  readonly prefixEnd?: '' | '/'
 }
 
 export interface QueueState {
@@ -104,6 +106,8 @@ export interface QueueState {
   readonly hasGate: boolean
   /** With a gate: the data of the first holder. Otherwise, or if there is none, empty. */
   readonly holderData: Buffer
+  /** A key with a lease that the caller may see is below the prefix, and is not a queue key of the name. */
+  readonly hasOthers: boolean
 }
 
 /**

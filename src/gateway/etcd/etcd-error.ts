@@ -50,6 +50,9 @@ export const WAITER_GONE = lockkeeperError(
   'the lock was not granted: the key that waited for it was deleted, or its lease has ended; lock again, with a live lease',
 )
 
+/** A recipe that did not see these keys would let all their owners work at once. */
+export const OTHER_KEYS = notServed('a prefix with keys other than NAME/LEASE, which are separate locks,')
+
 const BY_CODE: Readonly<Partial<Record<CodeName, EtcdError>>> = {
   BUSY: ETCD_ERRORS.tooManyRequests,
   NOT_LEADER: ETCD_ERRORS.noLeader,

@@ -3,7 +3,7 @@
  * gate of `name`. Any other key is the raw key of the name with the same text.
  */
 import { isUtf8 } from 'node:buffer'
-import type { KeyId, LeaseId } from '../../protocol/key-calls.js'
+import type { KeyId, LeaseId, QueueQuery } from '../../protocol/key-calls.js'
 import { STATUS } from '../../protocol/refusal.js'
 import { ETCD_ERRORS, lockkeeperError, notServed } from './etcd-error.js'
 
@@ -11,6 +11,7 @@ export const GATE = '!'
 /** The lease of a request or a key that has none. */
 export const NO_LEASE = '0'
 
+const SLASH = 0x2f
 const LIKE_A_LEASE = /^-?0{0,40}[1-9a-f][0-9a-f]{0,19}$/i
 const NOT_IN_A_NAME = /^\ufeff|[\p{Cc}\ufffd]/u
 
@@ -44,7 +45,7 @@ export function splitKey(text: string): KeyId | undefined {
 }
 
 /** The name of a range, which is the prefix `name/`, the same without that key itself, or `name`. @throws EtcdError */
-export function nameOfPrefix(key: Buffer, rangeEnd: Buffer): string {
+export function prefixOf(key: Buffer, rangeEnd: Buffer): Pick<Required<QueueQuery>, 'name' | 'prefixEnd'> {
   const prefix = key.at(-1) === 0 ? key.subarray(0, -1) : key
   const last = prefix.length - 1
   const isPrefix =
@@ -53,7 +54,7 @@ export function nameOfPrefix(key: Buffer, rangeEnd: Buffer): string {
     rangeEnd.subarray(0, last).equals(prefix.subarray(0, last))
   const name = isPrefix ? textOf(prefix)?.replace(/\/$/, '') : undefined
   if (!name) throw notServed('a range that is not the prefix of one lock')
-  return name
+  return { name, prefixEnd: prefix.at(-1) === SLASH ? '/' : '' }
 }
 
 /**

@@ -1,6 +1,6 @@
 import { KEY_LIMITS, type QueueQuery, type QueueState } from '../../protocol/key-calls.js'
-import { notServed, WAITER_GONE } from './etcd-error.js'
-import { nameOfPrefix } from './key-names.js'
+import { notServed, OTHER_KEYS, WAITER_GONE } from './etcd-error.js'
+import { prefixOf } from './key-names.js'
 import { EMPTY, gateOf, headerAt, keyValueOf } from './view.js'
 import {
   type EtcdKeyValue,
@@ -22,30 +22,36 @@ export function checkRange(range: EtcdRangeRequest): void {
 }
 
 /**
- * A prefix has the contenders for one name, and not the raw keys below it. A listing in any other order than that of the
- * recipes is refused, because it is after those.
+ * A prefix has the contenders for one name. A listing in any other order than that of the recipes is refused.
  *
  * A waiter asks for the newest key before its own, and holds the lock if there is none. Most clients don't check that their
  * own key still exists then, so the query includes it.
  * @throws EtcdError
  */
 export function prefixQuery(range: EtcdRangeRequest): QueueQuery {
-  const name = nameOfPrefix(range.key, range.rangeEnd)
+  const prefix = prefixOf(range.key, range.rangeEnd)
   if (range.sortTarget !== EtcdSortTarget.CREATE || EtcdSortOrder[range.sortOrder] === undefined)
     throw notServed('a range that is not sorted by create revision')
   const order = range.sortOrder === EtcdSortOrder.DESCEND ? 'newestFirst' : 'oldestFirst'
   const createRevisionMax = range.maxCreateRevision && range.maxCreateRevision + 1
-  return { name, order, createRevisionMax, limit: Math.min(limitOf(range), LISTED_MAX) + 1 }
+  return { ...prefix, order, createRevisionMax, limit: Math.min(limitOf(range), LISTED_MAX) + 1 }
 }
 
-/** `queue` is the result of `query`. @throws EtcdError */
+/**
+ * `queue` is the result of `query`. Other keys below the prefix can't be shown, so the range is refused unless a contender for the
+ * name asks, whose turn does not depend on them. A waiter is known by its create revision.
+ * @param isOfContender the Txn of the range puts a queue key of the name
+ * @throws EtcdError
+ */
 export function prefixRange(
   range: EtcdRangeRequest,
   { name, order, createRevisionMax }: QueueQuery,
   queue: QueueState,
   revision: number,
+  isOfContender: boolean,
 ): EtcdRangeResponse {
   const older = queue.keys.filter(({ createRevision }) => createRevision !== createRevisionMax)
+  if (queue.hasOthers && !isOfContender && older.length === queue.keys.length) throw OTHER_KEYS
   const found = older.map((state) => keyValueOf(name, state)!)
   const gate = gateOf(name, queue)
   if (gate !== undefined) found.splice(order === 'oldestFirst' ? 0 : found.length, 0, gate)

@@ -195,7 +195,10 @@ class TxnEvaluation {
     if (query === undefined) return keyRange(request, this.#keys.get(request.key).found, revision)
     if (written.size === 0) {
       const queue = this.#confirmed!.queues[[...prefixes.keys()].indexOf(request)]!
-      return prefixRange(request, query, queue, revision)
+      const isOfContender = this.#keys.claims.some(
+        ({ putId }) => putId?.name === query.name && putId.key !== '',
+      )
+      return prefixRange(request, query, queue, revision, isOfContender)
     }
     // A later read could show the key as granted, and the client would take this revision for its token.
     const [key, { token }] = [...written].find(

@@ -4,7 +4,8 @@
  * again after each event.
  */
 import type { KeysQuery, KeysSnapshot } from '../../protocol/key-calls.js'
-import { bytesOf, GATE, NO_LEASE, nameOf, nameOfPrefix, readingsOf } from './key-names.js'
+import { OTHER_KEYS } from './etcd-error.js'
+import { bytesOf, GATE, NO_LEASE, nameOf, prefixOf, readingsOf } from './key-names.js'
 import { EMPTY, gateOf, holderOf, isMadeUp, isSameKeyValue, keyValueOf, oldestKeys } from './view.js'
 import { type EtcdEvent, EtcdEventType, type EtcdKeyValue, type EtcdWatchCreation } from './wire/etcd.js'
 
@@ -32,8 +33,22 @@ export function watchedHolder(name: string): WatchedKey {
   }
 }
 
+/** As a range is, the watch is refused if it finds keys that it can't show. */
+function watchedPrefix(key: Buffer, rangeEnd: Buffer): WatchedKey {
+  const prefix = prefixOf(key, rangeEnd)
+  const holder = watchedHolder(prefix.name)
+  return {
+    ...holder,
+    query: { keys: [], queues: [{ ...holder.query.queues[0]!, ...prefix }] },
+    shown(snapshot) {
+      if (snapshot.queues[0]!.hasOthers) throw OTHER_KEYS
+      return holder.shown(snapshot)
+    },
+  }
+}
+
 export function watchedKeyOf({ key, rangeEnd }: EtcdWatchCreation): WatchedKey {
-  if (rangeEnd.length > 0) return watchedHolder(nameOfPrefix(key, rangeEnd))
+  if (rangeEnd.length > 0) return watchedPrefix(key, rangeEnd)
   const text = nameOf(key)
   const readings = readingsOf(text)
   const id = readings[0]!

@@ -23,6 +23,7 @@ import { LIMITS } from '../commands/limits.js'
 import { exceedsCapacity, limitReached, otherUse } from '../commands/refusals.js'
 import type { Deadlines } from '../deadlines.js'
 import { BYTES, claimBytes, heapBytesOf, permitsBytes, textBytes } from '../held-bytes.js'
+import { LeasedKeys } from '../keys/leased-keys.js'
 import { QueueKeys } from '../keys/queue-keys.js'
 import { type Claim, type Queue, type QueuePlace, Queues } from '../names/queues.js'
 import type { ChangeTracker } from '../records/dirty-records.js'
@@ -47,6 +48,7 @@ export interface ClaimRequest
 export class Claims {
   readonly queues: Queues
   readonly queueKeys: QueueKeys
+  readonly leasedKeys: LeasedKeys
   readonly grantQueue: GrantQueue
   readonly newWaiters: NewWaiters
   /** Of claims that were queued. */
@@ -71,9 +73,11 @@ export class Claims {
     dirtyRecords: ChangeTracker<Claim | WaiterGroup>,
     groupMax: number,
     hashSeed: number,
+    isLease: (session: SessionId) => boolean,
   ) {
     this.queues = new Queues(hashSeed)
     this.queueKeys = new QueueKeys(hashSeed)
+    this.leasedKeys = new LeasedKeys(hashSeed, isLease)
     this.grantQueue = new GrantQueue(this, dirtyRecords, groupMax)
     this.newWaiters = new NewWaiters(this.grantQueue)
     this.#deadlines = deadlines
@@ -266,6 +270,7 @@ export class Claims {
     if (claim.options.fingerprint !== undefined) this.#onceCount--
     if (claim.token !== undefined) this.#byToken.delete(claim.token)
     this.queueKeys.remove(claim)
+    this.leasedKeys.remove(claim)
     for (const place of claim.places) {
       if (claim.mode.kind === 'permits' && claim.token !== undefined) this.#returnPermits(place.queue, claim)
       this.queues.leave(place)
@@ -279,6 +284,7 @@ export class Claims {
     claim.places = claim.names.map((name) => this.queues.enter(name, claim))
     this.#byId.add(claim.id, claim)
     this.queueKeys.add(claim)
+    this.leasedKeys.add(claim)
     this.#dataHeapBytes += claim.dataHeapBytes
     this.#heldBytes += claimBytes(claim)
     if (claim.options.fingerprint !== undefined) this.#onceCount++

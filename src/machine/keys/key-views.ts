@@ -11,6 +11,8 @@ import type { Claim, LinkedClaims, Queue, QueuePlace } from '../names/queues.js'
 import type { KeyFields } from '../records/generated.js'
 import { SEEN } from './steps.js'
 
+const PASSED_MAX = 128
+
 export interface KeyView extends KeyFields {
   readonly data: string
   /** Undefined while it waits. */
@@ -89,6 +91,16 @@ export class KeyViews {
       isHeldByOldest,
       holder,
     }
+  }
+
+  /** Whether `LeasedKeys.below` has a key that `isVisible` accepts. It is also true if there are too many others to find out. */
+  hasLeasedKeyBelow(name: string, rest: string, isVisible: (name: string, key: string) => boolean): boolean {
+    let passed = 0
+    for (const claim of this.#state.claims.leasedKeys.below(name, rest)) {
+      if (!this.#state.hasEnded(claim) && isVisible(claim.names[0]!, claim.keyed!.key)) return true
+      if (++passed > PASSED_MAX) return true
+    }
+    return false
   }
 
   /** The first keys of a session, by age. */

@@ -112,7 +112,7 @@ class KeyReader {
     return this.#state(view, isShown)
   }
 
-  queue({ name, order, createRevisionMax, limit }: QueueQuery): QueueState {
+  queue({ name, order, createRevisionMax, limit, prefixEnd }: QueueQuery): QueueState {
     const denied = this.#machine.access.rules.check(this.#principal, 'read', [name])
     if (denied !== undefined) throw RefusalError.of(denied)
     const { keys, hasMore, count, isFree, isHeldByOldest, holder } = this.#machine.keys.queue(name, {
@@ -123,7 +123,19 @@ class KeyReader {
     const hasGate = !isFree && !isHeldByOldest
     const holderData =
       hasGate && holder ? this.#value(holder.data, holder.keyed?.isBinary ?? false) : NO_BYTES
-    return { keys: keys.map((view) => this.#state(view, true)), hasMore, count, isFree, hasGate, holderData }
+    const isVisible = (other: string, key: string): boolean =>
+      denialOfKey(this.#machine, this.#principal, { name: other, key }) === undefined
+    const hasOthers =
+      prefixEnd !== undefined && this.#machine.keys.hasLeasedKeyBelow(name, prefixEnd, isVisible)
+    return {
+      keys: keys.map((view) => this.#state(view, true)),
+      hasMore,
+      count,
+      isFree,
+      hasGate,
+      holderData,
+      hasOthers,
+    }
   }
 
   #state(view: KeyView, isShown: boolean): KeyState {

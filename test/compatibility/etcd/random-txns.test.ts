@@ -110,8 +110,11 @@ async function compareRun(seed: number, ourClient: WireClient, theirClient: Wire
     if (REFUSED.test(actual.outcome)) refused++
     else
       assert.deepEqual({ where, ...actual }, { where, ...(await theirs.txn(keys, new Random(seed, step))) })
+    const all = await theirs.prefix(name)
     const contenders = await theirs.prefix(name, ({ key, lease }) => ownLeaseOf(key.toString()) === lease)
-    assert.deepEqual(await ours.prefix(name), contenders, where)
+    if (all.length === contenders.length) assert.deepEqual(await ours.prefix(name), all, where)
+    else
+      assert.match(await failureOf(ours.prefix(name)), /^UNIMPLEMENTED a prefix with keys other than/, where)
     await compareEvents(actual.changes, where)
     changes += actual.changes
   }

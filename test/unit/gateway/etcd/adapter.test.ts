@@ -54,6 +54,37 @@ describe('the etcd adapter', () => {
       { password },
     )
 
+  it('refuses to read or watch a prefix while it has keys that it cannot show', async () => {
+    const hidden = /a prefix with keys other than NAME\/LEASE/
+    const lease = await client.grant()
+    await using _ = await keeper.lock('recipe/native')
+    for (const key of ['recipe/8d3e-uuid', 'recipe/host/uuid', keyOf('recipe/host', lease)]) {
+      const { header } = await client.create(key, lease)
+      const withoutSlash = { ...byCreation('recipe'), key: 'recipe', rangeEnd: 'recipf' }
+      const count = { ...byCreation('recipe'), countOnly: true }
+      for (const range of [byCreation('recipe'), olderThan('recipe', header!.revision), withoutSlash, count])
+        assert.match(await failureOf(client.range(range)), hidden, key)
+      using watches = client.watches()
+      watches.create(prefix('recipe'))
+      assert.match(await watches.next(), hidden)
+      assert.deepEqual(keysOf(await client.range(byCreation('recip'))), [])
+      await client.delete(key)
+      assert.deepEqual(keysOf(await client.range(byCreation('recipe'))), [])
+    }
+  })
+
+  it('serves the contenders for a name while other keys are below it', async () => {
+    const [first, second] = [await client.grant(), await client.grant()]
+    for (const key of ['outer/raw', keyOf('outer/inner', first)]) await client.create(key, first)
+    const holder = operation('range', { ...byCreation('outer'), limit: '1' })
+    await client.create(keyOf('outer', first), first, holder)
+    const { header } = await client.create(keyOf('outer', second), second, holder)
+    const older = async () => keysOf(await client.range(olderThan('outer', header!.revision)))
+    assert.deepEqual(await older(), [keyOf('outer', first)])
+    await client.delete(keyOf('outer', first))
+    assert.deepEqual(await older(), [])
+  })
+
   it('shows the gate while a name is suspended, and reports its deletion at the grant', async () => {
     await keeper.suspend('closed')
     const lease = await client.grant()
