@@ -55,10 +55,13 @@ class ComparedServer {
     return { outcome: JSON.stringify([succeeded, shown]), changes }
   }
 
-  async prefix(name: string, isShown = (_: wire.EtcdKeyValue) => true): Promise<string[]> {
+  async keysBelow(name: string): Promise<wire.EtcdKeyValue[]> {
     const sorted = { sortTarget: wire.EtcdSortTarget.CREATE, sortOrder: wire.EtcdSortOrder.ASCEND }
-    const { kvs } = await this.#client.range({ key: `${name}/`, rangeEnd: `${name}0`, ...sorted })
-    return kvs.filter(isShown).map(this.#shown)
+    return (await this.#client.range({ key: `${name}/`, rangeEnd: `${name}0`, ...sorted })).kvs
+  }
+
+  async prefix(name: string): Promise<string[]> {
+    return (await this.keysBelow(name)).map(this.#shown)
   }
 
   readonly #shown = (kv: wire.EtcdKeyValue): string => {
@@ -110,11 +113,9 @@ async function compareRun(seed: number, ourClient: WireClient, theirClient: Wire
     if (REFUSED.test(actual.outcome)) refused++
     else
       assert.deepEqual({ where, ...actual }, { where, ...(await theirs.txn(keys, new Random(seed, step))) })
-    const all = await theirs.prefix(name)
-    const contenders = await theirs.prefix(name, ({ key, lease }) => ownLeaseOf(key.toString()) === lease)
-    if (all.length === contenders.length) assert.deepEqual(await ours.prefix(name), all, where)
-    else
-      assert.match(await failureOf(ours.prefix(name)), /^UNIMPLEMENTED a prefix with keys other than/, where)
+    if ((await theirs.keysBelow(name)).every(({ key, lease }) => ownLeaseOf(key.toString()) === lease))
+      assert.deepEqual(await ours.prefix(name), await theirs.prefix(name), where)
+    else assert.match(await failureOf(ours.prefix(name)), /^UNIMPLEMENTED a prefix with keys other/, where)
     await compareEvents(actual.changes, where)
     changes += actual.changes
   }
