@@ -187,15 +187,13 @@ describe('with TLS, every client', { skip: NO_TOOLS }, () => {
       }
     }
     saveAll()
-    await using client = await ClientDriver.connect(language, cluster.addresses, { env })
-    await client.call('close', {})
+    await connectOnce(language, cluster.addresses, { env })
     for (const [k, file] of files.entries()) {
       saveAll()
       writeFileSync(join(folder, file), `${k % 2 === 0 ? '\ufeff' : ''}${texts[k]}`, 'utf16le')
-      await assert.rejects(
-        client.call('connect', { addresses: cluster.addresses, ttlMs: 60_000, connectTimeoutMs: 1_000 }),
-        { message: new RegExp(`/${file}.* is not text in UTF-8; save it as UTF-8`) },
-      )
+      await assert.rejects(connectOnce(language, cluster.addresses, { env, connectTimeoutMs: 2_000 }), {
+        message: new RegExp(`/${file}.* is not text in UTF-8; save it as UTF-8`),
+      })
     }
   })
 
