@@ -1,4 +1,5 @@
-import { RefusedError } from '../errors.js'
+import { randomUUID } from 'node:crypto'
+import { LockkeeperError, RefusedError } from '../errors.js'
 import { assertKnown } from '../known-options.js'
 import { assertFunction } from '../options.js'
 import { withOutcome } from '../work/outcome.js'
@@ -11,44 +12,23 @@ import {
   StaleTokenError,
 } from './fence.js'
 import { RedisKeyFinder, type SendToRedis } from './redis-keys.js'
+import { CALL, DELETE_RECORD, guarded, OPEN_RECORD, RAISE, UNKNOWN_STATUS } from './redis-scripts.js'
 
 export interface RedisGuardOptions {
   /** The `keyPrefix` of a node-redis client, whose `sendCommand` ignores it. ioredis needs none. */
   readonly keyPrefix?: string
 }
 
+interface ScriptInput {
+  readonly keys: readonly string[]
+  readonly args: readonly string[]
+}
+
+type RedisCommand = Parameters<SendToRedis>[0]
+
+const ignore = (): void => undefined
+
 const PREFIX = 'lockkeeper-fence:'
-
-/**
- * Takes its own keys and arguments from the ends of KEYS and ARGV, so that `script` sees only the caller's. Returns the number of the fence
- * that refuses the token, or 0 and the result. Redis runs a script without interruption. See `Fence` for those with three keys.
- */
-const guarded = (script: string): string => `local function work() ${script}
-end
-local token, sizes, fences = table.remove(ARGV), table.remove(ARGV), {}
-for i = #sizes, 1, -1 do
-  fences[i] = {}
-  for k = tonumber(sizes:sub(i, i)), 1, -1 do fences[i][k] = table.remove(KEYS) end
-end
-local function stored(key) return key and redis.call('get', key) or '0' end
-local writes = {}
-for i, keys in ipairs(fences) do
-  local shared, own, other = stored(keys[1]), tonumber(stored(keys[2])), tonumber(stored(keys[3]))
-  local isOfOtherKind = tonumber(shared) <= other
-  if not (own <= tonumber(token) and (isOfOtherKind or tonumber(shared) <= tonumber(token))) then return {i} end
-  if tonumber(shared) < tonumber(token) then writes[keys[1]] = token end
-  if keys[2] then writes[keys[2]] = token end
-  if keys[3] and tonumber(shared) > math.max(own, other) then writes[keys[3]] = shared end
-end
-for key, value in pairs(writes) do redis.call('set', key, value) end
-local result = work()
-if type(result) == 'table' and result.err then return result end
-return {0, result}`
-
-/** The first argument lists the positions in the command of the KEYS. */
-const CALL = `local k = 0
-for at in table.remove(ARGV, 1):gmatch('%d+') do k = k + 1 ARGV[at + 1] = KEYS[k] end
-return redis.call(unpack(ARGV))`
 
 /** Redis replies with these before it runs a script. */
 const NOT_RUN =
@@ -57,15 +37,15 @@ const NOT_RUN =
 /**
  * Lets only the newest holder of a lock use Redis. Each method rejects with a `StaleTokenError` if a later holder has used a guard, and with a
  * `LockLostError` if the lock is known to be lost. The outcome of a broken connection or a failed script is `unknown`: Redis has no rollback.
- * The client must not send a command again: give ioredis `maxRetriesPerRequest: 0`, and its `Cluster` also `retryDelayOnFailover: 0`.
+ * A call has one effect, even if the client sends it again after a lost reply, as ioredis does.
  * In a Redis cluster, the name of the lock and all keys need the same hash tag: `{42}`.
  */
 export class RedisGuard implements FenceStore {
   readonly #send: SendToRedis
   readonly #keyPrefix: string
   readonly #finder: RedisKeyFinder
-  /** Resolves when the last command has been sent. Commands keep their order, even if one has to ask for its keys first. */
-  #sent: Promise<unknown> = Promise.resolve()
+  /** By the first fence of a claim: resolves when its last command has been sent. So they keep their order, however long each takes to prepare. */
+  readonly #sent = new Map<string, Promise<unknown>>()
 
   constructor(send: SendToRedis, options: RedisGuardOptions = {}) {
     assertFunction('send', send, '(args) => client.sendCommand(args)')
@@ -79,7 +59,13 @@ export class RedisGuard implements FenceStore {
   }
 
   async raise(claim: FencedClaim): Promise<void> {
-    await this.script(claim, '')
+    const fences = fencesOf(claim)
+    await beforeGuard(claim)
+    const command = this.#command(RAISE, { keys: [], args: [] }, fences, claim.token)
+    const reply = await this.#sendInOrder(fences[0]!, async () => command).catch((error) =>
+      explain(error, isNotRun(error)),
+    )
+    resultOf(reply, fences, claim.token)
   }
 
   /** Runs one command, and resolves with its reply. */
@@ -101,25 +87,50 @@ export class RedisGuard implements FenceStore {
     return this.#run(claim, script, async () => ({ keys: keys.map(toArgument), args: args.map(toArgument) }))
   }
 
-  async #run(
-    claim: FencedClaim,
-    script: string,
-    prepare: () => Promise<{ keys: string[]; args: string[] }>,
-  ): Promise<unknown> {
+  async #run(claim: FencedClaim, script: string, prepare: () => Promise<ScriptInput>): Promise<unknown> {
     const fences = fencesOf(claim)
     await beforeGuard(claim)
-    const sent = this.#sent.then(prepare).then(
-      ({ keys, args }) => {
-        const fenceKeys = fences.map(keysOf)
-        const allKeys = [...keys, ...fenceKeys.flat()].map((key) => this.#prefixed(key))
-        const sizes = fenceKeys.map(({ length }) => length).join('')
-        const values = [allKeys.length, ...allKeys, ...args, sizes, claim.token].map(toArgument)
-        return { reply: this.#send(['eval', guarded(script), ...values]) }
-      },
-      (error) => Promise.reject(withOutcome(error, 'notDone')),
-    )
-    this.#sent = sent.catch(() => undefined)
-    return resultOf(await Promise.resolve((await sent).reply).catch(explain), fences, claim.token)
+    const record = `${stemOf(fences[0]!.name)}\tcall:${randomUUID()}`
+    const onRecord = async (lua: string) => await this.#send(['eval', lua, '1', this.#prefixed(record)])
+    const deleteRecord = () => onRecord(DELETE_RECORD).catch(ignore)
+    const opened = onRecord(OPEN_RECORD)
+    opened.catch(ignore)
+    let isPrepared = false
+    const reply = await this.#sendInOrder(fences[0]!, async () => {
+      const [input] = await Promise.all([prepare(), opened])
+      isPrepared = true
+      return this.#command(guarded(script), input, fences, claim.token, record)
+    }).catch(async (error) => {
+      const deleted = opened.then(deleteRecord, ignore)
+      // The refusal may be that of a command that was sent again. Only the record says whether it has run before.
+      return explain(error, !isPrepared || (isNotRun(error) && String(await deleted) === '1'))
+    })
+    void deleteRecord()
+    return resultOf(reply, fences, claim.token)
+  }
+
+  #command(
+    script: string,
+    input: ScriptInput,
+    fences: readonly Fence[],
+    token: number,
+    ...lastKeys: string[]
+  ): RedisCommand {
+    const fenceKeys = fences.map(keysOf)
+    const keys = [...input.keys, ...fenceKeys.flat(), ...lastKeys].map((key) => this.#prefixed(key))
+    const sizes = fenceKeys.map(({ length }) => length).join('')
+    return ['eval', script, ...[keys.length, ...keys, ...input.args, sizes, token].map(toArgument)]
+  }
+
+  async #sendInOrder({ name }: Fence, prepare: () => Promise<RedisCommand>): Promise<unknown> {
+    const sent = Promise.resolve(this.#sent.get(name))
+      .then(prepare)
+      .then((command) => ({ reply: this.#send(command) }))
+    const last: Promise<unknown> = sent
+      .catch(ignore)
+      .then(() => this.#sent.get(name) === last && this.#sent.delete(name))
+    this.#sent.set(name, last)
+    return await (await sent).reply
   }
 
   /** A user who may not run COMMAND can do without the positions, unless the keys need a prefix. */
@@ -141,12 +152,14 @@ export class RedisGuard implements FenceStore {
   }
 }
 
-/** In a cluster, all three keys are in the slot of the first: a key without a hash tag becomes the tag of the other two. */
 function keysOf({ name, kinds }: Fence): string[] {
-  const shared = PREFIX + name
-  if (kinds === undefined) return [shared]
-  const stem = name.includes('}') ? shared : `{${shared}}`
-  return [shared, ...[kinds.own, kinds.other].map((key) => stem + key.slice(name.length))]
+  if (kinds === undefined) return [PREFIX + name]
+  return [PREFIX + name, ...[kinds.own, kinds.other].map((key) => stemOf(name) + key.slice(name.length))]
+}
+
+/** In a cluster, a key that begins with this is in the slot of the token: a key without a hash tag becomes the tag of the others. */
+function stemOf(name: string): string {
+  return name.includes('}') ? PREFIX + name : `{${PREFIX}${name}}`
 }
 
 /** Only numbers are converted: String() would corrupt a Buffer. */
@@ -158,6 +171,11 @@ function resultOf(reply: unknown, fences: readonly Fence[], token: number): unkn
   const [status, result = null] = Array.isArray(reply) ? reply : []
   // Some clients return numbers as strings.
   if (String(status) === '0') return result
+  if (String(status) === UNKNOWN_STATUS) {
+    const message =
+      'the call was delayed or sent again, and Redis does not have its result; check whether it has taken effect'
+    throw withOutcome(new LockkeeperError('UNREACHABLE', message), 'unknown')
+  }
   const stale = fences[Number(status) - 1]
   if (stale !== undefined) throw new StaleTokenError(stale.name, token)
   const message =
@@ -165,10 +183,13 @@ function resultOf(reply: unknown, fences: readonly Fence[], token: number): unkn
   throw withOutcome(new RefusedError('INVALID', message), 'unknown')
 }
 
-function explain(error: unknown): never {
-  const message = String(Object(error).message)
-  if (!message.startsWith('CROSSSLOT'))
-    throw withOutcome(error, NOT_RUN.test(message) ? 'notDone' : 'unknown')
+function isNotRun(error: unknown): boolean {
+  return NOT_RUN.test(String(Object(error).message))
+}
+
+function explain(error: unknown, isNotDone: boolean): never {
+  if (!String(Object(error).message).startsWith('CROSSSLOT'))
+    throw withOutcome(error, isNotDone ? 'notDone' : 'unknown')
   const remedy = 'give the name of the lock and all keys the same hash tag, such as {42}'
   throw Object.assign(
     new RefusedError(

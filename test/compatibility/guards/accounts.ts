@@ -92,7 +92,7 @@ export async function openAccount(
     return { withdraw, close: () => client.close() }
   }
   if (kind === 'redis') {
-    const client = new (await import('ioredis')).Redis(url, { maxRetriesPerRequest: 0 })
+    const client = new (await import('ioredis')).Redis(url)
     const guard = new RedisGuard((args) => client.call(...args))
     const withdraw = inTwoRequests((claim, { balance }) =>
       balance === undefined

@@ -67,14 +67,13 @@ function redisWriter(name: string, send: SendToRedis, close: () => unknown, reco
   return writerOf(1, () => guard.call(claim(1, [`{${name}}`]), 'incr', `{${name}}`), close, reconnect)
 }
 
-/** Returns the arguments with which the manual creates the two clients of ioredis. */
-function ioredisOfPage(): Record<'single' | 'cluster', object> {
-  const { code } = blocksOf('docs/use/fencing-stores.md').find(({ code }) => code.includes('new Cluster'))!
-  const body = `${code.replace(/^import .*/, '')} return { single, cluster }`
+/** Returns the options with which the manual creates a client of ioredis. */
+function ioredisOfPage(): object {
+  const { code } = blocksOf('docs/use/fencing-stores.md').find(({ code }) => code.includes('new Redis('))!
   function optionsOf(_: unknown, options: object): object {
     return options
   }
-  return new Function('Redis', 'Cluster', 'url', 'nodes', body)(optionsOf, optionsOf)
+  return new Function('Redis', 'url', `${code.replace(/^import .*/, '')} return redis`)(optionsOf)
 }
 
 /** A node of Redis Cluster announces its own address, which clients must map to that of the relay. */
@@ -97,7 +96,7 @@ describe('a guard for', { concurrency: true, timeout: 300_000 }, () => {
   describe('Redis', { skip: NO_REDIS, concurrency: 1 }, () =>
     storeFailuresContract(() => redisStore(false), {
       async ioredis(url, name) {
-        const redis = new Redis(url, ioredisOfPage().single).on('error', ignore)
+        const redis = new Redis(url, ioredisOfPage()).on('error', ignore)
         return redisWriter(
           name,
           (args) => redis.call(...args),
@@ -123,7 +122,7 @@ describe('a guard for', { concurrency: true, timeout: 300_000 }, () => {
   describe('Redis Cluster', { skip: NO_REDIS, concurrency: 1 }, () =>
     storeFailuresContract(() => redisStore(true), {
       async ioredis(url, name, store) {
-        const options = { ...ioredisOfPage().cluster, natMap: through(url, store.url) }
+        const options = { natMap: through(url, store.url) }
         const cluster = new Cluster([url], options).on('error', ignore)
         return redisWriter(
           name,

@@ -48,7 +48,7 @@ export async function redisStore(isCluster: boolean): Promise<FailingStore> {
     get url() {
       return primary.url
     },
-    requestsOfWrite: [/eval/],
+    requestsOfWrite: [/function work/],
     count: async (name) => Number(await call(primary, 'incrby', `{${name}}`, 0)),
     async restart() {
       await call(primary, 'save')

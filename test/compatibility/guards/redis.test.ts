@@ -84,6 +84,7 @@ describe('a guard for Redis', { skip: NO_REDIS, timeout: 120_000, concurrency: t
       ])
       assert.deepEqual(replies, ['OK', 'b', 1, 1, 1, 'a'])
       const keys = ['1', 'a', 'b', 'lockkeeper-fence:account', 'sum'].map((key) => prefix + key)
+      await until(async () => (await client.keys(`${prefix}*call:*`)).length === 0, 60_000)
       assert.deepEqual((await client.keys(`${prefix}*`)).sort(), keys)
     }
   })
@@ -113,12 +114,59 @@ describe('a guard for Redis', { skip: NO_REDIS, timeout: 120_000, concurrency: t
     assert.equal(await client.get('damage'), null)
   })
 
-  it('reports an unknown outcome if the reply is lost', async () => {
+  it('reports an unknown outcome if the reply is lost and the client gives up', async () => {
     using relay = await Relay.to(server.url)
     using relayed = closing(new Redis(relay.url, { maxRetriesPerRequest: 0 }))
-    relay.loseReplyTo(/eval/)
+    relay.loseReplyTo(/function work/)
     await assert.rejects(guardOf(relayed).call(claim(1, ['lost']), 'incr', 'charges'), { outcome: 'unknown' })
     assert.equal(await client.get('charges'), '1')
+  })
+
+  it('has one effect and the first result if ioredis sends a call again', async () => {
+    using relay = await Relay.to(server.url)
+    using relayed = closing(new Redis(relay.url))
+    const results = [
+      'nil',
+      'false',
+      '7',
+      "'a\\0b'",
+      "{1, false, {'x'}}",
+      "redis.status_reply('OK')",
+      '2^53 - 1',
+    ]
+    for (const [k, result] of results.entries()) {
+      const run = () =>
+        guardOf(relayed).script(claim(1, ['resent']), `redis.call('incr', KEYS[1]) return ${result}`, [
+          'resent',
+        ])
+      const expected = await run()
+      relay.loseReplyTo(/function work/)
+      assert.deepEqual(await run(), expected)
+      assert.deepEqual([relay.lostReplies, await client.get('resent')], [k + 1, String(2 * k + 2)])
+    }
+    await until(async () => (await client.keys('*resent*call:*')).length === 0, 60_000)
+  })
+
+  it('reports the truth about a call that is sent again, whatever has happened in between', async () => {
+    const resend = (name: string, between: (record: string) => unknown, ending = 'return 5') =>
+      new RedisGuard(async (args) => {
+        if (!args[1]!.includes('function work')) return await client.sendCommand(args)
+        await client.sendCommand(args).catch(() => undefined)
+        await between(args.find((arg) => arg.includes('\tcall:'))!)
+        return await client.sendCommand(args)
+      })
+        .script(claim(1, [name]), `redis.call('incr', KEYS[1]) ${ending}`, [name])
+        .catch((error) => error.outcome)
+        .then(async (result) => [result, await client.get(name)])
+    const nothing = () => undefined
+    assert.deepEqual(await resend('overtaken', () => guard.raise(claim(2, ['overtaken']))), [5, '1'])
+    const expire = async (record: string) => {
+      if ((await client.pTTL(record)) > 0) await client.del(record)
+    }
+    assert.deepEqual(await resend('expired', expire), ['unknown', '1'])
+    assert.deepEqual(await resend('failed', nothing, "error('half done')"), ['unknown', '1'])
+    assert.deepEqual(await resend('large', nothing, "return string.rep('x', 70000)"), ['unknown', '1'])
+    assert.deepEqual(await resend('loading', () => Promise.reject(new Error('LOADING'))), ['unknown', '1'])
   })
 
   it('works on Redis Cluster with a hash tag, and never without one', async () => {
@@ -126,7 +174,7 @@ describe('a guard for Redis', { skip: NO_REDIS, timeout: 120_000, concurrency: t
     using admin = closing(new Redis(node.url))
     await admin.call('cluster', 'addslotsrange', 0, 16_383)
     await until(async () => String(await admin.call('cluster', 'info')).includes('cluster_state:ok'), 60_000)
-    using ioredis = closing(new Cluster([node.url], { retryDelayOnFailover: 0 }))
+    using ioredis = closing(new Cluster([node.url]))
     const cluster = await createCluster({ rootNodes: [{ url: node.url }] }).connect()
     using _ = { [Symbol.dispose]: () => cluster.destroy() }
     const guards = [guardOf(ioredis), new RedisGuard((args) => cluster.sendCommand(args[3], false, args))]

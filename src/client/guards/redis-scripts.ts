@@ -1,0 +1,75 @@
+/**
+ * The Lua scripts of `RedisGuard`. Redis runs each without interruption.
+ *
+ * A client may send a command again after a lost reply, at any later time. So each call has a record, a key that the guard creates before
+ * the call and deletes after it. The call runs only while its record is `OPEN`, and leaves its result there. A call whose record has expired
+ * does not run, so the limit on records never allows a second effect.
+ */
+
+/** The call has not begun. */
+const OPEN = 'open'
+/** The status of a call that was not run now, but may have run before. */
+export const UNKNOWN_STATUS = '-1'
+
+/** Redis deletes the record after this time if the guard could not. */
+const RECORD_MS = 600_000
+const RESULT_BYTES_MAX = 65_536
+
+export const OPEN_RECORD = `redis.call('set', KEYS[1], '${OPEN}', 'px', ${RECORD_MS}, 'nx')`
+
+/** Returns 1 if the call has never begun. */
+export const DELETE_RECORD = `local state = redis.call('get', KEYS[1])
+redis.call('del', KEYS[1])
+return state == '${OPEN}' and 1 or 0`
+
+/**
+ * Takes its own keys and arguments from the ends of KEYS and ARGV, so that the work sees only the caller's. Returns the number of the fence
+ * that refuses the token, or else stores the token. See `Fence` for those with three keys.
+ */
+const CHECK = `local token, sizes, fences = table.remove(ARGV), table.remove(ARGV), {}
+for i = #sizes, 1, -1 do
+  fences[i] = {}
+  for k = tonumber(sizes:sub(i, i)), 1, -1 do fences[i][k] = table.remove(KEYS) end
+end
+local function stored(key) return key and redis.call('get', key) or '0' end
+local writes = {}
+for i, keys in ipairs(fences) do
+  local shared, own, other = stored(keys[1]), tonumber(stored(keys[2])), tonumber(stored(keys[3]))
+  local isOfOtherKind = tonumber(shared) <= other
+  if not (own <= tonumber(token) and (isOfOtherKind or tonumber(shared) <= tonumber(token))) then return {i} end
+  if tonumber(shared) < tonumber(token) then writes[keys[1]] = token end
+  if keys[2] then writes[keys[2]] = token end
+  if keys[3] and tonumber(shared) > math.max(own, other) then writes[keys[3]] = shared end
+end
+for key, value in pairs(writes) do redis.call('set', key, value) end`
+
+/** This needs no record, because it can run twice. */
+export const RAISE = `${CHECK}
+return {0}`
+
+/**
+ * The last key is the record. Returns 0 and the result of `script`, the number of a fence, or `UNKNOWN_STATUS`. The record comes before the
+ * check, because a call that has run must not be reported as refused.
+ */
+export const guarded = (script: string): string => `local function work() ${script}
+end
+local record = table.remove(KEYS)
+local state = redis.call('get', record)
+if state ~= '${OPEN}' then
+  if state and state:sub(1, 1) == '=' then return {0, cmsgpack.unpack(state:sub(2))} end
+  return {${UNKNOWN_STATUS}}
+end
+${CHECK}
+redis.call('set', record, 'begun', 'px', ${RECORD_MS})
+local result = work()
+if type(result) == 'table' and result.err then return result end
+pcall(function()
+  local packed = cmsgpack.pack(result)
+  if #packed <= ${RESULT_BYTES_MAX} then redis.call('set', record, '=' .. packed, 'px', ${RECORD_MS}) end
+end)
+return {0, result}`
+
+/** The first argument lists the positions in the command of the KEYS. */
+export const CALL = `local k = 0
+for at in table.remove(ARGV, 1):gmatch('%d+') do k = k + 1 ARGV[at + 1] = KEYS[k] end
+return redis.call(unpack(ARGV))`
