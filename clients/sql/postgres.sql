@@ -4,6 +4,7 @@
 do $install$
 declare
   other_schema text;
+  api_role text;
 begin
 -- The guards of the libraries take the same lock, and share the table.
 perform pg_advisory_xact_lock(hashtext('lockkeeper_fences'));
@@ -18,12 +19,25 @@ end if;
 
 create table if not exists public.lockkeeper_fences (name text primary key, token bigint not null);
 
+-- Supabase gives each new table to the callers of its API, who could then delete tokens.
+for api_role in select distinct rolname from pg_class, aclexplode(relacl) join pg_roles on pg_roles.oid = grantee
+  where pg_class.oid = cast('public.lockkeeper_fences' as regclass) and rolname in ('anon', 'authenticated') and grantee <> relowner
+loop
+  begin
+    execute concat('revoke all on public.lockkeeper_fences from ', api_role);
+  exception when insufficient_privilege then
+    raise warning using message = concat('lockkeeper_fences stays open to ', api_role, '; run this file as the owner of the table');
+  end;
+end loop;
+
 -- Call this first in a transaction. It fails with LK001 if a later holder has committed.
 -- Otherwise it keeps other holders out until the transaction ends.
 create or replace procedure public.lockkeeper_fence(lock_name text, lock_token bigint) language plpgsql as $$
 declare
   error_here text;
   error_in_transaction text;
+  idle_limit interval = current_setting('idle_in_transaction_session_timeout');
+  newest bigint;
 begin
   if (octet_length(lock_name) between 1 and 528 and strpos(lock_name, chr(9)) = 0 and lock_token > 0) is not true then
     raise 'lockkeeper_fence needs the name of a lock and its positive token' using errcode = '22023';
@@ -48,16 +62,22 @@ begin
   end if;
 
   -- Without a limit, a frozen holder would keep its successor out for ever.
-  if current_setting('idle_in_transaction_session_timeout') = '0' then
+  if idle_limit = interval '0' then
     set local idle_in_transaction_session_timeout = '10s';
+  elsif idle_limit >= interval '24 hours' then
+    -- Hosted servers come with such a limit. One that is set for a database, a role or a session is the choice of the application.
+    if (select source from pg_settings where name = 'idle_in_transaction_session_timeout') in ('configuration file', 'command line', 'environment variable') then
+      set local idle_in_transaction_session_timeout = '10s';
+    end if;
   end if;
 
   -- This locks the row even if it changes nothing.
   insert into public.lockkeeper_fences as fence (name, token) values (lock_name, lock_token)
     on conflict (name) do update set token = lock_token where fence.token < lock_token;
-  if not exists (select from public.lockkeeper_fences where name = lock_name and token = lock_token) then
+  select token into newest from public.lockkeeper_fences where name = lock_name;
+  if (newest = lock_token) is not true then
     raise using errcode = 'LK001', message = concat(
-      'token ', lock_token, ' is refused: a later holder of "', lock_name, '" has used this database. Stop the work, or acquire the lock again');
+      'token ', lock_token, ' is refused: a later holder of "', lock_name, '" has stored token ', newest, '. Stop the work, or acquire the lock again');
   end if;
 
   -- The trigger reads this list, which ends with the transaction.

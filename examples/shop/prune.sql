@@ -6,6 +6,7 @@ declare
   -- Unlike '7 days', this is not an hour shorter when summer time begins.
   pause_max constant interval := interval '168 hours';
   old_token bigint;
+  api_role text;
 begin
   -- If another run is in progress, it does the work.
   if not pg_try_advisory_xact_lock(hashtext('lockkeeper_prunings')) then
@@ -21,6 +22,13 @@ begin
       primary key (prefix, token)
     );
   end if;
+
+  -- Supabase gives each new table to the callers of its API. With a forged record, they could have all tokens deleted.
+  for api_role in select distinct rolname from pg_class, aclexplode(relacl) join pg_roles on pg_roles.oid = grantee
+    where pg_class.oid = to_regclass('lockkeeper_prunings') and rolname in ('anon', 'authenticated') and grantee <> relowner
+  loop
+    execute concat('revoke all on lockkeeper_prunings from ', api_role);
+  end loop;
 
   -- Tokens only grow, so every smaller token was granted before this moment.
   insert into lockkeeper_prunings

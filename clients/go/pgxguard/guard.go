@@ -29,6 +29,12 @@ type Guard struct {
 	// IdleTimeout is how long a frozen holder can block rows, before the database ends its transaction.
 	// The default is 10 s.
 	IdleTimeout time.Duration
+	// Retries is how often the work may run again after a deadlock or a serialization failure. Raise it only
+	// for work that has no effect outside of its transaction.
+	Retries int
+	// TablePerSchema lets Install accept a table of fences although another schema has one. It is only for
+	// tenants that never share a lock.
+	TablePerSchema bool
 }
 
 // Install is [sqlguard.Guard.Install].
@@ -42,5 +48,5 @@ func (g Guard) Transaction(ctx context.Context, claim sqlguard.Claim, work func(
 }
 
 func (g Guard) steps() fencing.Guard[transaction] {
-	return fencing.Guard[transaction]{DB: database(g), IdleTimeout: g.IdleTimeout}
+	return fencing.Guard[transaction]{DB: database(g), IdleTimeout: g.IdleTimeout, Retries: g.Retries, TablePerSchema: g.TablePerSchema}
 }

@@ -33,13 +33,20 @@ type Guard struct {
 	// IdleTimeout is how long a frozen holder can block rows, before the database ends its transaction.
 	// The default is 10 s.
 	IdleTimeout time.Duration
+	// Retries is how often the work may run again after a deadlock or a serialization failure. Raise it only
+	// for work that has no effect outside of its transaction.
+	Retries int
+	// TablePerSchema lets Install accept a table of fences although another schema has one. It is only for
+	// tenants that never share a lock.
+	TablePerSchema bool
 }
 
 // Install creates the table lockkeeper_fences unless it exists. Only then does it need the privilege.
+// It fails with the SQLSTATE 55000 if another schema has the table, because two tables fence nothing.
 func (g Guard) Install(ctx context.Context) error { return g.steps().Install(ctx) }
 
 // Transaction runs work in a transaction that commits only if no later holder has used a guard of this
-// database. After a serialization failure or a deadlock, the work runs again, up to 10 times in all.
+// database. The work runs at most once, unless the guard has Retries.
 // The work can't end the transaction: it rolls back by returning an error.
 //
 // The outcome of an error is [lockkeeper.NotDone], or [lockkeeper.Unknown] if the commit got no reply.
@@ -50,5 +57,5 @@ func (g Guard) Transaction(ctx context.Context, claim Claim, work func(*Tx) erro
 }
 
 func (g Guard) steps() fencing.Guard[transaction] {
-	return fencing.Guard[transaction]{DB: database(g), IdleTimeout: g.IdleTimeout}
+	return fencing.Guard[transaction]{DB: database(g), IdleTimeout: g.IdleTimeout, Retries: g.Retries, TablePerSchema: g.TablePerSchema}
 }

@@ -151,3 +151,25 @@ def test_stores_the_token_once_for_each_lock(row):
                 row.increment(row.db)
             other.execute("lock lockkeeper_fences in share mode")  # This keeps all writers out.
     assert row.read() == 2
+
+
+def test_installs_a_second_table_only_for_a_tenant(row):
+    options = "-csearch_path=python_tenant"
+    engine = sqlalchemy.create_engine(ENGINE.url, connect_args={"options": options}, poolclass=sqlalchemy.NullPool)
+
+    def with_session(**choice):
+        with Session(engine) as session:
+            guard.install(session, **choice)
+
+    async def with_asyncio(**choice):
+        async with await psycopg.AsyncConnection.connect(URL, options=options) as connection:
+            await guard.async_install(connection, **choice)
+
+    for install in with_session, lambda **choice: asyncio.run(with_asyncio(**choice)):
+        row.db.execute("create schema python_tenant")
+        with pytest.raises(Exception, match=r"^.*schema public, and a second table would fence nothing"):
+            install()
+        with pytest.raises(lockkeeper.InvalidError):
+            install(table_per_schema="no")
+        install(table_per_schema=True)
+        row.db.execute("drop table python_tenant.lockkeeper_fences; drop schema python_tenant")

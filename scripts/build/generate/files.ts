@@ -15,6 +15,7 @@ import * as hashing from '../../../src/machine/commands/hashing.js'
 import { RECORD } from '../../../src/machine/records/definitions.js'
 import * as readers from '../../../src/protocol/schema/readers.js'
 import { codeOf } from './code.js'
+import { guardInstallFiles } from './guard-install.js'
 import { hashesOf } from './hashing.js'
 import { importsOf } from './imports.js'
 import { levelsOf, refuseNestedAdditions, sizesOf } from './levels.js'
@@ -33,6 +34,7 @@ export function generated(): readonly GeneratedFile[] {
     { path: 'src/machine/commands/generated.ts', text: commands() },
     { path: 'src/machine/records/generated.ts', text: records() },
     { path: 'src/cluster/transport/generated.ts', text: peerMessages() },
+    ...Object.entries(guardInstallFiles()).map(([path, text]) => ({ path, text })),
   ]
 }
 

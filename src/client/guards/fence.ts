@@ -87,7 +87,7 @@ function isFence(fence: unknown): boolean {
   return (
     typeof fence === 'string' &&
     /^[^\0\p{Surrogate}]+$/u.test(fence) &&
-    !/#\d+\t(lock|permit)$/.test(fence) &&
+    !/(#\d+\t(lock|permit)|\t)$/.test(fence) &&
     Buffer.byteLength(fence) <= FENCE_BYTES_MAX
   )
 }

@@ -18,7 +18,7 @@ const pool = new pg.Pool()
 
 it('a guard refuses what is not a claim before it sends anything', async () => {
   const tokens = [0, 1.5, 2 ** 53, '1); drop table accounts; --'].map((token) => claim(token as number))
-  const names = [[], [''], ['a\0'], ['\ud800'], ['n'.repeat(600)]].map((list) => claim(1, list))
+  const names = [[], [''], ['a\0'], ['a\t'], ['\ud800'], ['n'.repeat(600)]].map((list) => claim(1, list))
   for (const wrong of [null, 7, Promise.resolve(), ...tokens, ...names])
     await assert.rejects(postgresGuard(pool).raise(wrong as never), { code: 'INVALID' })
 })
@@ -31,6 +31,8 @@ it('a guard that is set up wrongly says what it needs', () => {
     [() => drizzleGuard(drizzle(pool), undefined as never), /give 'postgres' or 'mysql'/],
     [() => postgresGuard(pool, { isolation: 'snapshot' as never }), /give 'read committed' or/],
     [() => postgresGuard(pool, { idleMsMax: 0 }), /idleMsMax is 0/],
+    ...[-1, 1.5, Number.NaN, '3'].map((retries) => [() => postgresGuard(pool, { retries }), /retries is/]),
+    [() => postgresGuard(pool, { tablePerSchema: 'false' as never }), /give true or false/],
     [() => new RedisGuard({} as never), /sendCommand/],
     [() => fencingMiddleware({ name: () => 'a', store: pool as never }), /store is not a guard/],
     [() => postgresGuard(pool, { idleMs: 1 } as never), /unknown option 'idleMs'/],

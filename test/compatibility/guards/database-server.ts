@@ -1,6 +1,6 @@
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
-import { chmodSync, chownSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { chmodSync, chownSync, existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { freeAddresses } from '../../../src/cli/local-cluster/free-ports.js'
@@ -14,6 +14,7 @@ const HOST = '127.0.0.1'
 const START_MS_MAX = 120_000
 /** The full run installs MySQL's programs in this folder. The `mysqld` on the PATH can be MariaDB. */
 export const MYSQL = resolve('node_modules/.cache/mysql/bin')
+const GALERA = '/usr/lib/galera/libgalera_smm.so'
 
 /** The program may be there, but in a directory that only root can read, or without its libraries. */
 function missing(program: string, argument = '--version'): string | false {
@@ -24,6 +25,7 @@ export const NO_POSTGRES = missing('postgres') || missing('initdb')
 export const NO_PGBOUNCER = NO_POSTGRES || missing('pgbouncer')
 export const NO_MARIADB = missing('mariadbd')
 export const NO_MYSQL = missing(join(MYSQL, 'mysqld'))
+export const NO_GALERA = NO_MARIADB || (!existsSync(GALERA) && 'needs galera-4')
 export const NO_REDIS = missing('redis-server')
 export const NO_S3 = missing('weed', 'version')
 
@@ -84,6 +86,45 @@ export class DatabaseServer implements AsyncDisposable {
     if (!hasSystemTables) return DatabaseServer.#mysqlServer('mariadbd', [...options, '--skip-grant-tables'])
     const install = ['mariadb-install-db', '--auth-root-authentication-method=normal', '--skip-test-db']
     return DatabaseServer.#mysqlServer('mariadbd', options, install)
+  }
+
+  /** Two nodes of MariaDB with Galera, which both take writes. */
+  static async galera(): Promise<DatabaseServer[]> {
+    const first = await DatabaseServer.mariadb({ hasSystemTables: true })
+    const second = await DatabaseServer.mariadb({ hasSystemTables: true })
+    const addresses = await freeAddresses(6)
+    try {
+      // The second node begins with a copy of the first, so it needs only the transactions since then.
+      await first.#joinGalera('', addresses.slice(0, 3), first)
+      for (const node of [first, second]) await node.#stop('SIGTERM')
+      second.#prepare('cp', ['-Rf', `${first.#directory}/.`, '.'])
+      await first.#joinGalera('', addresses.slice(0, 3), first)
+      await second.#joinGalera(addresses[0]!, addresses.slice(3), first)
+      return [first, second]
+    } catch (error) {
+      for (const node of [first, second]) await node[Symbol.asyncDispose]()
+      throw error
+    }
+  }
+
+  /** Without a peer, it founds the cluster. */
+  async #joinGalera(
+    peer: string,
+    [group, increments, state]: string[],
+    donor: DatabaseServer,
+  ): Promise<void> {
+    const options = `gmcast.listen_addr=tcp://${group};ist.recv_addr=${increments};ist.recv_bind=${HOST};gcache.size=16M;pc.recovery=false`
+    chmodSync(this.#write('wsrep_sst_same', sameStateScript(join(donor.#directory, 'position'))), 0o755)
+    await this.restart([
+      ...['--binlog-format=ROW', '--innodb-autoinc-lock-mode=2', '--wsrep-on', `--wsrep-provider=${GALERA}`],
+      ...[`--wsrep-node-address=${group}`, `--wsrep-provider-options=${options}`, '--wsrep-sst-method=same'],
+      ...[`--wsrep-sst-receive-address=${state}`, `--wsrep-cluster-address=gcomm://${peer}`],
+    ])
+    await until(() => /Synchronized with group|\[ERROR\]/.test(this.#output), START_MS_MAX).catch(
+      () => undefined,
+    )
+    if (!this.#output.includes('Synchronized with group'))
+      throw new Error(`Galera did not start: ${this.#output}`)
   }
 
   static mysql(): Promise<DatabaseServer> {
@@ -218,7 +259,8 @@ export class DatabaseServer implements AsyncDisposable {
     signal: NodeJS.Signals = 'SIGKILL',
   ): Promise<void> {
     this.#startAgain ??= (extra) => this.#start(program, [...args, ...extra], ready, signal)
-    const child = spawn(program, args, { ...user, cwd: this.#directory })
+    const env = { ...process.env, PATH: `${process.env.PATH}:${this.#directory}` }
+    const child = spawn(program, args, { ...user, cwd: this.#directory, env })
     reaper.watch(child)
     this.#processes.push({ child, signal, ended: once(child, 'exit') })
     for (const stream of [child.stdout, child.stderr])
@@ -232,6 +274,21 @@ export class DatabaseServer implements AsyncDisposable {
     await this[Symbol.asyncDispose]()
     throw new Error(`${program} did not start: ${this.#output}`)
   }
+}
+
+/** A method of Galera's state transfer that copies no data. The donor leaves its position in `file`. */
+function sameStateScript(file: string): string {
+  return `#!/bin/sh
+value() { name=$1; while [ "$2" != "$name" ]; do shift; done; echo "$3"; }
+if [ "$(value --role "$@")" = donor ]; then
+  value --gtid "$@" >'${file}'
+  echo continue
+  echo "done $(cat '${file}')"
+else
+  echo "ready $(value --address "$@")"
+  for second in $(seq 100); do [ -s '${file}' ] || sleep 1; done
+  echo "$(cat '${file}') 0"
+fi`
 }
 
 async function freePorts(count: number): Promise<string[]> {

@@ -28,6 +28,8 @@ const MIGRATION = block('create table lockkeeper_fences')
 const PAYMENTS = block('// payments.mjs')
 const JOB = block('// job.mjs')
 const PROOF = block('// proof.mjs')
+// postgres.test.ts runs this one, with two roles.
+block('refunds.lockkeeper_fences')
 
 /** What all examples take for granted. */
 const PRELUDE = `
@@ -100,10 +102,9 @@ const EXAMPLES: Record<string, { readonly server?: keyof typeof SKIPS; readonly 
     server: 'redis',
     code: `
       import { RedisGuard } from 'lockkeeper/guards'
-      const [url, nodes] = [process.env.SERVER_URL, [process.env.SERVER_URL]]
-      ${block('retryDelayOnFailover')}
-      cluster.disconnect()
-      assert.equal(await new RedisGuard((args) => single.call(...args)).call(lock, 'incr', 'sold'), 1)`,
+      const url = process.env.SERVER_URL
+      ${block('reconnectOnError')}
+      assert.equal(await new RedisGuard((args) => redis.call(...args)).call(lock, 'incr', 'sold'), 1)`,
   },
   Express: {
     code: `

@@ -5,6 +5,7 @@ import { DataSource } from 'typeorm'
 import { postgresGuard, typeormGuard } from '../../../src/client/guards/index.js'
 import { type FencedWork, NotFencedError, provesFenced } from '../../../src/testing/index.js'
 import { effort } from '../../support/full-run.js'
+import { blocksOf } from '../../support/pages.js'
 import { sqlGuardContract } from '../../support/suites/sql-guard.js'
 import { DatabaseServer, NO_PGBOUNCER, NO_POSTGRES } from './database-server.js'
 import { claim } from './frozen-holder.js'
@@ -32,6 +33,65 @@ describe('a guard', { concurrency: true }, () => {
       await owner.run('grant select, insert, update on lockkeeper_fences to shop')
       await shop.guard().install()
       assert.equal(await shop.guard().transaction({ ...claim(1), permitNumbers: [0] }, async () => 7), 7)
+    })
+
+    it('refuses a second table of fences, also one that exists, unless it is for a tenant', async () => {
+      const url = await newDatabase()
+      await using owner = await SQL_LIBRARIES.pg(url)
+      await owner.run(`create role billing login; create schema authorization billing;
+        create role refunds login; create schema authorization refunds`)
+      const as = (role: string, library = 'pg') =>
+        SQL_LIBRARIES[library](url.replace('postgres@', `${role}@`))
+      await using billing = await as('billing')
+      await using refunds = await as('refunds')
+      await billing.guard().install()
+      for (const name of ['pg', 'Knex', 'Drizzle', 'Prisma', 'TypeORM']) {
+        await using library = await as('refunds', name)
+        await assert.rejects(library.guard().install(), (error) =>
+          /add billing to the search_path of refunds/.test(`${error.message} ${error.cause?.message}`),
+        )
+      }
+      assert.deepEqual(await owner.run(`select to_regclass('refunds.lockkeeper_fences') as t`), [{ t: null }])
+
+      for (const _ of [1, 2]) await refunds.guard({ tablePerSchema: true }).install()
+      await billing.guard().install()
+      await assert.rejects(refunds.guard().install(), {
+        code: '55000',
+        message: /tokens of the table in refunds/,
+      })
+
+      await billing.guard().raise(claim(5, ['a']))
+      await refunds.guard().raise(claim(7, ['a', 'b']))
+      await owner.run(blocksOf('docs/reference/guards.md').find(({ code }) => code.includes('refunds'))!.code)
+      await using restarted = await as('refunds')
+      await restarted.guard().install()
+      await restarted.guard().raise(claim(9, ['c']))
+      for (const name of ['a', 'b', 'c'])
+        await assert.rejects(billing.guard().raise(claim(6, [name])), { fence: name })
+    })
+
+    it('runs the work at most once more than it has retries', async () => {
+      await using library = await SQL_LIBRARIES.pg(await newDatabase())
+      await library.guard().install()
+      for (const retries of [undefined, 2]) {
+        let runs = 0
+        const failing = library.guard({ retries }).transaction(claim(1), (run) => {
+          runs++
+          return run('do $$ begin raise serialization_failure; end $$')
+        })
+        await assert.rejects(failing, { code: '40001', outcome: 'notDone' })
+        assert.equal(runs, 1 + (retries ?? 0))
+      }
+    })
+
+    it('repeats the storing of a token without retries, because the work has not begun', async () => {
+      await using library = await SQL_LIBRARIES.pg(await newDatabase())
+      await library.guard().install()
+      await library.run(`create sequence attempts;
+        create function conflict() returns trigger language plpgsql as
+          $$ begin if nextval('attempts') < 3 then raise serialization_failure; end if; return new; end $$;
+        create trigger conflict before insert on lockkeeper_fences for each row execute function conflict()`)
+      assert.equal(await library.guard().transaction(claim(1), () => 'once'), 'once')
     })
 
     it('reports a commit that a deferred constraint refuses as not done', async () => {

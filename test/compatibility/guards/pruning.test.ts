@@ -111,11 +111,22 @@ describe('the recipe that prunes lockkeeper_fences', { skip: NO_POSTGRES }, () =
     assert.deepEqual(await names(), ['recorded'])
   })
 
-  it('makes the guard repeat a transaction whose row it has deleted', async () => {
+  it('makes a guard with retries repeat a transaction whose row it has deleted', async () => {
     await write(order('recorded', 2))
     let runs = 0
-    await guard.transaction(order('slow', 1), () => runs++ === 0 && pruneAfter('7 days'))
+    await postgresGuard(pool, { retries: 1 }).transaction(
+      order('slow', 1),
+      () => runs++ === 0 && pruneAfter('7 days'),
+    )
     assert.deepEqual([runs, await names()], [2, ['recorded', 'slow']])
+  })
+
+  it('keeps its records from the roles of an API', async () => {
+    await pool.query('create role anon; alter default privileges grant all on tables to anon')
+    await prune()
+    assert.deepEqual(await column(`select has_table_privilege('anon', 'lockkeeper_prunings', 'insert')`), [
+      false,
+    ])
   })
 
   it('keeps both tables level', async () => {

@@ -120,7 +120,7 @@ export const SQL_LIBRARIES = {
     database.exec('pragma journal_mode = wal; pragma synchronous = off')
     return library(
       database,
-      () => sqliteGuard(database),
+      ({ retries } = {}) => sqliteGuard(database, { retries }),
       (on, sql) => (sql.startsWith('select') ? on.prepare(sql).all() : on.exec(sql)),
       () => database.close(),
     )

@@ -37,7 +37,7 @@ export const POSTGRES_ENGINES: readonly Engine[] = [
   },
 ]
 
-const MARIADB: Engine = {
+export const MARIADB: Engine = {
   title: 'MariaDB',
   dialect: 'mysql',
   skip: NO_MARIADB || needs('mariadb'),

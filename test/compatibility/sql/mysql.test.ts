@@ -1,11 +1,13 @@
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
+import { readFileSync } from 'node:fs'
 import { describe, it } from 'node:test'
 import { StaleTokenError } from '../../../src/client/guards/index.js'
 import { blocksOf } from '../../support/pages.js'
 import { MYSQL } from '../guards/database-server.js'
 import { asUser, Databases, libraryOf, MYSQL_ENGINES, PAGE, REAL_MYSQL, withState } from './databases.js'
 import { procedureSuite, STALE, WRITE } from './procedure-suite.js'
+import { snapshotSuite } from './snapshot-suite.js'
 
 const READ_ONLY = withState('25006')
 
@@ -54,13 +56,49 @@ for (const engine of MYSQL_ENGINES)
       await assert.rejects(sessions[victim].run(WRITE), READ_ONLY)
     })
 
-    it('takes no snapshot, so a read after several calls sees every earlier holder', async () => {
-      const [next, old] = await databases.sessions(2)
-      await next.begin('repeatable read')
-      await next.fence('a', 6)
-      await old.fenced('b', 5, WRITE)
-      await next.fence('b', 6)
-      assert.deepEqual(await next.column('select count(*) from log'), ['1'])
+    for (const hasSnapshotIsolation of engine === REAL_MYSQL ? [false] : [false, true])
+      describe(hasSnapshotIsolation ? 'with innodb_snapshot_isolation' : 'with plain snapshots', () =>
+        snapshotSuite(databases, hasSnapshotIsolation),
+      )
+
+    it('is pruned by the recipe after a week, with all rows of a name, and without a wait', async () => {
+      const url = await databases.installed()
+      const [session, holder] = [await databases.open(url), await databases.open(url)]
+      await using library = await libraryOf(url)
+      const prune = () => session.run(readFileSync('examples/shop/prune-mysql.sql', 'utf8'))
+      const age = (hours: number) =>
+        session.run(`update lockkeeper_prunings set seen_at = seen_at - interval ${hours} hour`)
+      const names = () =>
+        session.column(`select replace(name, 'shop/orders/', '') from lockkeeper_fences order by name`)
+      await prune()
+      await session.fenced('shop/leader', 1)
+      await library.guard().raise({ names: ['shop/orders/old'], permitNumbers: [0], token: 2 })
+      for (const [k, id] of ['old', 'locked', 'recorded'].entries())
+        await session.fenced(`shop/orders/${id}`, 3 + k)
+      await prune()
+      await library.guard().raise({ names: ['shop/orders/new'], permitNumbers: [0], token: 6 })
+      await age(167)
+      await prune()
+      await assert.rejects(session.fenced('shop/orders/old', 1), STALE)
+      await age(1)
+      await holder.begin()
+      await holder.fence('shop/orders/locked', 4)
+      await prune()
+      const kept = [
+        'new#0',
+        'new#0\t',
+        'new#0\tlock',
+        'new#0\tpermit',
+        'recorded',
+        'recorded\t',
+        'shop/leader',
+        'shop/leader\t',
+      ]
+      assert.deepEqual((await names()).sort(), ['locked', 'locked\t', ...kept])
+      await holder.run('commit')
+      await prune()
+      assert.deepEqual((await names()).sort(), kept)
+      await session.fenced('shop/orders/old', 1)
     })
 
     for (const mode of ['', 'traditional,ansi,no_backslash_escapes'])

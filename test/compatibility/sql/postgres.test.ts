@@ -2,8 +2,18 @@ import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { describe, it } from 'node:test'
 import { StaleTokenError } from '../../../src/client/guards/index.js'
+import { eventually } from '../../support/harness/eventually.js'
 import { blocksOf } from '../../support/pages.js'
-import { asUser, Databases, libraryOf, PAGE, POSTGRES_ENGINES, withState } from './databases.js'
+import {
+  asUser,
+  Databases,
+  libraryOf,
+  PAGE,
+  POSTGRES_ENGINES,
+  STEP_MS_MAX,
+  stateOf,
+  withState,
+} from './databases.js'
 import { procedureSuite, STALE, WRITE } from './procedure-suite.js'
 import { triggerSuite } from './trigger-suite.js'
 
@@ -72,6 +82,77 @@ for (const engine of POSTGRES_ENGINES)
         await session.run('commit')
         assert.deepEqual(await limit(), [own])
       }
+    })
+
+    it('takes a limit of a day or more for none, but only if the server has it', async () => {
+      const url = await databases.installed()
+      const admin = await databases.open(url)
+      const SETTING = 'idle_in_transaction_session_timeout'
+      async function limitAfter(serverLimit: string, setUp = 'select 1'): Promise<string[]> {
+        await admin.run(`alter system set ${SETTING} = '${serverLimit}'`)
+        await admin.run('select pg_reload_conf()')
+        await eventually(
+          'the server has the limit',
+          STEP_MS_MAX,
+          async () => (await admin.column(`show ${SETTING}`))[0] === serverLimit || undefined,
+        )
+        const session = await databases.open(url)
+        await session.run(`${setUp}; begin; call lockkeeper_fence('a', 1)`)
+        return await session.column(`show ${SETTING}`).finally(() => session.run('commit'))
+      }
+      await using _ = { [Symbol.asyncDispose]: () => limitAfter('0') }
+      assert.deepEqual(await limitAfter('86399999ms'), ['86399999ms'])
+      assert.deepEqual(await limitAfter('25h'), ['10s'])
+      assert.deepEqual(await limitAfter('1d'), ['10s'])
+      assert.deepEqual(await limitAfter('1d', `set ${SETTING} = '1d'`), ['1d'])
+      await admin.run(`alter database ${new URL(url).pathname.slice(1)} set ${SETTING} = '2d'`)
+      assert.deepEqual(await limitAfter('1d'), ['2d'])
+    })
+
+    it("keeps the table from the roles of Supabase's API, and from no other", async () => {
+      const url = await databases.empty()
+      const admin = await databases.open(url)
+      const roles = 'anon, authenticated, service_role'
+      await admin.run(`create role anon; create role authenticated; create role service_role login;
+        alter default privileges grant all on tables to ${roles}`)
+      const allowed = () =>
+        admin.column(`select rolname from pg_roles where rolname = any(string_to_array('${roles}', ', '))
+          and has_table_privilege(oid, 'lockkeeper_fences', 'select, insert, update, delete, truncate') order by 1`)
+      await using library = await libraryOf(url)
+      await library.guard().install()
+      assert.deepEqual(await allowed(), ['service_role'])
+      await admin.run(`grant all on lockkeeper_fences to ${roles}`)
+      await library.guard().install()
+      await using guest = await libraryOf(asUser(url, 'service_role'))
+      await guest.guard().install()
+      assert.deepEqual(await allowed(), roles.split(', '))
+      for (const setUp of ['', 'drop table lockkeeper_fences;']) {
+        await admin.run(setUp + databases.file)
+        assert.deepEqual(await allowed(), ['service_role'])
+      }
+    })
+
+    it('gets one table if the guards of several schemas start at once', async () => {
+      const url = await databases.empty()
+      const admin = await databases.open(url)
+      await admin.run(`create schema one; create schema two;
+        alter database ${new URL(url).pathname.slice(1)} set default_transaction_isolation = 'repeatable read'`)
+      await using one = await libraryOf(`${url}?options=-csearch_path%3Done`)
+      await using two = await libraryOf(`${url}?options=-csearch_path%3Dtwo`)
+      await admin.run(`begin; select pg_advisory_xact_lock(hashtext('lockkeeper_fences'))`)
+      const installs = [one, two].map((each) =>
+        each
+          .guard()
+          .install()
+          .then(() => 'installed', stateOf),
+      )
+      await eventually(
+        'both wait',
+        STEP_MS_MAX,
+        async () => (await admin.run('select 1 from pg_locks where not granted'))[1],
+      )
+      await admin.run('commit')
+      assert.deepEqual((await Promise.all(installs)).sort(), ['55000', 'installed'])
     })
 
     it('has one row for a name in every client encoding', async () => {

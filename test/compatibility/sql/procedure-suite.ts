@@ -15,6 +15,15 @@ export function procedureSuite(databases: Databases): void {
     assert.deepEqual(await session.column('select count(*) from log'), ['4'])
   })
 
+  it('names the stored token in a refusal', async () => {
+    const [session] = await databases.sessions(1)
+    await session.fenced('a', '9223372036854775807')
+    await assert.rejects(
+      session.fenced('a', 4),
+      withState('LK001', /stored token 9223372036854775807\. Stop/),
+    )
+  })
+
   it('keeps other holders out until the transaction ends, also if the token was stored before', async () => {
     const [holder, other, watcher] = await databases.sessions(3)
     for (const [name, isStored] of Object.entries({ new: false, stored: true })) {
@@ -126,7 +135,10 @@ export function procedureSuite(databases: Databases): void {
     const [session] = await databases.sessions(1)
     await session.fenced('a', 5, `call lockkeeper_fence('b', 7)`, `call lockkeeper_fence('a', 5)`)
     await assert.rejects(session.fenced('a', 6, `call lockkeeper_fence('b', 6)`), STALE)
-    assert.deepEqual(await session.column('select token from lockkeeper_fences order by name'), ['5', '7'])
+    assert.deepEqual(
+      await session.column(`select token from lockkeeper_fences where name in ('a', 'b') order by name`),
+      ['5', '7'],
+    )
   })
 
   it('is installed on the table of a guard, whose rows and columns stay', async () => {

@@ -73,7 +73,10 @@ for (const engine of [...POSTGRES_ENGINES, ...MYSQL_ENGINES])
       test(`lose no update next to the guard for TypeScript at "${level}"`, async () => {
         const url = await databases.installed()
         await using library = await libraryOf(url)
-        const guard = guardRacer(library.guard({ isolation: level }))
+        // At this level, the works of two holders deadlock in MySQL.
+        const guard = guardRacer(
+          library.guard({ isolation: level, retries: level === 'serializable' ? 9 : 0 }),
+        )
         await assertHarmless(databases, url, [...(await racers(3, url, level)), guard, guard, guard])
       })
     }

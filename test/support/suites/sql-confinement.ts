@@ -116,30 +116,37 @@ export function confinementContract(name: SqlLibraryName, accounts: () => Accoun
     return
   }
 
-  for (const isCaught of [false, true])
-    it(`commits a transfer once or not at all after a deadlock that the work ${isCaught ? 'catches' : 'throws'}`, async () => {
-      const { guard, isMysql, balances } = accounts()
-      const pauses = [new PausePoint(), new PausePoint()]
-      let id = 2
-      const transfers = pauses.map(({ wait }, k) =>
-        guard.transaction(claim(1), async (run) => {
-          await run(`update accounts set balance = balance - 1 where id = ${1 + k}`)
-          await wait()
-          const crossing = run(`update accounts set balance = balance - 1 where id = ${2 - k}`)
-          // pg deprecates queued statements. Prisma would send those of one tick as a batch.
-          const before = isMysql ? new Promise(setImmediate) : crossing
-          const both = [crossing, before.then(() => run(`insert into accounts values (${++id}, 0)`))]
-          await (isCaught ? Promise.allSettled(both) : Promise.all(both))
-        }),
-      )
-      await Promise.all(pauses.map(({ reached }) => reached))
-      for (const { resume } of pauses) resume()
-      const outcomes = await Promise.all(transfers.map((transfer) => transfer.then(() => 'done', outcomeOf)))
-      // PostgreSQL does not say why a transaction has failed earlier, so the guard can't know that it may repeat it.
-      const isRepeated = isMysql || !isCaught
-      assert.deepEqual(outcomes.sort(), ['done', isRepeated ? 'done' : 'notDone'])
-      assert.deepEqual(await balances(), isRepeated ? [98, 98, 0, 0] : [99, 99, 0])
-    })
+  for (const options of [{}, { retries: 1 }])
+    for (const isCaught of [false, true])
+      it(`commits a transfer once or not at all after a deadlock that the work ${isCaught ? 'catches' : 'throws'}, with ${options.retries ?? 'no'} retries`, async () => {
+        const { other, isMysql, balances } = accounts()
+        const guard = other.guard(options)
+        let runs = 0
+        const pauses = [new PausePoint(), new PausePoint()]
+        let id = 2
+        const transfers = pauses.map(({ wait }, k) =>
+          guard.transaction(claim(1), async (run) => {
+            runs++
+            await run(`update accounts set balance = balance - 1 where id = ${1 + k}`)
+            await wait()
+            const crossing = run(`update accounts set balance = balance - 1 where id = ${2 - k}`)
+            // pg deprecates queued statements. Prisma would send those of one tick as a batch.
+            const before = isMysql ? new Promise(setImmediate) : crossing
+            const both = [crossing, before.then(() => run(`insert into accounts values (${++id}, 0)`))]
+            await (isCaught ? Promise.allSettled(both) : Promise.all(both))
+          }),
+        )
+        await Promise.all(pauses.map(({ reached }) => reached))
+        for (const { resume } of pauses) resume()
+        const outcomes = await Promise.all(
+          transfers.map((transfer) => transfer.then(() => 'done', outcomeOf)),
+        )
+        // PostgreSQL does not say why a transaction has failed earlier, so the guard can't know that it may repeat it.
+        const isRepeated = 'retries' in options && (isMysql || !isCaught)
+        assert.equal(runs, isRepeated ? 3 : 2)
+        assert.deepEqual(outcomes.sort(), ['done', isRepeated ? 'done' : 'notDone'])
+        assert.deepEqual(await balances(), isRepeated ? [98, 98, 0, 0] : [99, 99, 0])
+      })
 
   it('reports a commit that only the server sees, and commits nothing after it', async () => {
     const { other, isMysql, balances } = accounts()

@@ -112,7 +112,9 @@ function contract(
   it('refuses the open transaction of a permit after its next holder, but not after a lock', async () => {
     const name = 'n'.repeat(512)
     const permit = (token: number) => ({ names: [name], token, permitNumbers: [65_535] })
-    await sqlWithdraw(guard)(permit(5), 1, () => other.guard().raise(claim(6, [`${name}#65535`])))
+    // In SQLite, every write of another connection is a conflict.
+    const tolerant = library.guard({ retries: isSqlite ? 1 : 0 })
+    await sqlWithdraw(tolerant)(permit(5), 1, () => other.guard().raise(claim(6, [`${name}#65535`])))
     await assert.rejects(
       sqlWithdraw(guard)(permit(5), 1, () => other.guard().raise(permit(7))),
       StaleTokenError,
@@ -152,10 +154,11 @@ function contract(
     await assert.rejects(guard.raise({ ...claim(5), permitNumbers: [0, 1] }), { fence: 'account#1' })
   })
 
-  it('stores a token again whose row is missing', async () => {
+  it('commits nothing if the row of its token is missing, and stores it again for the next transaction', async () => {
     const held = claim(5)
     await guard.raise(held)
     await library.run('delete from lockkeeper_fences')
+    await assert.rejects(sqlWithdraw(guard)(held, 1), { code: 'CONFLICT', outcome: 'notDone' })
     assert.equal(await sqlWithdraw(guard)(held, 1), 99)
     await assert.rejects(guard.raise(claim(4)), StaleTokenError)
   })
@@ -198,9 +201,11 @@ function contract(
     })
   }
 
-  it('repeats a transaction after a serialization failure', async () => {
+  it('repeats a transaction after a serialization failure if it has retries', async () => {
     const held = claim(1)
-    const withdraws = [library, other].map((each) => sqlWithdraw(each.guard({ isolation: 'serializable' })))
+    const withdraws = [library, other].map((each) =>
+      sqlWithdraw(each.guard({ isolation: 'serializable', retries: 9 })),
+    )
     const pauses = [new PausePoint(), new PausePoint()]
     const all = Promise.all(withdraws.map((withdraw, k) => withdraw(held, 1, pauses[k]!.wait)))
     await Promise.all(pauses.map(({ reached }) => reached))
@@ -211,6 +216,26 @@ function contract(
 
   // SQLite has neither row locks nor a server.
   if (isSqlite) return
+
+  it('commits the parallel transactions of one holder', async () => {
+    const held = { ...claim(1, ['a', 'b']), permitNumbers: [0] }
+    for (const isolation of LEVELS.slice(0, 2)) {
+      const pauses = [new PausePoint(), new PausePoint()]
+      const all = Promise.all(
+        [library, other].map((each, k) =>
+          each.guard({ isolation }).transaction(held, async (run) => {
+            await run('select balance from accounts')
+            await run(`update accounts set balance = balance - 1 where id = ${1 + k}`)
+            await pauses[k]!.wait()
+          }),
+        ),
+      )
+      await Promise.all(pauses.map(({ reached }) => reached))
+      for (const { resume } of pauses) resume()
+      await all
+    }
+    assert.deepEqual(await balances(), [98, 98])
+  })
 
   it('reports an unknown outcome if the reply to the commit is lost, and none if an earlier one is', async () => {
     const held = claim(1)

@@ -18,6 +18,7 @@ import (
 var ErrStaleToken = fmt.Errorf("%w: a later holder has used this database", lockkeeper.ErrLost)
 
 const (
+	// attemptsMax limits the steps of the guard itself.
 	attemptsMax = 10
 	// PostgreSQL runs the query of a held cursor at the commit, and this query fails.
 	// So nothing can commit the transaction until the guard has closed the cursor.
@@ -72,47 +73,61 @@ type Database[T Tx] interface {
 
 // Guard runs fenced transactions.
 type Guard[T Tx] struct {
-	DB          Database[T]
-	IdleTimeout time.Duration
+	DB             Database[T]
+	IdleTimeout    time.Duration
+	Retries        int
+	TablePerSchema bool
 }
 
 // Install creates the table lockkeeper_fences unless it exists. Only then does it need the privilege.
 func (g Guard[T]) Install(ctx context.Context) error {
-	if _, err := g.DB.Tokens(ctx, "select name, token from lockkeeper_fences where false"); err == nil {
-		return nil
-	}
 	return g.run(ctx, false, func(tx T) error {
-		// "if not exists" fails when two processes create the table at the same time.
-		err := tx.Exec(ctx, "select pg_advisory_xact_lock(hashtext('lockkeeper_fences'))")
-		if err == nil {
-			err = tx.Exec(ctx, "create table if not exists lockkeeper_fences (name text primary key, token bigint not null)")
+		if g.TablePerSchema {
+			if err := tx.Exec(ctx, "set local lockkeeper.table_per_schema = on"); err != nil {
+				return err
+			}
 		}
-		return err
+		return tx.Exec(ctx, installSQL)
 	})
 }
 
-// Transaction repeats the work after a conflict. The work must pass its statements through the gate.
+// Transaction repeats the work after a conflict only with Retries. The work must pass its statements through the gate.
 func (g Guard[T]) Transaction(ctx context.Context, claim Claim, work func(T, *Gate) error) error {
 	rows := fencesOf(claim)
 	if rows.token == 0 || len(rows.all) == 0 {
 		return notDone(fmt.Errorf("%w: a guard needs a lock with a name and a token", lockkeeper.ErrInvalid))
 	}
+	if g.Retries < 0 {
+		return notDone(fmt.Errorf("%w: Retries is %d; give 0 or more", lockkeeper.ErrInvalid, g.Retries))
+	}
+	runs := 0
+	counted := func(tx T, gate *Gate) error {
+		runs++
+		return work(tx, gate)
+	}
 	for attempt := 1; ; attempt++ {
 		if err := claim.Err(); err != nil {
 			return notDone(err)
 		}
-		err := g.attempt(ctx, rows, work)
+		err := g.attempt(ctx, rows, counted)
 		if lockkeeper.OutcomeOf(err) != lockkeeper.NotDone || errors.Is(err, lockkeeper.ErrLost) {
 			return err
 		}
-		if attempt == attemptsMax || !conflict.MatchString(stateOf(err)) {
+		isConflict := conflict.MatchString(stateOf(err))
+		if isConflict && runs > g.Retries {
+			// Above "read committed", the token of a later holder shows only as a conflict.
+			if stale := g.storeToken(ctx, rows); errors.Is(stale, ErrStaleToken) {
+				return notDone(stale)
+			}
+		}
+		if !isConflict || runs > g.Retries || attempt-runs == attemptsMax {
 			// A holder that was frozen finds its connection closed. It needs to know that the lock is lost.
 			return errors.Join(claim.Err(), err)
 		}
 		select {
 		case <-ctx.Done():
 			return notDone(errors.Join(ctx.Err(), claim.Err(), err))
-		case <-time.After(rand.N(2 * time.Millisecond << attempt)):
+		case <-time.After(rand.N(2 * time.Millisecond << min(attempt, attemptsMax))):
 		}
 	}
 }

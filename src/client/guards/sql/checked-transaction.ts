@@ -22,6 +22,8 @@ export interface TransactionOptions<Transaction> {
 }
 
 export interface TransactionPlan<Transaction, T> {
+  /** Runs before the work, which does not begin if this rejects. */
+  prepare?(run: RunStatement): Promise<unknown>
   /** The user's part, if there is one. */
   readonly work?: (transaction: Transaction) => T | PromiseLike<T>
   /** The guard's part. It runs after every statement of the work, and the transaction commits if it resolves. */
@@ -105,6 +107,7 @@ export class CheckedTransaction<Transaction, T> {
     }
     try {
       await this.#setUp(run)
+      await this.#plan.prepare?.(run)
       await this.#work(transaction)
       await this.#assertOpen(run)
       await this.#plan.check(run)

@@ -1,4 +1,5 @@
 import { FENCE_BYTES_MAX } from '../fence.js'
+import { INSTALL_SQL } from './generated.js'
 
 /** `mysql` includes MariaDB. */
 export type DialectName = 'postgres' | 'mysql' | 'sqlite'
@@ -29,14 +30,20 @@ export interface TransactionFrame {
 
 /** What differs between databases. */
 export interface Dialect {
+  /** If this statement succeeds, there is nothing to install. */
+  readonly findTable?: string
   /** The statements that create the table. */
-  readonly install: readonly string[]
+  install(tablePerSchema: boolean): readonly string[]
+  /** Given if the transactions without work need this level. */
+  readonly ownIsolation?: 'read committed'
   /** A literal for the text with these UTF-8 bytes. Each library has its own placeholders; hex works with all, and needs no escaping. */
   text(hex: string): string
   /** Follows an insert: the greater token stays. */
   keepGreater(token: number): string
   /** Follows a select: the rows are the newest, and nobody can change them until the transaction ends. */
   readonly lockRows: string
+  /** Follows the name of the table in a select, which then locks no other rows. */
+  readonly indexHint?: string
   frame(facts: TransactionFacts): TransactionFrame
   /** True if an error, such as a deadlock, can end the transaction and leave the connection in autocommit mode. */
   readonly endsOnError: boolean
@@ -47,13 +54,20 @@ export interface Dialect {
 const table = (nameType: string): string =>
   `create table if not exists lockkeeper_fences (name ${nameType} primary key, token bigint not null)`
 
+const FIND_TABLE = 'select token from lockkeeper_fences where 1 = 0'
+
 const onConflict = (token: number): string =>
   `on conflict (name) do update set token = ${token} where lockkeeper_fences.token < ${token}`
 
 export const DIALECTS: Readonly<Record<DialectName, Dialect>> = {
   postgres: {
-    // "if not exists" fails when two processes create the table at the same time.
-    install: ["select 1 from pg_advisory_xact_lock(hashtext('lockkeeper_fences'))", table('text')],
+    install: (tablePerSchema) => [
+      ...(tablePerSchema ? ['set local lockkeeper.table_per_schema = on'] : []),
+      INSTALL_SQL,
+    ],
+    // A snapshot would hide a table that another process has just created. And if the storing of a token were serializable, it would make
+    // the transactions of other locks fail.
+    ownIsolation: 'read committed',
     text: (hex) => `convert_from(decode('${hex}', 'hex'), 'UTF8')`,
     keepGreater: onConflict,
     lockRows: 'for share',
@@ -66,18 +80,21 @@ export const DIALECTS: Readonly<Record<DialectName, Dialect>> = {
     conflict: /^(40001|40P01|P2034)$/,
   },
   mysql: {
+    findTable: FIND_TABLE,
     // A text column would ignore case and trailing spaces.
-    install: [`${table(`varbinary(${FENCE_BYTES_MAX})`)} engine = InnoDB`],
+    install: () => [`${table(`varbinary(${FENCE_BYTES_MAX})`)} engine = InnoDB`],
     text: (hex) => `x'${hex}'`,
     keepGreater: (token) => `on duplicate key update token = greatest(token, ${token})`,
     lockRows: 'lock in share mode',
+    indexHint: 'force index (primary)',
     frame: mysqlFrame,
     endsOnError: true,
     // ER_LOCK_DEADLOCK, ER_CHECKREAD, and Prisma's code
     conflict: /^(1213|1020|P2034)$/,
   },
   sqlite: {
-    install: [table('text')],
+    findTable: FIND_TABLE,
+    install: () => [table('text')],
     text: (hex) => `cast(x'${hex}' as text)`,
     keepGreater: onConflict,
     // There is one writer at a time, and a transaction that has read an older state can't write.

@@ -1,4 +1,5 @@
 import { RefusedError } from '../../errors.js'
+import { assertKnown } from '../../known-options.js'
 import { behindGate } from './behind-gate.js'
 import { endedEarly } from './checked-transaction.js'
 import { SqlGuard, type SqlGuardOptions } from './sql-guard.js'
@@ -102,30 +103,37 @@ const sqliteQueues = new WeakMap<SqliteDatabase, Promise<void>>()
  * A guard for SQLite. Give it a connection of its own: other statements on it would become part of the guard's transactions. These run one
  * at a time, so one must not wait for another.
  */
-export function sqliteGuard<Database extends SqliteDatabase>(database: Database): SqlGuard<Database> {
+export function sqliteGuard<Database extends SqliteDatabase>(
+  database: Database,
+  options: Pick<SqlGuardOptions, 'retries'> = {},
+): SqlGuard<Database> {
+  assertKnown(options, { retries: true })
   const run = async (sql: string) =>
     sql.startsWith('select') ? database.prepare(sql).all() : database.exec(sql)
-  return new SqlGuard<Database>({
-    dialect: 'sqlite',
-    query: async (_view, sql) => {
-      if (beginsTransaction(database)) throw endedEarly()
-      return await run(sql)
+  return new SqlGuard<Database>(
+    {
+      dialect: 'sqlite',
+      query: async (_view, sql) => {
+        if (beginsTransaction(database)) throw endedEarly()
+        return await run(sql)
+      },
+      gatedTransaction(gate, work) {
+        // Some errors roll the transaction back, and later statements would be committed one by one.
+        const admit = (sql?: string): void => {
+          gate.admit(sql)
+          if (beginsTransaction(database)) throw gate.fail(endedEarly())
+        }
+        const watched = () => work(behindGate(database, { admit }))
+        // Not "begin immediate": a holder that freezes after a read would block all writers.
+        const done = Promise.resolve(sqliteQueues.get(database)).then(() =>
+          transact({ run, begin: ['begin'], work: watched, release: ignore }),
+        )
+        sqliteQueues.set(database, done.catch(ignore))
+        return done
+      },
     },
-    gatedTransaction(gate, work) {
-      // Some errors roll the transaction back, and later statements would be committed one by one.
-      const admit = (sql?: string): void => {
-        gate.admit(sql)
-        if (beginsTransaction(database)) throw gate.fail(endedEarly())
-      }
-      const watched = () => work(behindGate(database, { admit }))
-      // Not "begin immediate": a holder that freezes after a read would block all writers.
-      const done = Promise.resolve(sqliteQueues.get(database)).then(() =>
-        transact({ run, begin: ['begin'], work: watched, release: ignore }),
-      )
-      sqliteQueues.set(database, done.catch(ignore))
-      return done
-    },
-  })
+    options,
+  )
 }
 
 /** True if no transaction was open. Not every library has a property for that. */

@@ -2,18 +2,19 @@ import { quote, RefusedError } from '../../errors.js'
 import { type Fence, StaleTokenError } from '../fence.js'
 import type { RunStatement } from './checked-transaction.js'
 import type { Dialect } from './dialects.js'
+import { countTransaction, type MysqlServer } from './mysql-counters.js'
 
 /** The token was stored and is gone, so an earlier holder may have written since. */
 export class MissingFenceError extends RefusedError {
   constructor(name: string) {
     super(
       'CONFLICT',
-      `the token of ${quote([name])} keeps disappearing from lockkeeper_fences; do not delete rows that are in use`,
+      `the token of ${quote([name])} is missing from lockkeeper_fences; try again, and do not delete rows that are in use`,
     )
   }
 }
 
-/** The rows of one claim in `lockkeeper_fences`. Each method runs in an open transaction, and leaves the rows locked. */
+/** The rows of one claim in `lockkeeper_fences`. Each method runs in an open transaction. `mysql` is given in that dialect. */
 export class FenceRows {
   readonly #dialect: Dialect
   readonly #fences: readonly Fence[]
@@ -28,16 +29,25 @@ export class FenceRows {
   }
 
   /** Stores the token, and checks it. */
-  async raise(run: RunStatement): Promise<void> {
+  async raise(run: RunStatement, mysql: MysqlServer | undefined): Promise<void> {
     if (this.#keys.length > this.#fences.length) await this.#copyOldTokens(run)
     const keys = this.#fences.flatMap(({ name, kinds }) => (kinds ? [name, kinds.own] : [name]))
     await this.#store(run, keys, this.#token)
-    await this.check(run)
+    await this.check(run, mysql)
   }
 
-  /** Resolves only if each fence has exactly this token. Rejects with a `StaleTokenError` or a `MissingFenceError`. */
-  async check(run: RunStatement): Promise<void> {
-    const stored = await this.#read(run)
+  /** Resolves only if each fence has exactly this token, and leaves the rows locked. Rejects with a `StaleTokenError` or a `MissingFenceError`. */
+  async check(run: RunStatement, mysql: MysqlServer | undefined): Promise<void> {
+    this.#compare(await this.#read(run))
+    if (mysql !== undefined) await run(countTransaction(this.#fences, mysql))
+  }
+
+  /** Is like `check`, but locks and writes nothing. */
+  async assertVisible(run: RunStatement): Promise<void> {
+    this.#compare(await this.#read(run, ''))
+  }
+
+  #compare(stored: ReadonlyMap<string, number>): void {
     const stale = this.#fences.find((fence) => tokenOf(fence, stored) > this.#token)
     if (stale !== undefined) throw new StaleTokenError(stale.name, this.#token)
     const missing = this.#fences.find((fence) => tokenOf(fence, stored) !== this.#token)
@@ -62,10 +72,10 @@ export class FenceRows {
     )
   }
 
-  async #read(run: RunStatement): Promise<Map<string, number>> {
+  async #read(run: RunStatement, locking = this.#dialect.lockRows): Promise<Map<string, number>> {
     const keys = this.#keys.map((key) => this.#literal(key)).join()
     const rows = await run(
-      `select name, token from lockkeeper_fences where name in (${keys}) order by name ${this.#dialect.lockRows}`,
+      `select name, token from lockkeeper_fences ${this.#dialect.indexHint ?? ''} where name in (${keys}) order by name ${locking}`,
     )
     if (!Array.isArray(rows)) throw unreadable()
     return new Map(rows.map(toEntry))

@@ -6,12 +6,14 @@ import { mayHaveTakenEffect, outcomeOf, thrownByWork, withOutcome } from '../../
 import { beforeGuard, type FencedClaim, type FenceStore, fencesOf, StaleTokenError } from '../fence.js'
 import {
   CheckedTransaction,
+  type RunStatement,
   type TransactionAttempt,
   type TransactionOptions,
   type TransactionPlan,
 } from './checked-transaction.js'
 import { DIALECTS, type Dialect } from './dialects.js'
 import { FenceRows, MissingFenceError } from './fence-rows.js'
+import { describeMysql, type MysqlServer } from './mysql-counters.js'
 import { type GatedDriver, ISOLATION_LEVELS, type IsolationLevel, type SqlDriver } from './sql-driver.js'
 
 export interface SqlGuardOptions {
@@ -22,11 +24,20 @@ export interface SqlGuardOptions {
    * has locked. MySQL rounds up to seconds.
    */
   readonly idleMsMax?: number
+  /**
+   * How often the work may run again after a deadlock or a serialization failure; 0 by default. Raise it only for work that has no effect
+   * outside of its transaction.
+   */
+  readonly retries?: number
+  /** Lets `install()` accept a table of fences although another schema of PostgreSQL has one. It is only for tenants that never share a lock. */
+  readonly tablePerSchema?: boolean
 }
 
+/** The limit for the steps of the guard itself. */
 const ATTEMPTS_MAX = 10
 /** The longest pause after the first conflict. It doubles with each one. */
 const BACKOFF_MS = 4
+const BACKOFF_MS_MAX = 1_024
 
 /**
  * Lets only the newest holder of a lock write to a database. The table `lockkeeper_fences` has the greatest token of each name.
@@ -37,29 +48,39 @@ const BACKOFF_MS = 4
 export class SqlGuard<Transaction> implements FenceStore {
   readonly #options: TransactionOptions<Transaction>
   readonly #dialect: Dialect
+  readonly #retries: number
+  readonly #tablePerSchema: boolean
   readonly #raised = new WeakSet<FencedClaim>()
+  /** Is known once a token has been stored in MySQL. */
+  #mysql: MysqlServer | undefined
 
   /** For a library that has no guard yet. @throws RefusedError `INVALID` for invalid options */
   constructor(driver: SqlDriver<Transaction> | GatedDriver<Transaction>, options: SqlGuardOptions = {}) {
-    assertKnown(options, { isolation: true, idleMsMax: true })
-    const { isolation, idleMsMax = 10_000 } = options
+    assertKnown(options, { isolation: true, idleMsMax: true, retries: true, tablePerSchema: true })
+    const { isolation, idleMsMax = 10_000, retries = 0, tablePerSchema = false } = options
     assertOneOf('dialect', driver.dialect, Object.keys(DIALECTS))
     if (isolation !== undefined) assertOneOf('isolation', isolation, ISOLATION_LEVELS)
+    if (!Number.isSafeInteger(retries) || retries < 0)
+      throw new RefusedError('INVALID', `retries is ${String(retries)}; give a whole number, 0 or more`)
+    if (typeof tablePerSchema !== 'boolean')
+      throw new RefusedError('INVALID', `tablePerSchema is ${String(tablePerSchema)}; give true or false`)
+    this.#retries = retries
+    this.#tablePerSchema = tablePerSchema
     this.#options = { driver, isolation, idleMsMax: toTimerMs('idleMsMax', idleMsMax) }
     this.#dialect = DIALECTS[driver.dialect]
   }
 
-  /** Creates the table `lockkeeper_fences` unless it exists; only then does it need the privilege. Call it at each start. */
+  /**
+   * Creates the table `lockkeeper_fences` unless it exists; only then does it need the privilege. Call it at each start. In PostgreSQL, it
+   * rejects with the SQLSTATE 55000 if the table would be a second one.
+   */
   async install(): Promise<void> {
-    const found = await this.#attempt({
-      check: (run) => run('select token from lockkeeper_fences where 1 = 0'),
-    })
-    if (found.outcome === 'done') return
+    const { findTable, install } = this.#dialect
+    if (findTable !== undefined && (await this.#ownAttempt((run) => run(findTable))).outcome === 'done')
+      return
     const create = () =>
-      this.#attempt({
-        check: async (run) => {
-          for (const sql of this.#dialect.install) await run(sql)
-        },
+      this.#ownAttempt(async (run) => {
+        for (const sql of install(this.#tablePerSchema)) await run(sql)
       })
     resultOf(await retry(create))
   }
@@ -72,8 +93,8 @@ export class SqlGuard<Transaction> implements FenceStore {
 
   /**
    * Runs `work` in a transaction that commits only if no later holder of the lock has used a guard of this database. No earlier holder can
-   * change what `work` reads. After a serialization failure or a deadlock, `work` runs again, up to 10 times in all. A statement that would
-   * end the transaction is refused, and so is every statement after `work` has ended.
+   * change what `work` reads. It runs at most once, unless the guard has `retries`. A statement that would end the transaction is
+   * refused, and so is every statement after `work` has ended.
    *
    * Rejects with a `StaleTokenError` or a `LockLostError` if the lock was lost, a `RefusedError` `TIMEOUT` after `idleMsMax`, what `work`
    * throws, or the library's error. `outcomeOf(error)` is `notDone`, or `unknown` if the connection broke during the commit.
@@ -85,14 +106,7 @@ export class SqlGuard<Transaction> implements FenceStore {
     const rows = new FenceRows(this.#dialect, fencesOf(claim), claim.token)
     assertFunction('work', work, '(transaction) => transaction.query(…)')
     await beforeGuard(claim)
-    const last = await retry<T>(async (number) => {
-      if (number > 1 || !this.#raised.has(claim)) {
-        const raised = await this.#raise(claim, rows)
-        // Whatever became of the token, the work has not begun.
-        if (raised.outcome !== 'done') return { ...raised, outcome: 'notDone' }
-      }
-      return await this.#attempt({ work, check: (run) => rows.check(run) })
-    })
+    const last = await this.#runWork(claim, rows, work)
     // A holder that was frozen for longer than idleMsMax finds its connection closed. The lost lock is what it needs to know.
     if (
       last.outcome === 'notDone' &&
@@ -103,27 +117,68 @@ export class SqlGuard<Transaction> implements FenceStore {
     return resultOf(last)
   }
 
+  async #runWork<T>(
+    claim: FencedClaim,
+    rows: FenceRows,
+    work: (transaction: Transaction) => T | PromiseLike<T>,
+  ): Promise<TransactionAttempt<T>> {
+    let runs = 0
+    const plan: TransactionPlan<Transaction, T> = {
+      // A pool may lead to several nodes of Galera. One that has the token also has all commits of earlier holders.
+      prepare: async (run) => this.#mysql?.isGalera && (await rows.assertVisible(run)),
+      work: (transaction) => {
+        runs++
+        return work(transaction)
+      },
+      check: (run) => rows.check(run, this.#mysql),
+    }
+    const attempt = async (): Promise<TransactionAttempt<T>> => {
+      if (!this.#raised.has(claim)) {
+        const raised = await this.#raise(claim, rows)
+        // Whatever became of the token, the work has not begun.
+        if (raised.outcome !== 'done') return { ...raised, outcome: 'notDone' }
+      }
+      const ended = await new CheckedTransaction(this.#options, plan).run()
+      if (isRepeatable(ended)) this.#raised.delete(claim)
+      return ended
+    }
+    const last = await retry(attempt, (number) => runs <= this.#retries && number - runs < ATTEMPTS_MAX)
+    if (runs === 0 || !isRepeatable(last)) return last
+    // Above "read committed", the token of a later holder shows only as a conflict.
+    const raised = await retry(() => this.#raise(claim, rows))
+    return raised.outcome === 'notDone' && raised.error instanceof StaleTokenError ? raised : last
+  }
+
   async #raise(claim: FencedClaim, rows: FenceRows): Promise<TransactionAttempt<void>> {
-    const attempt = await this.#attempt<void>({ check: (run) => rows.raise(run) })
+    const attempt = await this.#ownAttempt(async (run) => {
+      if (this.#options.driver.dialect === 'mysql') this.#mysql ??= await describeMysql(run)
+      await rows.raise(run, this.#mysql)
+    })
     if (attempt.outcome === 'done') this.#raised.add(claim)
     return attempt
   }
 
-  #attempt<T>(plan: TransactionPlan<Transaction, T>): Promise<TransactionAttempt<T>> {
-    return new CheckedTransaction(this.#options, plan).run()
+  #ownAttempt(check: (run: RunStatement) => Promise<unknown>): Promise<TransactionAttempt<void>> {
+    const isolation = this.#dialect.ownIsolation ?? this.#options.isolation
+    return new CheckedTransaction<Transaction, void>({ ...this.#options, isolation }, { check }).run()
   }
 }
 
+/** `mayGoOn` gets the number of attempts so far. */
 async function retry<T>(
-  action: (number: number) => Promise<TransactionAttempt<T>>,
+  action: () => Promise<TransactionAttempt<T>>,
+  mayGoOn = (number: number): boolean => number < ATTEMPTS_MAX,
 ): Promise<TransactionAttempt<T>> {
   for (let number = 1; ; number++) {
-    const attempt = await action(number)
-    if (attempt.outcome !== 'notDone' || number === ATTEMPTS_MAX) return attempt
-    if (mayHaveTakenEffect(attempt.error)) return attempt
-    if (!attempt.mayRepeat && !(attempt.error instanceof MissingFenceError)) return attempt
-    await sleep(Math.random() * BACKOFF_MS * 2 ** (number - 1))
+    const attempt = await action()
+    if (!isRepeatable(attempt) || !mayGoOn(number)) return attempt
+    await sleep(Math.random() * Math.min(BACKOFF_MS * 2 ** (number - 1), BACKOFF_MS_MAX))
   }
+}
+
+function isRepeatable(attempt: TransactionAttempt<unknown>): boolean {
+  if (attempt.outcome !== 'notDone' || mayHaveTakenEffect(attempt.error)) return false
+  return attempt.mayRepeat || attempt.error instanceof MissingFenceError
 }
 
 function resultOf<T>(attempt: TransactionAttempt<T>): T {

@@ -255,7 +255,8 @@ class FenceTest {
     pool.setTransactionIsolation("TRANSACTION_SERIALIZABLE");
     guard.install();
     var attempts = new AtomicInteger();
-    guard.transaction(
+    var repeating = guard.withRetries(1);
+    repeating.transaction(
         lock,
         tx -> {
           tx.update(insert);
@@ -274,7 +275,7 @@ class FenceTest {
         };
     assertEquals(
         Outcome.UNKNOWN,
-        assertThrows(LockkeeperException.class, () -> guard.transaction(lock, reachesAround))
+        assertThrows(LockkeeperException.class, () -> repeating.transaction(lock, reachesAround))
             .outcome());
     try (var connection = pool.getConnection()) {
       connection.setAutoCommit(false);
@@ -292,9 +293,11 @@ class FenceTest {
   @Test
   void keepsTheSchemaOfAPoolWithoutAutoCommitAlsoWhenItRefuses() throws SQLException {
     var schema = "shop" + Math.abs((long) name.hashCode());
-    try (var plain = Pools.open(System.getenv("DATABASE_URL"));
-        var connection = plain.getConnection()) {
-      query(connection, "create schema " + schema);
+    try (var plain = Pools.open(System.getenv("DATABASE_URL"))) {
+      new PostgresGuard(plain).install();
+      try (var connection = plain.getConnection()) {
+        query(connection, "create schema " + schema);
+      }
     }
     pool.setAutoCommit(false);
     pool.setSchema(schema);
@@ -308,7 +311,9 @@ class FenceTest {
             });
     assertEquals(
         ErrorCode.INVALID, assertThrows(LockkeeperException.class, wrapped::install).code());
-    guard.install();
+    var second = assertThrows(LockkeeperException.class, guard::install).getMessage();
+    assertTrue(second.contains("a second table would fence nothing"), second);
+    guard.withTablePerSchema().install();
     guard.transaction(lock, tx -> tx.update("create table parcels ()"));
     try (var connection = pool.getConnection()) {
       assertFalse(connection.getAutoCommit());

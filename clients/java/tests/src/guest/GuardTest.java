@@ -112,6 +112,44 @@ class GuardTest {
   }
 
   @Test
+  void runsTheWorkAtMostOnceMoreThanItHasRetries() {
+    var runs = new AtomicInteger();
+    PostgresGuard.Work<Integer> deadlocked =
+        tx -> {
+          runs.incrementAndGet();
+          return tx.update("do $$ begin raise deadlock_detected; end $$");
+        };
+    for (var each : List.of(guard, guard.withRetries(2))) {
+      var error = assertThrows(LockkeeperException.class, () -> each.transaction(lock, deadlocked));
+      assertEquals(Outcome.NOT_DONE, error.outcome());
+      assertEquals(each == guard ? 1 : 3, runs.getAndSet(0));
+    }
+    assertThrows(LockkeeperException.class, () -> guard.withRetries(-1));
+  }
+
+  @Test
+  void reportsALaterHolderThatShowsOnlyAsAConflict() {
+    try (var direct = Pools.open(System.getenv("DATABASE_URL"))) {
+      direct.setTransactionIsolation("TRANSACTION_REPEATABLE_READ");
+      var overtake = "update lockkeeper_fences set token = token + 1 where name = ?";
+      PostgresGuard.Work<Integer> overtaken =
+          tx -> {
+            insert(tx);
+            try (var other = pool.getConnection();
+                var statement = other.prepareStatement(overtake)) {
+              statement.setString(1, name);
+              return statement.executeUpdate();
+            }
+          };
+      var error =
+          assertThrows(
+              LockkeeperException.class,
+              () -> new PostgresGuard(direct).transaction(lock, overtaken));
+      assertEquals(ErrorCode.LOCK_LOST, error.code());
+    }
+  }
+
+  @Test
   void refusesOnlyStatementsThatEndTheTransaction() {
     for (var sql :
         List.of(
@@ -139,9 +177,10 @@ class GuardTest {
   }
 
   @Test
-  void repeatsTheWorkAfterASerializationFailure() {
+  void repeatsTheWorkAfterASerializationFailureIfItHasRetries() {
     var attempts = new AtomicInteger();
-    guard.transaction(
+    var repeating = guard.withRetries(2);
+    repeating.transaction(
         lock,
         tx -> {
           insert(tx);

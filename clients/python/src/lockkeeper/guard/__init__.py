@@ -14,6 +14,7 @@ from collections.abc import AsyncIterator, Iterator
 from contextlib import asynccontextmanager, contextmanager
 from typing import TypeVar
 
+from .._errors import InvalidError
 from .._input import Duration
 from ._fences import Fenced
 from ._libraries import adapt, adapt_async
@@ -24,14 +25,24 @@ __all__ = ["Fenced", "async_install", "async_transaction", "install", "transacti
 C = TypeVar("C")
 
 
-def install(connection: object) -> None:
-    """Creates the table lockkeeper_fences unless it exists. Only then does it need the privilege."""
-    adapt(connection).install()
+def install(connection: object, *, table_per_schema: bool = False) -> None:
+    """Creates the table lockkeeper_fences unless it exists. Only then does it need the privilege.
+
+    It fails with the SQLSTATE 55000 if another schema has the table, because two tables fence nothing.
+    `table_per_schema` allows that, for tenants that never share a lock.
+    """
+    adapt(connection).install(_checked(table_per_schema))
 
 
-async def async_install(connection: object) -> None:
+async def async_install(connection: object, *, table_per_schema: bool = False) -> None:
     """Is `install` for a connection of asyncio."""
-    await adapt_async(connection).install()
+    await adapt_async(connection).install(_checked(table_per_schema))
+
+
+def _checked(table_per_schema: object) -> bool:
+    if not isinstance(table_per_schema, bool):
+        raise InvalidError(f"table_per_schema is {table_per_schema!r}; give True or False")
+    return table_per_schema
 
 
 @contextmanager

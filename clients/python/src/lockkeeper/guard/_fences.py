@@ -8,6 +8,7 @@ from typing import Any, NamedTuple, Protocol
 
 from .._errors import InvalidError, RefusedError, StaleTokenError
 from .._input import DAY, Duration, to_ms
+from ._generated import INSTALL_SQL
 
 Rows = Sequence[Sequence[Any]]
 Script = Generator[str, Rows, None]
@@ -45,11 +46,11 @@ class Fence(NamedTuple):
     other: str
 
 
-def create_table() -> Script:
-    if (yield "select 1 where to_regclass('lockkeeper_fences') is null"):
-        # "if not exists" fails when two processes create the table at the same time.
-        yield "select 1 from pg_advisory_xact_lock(hashtext('lockkeeper_fences'))"
-        yield "create table if not exists lockkeeper_fences (name text primary key, token bigint not null)"
+def create_table(table_per_schema: bool) -> Script:
+    yield "set transaction isolation level read committed"
+    if table_per_schema:
+        yield "set local lockkeeper.table_per_schema = on"
+    yield INSTALL_SQL
 
 
 class Fences:

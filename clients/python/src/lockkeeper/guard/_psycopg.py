@@ -65,9 +65,9 @@ class AsyncPsycopg:
         self._driver, self._connection = Psycopg3Driver(connection), connection
         check_usable(is_in_transaction=self._driver.is_in_transaction())
 
-    async def install(self) -> None:
+    async def install(self, table_per_schema: bool) -> None:
         async with self._borrowed(None), self._connection.transaction():
-            await self._run(create_table())
+            await self._run(create_table(table_per_schema))
 
     @asynccontextmanager
     async def transaction(self, attempt: Attempt) -> AsyncIterator[None]:

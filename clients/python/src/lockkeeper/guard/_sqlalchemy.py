@@ -115,8 +115,8 @@ class AsyncSqlAlchemy:
         self._run_sync = target.run_sync
         self._adapter = adapter
 
-    async def install(self) -> None:
-        await self._run_sync(lambda blocking: self._adapter(blocking).install())
+    async def install(self, table_per_schema: bool) -> None:
+        await self._run_sync(lambda blocking: self._adapter(blocking).install(table_per_schema))
 
     @asynccontextmanager
     async def transaction(self, attempt: Attempt) -> AsyncIterator[None]:

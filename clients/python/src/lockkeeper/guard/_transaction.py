@@ -103,9 +103,9 @@ class Adapter(ABC):
     _is_from_pool = False
     """True if the guard itself has taken the connection from a pool, so that the caller can't replace it."""
 
-    def install(self) -> None:
+    def install(self, table_per_schema: bool) -> None:
         with self._borrowed(None), self.begin():
-            self._run(create_table())
+            self._run(create_table(table_per_schema))
 
     @contextmanager
     def transaction(self, attempt: Attempt) -> Iterator[None]:

@@ -142,7 +142,8 @@ class NestingTest {
       pool.setAutoCommit(false);
       pool.setSchema("wrapped");
       var guard =
-          new PostgresGuard(new DelegatingDataSource(new TransactionAwareDataSourceProxy(pool)));
+          new PostgresGuard(new DelegatingDataSource(new TransactionAwareDataSourceProxy(pool)))
+              .withTablePerSchema();
       guard.install();
       Application.jdbc().execute("select from wrapped.lockkeeper_fences");
       new TransactionTemplate(new DataSourceTransactionManager(pool))
@@ -207,7 +208,7 @@ class NestingTest {
   }
 
   @Test
-  void neitherWarnsNorLimitsWhereAGuardCannotWaitForTheRowsOfItsThread() throws Exception {
+  void neitherRefusesNorLimitsWhereAGuardCannotWaitForTheRowsOfItsThread() throws Exception {
     var lock = keeper.lock(name);
     var guard = new PostgresGuard(bean(DataSource.class), Duration.ofMinutes(1));
     var limits = new ArrayList<String>();
@@ -234,18 +235,13 @@ class NestingTest {
     var readOnly = transactions();
     readOnly.setReadOnly(true);
     var elsewhere = new DriverManagerDataSource(System.getenv("SPRING_DATASOURCE_URL"));
-    try (var warnings = new Warnings()) {
-      transactions()
-          .executeWithoutResult(
-              tx -> TransactionSynchronizationManager.registerSynchronization(afterwards));
-      readOnly.executeWithoutResult(tx -> guarded.run());
-      new TransactionTemplate(new DataSourceTransactionManager(elsewhere))
-          .executeWithoutResult(tx -> guarded.run());
-      assertEquals(0, warnings.count("TransactionFence.join"));
-      transactions().executeWithoutResult(tx -> guarded.run());
-      assertEquals(1, warnings.count("TransactionFence.join"));
-      assertEquals(List.of("0", "0", "0", "0", "2min"), limits);
-    }
+    transactions()
+        .executeWithoutResult(
+            tx -> TransactionSynchronizationManager.registerSynchronization(afterwards));
+    readOnly.executeWithoutResult(tx -> guarded.run());
+    new TransactionTemplate(new DataSourceTransactionManager(elsewhere))
+        .executeWithoutResult(tx -> guarded.run());
+    assertEquals(List.of("0", "0", "0", "0"), limits);
   }
 
   @Test
@@ -258,7 +254,7 @@ class NestingTest {
       var single = new TransactionTemplate(new DataSourceTransactionManager(pool));
       single.executeWithoutResult(tx -> new TransactionFence(new PostgresGuard(pool)).join(lock));
       var guard = new PostgresGuard(pool, Duration.ofMillis(100));
-      var error = single.execute(tx -> refusal(() -> guard.transaction(lock, inner -> 0)));
+      var error = single.execute(tx -> refusal(() -> guard.raise(lock)));
       assertTrue(error.getMessage().contains("the pool has had no connection"), error.getMessage());
       assertFalse(Thread.interrupted());
       assertEquals(ErrorCode.INVALID, single.execute(tx -> refusal(() -> fence.join(lock))).code());
@@ -266,22 +262,21 @@ class NestingTest {
   }
 
   @Test
-  void warnsOfAGuardInsideATransactionAndLimitsItsWaitForThatOnesRows() throws Exception {
+  void refusesAGuardInsideATransactionAlsoThroughAWrapperOfThePool() throws Exception {
     var lock = keeper.lock(name);
-    var guard = new PostgresGuard(bean(DataSource.class), Duration.ofSeconds(2));
-    try (var warnings = new Warnings()) {
-      var error =
-          inTransaction(
-              () -> {
-                clear();
-                return refusal(
-                    () ->
-                        guard.transaction(
-                            lock, tx -> tx.update("update accounts set balance = 1")));
-              });
-      assertTrue(error.getMessage().contains("lock timeout"), error.getMessage());
-      assertEquals(1, warnings.count("TransactionFence.join"));
+    var pool = bean(DataSource.class);
+    var wrapper = new DelegatingDataSource(pool);
+    var onWrapper = new TransactionTemplate(new DataSourceTransactionManager(wrapper));
+    for (var outer : List.of(transactions(), onWrapper)) {
+      for (var source : List.of(pool, wrapper, new TransactionAwareDataSourceProxy(pool))) {
+        var guard = new PostgresGuard(source);
+        var error = outer.execute(tx -> refusal(() -> guard.transaction(lock, inner -> clear())));
+        assertEquals(ErrorCode.INVALID, error.code());
+        assertEquals(Outcome.NOT_DONE, error.outcome());
+        assertTrue(error.getMessage().contains("TransactionFence.join"), error.getMessage());
+      }
     }
+    assertEquals(1000, Application.balance(id));
   }
 
   @Test

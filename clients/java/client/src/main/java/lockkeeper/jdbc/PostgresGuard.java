@@ -6,19 +6,19 @@ import static lockkeeper.jdbc.Failure.require;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.time.Duration;
+import java.util.concurrent.atomic.AtomicInteger;
 import javax.sql.DataSource;
 import lockkeeper.ErrorCode;
 import lockkeeper.Held;
 import lockkeeper.LockkeeperException;
 import lockkeeper.Outcome;
-import lockkeeper.internal.Intervals;
-import lockkeeper.internal.Reports;
 
 /**
  * Commits a transaction only if no later holder of its lock has used the database. All threads can
  * share a guard.
  */
 public final class PostgresGuard {
+  /** This limits the steps of the guard itself. */
   private static final int ATTEMPTS_MAX = 10;
 
   /** PostgreSQL evaluates such a cursor at the commit, which therefore fails while it is open. */
@@ -33,9 +33,7 @@ public final class PostgresGuard {
   private static final String ENDED_BY_WORK = "the work has ended the transaction itself";
   private static final String CONFLICTS = "40001|40P01";
 
-  /**
-   * The statements of a transaction. They run again after a serialization failure or a deadlock.
-   */
+  /** The statements of a transaction. They run at most once, unless the guard has retries. */
   @FunctionalInterface
   public interface Work<T> {
     /** Returns to commit, and throws to roll back. */
@@ -44,7 +42,8 @@ public final class PostgresGuard {
 
   private final DataSource source;
   private final Limits limits;
-  private final Intervals nestingWarnings = new Intervals(60_000);
+  private final int retries;
+  private final boolean hasTablePerSchema;
 
   /** Creates a guard whose transactions may be idle for 10 s. */
   public PostgresGuard(DataSource source) {
@@ -62,6 +61,32 @@ public final class PostgresGuard {
         "the idle timeout must be from 1 ms to 23 days");
     this.source = source;
     limits = new Limits(idleTimeout.toMillis());
+    retries = 0;
+    hasTablePerSchema = false;
+  }
+
+  private PostgresGuard(PostgresGuard original, int retries, boolean hasTablePerSchema) {
+    source = original.source;
+    limits = original.limits;
+    this.retries = retries;
+    this.hasTablePerSchema = hasTablePerSchema;
+  }
+
+  /**
+   * Returns a guard that runs the work again after a deadlock or a serialization failure, up to
+   * this many times. Use it only for work that has no effect outside of its transaction.
+   */
+  public PostgresGuard withRetries(int retries) {
+    require(retries >= 0, "retries is " + retries + "; give 0 or more");
+    return new PostgresGuard(this, retries, hasTablePerSchema);
+  }
+
+  /**
+   * Returns a guard whose {@link #install} accepts a table of fences although another schema has
+   * one. It is only for tenants that never share a lock.
+   */
+  public PostgresGuard withTablePerSchema() {
+    return new PostgresGuard(this, retries, true);
   }
 
   /** Returns the data source that this guard was given. */
@@ -71,26 +96,22 @@ public final class PostgresGuard {
 
   /**
    * Creates the table lockkeeper_fences if it is missing. Only then does it need the permission to
-   * create tables.
+   * create tables. It refuses if another schema has the table, because two tables fence nothing.
    */
   public void install() {
     try {
-      borrow().use(PostgresGuard::createTable);
+      borrow().use(this::createTable);
     } catch (SQLException error) {
-      throw Failure.of(Outcome.NOT_DONE, "lockkeeper_fences may be missing", error);
+      var message =
+          hasState(error, "55000") ? "the installation is refused" : "lockkeeper_fences may be missing";
+      throw Failure.of(Outcome.NOT_DONE, message, error);
     }
   }
 
-  private static Void createTable(BorrowedConnection borrowed) throws SQLException {
-    borrowed.execute(
-        """
-        do $$ begin
-          if to_regclass('lockkeeper_fences') is null then
-            perform pg_advisory_xact_lock(hashtext('lockkeeper_fences'));
-            create table if not exists lockkeeper_fences (name text primary key, token bigint not null);
-          end if;
-        end $$\
-        """);
+  private Void createTable(BorrowedConnection borrowed) throws SQLException {
+    borrowed.beginReadCommitted();
+    if (hasTablePerSchema) borrowed.execute("set local lockkeeper.table_per_schema = on");
+    borrowed.execute(Generated.INSTALL_SQL);
     borrowed.connection.commit();
     return null;
   }
@@ -125,8 +146,10 @@ public final class PostgresGuard {
   public void raise(Held held) {
     requireExclusive(held, source);
     held.assertHeld();
+    // PostgreSQL sees no deadlock if this thread waits for a row that its own transaction has.
+    var setLimits = limits.ofIdleTime() + "; " + limits.ofLockWaits();
     try {
-      borrow().use(borrowed -> commitToken(borrowed, held, limitsFor(true)));
+      borrow().use(borrowed -> commitToken(borrowed, held, setLimits));
     } catch (SQLException error) {
       throw Failure.notDone("the token may not be raised", error);
     }
@@ -148,27 +171,48 @@ public final class PostgresGuard {
 
   /**
    * Runs the work in a transaction of its own. The outcome of an error says whether that was
-   * committed.
+   * committed. It refuses to run inside a transaction of Spring that may write to the same data
+   * source, because it would not fence that one.
    */
   public <T> T transaction(Held held, Work<T> work) {
     requireExclusive(held, work);
-    boolean isNested = SpringTransactions.mayWriteTo(source);
-    if (isNested) warnOfNesting(held);
+    require(
+        !SpringTransactions.mayWriteTo(source),
+        "guard.transaction would not fence the Spring transaction around it; call"
+            + " TransactionFence.join(lock) instead, or call the guard outside of that transaction");
+    var runs = new AtomicInteger();
+    Work<T> counted =
+        transaction -> {
+          runs.incrementAndGet();
+          return work.run(transaction);
+        };
     for (int attempt = 1; ; attempt++) {
       held.assertHeld();
       try {
-        return attempt(held, work, limitsFor(isNested));
+        return attempt(held, counted);
       } catch (LockkeeperException error) {
-        boolean mayRepeat =
+        boolean isConflict =
             error.outcome() == Outcome.NOT_DONE && Failure.isCausedBy(error, CONFLICTS);
-        if (!mayRepeat || attempt == ATTEMPTS_MAX) throw error;
+        if (!isConflict || attempt - runs.get() == ATTEMPTS_MAX) throw error;
+        if (runs.get() > retries) throw staleTokenOr(error, held);
       }
     }
   }
 
-  private <T> T attempt(Held held, Work<T> work, String setLimits) {
+  /** Above read committed, the token of a later holder shows only as a conflict. */
+  private LockkeeperException staleTokenOr(LockkeeperException conflict, Held held) {
     try {
-      return borrow().use(borrowed -> runFenced(borrowed, held, work, setLimits));
+      borrow().use(borrowed -> commitToken(borrowed, held, limits.ofIdleTime()));
+    } catch (SQLException | RuntimeException error) {
+      if (error instanceof LockkeeperException own && own.code() == ErrorCode.LOCK_LOST) return own;
+      conflict.addSuppressed(error);
+    }
+    return conflict;
+  }
+
+  private <T> T attempt(Held held, Work<T> work) {
+    try {
+      return borrow().use(borrowed -> runFenced(borrowed, held, work, limits.ofIdleTime()));
     } catch (SQLException error) {
       if (hasState(error, "34000")) throw Failure.of(Outcome.UNKNOWN, ENDED_BY_WORK, error);
       throw Failure.notDone("nothing was committed", error);
@@ -203,22 +247,6 @@ public final class PostgresGuard {
 
   private BorrowedConnection borrow() throws SQLException {
     return new BorrowedConnection(source, limits.waitMs());
-  }
-
-  /** PostgreSQL sees no deadlock if this thread waits for a row that its own transaction has. */
-  private String limitsFor(boolean hasWaitLimit) {
-    return limits.ofIdleTime() + (hasWaitLimit ? "; " + limits.ofLockWaits() : "");
-  }
-
-  private void warnOfNesting(Held held) {
-    synchronized (nestingWarnings) {
-      if (!nestingWarnings.takeIfDue(System.nanoTime() / 1_000_000)) return;
-    }
-    Reports.warn(
-        "guard.transaction for "
-            + held
-            + " runs inside a Spring transaction, but on a connection of its own, so it does not"
-            + " fence that transaction; call TransactionFence.join(lock) instead");
   }
 
   private static void requireExclusive(Held held, Object other) {

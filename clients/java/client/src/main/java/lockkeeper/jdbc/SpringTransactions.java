@@ -1,5 +1,6 @@
 package lockkeeper.jdbc;
 
+import java.util.Map;
 import java.util.Optional;
 import javax.sql.DataSource;
 
@@ -17,7 +18,7 @@ final class SpringTransactions {
           && ask("isActualTransactionActive")
           && ask("isSynchronizationActive")
           && !ask("isCurrentTransactionReadOnly")
-          && (Boolean) MANAGER.get().getMethod("hasResource", Object.class).invoke(null, source)
+          && isBound(source)
           && !isInAfterCommit();
     } catch (ReflectiveOperationException inaccessible) {
       return false;
@@ -30,6 +31,28 @@ final class SpringTransactions {
       return MANAGER.isEmpty() || ask("isSynchronizationActive");
     } catch (ReflectiveOperationException inaccessible) {
       return true;
+    }
+  }
+
+  /** Spring and the guard may have been given different wrappers of one pool. */
+  private static boolean isBound(DataSource source) throws ReflectiveOperationException {
+    var manager = MANAGER.get();
+    if ((Boolean) manager.getMethod("hasResource", Object.class).invoke(null, source)) return true;
+    var resources = (Map<?, ?>) manager.getMethod("getResourceMap").invoke(null);
+    var pool = targetOf(source);
+    return resources.keySet().stream()
+        .anyMatch(key -> key instanceof DataSource && targetOf(key).equals(pool));
+  }
+
+  /** Returns what is behind Spring's wrappers, which all extend {@code DelegatingDataSource}. */
+  private static Object targetOf(Object source) {
+    try {
+      var delegating = Class.forName("org.springframework.jdbc.datasource.DelegatingDataSource");
+      if (!delegating.isInstance(source)) return source;
+      var target = delegating.getMethod("getTargetDataSource").invoke(source);
+      return target == null ? source : targetOf(target);
+    } catch (ReflectiveOperationException noSpringJdbc) {
+      return source;
     }
   }
 
