@@ -3,6 +3,8 @@
 # docker run --read-only --memory 1g -e LOCKKEEPER_CONFIG=/etc/lockkeeper.yaml -e LOCKKEEPER_NODE=1 \
 #   -v "$PWD/cluster.yaml:/etc/lockkeeper.yaml:ro" -v lockkeeper-1:/data -p 7101:7101 -p 7201:7201 lockkeeper serve --insecure
 #
+# The node waits. To create a new cluster, run `docker exec CONTAINER lockkeeper init` once, for a majority of the nodes.
+#
 # With certificates (docs/operate/security.md), mount the `tls` directory of the node, and leave out --insecure.
 #
 # In that file, `data` is a directory below /data, `admin` is 127.0.0.1:7301, and `peer` and `client` are addresses at which the

@@ -1,11 +1,11 @@
 # Five nodes: survives the loss of any two of them, or of one while another is being replaced.
 # three.yaml explains the keys. On five machines, give all nodes the ports of node 1.
 #
+#   lockkeeper init --config cluster-configs/five.yaml --node 1       (once, and for 2, 3, 4, 5)
 #   lockkeeper serve --config cluster-configs/five.yaml --node 1      (… and 2, 3, 4, 5)
 
 cluster:
   id: five
-  tokensFromClock: true
 
 nodes:
   - id: 1

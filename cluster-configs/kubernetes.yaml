@@ -54,15 +54,6 @@ spec:
       app.kubernetes.io/instance: lockkeeper
 
 ---
-# Source: lockkeeper/templates/once-created.yaml
-apiVersion: v1
-kind: ServiceAccount
-metadata:
-  name: lockkeeper-join
-  labels:
-    app.kubernetes.io/name: lockkeeper-job
-    app.kubernetes.io/instance: lockkeeper
----
 # Source: lockkeeper/templates/config.yaml
 apiVersion: v1
 kind: ConfigMap
@@ -74,7 +65,6 @@ metadata:
 data:
   lockkeeper.yaml: |
     cluster:
-      tokensFromClock: true
       id: "orders"
     nodes:
       - id: 1
@@ -99,39 +89,6 @@ data:
         data: /data/node
         tls: /etc/lockkeeper/tls
 
----
-# Source: lockkeeper/templates/once-created.yaml
-# Once this has the key of the cluster, nodes with empty volumes create no other. An upgrade keeps the key that the job has added.
-apiVersion: v1
-kind: ConfigMap
-metadata:
-  name: lockkeeper-created
-  labels:
-    app.kubernetes.io/name: lockkeeper
-    app.kubernetes.io/instance: lockkeeper
----
-# Source: lockkeeper/templates/once-created.yaml
-apiVersion: rbac.authorization.k8s.io/v1
-kind: Role
-metadata:
-  name: lockkeeper-join
-  labels:
-    app.kubernetes.io/name: lockkeeper-job
-    app.kubernetes.io/instance: lockkeeper
-rules:
-  - { apiGroups: [apps], resources: [statefulsets], resourceNames: [lockkeeper], verbs: [get] }
-  - { apiGroups: [""], resources: [configmaps], resourceNames: [lockkeeper-created], verbs: [patch] }
----
-# Source: lockkeeper/templates/once-created.yaml
-apiVersion: rbac.authorization.k8s.io/v1
-kind: RoleBinding
-metadata:
-  name: lockkeeper-join
-  labels:
-    app.kubernetes.io/name: lockkeeper-job
-    app.kubernetes.io/instance: lockkeeper
-roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: lockkeeper-join }
-subjects: [{ kind: ServiceAccount, name: lockkeeper-join, namespace: "default" }]
 ---
 # Source: lockkeeper/templates/network.yaml
 # Gives each node a name of its own. Nodes need it before they are ready.
@@ -179,6 +136,9 @@ metadata:
   labels:
     app.kubernetes.io/name: lockkeeper
     app.kubernetes.io/instance: lockkeeper
+  annotations:
+    # A parent chart may have this one several times, under aliases.
+    lockkeeper/chart: lockkeeper
 spec:
   serviceName: lockkeeper-nodes
   replicas: 3
@@ -237,11 +197,6 @@ spec:
           args: [serve]
           env:
             - { name: LOCKKEEPER_CONFIG, value: /etc/lockkeeper/lockkeeper.yaml }
-            # From the ConfigMap, so that setting it replaces no pod.
-            - name: LOCKKEEPER_JOIN
-              valueFrom:
-                configMapKeyRef: { name: lockkeeper, key: join, optional: true }
-            - { name: LOCKKEEPER_JOIN_FILE, value: /etc/lockkeeper/created/cluster-1c168adb }
             - name: LOCKKEEPER_NODE
               valueFrom:
                 fieldRef: { fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']" }
@@ -268,7 +223,6 @@ spec:
           volumeMounts:
             - { name: data, mountPath: /data }
             - { name: config, mountPath: /etc/lockkeeper/lockkeeper.yaml, subPath: lockkeeper.yaml, readOnly: true }
-            - { name: created, mountPath: /etc/lockkeeper/created, readOnly: true }
             - { name: tls, mountPath: /etc/lockkeeper/tls/peer/ca.crt, subPathExpr: $(LOCKKEEPER_NODE)-peer-ca.crt, readOnly: true }
             - { name: tls, mountPath: /etc/lockkeeper/tls/peer/tls.crt, subPathExpr: $(LOCKKEEPER_NODE)-peer-tls.crt, readOnly: true }
             - { name: tls, mountPath: /etc/lockkeeper/tls/peer/tls.key, subPathExpr: $(LOCKKEEPER_NODE)-peer-tls.key, readOnly: true }
@@ -278,8 +232,6 @@ spec:
       volumes:
         - name: config
           configMap: { name: lockkeeper }
-        - name: created
-          configMap: { name: lockkeeper-created }
         - name: tls
           secret: { secretName: lockkeeper-tls, defaultMode: 0440 }
   volumeClaimTemplates:
@@ -377,85 +329,3 @@ spec:
               - { key: 1-client-ca.crt, path: ca.crt }
               - { key: 1-client-tls.crt, path: tls.crt }
               - { key: 1-client-tls.key, path: tls.key }
----
-# Source: lockkeeper/templates/once-created.yaml
-apiVersion: batch/v1
-kind: Job
-metadata:
-  name: lockkeeper-join-83c2b437
-  labels:
-    app.kubernetes.io/name: lockkeeper-job
-    app.kubernetes.io/instance: lockkeeper
-spec:
-  template:
-    metadata:
-      labels:
-        app.kubernetes.io/name: lockkeeper-job
-        app.kubernetes.io/instance: lockkeeper
-    spec:
-      automountServiceAccountToken: true
-      enableServiceLinks: false
-      restartPolicy: Never
-      securityContext:
-        fsGroup: 1000
-        runAsGroup: 1000
-        runAsNonRoot: true
-        runAsUser: 1000
-        seccompProfile:
-          type: RuntimeDefault
-      serviceAccountName: lockkeeper-join
-      containers:
-        - name: join
-          image: lockkeeper:0.10.0
-          imagePullPolicy: IfNotPresent
-          terminationMessagePolicy: FallbackToLogsOnError
-          securityContext:
-            allowPrivilegeEscalation: false
-            capabilities:
-              drop:
-              - ALL
-            readOnlyRootFilesystem: true
-          command:
-            - node
-            - --input-type=module
-            - --eval
-            - |
-              // Notes that the cluster exists when all pods are ready. A majority is not enough, because a first member must start without --join.
-              import { readFileSync } from 'node:fs'
-              import { setTimeout as sleep } from 'node:timers/promises'
-              
-              const { KUBERNETES_SERVICE_HOST: host, KUBERNETES_SERVICE_PORT: port, NAMESPACE, RELEASE, KEY } = process.env
-              const server = `https://${host.includes(':') ? `[${host}]` : host}:${port}`
-              
-              async function call(method, path, body) {
-                const token = readFileSync('/var/run/secrets/kubernetes.io/serviceaccount/token', 'utf8')
-                const headers = { authorization: `Bearer ${token}`, 'content-type': 'application/merge-patch+json' }
-                const response = await fetch(server + path, { method, headers, body: JSON.stringify(body) })
-                if (!response.ok) throw new Error(`${method} ${path}: ${await response.text()}`)
-                return await response.json()
-              }
-              
-              async function isReady() {
-                const { metadata, spec, status } = await call(
-                  'GET',
-                  `/apis/apps/v1/namespaces/${NAMESPACE}/statefulsets/${RELEASE}`,
-                )
-                const isCurrent =
-                  status.observedGeneration === metadata.generation && status.updatedReplicas === spec.replicas
-                return isCurrent && status.readyReplicas === spec.replicas
-              }
-              
-              process.on('SIGTERM', () => process.exit(143))
-              while (!(await isReady())) await sleep(2_000)
-              await call('PATCH', `/api/v1/namespaces/${NAMESPACE}/configmaps/${RELEASE}-created`, {
-                data: { [KEY]: 'true' },
-              })
-              process.stdout.write('The cluster exists, and nodes with empty volumes will not create another.\n')
-          env:
-            - { name: NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
-            - { name: RELEASE, value: "lockkeeper" }
-            - { name: KEY, value: cluster-1c168adb }
-            - { name: NODE_EXTRA_CA_CERTS, value: /var/run/secrets/kubernetes.io/serviceaccount/ca.crt }
-          resources:
-            requests: { cpu: 10m, memory: 64Mi }
-            limits: { memory: 128Mi }

@@ -1,6 +1,7 @@
 # Three nodes with TLS. See three.yaml for what each key means.
 #
 #   lockkeeper certs init --config cluster-configs/secure.yaml
+#   lockkeeper init --config cluster-configs/secure.yaml --node 1      (once, and for 2 and 3)
 #   lockkeeper serve --config cluster-configs/secure.yaml --node 1     (and 2, and 3)
 #   lockkeeper --tls certs/clients/admin status
 #
@@ -8,7 +9,6 @@
 
 cluster:
   id: secure
-  tokensFromClock: true
 
 nodes:
   - id: 1

@@ -1,6 +1,8 @@
 # Three nodes: survives the loss of any one of them. What production wants, or five (five.yaml).
 #
-# Every node gets the same file and its own number:
+# Every node gets the same file and its own number. Create the cluster once, and then start the nodes:
+#
+#   for n in 1 2 3; do lockkeeper init --config cluster-configs/three.yaml --node $n; done
 #
 #   lockkeeper serve --config cluster-configs/three.yaml --node 1
 #   lockkeeper serve --config cluster-configs/three.yaml --node 2
@@ -14,7 +16,7 @@ cluster:
   # Never change it once there is data, and never give it to a second cluster.
   id: three
   # A new cluster takes its first fencing token from the clock. If it is ever created again, its tokens still rise.
-  # Store them in 64 bits. Without this key, they begin at 1.
+  # Store them in 64 bits. With false, they begin at 1.
   tokensFromClock: true
 
 nodes:

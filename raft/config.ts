@@ -16,6 +16,8 @@ export interface RaftConfig {
   readonly appendBytesMax: number
   /** Reads that wait for confirmation. Further reads are refused. */
   readonly pendingReadsMax: number
+  /** While no entry has the members, a leader's no-op repeats them. Then a first member, too, may start with `NO_MEMBERS`. */
+  readonly logsFirstMembers?: boolean
 }
 
 export const RAFT_DEFAULTS = {

@@ -56,7 +56,10 @@ export class LeaderRole implements RoleState {
     this.#replication = new Replication(node)
     this.#replication.addFollowers(membersOf(node.configuration))
     node.recordLeader(node.config.id)
-    this.#append(NO_OP)
+    const areMembersLogged = node.log.configurations.newest.index > 0
+    if (node.config.logsFirstMembers && !areMembersLogged)
+      this.#appendConfiguration(node.configuration, NO_OP)
+    else this.#append(NO_OP)
   }
 
   get leader(): NodeId {

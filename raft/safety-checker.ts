@@ -92,16 +92,18 @@ export class SafetyChecker {
   /** §4.1: one change at a time, after an entry of the leader's term is committed, and with majorities that overlap. */
   #checkChange(node: NodeView, { index, term, config }: Entry): void {
     if (config === undefined) return
+    let prev = index - 1
+    while (prev > node.start.index && node.entryAt(prev)!.config === undefined) prev--
+    const before = prev > node.start.index ? node.entryAt(prev)!.config! : node.start.config
+    // A no-op that repeats the first members changes nothing.
+    if (prev === 0 && isSameConfiguration(before, config)) return
     const figures = { id: node.id, index, config }
     assert(
       this.#committedTerms.has(term),
       'no change of members before an entry of the term is committed',
       figures,
     )
-    let prev = index - 1
-    while (prev > node.start.index && node.entryAt(prev)!.config === undefined) prev--
     assert(prev <= this.#committed.length, 'one change of members at a time', { ...figures, prev })
-    const before = prev > node.start.index ? node.entryAt(prev)!.config! : node.start.config
     assert(majoritiesOverlap(before, config), 'the majorities before and after a change overlap', {
       ...figures,
       before,

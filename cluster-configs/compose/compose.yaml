@@ -7,7 +7,8 @@
 
 x-node: &node
   image: lockkeeper
-  command: [serve, --insecure]
+  # Only for a trial: this creates a new cluster whenever all volumes are empty. `init` refuses a volume with data.
+  entrypoint: [sh, -c, "lockkeeper init; exec /app/scripts/container-start serve --insecure"]
   read_only: true
   cap_drop: [ALL]
   mem_limit: 512m

@@ -1,9 +1,14 @@
 # helm install lockkeeper cluster-configs/helm --set clusterId=orders-eu --set tls.secret=lockkeeper-tls
+# for n in 1 2; do kubectl exec lockkeeper-$n -- lockkeeper init; done
 #
 # docs/operate/kubernetes.md has the procedures: certificates, upgrades, resizing, backups and restoring.
 
 # A name that no other cluster has or had. Never change it.
 clusterId: ""
+
+# The name of the StatefulSet and the Service, with which all other names begin. "": that of the release. Set it if this
+# chart is a dependency of another. Never change it: the volumes are named after it.
+fullnameOverride: ""
 
 # 1, 3, 5 or 7. Change it with `helm upgrade`, which also changes the members; `kubectl scale` does not.
 nodes: 3
@@ -41,13 +46,6 @@ insecure: false
 # A new cluster takes its first fencing token from the clock, so tokens rise even if it is created again. They need 64 bits.
 tokensFromClock: true
 
-# When all pods have been ready, a job notes that the cluster exists. If all volumes are empty, the nodes then wait for you to
-# restore them, and do not create a new cluster. The job needs a Role, and the API server. It has its own service account,
-# so name the secrets of a private registry in podSpec.imagePullSecrets.
-autoJoin: true
-# Says the same without that job, and outlasts the namespace. Set it after the first start; it restarts nothing.
-join: false
-
 # An upgrade waits this long for the nodes that its rollout needs as a majority, and is refused then.
 rolloutCheckTimeout: 20s
 
@@ -72,11 +70,7 @@ backup:
   tlsSecret: ""
 
 restore:
-  # The backup from which a new cluster is created, as a path in the volume.
-  file: ""
-  # Instead of `file`, if no backup is left: the new cluster has nothing, and takes its first token from the clock.
-  empty: false
-  # All pods read it at the same time. {}: that of `backup`.
+  # A volume with backups, which the nodes see in /backups. All pods mount it at the same time.
   volume: {}
 
 resources:

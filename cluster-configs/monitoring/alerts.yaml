@@ -130,14 +130,6 @@ groups:
         annotations:
           summary: "Node {{ $labels.node }} of cluster {{ $labels.cluster }} may have lost data, and has not rejoined."
           runbook: docs/operate/troubleshooting.md#lockkeeperfencedoff
-      - alert: LockkeeperWouldCreateCluster
-        expr: max by (cluster) (lockkeeper_would_create_cluster) == 1
-        for: 30m
-        labels:
-          severity: warning
-        annotations:
-          summary: "Nodes of cluster {{ $labels.cluster }} run without --join, and could create a second cluster on empty disks."
-          runbook: docs/operate/troubleshooting.md#lockkeeperwouldcreatecluster
       - alert: LockkeeperTwoClusters
         expr: max by (cluster) (lockkeeper_other_cluster) == 1
         labels:

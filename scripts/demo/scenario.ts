@@ -153,7 +153,6 @@ export class DemoScenario {
     const leader = await reporter.step('there is a leader', () => cluster.leader())
     const { commitIndex } = await this.#statusOf(leader)
     expect(commitIndex > appliedIndex, 'the cluster continued without it', { appliedIndex, commitIndex })
-    await cluster.markCreated()
     const startedAtMs = reporter.elapsedMs
     await reporter.step(`node ${node.id} is ready`, () => node.start())
     await reporter.waitFor(`node ${node.id} catches up`, async () => {

@@ -6,6 +6,7 @@ type CommandLoader = () => Promise<(program: Command) => void>
 /** The commands by heading and name, in the order of the help. */
 export const COMMANDS: Readonly<Record<string, Readonly<Record<string, CommandLoader>>>> = {
   'Run a node:': {
+    init: async () => (await import('./commands/init.js')).addInit,
     serve: async () => (await import('./commands/serve.js')).addServe,
     config: async () => (await import('./commands/config.js')).addConfig,
     health: async () => (await import('./commands/health.js')).addHealth,

@@ -4,7 +4,7 @@ import { connectOption, tlsOption, tokenFileOption } from './options.js'
 import { path, repeated } from './parsers.js'
 
 /** These run nodes. To ignore `--tls` there would leave a node without the TLS that the user asked for. */
-const SERVERS = ['serve', 'dev', 'sale']
+const SERVERS = ['init', 'serve', 'dev', 'sale']
 const PATH_NAME = /^(file|directory|directories)$/
 
 /** To be called when all commands have been added. */

@@ -42,7 +42,7 @@ export interface ReadonlyMachine
   readonly resultQuota: Pick<Machine['resultQuota'], 'count' | 'heldBytes' | 'quotaBytes' | 'usedBytes'>
   readonly interventions: Pick<Machine['interventions'], 'all' | 'of'>
   readonly nameAttributes: { readonly counts: Readonly<Machine['nameAttributes']['counts']> }
-  readonly founding: Readonly<Pick<Machine['founding'], 'earliestMs' | 'id' | 'isAwaited'>>
+  readonly founding: Readonly<Pick<Machine['founding'], 'earliestMs' | 'id' | 'isAwaited' | 'awaitedAfter'>>
 }
 
 /** For the checkpointer. */

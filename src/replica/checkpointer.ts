@@ -216,10 +216,11 @@ export class Checkpointer {
   }
 
   /** A node that restarts must know the members, their disks, the founding id of the cluster and who has access before anything else. */
-  #isAboutMembers({ config }: Entry, { membersRevision }: ReadonlyMachine): boolean {
+  #isAboutMembers({ index, config }: Entry, { membersRevision }: ReadonlyMachine): boolean {
     const before = this.#membersRevision
     this.#membersRevision = membersRevision
-    return config !== undefined || this.#membersRevision !== before
+    // The first entry only repeats the first members.
+    return (config !== undefined && index > 1) || this.#membersRevision !== before
   }
 
   #requestSoon(): void {

@@ -19,7 +19,7 @@ export interface Recovery {
 
 /**
  * The state of a node when it stopped: the machine of its newest checkpoint, and the log after it.
- * `firstMembers` are the members of a node without any data; afterwards they come from its disk, whatever
+ * `firstMembers` are the members of a node with an empty log; afterwards they come from its disk, whatever
  * it is started with. Rejects as `NodeDisk.load` does, or with an `OtherFormatError`.
  */
 export async function recover(
@@ -33,8 +33,9 @@ export async function recover(
   const { hardState, start, entries, checkpoint } = await disk.load((records) =>
     orLaterFormat(() => restorer.take(records)),
   )
-  const beginning = start ?? { index: 0, term: 0, config: firstMembers }
-  if (start === undefined && entries.length === 0) await disk.log.compact(beginning)
+  const isEmpty = (start?.index ?? 0) === 0 && entries.length === 0
+  const beginning = start === undefined || isEmpty ? { index: 0, term: 0, config: firstMembers } : start
+  if (isEmpty) await disk.log.compact(beginning)
   const appliedIndex = (checkpoint ?? beginning).index
   const raft = new RaftNode(config, { hardState, start: beginning, entries, appliedIndex }, random)
   const machine = orLaterFormat(() => restorer.finish())

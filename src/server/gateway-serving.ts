@@ -1,3 +1,4 @@
+import { waitingProblem } from '../cluster/recovery/index.js'
 import type { PeerTransport } from '../cluster/transport/index.js'
 import { systemClock } from '../platform/clock.js'
 import type { NodeConfig } from '../platform/config/config.js'
@@ -132,9 +133,10 @@ export class GatewayServing {
   }
 
   #readiness(): readonly Check[] {
-    const { replica, reserves, fencing } = this.#node
+    const { replica, reserves, fencing, emptyLog } = this.#node
     const { certificateExpiresMs } = this.#portsStatus()
-    return checksOf({ replica, reserves, fencedOff: () => fencing.reason, certificateExpiresMs })
+    const waiting = emptyLog.isWaiting ? waitingProblem(emptyLog.clusterExists) : undefined
+    return checksOf({ replica, reserves, waiting, fencedOff: () => fencing.reason, certificateExpiresMs })
   }
 
   readonly #diagnose = async (profileMs: number, signal: AbortSignal): Promise<GetDiagnosticsResponse> => ({

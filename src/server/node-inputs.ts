@@ -19,10 +19,10 @@ export interface NodeSettings {
   readonly self: NodeId
   /** The nodes in its configuration file. This one is among them, with `self` as its id. */
   readonly nodes: readonly (Addresses & { readonly id: NodeId })[]
-  /** The node waits until a running cluster adds it. Otherwise, if its disk is empty, `nodes` are the voters of a new cluster. */
+  /** With an empty log, the node waits for a cluster. Otherwise `nodes` are the voters of a new cluster. */
   readonly joins: boolean
-  /** See `NodeConfig`. */
-  readonly wouldCreate?: (() => boolean) | undefined
+  /** See `ClusterStartParts`. */
+  readonly beginsClosed?: boolean | undefined
   /** See `NodeConfig`. */
   readonly tokensFromClock?: boolean | undefined
   readonly raft: Omit<RaftConfig, 'id'>

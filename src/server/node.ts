@@ -4,6 +4,7 @@ import { type Addresses, Directory } from '../cluster/membership/directory.js'
 import { DiskRegistration } from '../cluster/membership/disk-registration.js'
 import { DiskSpeed } from '../cluster/membership/disk-speed.js'
 import { DurableIndexGossip } from '../cluster/membership/durable-index-gossip.js'
+import { EmptyLog } from '../cluster/membership/empty-log.js'
 import { FeatureLevel } from '../cluster/membership/feature-level.js'
 import { FencedOffError, Fencing } from '../cluster/membership/fencing.js'
 import { KnownDisks } from '../cluster/membership/known-disks.js'
@@ -235,10 +236,11 @@ export class Node {
   #peerHandlers(): PeerHandlers {
     const { raft, replica, proposals, reserves, reconciler, fencing, knownDisks, durableIndexGossip } =
       this.parts
-    const { leaderRequests, preferredLeader } = this.parts
+    const { leaderRequests, preferredLeader, emptyLog } = this.parts
     const onFailed = (error: unknown): void => fail(this.#ports, error)
     return {
       onItem: (from, item) => {
+        if (item.kind === 'raft' && !emptyLog.admits(from, item.message)) return
         if (item.kind === 'raft') replica.onRaftMessage(from, item.message)
         else if (item.kind === 'forward') proposals.onForwarded(item.batch)
         else if (item.kind === 'digest') replica.onDigest(from, item)
@@ -261,6 +263,7 @@ export class Node {
       },
       onHello: (hello, isAccepted) => {
         this.parts.otherCluster.onMet(hello)
+        emptyLog.onHello(hello, isAccepted)
         reconciler.onHello(hello, isAccepted)
       },
       onGreeted: () => reconciler.announce(),
@@ -292,7 +295,7 @@ async function createConsensus(settings: NodeSettings, ports: NodePorts): Promis
   const firstMembers = isFounder ? { voters, outgoing: [], learners: [] } : NO_MEMBERS
   const recovered = await recover(
     disk,
-    { ...settings.raft, id: self },
+    { ...settings.raft, id: self, logsFirstMembers: true },
     firstMembers,
     random,
     settings.workMax,
@@ -316,6 +319,7 @@ interface MemberParts {
   readonly featureLevel: FeatureLevel
   readonly diskRegistration: DiskRegistration
   readonly fencing: Fencing
+  readonly emptyLog: EmptyLog
   readonly otherCluster: OtherCluster
   readonly loggedDisks: LoggedDisks
   readonly knownDisks: KnownDisks
@@ -323,29 +327,26 @@ interface MemberParts {
 }
 
 function createMembership(
-  { self, clusterId, nodes, preference, tokensFromClock, tickMs, raft: { electionTicks } }: NodeSettings,
+  settings: NodeSettings,
   ports: NodePorts,
   { raft, replica, loggedAddresses }: Consensus,
   { proposals, reserves }: Pick<NodeParts, 'proposals' | 'reserves'>,
   firstNumber: number,
 ): MemberParts {
+  const { self, clusterId, nodes, preference, tokensFromClock, beginsClosed, tickMs } = settings
   const { identity, transport, clock, wallMs, logger } = ports
   const { disk, contacts = [] } = identity.facts
   const onFatal = (error: unknown): void => fail(ports, error)
   const loggedDisks = new LoggedDisks(raft, replica)
   const directory = new Directory(self, [...contacts, ...nodes, ...loggedAddresses], replica)
-  const clusterStart = new ClusterStart({
-    foundingId: randomId(ports),
-    wallMs,
-    tokensFromClock,
-    onClockBehind: onFatal,
-  })
+  const founding = { foundingId: randomId(ports), tokensFromClock, beginsClosed }
+  const clusterStart = new ClusterStart({ ...founding, wallMs, onClockBehind: onFatal })
   const shared = { self, replica, proposals, directory }
   const membership = new MembershipService({
     ...shared,
     transport,
     clock,
-    electionTimeoutMs: tickMs * electionTicks,
+    electionTimeoutMs: tickMs * settings.raft.electionTicks,
   })
   const peers = { replica, transport, clock }
   const isHealthy = (): boolean => isFitToLead(replica, reserves)
@@ -382,6 +383,7 @@ function createMembership(
       clusterId,
       foundingId: knownFoundingId(replica.machine, identity),
     })),
+    emptyLog: new EmptyLog(replica),
     loggedDisks,
     knownDisks: new KnownDisks(loggedDisks, identity),
     durableIndexGossip: new DurableIndexGossip({ self, replica, transport, clock }),
@@ -438,7 +440,6 @@ function createMetrics(
     ...peers,
     isFencedOff,
     meetsOtherCluster: () => otherCluster.wasMetRecently,
-    wouldCreateCluster: servedClients.context.wouldCreateCluster,
     quotaRefusals,
     clients,
   }
@@ -448,10 +449,10 @@ function createMetrics(
 // ---- clients
 
 function createServedClients(
-  { clusterId, self, workBudgetMs, renewalsPerSecondMax, preference, wouldCreate }: NodeSettings,
+  { clusterId, self, workBudgetMs, renewalsPerSecondMax, preference }: NodeSettings,
   { clock, transport, identity, heap, logger, selectorsInUse }: NodePorts,
   served: Pick<NodeParts, 'replica' | 'proposals' | 'attachments' | 'reserves'>,
-  { directory, leaderRequests, fencing, featureLevel }: MemberParts,
+  { directory, leaderRequests, fencing, featureLevel, emptyLog }: MemberParts,
 ): ServedClients {
   return new ServedClients({
     ...served,
@@ -469,8 +470,7 @@ function createServedClients(
     lateRenewals: new LateRenewals(served.replica),
     sessionBudget: new SessionBudget(served.replica, renewalsPerSecondMax),
     connected: () => transport.connected(),
-    foundingId: () => knownFoundingId(served.replica.machine, identity),
-    wouldCreateCluster: () => served.replica.status.lastIndex > 0 && wouldCreate?.() === true,
+    foundingId: () => knownFoundingId(served.replica.machine, identity) || emptyLog.awaitedFoundingId,
     levelProblem: () => featureLevel.problem(),
     selectorsInUse: async (member) => (await selectorsInUse?.(member)) ?? [],
     fencedOff: () => fencing.reason,

@@ -7,6 +7,8 @@ export interface CheckedParts {
   readonly replica: Pick<Replica, 'status' | 'hasAppliedTerm' | 'lag'>
   readonly reserves: Pick<Reserves, 'readings'>
   readonly fencedOff: () => string
+  /** What to do if the node waits with an empty data directory. */
+  readonly waiting?: string | undefined
   /** When the first certificate in the chains of the node expires; 0 without TLS. */
   readonly certificateExpiresMs: number
 }
@@ -19,11 +21,12 @@ export function checksOf({
   replica,
   reserves,
   fencedOff,
+  waiting,
   certificateExpiresMs,
 }: CheckedParts): readonly Check[] {
   const { id, leader, config } = replica.status
   return [
-    { name: 'loaded', problem: undefined },
+    { name: 'loaded', problem: waiting },
     {
       name: 'leader',
       problem: leader === 0 ? 'this node knows no leader: run "lockkeeper status"' : undefined,

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { FencedOffError, logLevelOf } from '../cluster/membership/fencing.js'
-import { isIdentityLost, rejoin, repair, watchFencedOff } from '../cluster/recovery/index.js'
+import { isIdentityLost, rejoin, repair, watchEmptyNode, watchFencedOff } from '../cluster/recovery/index.js'
 import type { NodeConfig } from '../platform/config/config.js'
 import { messageOf } from '../platform/error-message.js'
 import type { Logger } from '../platform/log/logger.js'
@@ -36,7 +36,8 @@ export async function runAndRepair(stop: AbortSignal, run: NodeRun): Promise<voi
   const { config, logger, gateway } = run
   for (;;) {
     try {
-      return await runUntil(stop, run)
+      await runUntil(stop, run)
+      if (stop.aborted) return
     } catch (error) {
       // The node may have failed before it could stop.
       gateway.calls = undefined
@@ -66,6 +67,7 @@ async function repairUntil(
   if (stop.aborted) await Promise.race([repaired, sleep(CLOSE_MS, undefined, { ref: false })])
 }
 
+/** Also resolves when the node has stopped to begin with what `lockkeeper init` or `lockkeeper restore` has written. */
 async function runUntil(stop: AbortSignal, { config, logger, gateway, onReady }: NodeRun): Promise<void> {
   let onFatal!: (error: Error) => void
   const fatal = new Promise<never>((_, reject) => {
@@ -81,6 +83,7 @@ async function runUntil(stop: AbortSignal, { config, logger, gateway, onReady }:
     const ends = [stopped, fatal, watchFencedOff(config, node, logger, over.signal).then(() => stopped)]
     if (incarnationOf(node.member) > 0)
       ends.push(rejoin(config, node, logger, over.signal).then(() => stopped))
+    else ends.push(watchEmptyNode(config, node.emptyLog, logger, over.signal))
     await Promise.race(ends)
   } catch (error) {
     await Promise.race([close(starting, logger), sleep(CLOSE_MS)])

@@ -1,13 +1,15 @@
 // Loads the native add-on that decodes strings faster. The codecs import 'msgpackr/pack', so that the test kit runs without it.
 import 'msgpackr'
+import { join } from 'node:path'
 import { RAFT_DEFAULTS } from '../../raft/index.js'
 import { refuseOldDirectory } from '../cluster/format-0/directory.js'
+import type { EmptyLog } from '../cluster/membership/empty-log.js'
 import { MemberCertificates } from '../cluster/membership/member-certificates.js'
 import { watchListedNodes } from '../cluster/recovery/index.js'
 import { PeerTransport } from '../cluster/transport/index.js'
 import { FEATURE_LEVEL } from '../machine/cluster/feature-level.js'
 import { systemClock } from '../platform/clock.js'
-import { isEmpty, listenAddresses, type NodeConfig } from '../platform/config/config.js'
+import { listenAddresses, type NodeConfig } from '../platform/config/config.js'
 import { credentialsOf } from '../platform/credentials.js'
 import type { Logger } from '../platform/log/logger.js'
 import { connectionLimits, descriptorsMax } from '../platform/net/descriptors.js'
@@ -17,7 +19,17 @@ import { version } from '../platform/version.js'
 import { TURN_BUDGET_MS } from '../platform/work-queue.js'
 import { APPLY_BUDGET } from '../replica/applier.js'
 import { proposalLimits } from '../replica/proposals/proposals.js'
-import { DirectoryCheck, IdentityFile, type LevelNodeDisk, openNodeDisk } from '../storage/node-disk/index.js'
+import {
+  closeToOthers,
+  DirectoryCheck,
+  hasWrites,
+  IdentityFile,
+  type LevelNodeDisk,
+  LOG_DATABASE,
+  mayFound,
+  openNodeDisk,
+  takeStagedDisk,
+} from '../storage/node-disk/index.js'
 import type { GatewayProcess } from './gateway-process.js'
 import { GatewayServing } from './gateway-serving.js'
 import { createNode } from './node.js'
@@ -46,6 +58,7 @@ export interface RunningNode {
   readonly wasMember: () => boolean
   readonly clientAddress: string
   readonly heap: HeapRoom
+  readonly emptyLog: EmptyLog
   /** A peer has reported that this node has lost acknowledged data, but not enough peers to consider its disk lost. */
   readonly isFencedOff: () => boolean
   /** To be called when the node is fenced off and the other nodes have a leader. */
@@ -63,9 +76,13 @@ export async function startNode(config: NodeConfig, processPorts: ProcessPorts):
   const { logger, gateway } = processPorts
   logger.info({ version, runtime: process.version, config: own }, 'starting')
   warnOfHashFlooding(logger)
-  if (isEmpty(config.data)) await gateway.started
   await refuseOldDirectory(config.data)
-  if (isEmpty(config.data)) await checkPorts(config)
+  await takeStagedDisk(config.data)
+  const joins = config.joins && !(await mayFound(config))
+  if (!joins && !(await hasWrites(config.data))) {
+    await gateway.started
+    await checkPorts(config)
+  }
   const disk = await openNodeDisk(config.data, { clusterId: config.clusterId, nodeId: config.id }, (torn) =>
     logger.warn(
       torn,
@@ -73,22 +90,26 @@ export async function startNode(config: NodeConfig, processPorts: ProcessPorts):
     ),
   )
   try {
+    await Promise.all([join(config.data, LOG_DATABASE), disk.records.location].map(closeToOthers))
     const clients = new GatewayServing(config, gateway, logger)
     const ports = await openPorts(config, disk, processPorts, clients)
     await gateway.started
-    const node = await createNode(settingsOf(config, disk, ports), ports)
+    const node = await createNode(settingsOf({ ...config, joins }, disk, ports), ports)
+    const { fencing, emptyLog } = node.parts
+    const waitedAs = { clusterId: config.clusterId, nodeId: disk.identity.nodeId }
+    if (emptyLog.isEmpty) await ports.identity.save({ ...ports.identity.facts, waitedAs })
     clients.observe(node.parts)
     await node.start()
     clients.onStarted()
     const stopped = new AbortController()
     void watchListedNodes(config, node.parts, logger, stopped.signal)
-    const { fencing } = node.parts
     return {
       member: disk.identity.nodeId,
       votes: disk.identity.votes ?? true,
       wasMember: () => ports.identity.facts.wasMember,
       clientAddress: config.client,
       heap: ports.heap,
+      emptyLog,
       isFencedOff: () => fencing.isFencedOff,
       othersLead: () => fencing.othersLead(),
       stop: async () => {
@@ -112,7 +133,7 @@ function warnOfHashFlooding(logger: Logger): void {
   logger.warn({ runtime: process.version, upgradeTo }, `${problem}; upgrade Node.js`)
 }
 
-/** A node that has founded a cluster stays in it, with or without --join: so it founds none if it can't listen. */
+/** A node that has founded a cluster stays in it, so it founds none if it can't listen. */
 async function checkPorts(config: NodeConfig): Promise<void> {
   const { peer, client } = listenAddresses(config)
   await tryListening(peer, 'peers')
@@ -130,7 +151,7 @@ function settingsOf(config: NodeConfig, disk: LevelNodeDisk, { heap }: NodePorts
     self,
     nodes: config.nodes.map((node) => (node.id === id ? { ...node, id: self } : node)),
     joins,
-    wouldCreate: config.wouldCreate,
+    beginsClosed: config.tls !== undefined,
     tokensFromClock: config.tokensFromClock,
     raft: { ...RAFT_DEFAULTS, heartbeatTicks, electionTicks },
     tickMs,

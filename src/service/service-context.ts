@@ -42,7 +42,5 @@ export interface ServiceContext {
   readonly selectorsInUse: (member: ClusterMember) => Promise<readonly string[]>
   /** Why this node is fenced off; '' if it is not. */
   readonly fencedOff: () => string
-  /** True if the cluster has run, and this node would create a second one on an empty disk. */
-  readonly wouldCreateCluster: () => boolean
   readonly logger: Logger
 }

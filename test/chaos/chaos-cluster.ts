@@ -9,6 +9,7 @@ import { Operator } from '../../src/client/reading/operator.js'
 import { memberName, numberOf } from '../../src/platform/member-id.js'
 import { run } from '../packaging/installing.js'
 import { eventually } from '../support/harness/eventually.js'
+import { initNode } from '../support/harness/init.js'
 import { installPackage } from './packed.js'
 import { descriptorsOf, socketsTo } from './processes.js'
 
@@ -55,13 +56,14 @@ export class ChaosCluster implements AsyncDisposable {
     this.#configure()
     await this.operate('certs init --config cluster.yaml')
     await this.operate('certs client worker --role worker')
+    for (const { node } of this.hosts) await initNode(join(this.directory, 'cluster.yaml'), node.id)
     await Promise.all(this.hosts.map(({ node }) => node.start({}, main)))
     await this.whole()
     await this.operate('role set worker --allow acquire,read:chaos/')
     await this.operate('auth enable')
   }
 
-  /** A node of a cluster that has run starts with --join, as the manual says. */
+  /** Without the variable, an emptied node of the previous release could create a cluster. */
   start({ node }: ChaosHost): Promise<void> {
     return node.start({ LOCKKEEPER_JOIN: '1' }, this.main)
   }

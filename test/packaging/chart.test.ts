@@ -4,7 +4,6 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, describe, it } from 'node:test'
-import { isDeepStrictEqual } from 'node:util'
 import {
   PrometheusRule,
   ServiceMonitor,
@@ -13,8 +12,7 @@ import { StatefulSet } from 'kubernetes-models/apps/v1'
 import { CronJob, Job } from 'kubernetes-models/batch/v1'
 import { NetworkPolicy } from 'kubernetes-models/networking.k8s.io/v1'
 import { PodDisruptionBudget } from 'kubernetes-models/policy/v1'
-import { Role, RoleBinding } from 'kubernetes-models/rbac.authorization.k8s.io/v1'
-import { ConfigMap, Service, ServiceAccount } from 'kubernetes-models/v1'
+import { ConfigMap, Service } from 'kubernetes-models/v1'
 import { parseAllDocuments } from 'yaml'
 import { loadCluster } from '../../src/platform/config/config.js'
 import { nodeName } from '../../src/platform/tls/certificate-names.js'
@@ -28,9 +26,6 @@ const MODELS = {
   ConfigMap,
   Service,
   Job,
-  ServiceAccount,
-  Role,
-  RoleBinding,
 }
 const MORE_MODELS = { CronJob, ServiceMonitor, PrometheusRule }
 const MANIFESTS = 'cluster-configs/kubernetes.yaml'
@@ -141,38 +136,45 @@ describe('the chart', { skip: needs('helm') }, () => {
     )
   })
 
-  it('takes the first token from the clock wherever a node that knows the key may create the cluster', () => {
-    const isSet = (values: object) => render(values).config().cluster.tokensFromClock === true
-    for (const values of [
-      {},
-      { tokensFromClock: null },
-      { image: { tag: 'latest' } },
-      { image: { tag: '0.10.0' } },
-    ])
-      assert.ok(isSet(values), JSON.stringify(values))
-    for (const values of [{ tokensFromClock: false }, { join: true }])
-      assert.ok(!isSet(values), JSON.stringify(values))
+  it('takes the first token from the clock, unless that is turned off', () => {
+    const isSet = (tokensFromClock: unknown) => render({ tokensFromClock }).config().cluster.tokensFromClock
+    assert.deepEqual([undefined, null, true, false].map(isSet), [true, true, true, false])
   })
 
   it('gives the secrets of a registry to every pod', () => {
     const imagePullSecrets = [{ name: 'registry' }]
     const withPods = render({ podSpec: { imagePullSecrets } }).all.filter(({ spec }) => spec?.template)
-    assert.ok(withPods.some(({ metadata }) => metadata.name.includes('join')))
     for (const { spec } of withPods) assert.deepEqual(spec.template.spec.imagePullSecrets, imagePullSecrets)
   })
 
-  it('needs no second rollout after the first start', () => {
-    const { all } = render({ autoJoin: false }, '--no-hooks')
-    const changed = render({ join: true }, '--no-hooks').all.filter(
-      (object, k) => !isDeepStrictEqual(object, all[k]),
-    )
-    assert.deepEqual(
-      changed.map(({ kind, data }) => [kind, Object.values(data)[0]]),
-      [
-        ['ConfigMap', 'true'],
-        ['ConfigMap', 'true'],
-      ],
-    )
+  it('has no value that creates a cluster, and always checks before a rollout', () => {
+    const { ofKind, template } = render({
+      restore: { volume: { persistentVolumeClaim: { claimName: 'a' } } },
+    })
+    assert.equal(template.spec.initContainers, undefined)
+    assert.deepEqual(template.spec.containers[0].volumeMounts[2], {
+      name: 'backups',
+      mountPath: '/backups',
+      readOnly: true,
+    })
+    assert.equal(ofKind('Job')[1].metadata.annotations['helm.sh/hook'], 'pre-upgrade,pre-rollback')
+  })
+
+  it('derives every name from fullnameOverride', () => {
+    const values = {
+      fullnameOverride: 'locks',
+      tls: { certManager: { enabled: true } },
+      serviceMonitor: true,
+      prometheusRule: true,
+      clientPodLabels: { locks: 'yes' },
+      backup: { schedule: '@hourly', volume: { persistentVolumeClaim: { claimName: 'backups' } } },
+    }
+    const ofRelease = (name: string, more: object) => {
+      const input = JSON.stringify({ ...BASE, ...values, ...more })
+      return spawnSync('helm', HELM.with(1, name), { input, encoding: 'utf8' }).stdout
+    }
+    for (const { metadata } of render(values).all) assert.match(metadata.name, /^locks(-|$)/)
+    assert.equal(ofRelease('shop', {}), ofRelease('locks', { fullnameOverride: '' }))
   })
 
   it('passes on the configuration, and restarts the pods for it, but not for a resize', () => {
@@ -211,7 +213,7 @@ describe('the chart', { skip: needs('helm') }, () => {
     const seccompProfile = { type: 'RuntimeDefault' }
     assert.deepEqual(securityContext, { runAsNonRoot: true, runAsGroup: 1000, fsGroup: 7, seccompProfile })
     assert.deepEqual(affinity, {})
-    assert.deepEqual(names(volumes), ['config', 'created', 'tls', 'one', 'two'])
+    assert.deepEqual(names(volumes), ['config', 'tls', 'one', 'two'])
     assert.deepEqual(names(containers), ['node', 'shipper'])
     assert.deepEqual(template.metadata.labels, {
       ...find('StatefulSet').spec.selector.matchLabels,
@@ -338,9 +340,10 @@ describe('the chart', { skip: needs('helm') }, () => {
       [{ backup: { kept: 3 } }, /kept/],
       [{ insecure: 'false' }, /insecure/],
       [{ config: { nodes: [] } }, /set clusterId and nodes instead/],
-      [{ restore: { file: 'a', empty: true } }, /set only one of them/],
-      [{ restore: { file: 'a' }, join: true }, /set only one of them/],
-      [{ restore: { file: 'a' } }, /set restore\.volume/],
+      [{ restore: { file: 'a' } }, /file/],
+      [{ join: true }, /join/],
+      [{ fullnameOverride: '1.Locks' }, /cannot name a Service/],
+      [{ fullnameOverride: 'a'.repeat(53) }, /at most 52/],
       [{ backup: { schedule: '@daily' } }, /set backup\.volume/],
       [{ tls: { certManager: { enabled: true, peerIssuer: issuer, clientIssuer: issuer } } }, /must differ/],
     ] as const)

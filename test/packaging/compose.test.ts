@@ -30,7 +30,7 @@ it('the file for docker compose publishes the ports at which the nodes are reach
 })
 
 it('a node that rejoins asks the other containers, and not the loopback address of its own', async () => {
-  const othersIn = (file: string) => othersOf(loadNodeConfig(`cluster-configs/${file}`, 3, true))
+  const othersIn = (file: string) => othersOf(loadNodeConfig(`cluster-configs/${file}`, 3))
   assert.deepEqual(await othersIn('compose/lockkeeper.yaml'), ['node-1:7101', 'node-2:7102'])
   assert.deepEqual(await othersIn('three.yaml'), ['127.0.0.1:7101', '127.0.0.1:7102'])
 })

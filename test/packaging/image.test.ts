@@ -96,11 +96,15 @@ describe('the container image', { skip: needs('buildah') || needsNamespaces() },
     assert.equal(config.User, '1000:1000')
     const [peer, client, admin] = await freeAddresses(3)
     const nodes = [{ id: 1, peer, client, admin, data: '/data/node' }]
-    writeFileSync(join(root, 'etc/lockkeeper.yaml'), JSON.stringify({ cluster: { id: 'image' }, nodes }))
+    writeFileSync(
+      join(root, 'etc/lockkeeper.yaml'),
+      JSON.stringify({ cluster: { id: 'image', tokensFromClock: false }, nodes }),
+    )
     mkdirSync(join(root, 'sys/fs/cgroup'), { recursive: true })
     writeFileSync(join(root, 'sys/fs/cgroup/memory.max'), String(2 ** 30))
     const health = () => start(...config.Healthcheck.Test.slice(1)).ended()
 
+    assert.equal((await start('lockkeeper', 'init').ended()).code, 0)
     await using node = start(...config.Entrypoint, 'serve')
     await node.line(/is ready/)
     assert.deepEqual(await health(), { code: 0, stdout: 'ok\n', stderr: '' })

@@ -5,11 +5,11 @@
 {{- range $k := until (int .Values.nodes) }}
 {{- $addresses = append $addresses (printf "%s:7101" (include "lockkeeper.host" (list $ (add1 $k)))) }}
 {{- end }}
-{{- $prefix := printf "/backups/%s-" (include "lockkeeper.clusterId" .) -}}
+{{- $directory := printf "/backups/%s" (include "lockkeeper.clusterId" .) -}}
 apiVersion: batch/v1
 kind: CronJob
 metadata:
-  name: {{ .Release.Name | trunc 45 | trimSuffix "-" }}-backup
+  name: {{ include "lockkeeper.jobPrefix" . }}-backup
   labels: {{- include "lockkeeper.jobLabels" . | nindent 4 }}
 spec:
   schedule: {{ quote .Values.backup.schedule }}
@@ -27,12 +27,7 @@ spec:
           containers:
             - name: backup
               {{- include "lockkeeper.container" . | nindent 14 }}
-              command:
-                - sh
-                - -ec
-                - |
-                  /app/scripts/container-start backup "{{ $prefix }}$(date -u +%Y%m%dT%H%M%SZ)"
-                  ls {{ $prefix }}????????T??????Z | head -n -{{ .Values.backup.keep | default 24 | int }} | xargs -r rm -v
+              args: [backup, --keep, "{{ .Values.backup.keep | default 24 | int }}", {{ quote $directory }}]
               env:
                 - { name: LOCKKEEPER_ADDRESSES, value: {{ join "," $addresses | quote }} }
                 {{- if $hasTls }}

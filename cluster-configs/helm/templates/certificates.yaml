@@ -1,28 +1,28 @@
 {{/* Takes the root and a purpose. Empty without cert-manager. */}}
 {{- define "lockkeeper.issuedSecret" -}}
-{{ if ((first .).Values.tls.certManager).enabled }}{{ (first .).Release.Name }}-{{ last . }}-tls{{ end }}
+{{ if ((first .).Values.tls.certManager).enabled }}{{ include "lockkeeper.name" (first .) }}-{{ last . }}-tls{{ end }}
 {{- end }}
 
 {{/* The beginning of a Certificate. Takes the root, its purpose, and "peer" or "client" for its issuer. */}}
 {{- define "lockkeeper.certificate" -}}
 {{- $ := first . }}
 {{- $purpose := index . 1 }}
-{{- $own := dict "kind" "Issuer" "name" (printf "%s-%s-authority" $.Release.Name (last .)) -}}
+{{- $own := dict "kind" "Issuer" "name" (printf "%s-%s-authority" (include "lockkeeper.name" $) (last .)) -}}
 apiVersion: cert-manager.io/v1
 kind: Certificate
 metadata:
-  name: {{ $.Release.Name }}-{{ $purpose }}
+  name: {{ include "lockkeeper.name" $ }}-{{ $purpose }}
   labels: {{- include "lockkeeper.labels" $ | nindent 4 }}
 spec:
   secretName: {{ include "lockkeeper.issuedSecret" (list $ $purpose) }}
   issuerRef: {{ get $.Values.tls.certManager (printf "%sIssuer" (last .)) | default $own | toJson }}
   privateKey: { algorithm: ECDSA, size: 256, rotationPolicy: Always }
-  commonName: {{ $.Release.Name }}-{{ $purpose }}
+  commonName: {{ include "lockkeeper.name" $ }}-{{ $purpose }}
 {{- end }}
 
 {{- with .Values.tls.certManager }}
 {{- if .enabled }}
-{{- $name := $.Release.Name }}
+{{- $name := include "lockkeeper.name" $ }}
 {{- if $.Values.tls.secret }}{{ fail "set tls.secret or tls.certManager.enabled, not both" }}{{ end }}
 {{- if and .peerIssuer (deepEqual .peerIssuer .clientIssuer) }}{{ fail "peerIssuer and clientIssuer must differ, or a client could connect as a node" }}{{ end }}
 {{- range $port, $issuer := dict "peer" .peerIssuer "client" .clientIssuer }}

@@ -6,6 +6,9 @@
 {{- $redisPort := include "lockkeeper.redisPort" . -}}
 cluster:
   id: {{ include "lockkeeper.clusterId" . | quote }}
+  {{- if eq (toString .Values.tokensFromClock) "false" }}
+  tokensFromClock: false
+  {{- end }}
 nodes:
 {{- range $k := until (int .Values.nodes) }}
 {{- $host := include "lockkeeper.host" (list $ (add1 $k)) }}
@@ -33,15 +36,8 @@ nodes:
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: {{ .Release.Name }}
+  name: {{ include "lockkeeper.name" . }}
   labels: {{- include "lockkeeper.labels" . | nindent 4 }}
 data:
-  {{- if include "lockkeeper.exists" . }}
-  join: "true"
-  {{- end }}
   lockkeeper.yaml: |
-    cluster:
-    {{- if not (or (include "lockkeeper.exists" .) (eq (toString .Values.tokensFromClock) "false")) }}
-      tokensFromClock: true
-    {{- end }}
-    {{- include "lockkeeper.config" . | trimPrefix "cluster:\n" | nindent 4 }}
+    {{- include "lockkeeper.config" . | nindent 4 }}

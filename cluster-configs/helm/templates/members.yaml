@@ -44,10 +44,9 @@ spec:
     {{- end }}
 {{- end }}
 
-{{- $prefix := .Release.Name | trunc 45 | trimSuffix "-" }}
+{{- $prefix := include "lockkeeper.jobPrefix" . }}
 {{- $pod := include "lockkeeper.syncPod" (list . "--timeout" "1h") }}
-{{- /* A cluster that has never run has no majority to lose. And Argo CD runs pre-upgrade hooks before an installation, too. */}}
-{{- $events := include "lockkeeper.exists" . | empty | ternary "pre-rollback" "pre-upgrade,pre-rollback" -}}
+{{- $events := "pre-upgrade,pre-rollback" -}}
 
 # Makes new pods voters. It is not a post-upgrade hook, because `helm --wait` runs those when all pods are ready, and only voters are.
 apiVersion: batch/v1

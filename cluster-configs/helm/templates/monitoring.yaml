@@ -1,5 +1,5 @@
 {{- define "lockkeeper.prometheusMetadata" -}}
-name: {{ .Release.Name }}
+name: {{ include "lockkeeper.name" . }}
 labels: {{- include "lockkeeper.merged" (list (include "lockkeeper.labels" .) .Values.prometheusLabels) | nindent 2 }}
 {{- end }}
 
@@ -26,7 +26,7 @@ spec:
       {{- $_ := required "set tls.metricsSecret to a Secret with a client certificate for Prometheus" $secret }}
       tlsConfig:
         # Prometheus connects to IP addresses, which the certificates do not have.
-        serverName: {{ .Release.Name }}
+        serverName: {{ include "lockkeeper.name" . }}
         ca: { secret: { name: {{ $secret }}, key: ca.crt } }
         cert: { secret: { name: {{ $secret }}, key: tls.crt } }
         keySecret: { name: {{ $secret }}, key: tls.key }

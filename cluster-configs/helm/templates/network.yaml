@@ -50,7 +50,7 @@ ingress:
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ .Release.Name }}-nodes
+  name: {{ include "lockkeeper.name" . }}-nodes
   labels: {{- include "lockkeeper.labels" . | nindent 4 }}
 spec:
   clusterIP: None
@@ -63,7 +63,7 @@ spec:
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ .Release.Name }}
+  name: {{ include "lockkeeper.name" . }}
   labels: {{- include "lockkeeper.labels" . | nindent 4 }}
   {{- with (.Values.service).annotations }}
   annotations: {{- toYaml . | nindent 4 }}
@@ -76,7 +76,7 @@ spec:
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
-  name: {{ .Release.Name }}
+  name: {{ include "lockkeeper.name" . }}
   labels: {{- include "lockkeeper.labels" . | nindent 4 }}
 spec:
   {{- include "lockkeeper.networkPolicy" . | nindent 2 }}

@@ -1,9 +1,6 @@
 {{- $podSpec := .Values.podSpec | default dict }}
-{{- $backup := (.Values.restore).file }}
-{{- $restore := or $backup (.Values.restore).empty }}
+{{- $backups := (.Values.restore).volume }}
 {{- $files := list "ca.crt" "tls.crt" "tls.key" }}
-{{- if and $backup (.Values.restore).empty }}{{ fail "restore.empty is for a cluster without restore.file; set only one of them" }}{{ end }}
-{{- if and $restore .Values.join }}{{ fail "a restore creates a new cluster, and join=true prevents that; set only one of them" }}{{ end }}
 
 {{- /* A pod whose certificates are missing would never start. */}}
 {{- with and .Values.tls.secret (lookup "v1" "Secret" .Release.Namespace .Values.tls.secret) }}
@@ -32,31 +29,19 @@ topologySpreadConstraints:
     whenUnsatisfiable: ScheduleAnyway
     labelSelector:
       matchLabels: {{- include "lockkeeper.labels" . | nindent 8 }}
-{{- end }}
-
-{{- define "lockkeeper.nodeEnv" -}}
-- { name: LOCKKEEPER_CONFIG, value: /etc/lockkeeper/lockkeeper.yaml }
-# From the ConfigMap, so that setting it replaces no pod.
-- name: LOCKKEEPER_JOIN
-  valueFrom:
-    configMapKeyRef: { name: {{ .Release.Name }}, key: join, optional: true }
-- { name: LOCKKEEPER_JOIN_FILE, value: /etc/lockkeeper/created/{{ include "lockkeeper.createdKey" . }} }
-- name: LOCKKEEPER_NODE
-  valueFrom:
-    fieldRef: { fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']" }
-{{- with .Values.extraEnv }}
-{{ toYaml . }}
-{{- end }}
 {{- end -}}
 
 # Nothing in the template of the pods depends on their number, so a resize restarts none.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  name: {{ .Release.Name }}
+  name: {{ include "lockkeeper.name" . }}
   labels: {{- include "lockkeeper.labels" . | nindent 4 }}
+  annotations:
+    # A parent chart may have this one several times, under aliases.
+    lockkeeper/chart: {{ .Chart.Name }}
 spec:
-  serviceName: {{ .Release.Name }}-nodes
+  serviceName: {{ include "lockkeeper.name" . }}-nodes
   replicas: {{ .Values.nodes }}
   ordinals: { start: 1 }
   # The first node waits for a majority, so they have to start together.
@@ -78,41 +63,21 @@ spec:
       {{- $replaced := omit $podSpec "securityContext" "initContainers" "containers" "volumes" }}
       {{- include "lockkeeper.merged" (list (include "lockkeeper.podDefaults" .) $replaced) | nindent 6 }}
       {{- include "lockkeeper.podSecurity" . | nindent 6 }}
-      {{- if or $podSpec.initContainers $restore }}
-      initContainers:
-        {{- with $podSpec.initContainers }}
-        {{- toYaml . | nindent 8 }}
-        {{- end }}
-        {{- if $restore }}
-        # It restores a volume once, and none that joins a running cluster. It refuses a volume with other data.
-        - name: restore
-          {{- include "lockkeeper.container" . | nindent 10 }}
-          command:
-            - sh
-            - -ec
-            - |
-              if [ -n "$LOCKKEEPER_JOIN" ] || [ -e "$LOCKKEEPER_JOIN_FILE" ] || [ -e "$1" ]; then exit; fi
-              /app/scripts/container-start restore "$2" --config "$LOCKKEEPER_CONFIG" --node "$LOCKKEEPER_NODE"
-              touch "$1" && sync "$1"
-            - restore
-            - /data/restored-{{ include "lockkeeper.clusterId" . }}
-            - {{ if $backup }}{{ printf "/backups/%s" $backup | quote }}{{ else }}--empty{{ end }}
-          env: {{- include "lockkeeper.nodeEnv" . | nindent 12 }}
-          resources: {{- toYaml .Values.resources | nindent 12 }}
-          volumeMounts:
-            - { name: data, mountPath: /data }
-            - { name: config, mountPath: /etc/lockkeeper/lockkeeper.yaml, subPath: lockkeeper.yaml, readOnly: true }
-            - { name: created, mountPath: /etc/lockkeeper/created, readOnly: true }
-            {{- if $backup }}
-            - { name: backups, mountPath: /backups, readOnly: true }
-            {{- end }}
-        {{- end }}
+      {{- with $podSpec.initContainers }}
+      initContainers: {{- toYaml . | nindent 8 }}
       {{- end }}
       containers:
         - name: node
           {{- include "lockkeeper.container" . | nindent 10 }}
           args: [serve{{ if .Values.insecure }}, --insecure{{ end }}{{ range .Values.extraArgs }}, {{ quote . }}{{ end }}]
-          env: {{- include "lockkeeper.nodeEnv" . | nindent 12 }}
+          env:
+            - { name: LOCKKEEPER_CONFIG, value: /etc/lockkeeper/lockkeeper.yaml }
+            - name: LOCKKEEPER_NODE
+              valueFrom:
+                fieldRef: { fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']" }
+            {{- with .Values.extraEnv }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
           ports:
             - { name: client, containerPort: 7101 }
             - { name: peer, containerPort: 7201 }
@@ -134,7 +99,9 @@ spec:
           volumeMounts:
             - { name: data, mountPath: /data }
             - { name: config, mountPath: /etc/lockkeeper/lockkeeper.yaml, subPath: lockkeeper.yaml, readOnly: true }
-            - { name: created, mountPath: /etc/lockkeeper/created, readOnly: true }
+            {{- if $backups }}
+            - { name: backups, mountPath: /backups, readOnly: true }
+            {{- end }}
             {{- range $port := list "peer" "client" }}
             {{- if $.Values.tls.secret }}
             {{- /* Single files, because a directory that is mounted by subPath is emptied when its Secret changes. */}}
@@ -153,9 +120,7 @@ spec:
         {{- end }}
       volumes:
         - name: config
-          configMap: { name: {{ .Release.Name }} }
-        - name: created
-          configMap: { name: {{ .Release.Name }}-created }
+          configMap: { name: {{ include "lockkeeper.name" . }} }
         {{- if .Values.tls.secret }}
         - name: tls
           secret: { secretName: {{ .Values.tls.secret }}, defaultMode: 0440 }
@@ -165,11 +130,9 @@ spec:
           secret: { secretName: {{ include "lockkeeper.issuedSecret" (list $ .) }}, defaultMode: 0440 }
         {{- end }}
         {{- end }}
-        {{- if $backup }}
-        {{- $volume := .Values.restore.volume | default (.Values.backup).volume }}
-        {{- if not $volume }}{{ fail "set restore.volume to the volume that has the backup" }}{{ end }}
+        {{- with $backups }}
         - name: backups
-          {{- toYaml $volume | nindent 10 }}
+          {{- toYaml . | nindent 10 }}
         {{- end }}
         {{- with concat ($podSpec.volumes | default list) (.Values.extraVolumes | default list) }}
         {{- toYaml . | nindent 8 }}
@@ -189,7 +152,7 @@ spec:
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  name: {{ .Release.Name }}
+  name: {{ include "lockkeeper.name" . }}
   labels: {{- include "lockkeeper.labels" . | nindent 4 }}
 spec:
   maxUnavailable: 1

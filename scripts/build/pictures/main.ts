@@ -25,7 +25,6 @@ const SALE_MS_MAX = 90_000
 
 async function pictureOfCluster(browser: Browser): Promise<void> {
   await using cluster = await LocalCluster.start({ logLevel: 'error' })
-  await cluster.markCreated()
   await using _ = await ShopWorkload.start(cluster.addresses)
   const page = await browser.newPage({ viewport: VIEWPORT, deviceScaleFactor: SCALE })
   await page.goto(`http://${cluster.adminAddresses[0]}/`)

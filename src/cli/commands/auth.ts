@@ -14,7 +14,8 @@ Examples:
 
 While access control is enabled, a client may only do what one of its roles
 allows. The role "admin" allows everything; the first client that "lockkeeper
-certs init" makes has it.
+certs init" makes has it. A new cluster with TLS begins with access control,
+and with the roles "client", "metrics" and "backup".
 
 ${exitCodesOfConnecting({ 0: 'printed' })}`
 

@@ -20,6 +20,9 @@ to FILE: an earlier backup in FILE is replaced only by a complete one.
 A link is followed. A pipe, a device and "-" (stdout) receive the backup as it
 arrives: discard it unless the exit code is 0.
 
+With --every or --keep, files are named by their time. The newest backup of
+another cluster, or of an earlier founding of this one, is never deleted.
+
 With --data, it has only what that stopped node had received. Use this when a
 majority is lost for good, and continue with "lockkeeper restore".
 
@@ -45,16 +48,17 @@ export function addBackup(program: Command): void {
     .command('backup')
     .summary('save the state of the cluster to a file')
     .description('Saves the state of the cluster to a file, while the cluster serves requests.')
-    .argument('<file>', 'the file to write, or "-"; with --every, the directory for the files')
+    .argument('<file>', 'the file to write, or "-"; with --every or --keep, a directory')
     .option(
       '--every <duration>',
       'save one again and again, until interrupted',
       duration(1_000, EVERY_MS_MAX),
     )
-    .option('--keep <number>', 'with --every: delete older ones than these', wholeNumber(1, 10_000), 24)
+    .option('--keep <number>', 'delete older backups than these', wholeNumber(1, 10_000), 24)
     .addOption(
       new Option('--data <directory>', 'read the data directory of a stopped node instead').conflicts([
         'every',
+        'keep',
         'connect',
       ]),
     )
@@ -63,7 +67,7 @@ export function addBackup(program: Command): void {
     .addHelpText('after', HELP)
     .action(async (file: string, { json = false, every, keep, data }: BackupFlags, self: Command) => {
       const { saveBackup, saveDiskBackup } = await import('../running/backup-file.js')
-      const { saveRegularly } = await import('../running/backup-schedule.js')
+      const { saveOnce, saveRegularly } = await import('../running/backup-schedule.js')
       const report = (written: string, backup: SavedBackup): void => {
         const text = json ? JSON.stringify(backupJson(written, backup)) : backupText(written, backup)
         if (backup.isOnStdout) process.stderr.write(`${text}\n`)
@@ -75,6 +79,8 @@ export function addBackup(program: Command): void {
         return printError(lossWarning(backup))
       }
       const addresses = addressesOf(self)
+      if (every === undefined && self.getOptionValueSource('keep') !== 'default')
+        return await saveOnce({ addresses, directory: file, keep }, report)
       if (every === undefined) return report(file, await saveBackup(addresses, file))
       const end = new AbortController()
       const stopListening = onEndSignal(() => end.abort())

@@ -7,7 +7,7 @@ import { nameWarnings, oneRole } from '../rules.js'
 
 const HELP = `
 Examples:
-  lockkeeper certs client orders
+  lockkeeper certs client orders --role client
   lockkeeper certs client deploy --role operator --role auditor
   LOCKKEEPER_TLS=certs/clients/orders lockkeeper status
 
@@ -20,6 +20,11 @@ ${exitCodes({
 interface ClientFlags {
   readonly directory: string
   readonly role: readonly string[]
+}
+
+function withoutRole(name: string): string {
+  const user = /^\w[\w.@-]*$/.test(name) ? name : 'NAME'
+  return `this certificate has no role; to let it use locks, run "lockkeeper user set ${user} --role client"`
 }
 
 export function addCertsClient(certs: Command): void {
@@ -38,6 +43,7 @@ export function addCertsClient(certs: Command): void {
     .addHelpText('after', HELP)
     .action(async (name: string, { directory, role }: ClientFlags) => {
       print(await addClientCertificate(name, directory, role))
+      if (role.length === 0) printError(withoutRole(name))
       for (const warning of nameWarnings('client', name)) printError(warning)
     })
 }

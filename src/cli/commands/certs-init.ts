@@ -34,7 +34,7 @@ export function addCertsInit(certs: Command): void {
     .addHelpText('after', HELP)
     .action(async ({ config, directory, host }: InitFlags) => {
       const admin = await initCertificates(config, directory, host)
-      print(`The certificates are written. Start the nodes, and then:
+      print(`The certificates are written. Run "lockkeeper init" for each node, start them, and then:
 
   export LOCKKEEPER_TLS=${admin}
 

@@ -15,7 +15,7 @@ const QUIET_MS = 3_000
 
 const HELP = `
 Examples:
-  lockkeeper serve --config node-4.yaml --node 4 --join       on the new machine
+  lockkeeper serve --config node-4.yaml --node 4              on the new machine
   lockkeeper members add 4 10.0.0.4:7204 10.0.0.4:7104        on any machine
 
 The node joins as a learner, which receives the log but cannot vote. When it has
@@ -37,7 +37,7 @@ export function addMembersAdd(members: Command): void {
   members
     .command('add')
     .summary('add a node to the cluster')
-    .description('Adds a node that was started with --join.')
+    .description('Adds a node that waits with an empty data directory.')
     .argument('<id>', 'number of the new node; never reuse that of a removed node', nodeNumber)
     .argument('<peer>', 'host:port at which other nodes reach it', address)
     .argument('<client>', 'host:port at which clients reach it', address)

@@ -19,14 +19,15 @@ Examples:
   lockkeeper members sync --config lockkeeper.yaml
   lockkeeper members sync --config lockkeeper.yaml --before-rollout
 
-It connects to the nodes in the file. Those that are not members must run with
---join: each is added, and becomes a voter when it has caught up. A node that
+It connects to the nodes in the file. Those that are not members must be
+running: each is added, and becomes a voter when it has caught up. A node that
 was removed may return, with its data or without. Members that the file does not
 list are removed: stop them afterwards. If you interrupt it, run it again.
 
 With --before-rollout, it first checks that the listed voters keep a majority
 while they are restarted one by one, the highest number first. Then it only
-removes members. The Helm chart runs this before each upgrade.
+removes members. It also passes if every node waits with an empty directory.
+The Helm chart runs this before each upgrade.
 
 ${exitCodesOfConnecting({
   0: 'the members are those of the file, or the rollout may begin',

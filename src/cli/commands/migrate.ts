@@ -33,6 +33,8 @@ export function addMigrate(program: Command): void {
     .action(async ({ data }: { readonly data: string }) => {
       const { migrateDirectory, ORIGINAL } = await import('../../cluster/format-0/migrate.js')
       const { verifyDisk } = await import('../../cluster/recovery/verify-disk.js')
+      const { keepFilesPrivate } = await import('../../cluster/recovery/new-directory.js')
+      keepFilesPrivate()
       const isMigrated = await migrateDirectory(data).catch((error: unknown) => refuse(data, error))
       const finding = await verifyDisk(data)
       assertSound(data, finding)

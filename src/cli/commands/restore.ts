@@ -3,7 +3,7 @@ import { access, constants, stat } from 'node:fs/promises'
 import type { Command } from 'commander'
 import { messageOf } from '../../platform/error-message.js'
 import { CliError, EXIT } from '../exit-codes.js'
-import { nodeNumber } from '../parsers.js'
+import { configOption, nodeOption } from '../options.js'
 import { exitCodes } from '../printing/help.js'
 import { keptText } from '../printing/kept.js'
 import { print, printError } from '../printing/print.js'
@@ -13,14 +13,13 @@ Examples:
   lockkeeper restore nightly --config new.yaml --node 1   on each machine
   lockkeeper serve --config new.yaml --node 1             when all are restored
   gunzip <nightly.gz | lockkeeper restore - --config new.yaml --node 1
-  lockkeeper restore --empty --config new.yaml --node 1   if no backup is left
 
 Restore every node from the same file before you start any of them. The new
 cluster must have a new cluster.id. It has no sessions and no holders. It keeps
 the access policy, stored results, suspensions and cooldowns of the backup.
 
-The data directory must be empty, or that of a stopped node that has only
-waited with --join.
+The data directory must be empty, or that of a node that has only waited. If
+that node runs, it begins with the backup by itself.
 
 Make sure that the old cluster is gone, or cannot reach the resources that its
 locks protect. The new fencing tokens are derived from the wall clock, and are
@@ -37,7 +36,6 @@ ${exitCodes({
 interface RestoreFlags {
   readonly config: string
   readonly node: number
-  readonly empty?: boolean
 }
 
 export function addRestore(program: Command): void {
@@ -45,28 +43,22 @@ export function addRestore(program: Command): void {
     .command('restore')
     .summary('create a node of a new cluster from a backup')
     .description('Creates the data directory of one node of a new cluster from a backup.')
-    .argument('[file]', 'the backup, or "-" for stdin')
-    .requiredOption('--config <file>', 'configuration file of the new cluster')
-    .requiredOption('--node <id>', 'number of this node in the configuration', nodeNumber)
-    .option('--empty', 'without a backup: keep nothing, but issue greater tokens')
+    .argument('<file>', 'the backup, or "-" for stdin')
+    .addOption(configOption())
+    .addOption(nodeOption())
     .addHelpText('after', HELP)
-    .action(async (file: string | undefined, options: RestoreFlags) => {
-      if ((file === undefined) !== (options.empty === true))
-        throw new CliError(EXIT.usage, 'give either the file of a backup, or --empty if there is none')
-      const { loadNodeConfig } = await import('../../platform/config/config.js')
-      const { restoreBackup, restoreEmpty } = await import('../../cluster/recovery/backup/restore.js')
-      if (file !== undefined) await assertReadable(file)
-      const { id, clusterId, data, nodes, tls, audit, jwt } = loadNodeConfig(options.config, options.node)
+    .action(async (file: string, options: RestoreFlags) => {
+      const { loadFounderConfig } = await import('../../platform/config/config.js')
+      const { restoreBackup } = await import('../../cluster/recovery/backup/restore.js')
+      const { keepFilesPrivate } = await import('../../cluster/recovery/new-directory.js')
+      await assertReadable(file)
+      keepFilesPrivate()
+      const { id, clusterId, data, nodes, tls, audit, jwt } = loadFounderConfig(options.config, options.node)
       const voters = nodes.map((node) => node.id)
       const expected = [file, options.config, tls, audit?.directory, jwt?.keys].filter(
         (path) => path !== undefined,
       )
       const target = { clusterId, nodeId: id, voters, directory: data, expected, wallMs: Date.now }
-      if (file === undefined) {
-        const { nextToken } = await restoreEmpty(target)
-        print(`Created node ${id} of cluster ${clusterId} in ${data}.`)
-        return print(`State: empty, and access control is off. Next token: at least ${nextToken}.`)
-      }
       const source = { name: file === '-' ? 'stdin' : file, parts: partsOf(file) }
       const { from, takenAt, index, nextToken, kept } = await restoreBackup(source, target)
       print(`Restored node ${id} of cluster ${clusterId} in ${data}.`)

@@ -45,6 +45,8 @@ export function addSalvage(program: Command): void {
     .action(async ({ config: file, node, backup }: SalvageFlags) => {
       const { loadNodeConfig } = await import('../../platform/config/config.js')
       const { verifyDisk } = await import('../../cluster/recovery/verify-disk.js')
+      const { keepFilesPrivate } = await import('../../cluster/recovery/new-directory.js')
+      keepFilesPrivate()
       const config = loadNodeConfig(file, node)
       const finding = await verifyDisk(config.data)
       if (finding.kind !== 'damaged') {

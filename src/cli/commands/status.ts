@@ -7,7 +7,15 @@ import { exitCodeOf } from '../errors.js'
 import { EXIT } from '../exit-codes.js'
 import { addressesOf, connectOption, type JsonFlag, jsonOption } from '../options.js'
 import { duration } from '../parsers.js'
-import { hasLeader, type Report, rivalsIn, rowsOf, statusJson } from '../printing/cluster.js'
+import {
+  followerOf,
+  hasLeader,
+  leaderOf,
+  type Report,
+  rivalsIn,
+  rowsOf,
+  statusJson,
+} from '../printing/cluster.js'
 import { statusText } from '../printing/cluster-text.js'
 import { exitCodesOfConnecting } from '../printing/help.js'
 import { print } from '../printing/print.js'
@@ -17,6 +25,11 @@ const REPLY_MS_MAX = 2_000
 const REPEATS_MAX = 7
 const POLL_MS = 200
 const DAY_MS = 86_400_000
+
+const NO_ACCESS_CONTROL = [
+  'Access control is off: every client with a credential may do everything.',
+  '  See "Enable it in an existing cluster" in docs/operate/access-control.md.',
+]
 
 const HELP = `
 Examples:
@@ -56,11 +69,29 @@ export function addStatus(program: Command): void {
         await sleep(POLL_MS)
         reports = await askAll(connector, addressesOf(self))
       }
+      const warnings = json ? [] : await accessWarning(connector, reports)
       connector.close()
-      print(json ? JSON.stringify(statusJson(reports)) : statusText(reports))
+      print(json ? JSON.stringify(statusJson(reports)) : statusText(reports, warnings))
       if (rivalsIn(reports) !== undefined) process.exitCode = EXIT.config
       else if (!hasLeader(reports)) process.exitCode = EXIT.unavailable
     })
+}
+
+/** While access control is off, every client may read the policy. So a refusal means that it is on. */
+async function accessWarning(
+  connector: Pick<Connector, 'call'>,
+  reports: readonly Report[],
+): Promise<string[]> {
+  const known = leaderOf(reports) ?? followerOf(reports)
+  const report = reports.find((each) => 'status' in each && each.status === known)
+  if (report === undefined || !known?.certificateExpiresMs) return []
+  try {
+    const { policy } = await connector.call(report.address, 'getAccessPolicy', {}, REPLY_MS_MAX)
+    return policy?.enabled ? [] : NO_ACCESS_CONTROL
+  } catch (error) {
+    if (!(error instanceof LockkeeperError)) throw error
+    return []
+  }
 }
 
 /**

@@ -5,6 +5,7 @@ import { stringify } from 'yaml'
 import type { NodeConnector } from '../../client/connection/node-connector.js'
 import { createConnector } from '../../client/connector.js'
 import { type NodeInfo, toNodeInfo } from '../../client/reading/info.js'
+import { permitFounding } from '../../cluster/recovery/new-directory.js'
 import { FEATURE_LEVEL } from '../../machine/cluster/feature-level.js'
 import { type ConfiguredNode, DEFAULT_STORAGE, type NodeConfig } from '../../platform/config/config.js'
 import type { LogLevel } from '../../platform/log/logger.js'
@@ -26,7 +27,7 @@ export interface LocalClusterOptions {
   readonly renewalsPerSecondMax?: number
   /** This is the section of that name in each configuration file. */
   readonly timing?: Partial<NodeConfig['timing']>
-  /** With TLS. Then connect with `tls` of the cluster. */
+  /** With TLS and access control. Then connect with `tls` of the cluster. */
   readonly isSecure?: boolean
   /** With a port for Redis clients on each node. */
   readonly hasRedis?: boolean
@@ -94,7 +95,7 @@ export class LocalCluster {
     }
   }
 
-  /** Writes the configuration files, but starts no node. */
+  /** Writes the configuration files, and the permissions of `lockkeeper init`, but starts no node. */
   static async create(options: LocalClusterOptions = {}): Promise<LocalCluster> {
     const { nodes: count = 3, clusterId = 'local', peerAddressSeenBy = (_, __, address) => address } = options
     const { checkpointMiB = DEFAULT_STORAGE.checkpointMiB, logLevel = 'info', descriptorsMax } = options
@@ -113,8 +114,9 @@ export class LocalCluster {
       data: dataDirectory(directory, k + 1),
       ...(isSecure ? { tls: join(directory, `certs/nodes/${k + 1}`) } : {}),
     }))
+    const cluster = { id: clusterId, tokensFromClock: false }
     const nodes: NodeProcess[] = []
-    for (const { id } of members) {
+    for (const { id, data } of members) {
       const seen = members.map((member) => {
         const peer = member.id === id ? member.peer : peerAddressSeenBy(id, member.id, member.peer)
         return { ...member, peer }
@@ -122,13 +124,12 @@ export class LocalCluster {
       const configFile = join(directory, `node-${id}.yaml`)
       await writeFile(
         configFile,
-        stringify({ cluster: { id: clusterId }, nodes: seen, timing, storage: { checkpointMiB }, clients }),
+        stringify({ cluster, nodes: seen, timing, storage: { checkpointMiB }, clients }),
       )
+      await permitFounding({ data, clusterId, id, nodes: members })
       const logFile = join(directory, `node-${id}.log`)
       const limits = descriptorsMax === undefined ? {} : { descriptorsMax }
-      nodes.push(
-        new NodeProcess({ id, configFile, logFile, logLevel, joinFile: joinFile(directory), ...limits }),
-      )
+      nodes.push(new NodeProcess({ id, configFile, logFile, logLevel, ...limits }))
     }
     const tls = isSecure
       ? await initCertificates(join(directory, 'node-1.yaml'), join(directory, 'certs'))
@@ -198,11 +199,6 @@ export class LocalCluster {
     })
   }
 
-  /** From now on the nodes count as started with --join, as those of a cluster that has run should. */
-  markCreated(): Promise<void> {
-    return writeFile(joinFile(this.directory), '')
-  }
-
   /** All nodes but this one. */
   others(id: number): readonly NodeProcess[] {
     return this.nodes.filter((node) => node.id !== id)
@@ -233,8 +229,4 @@ export class LocalCluster {
 
 function dataDirectory(directory: string, id: number): string {
   return join(directory, `data-${id}`)
-}
-
-function joinFile(directory: string): string {
-  return join(directory, 'created')
 }

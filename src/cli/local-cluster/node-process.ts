@@ -19,10 +19,6 @@ export interface NodeProcessOptions {
   readonly configFile: string
   /** For stdout and stderr. Each start appends to it. */
   readonly logFile: string
-  /** Start it with --join. */
-  readonly joins?: boolean
-  /** As --join-file. It is passed as a variable, which earlier versions ignore. */
-  readonly joinFile?: string
   /** 'info' by default. */
   readonly logLevel?: LogLevel
   /** Limit of open files and sockets; that of this process by default. */
@@ -65,20 +61,17 @@ export class NodeProcess {
    * is added to the environment of this process. `main` is the program, which may be that of another version.
    */
   async start(env: NodeJS.ProcessEnv = {}, main = MAIN): Promise<void> {
-    const { id, configFile, logFile, joins = false, logLevel = 'info', descriptorsMax } = this.#options
+    const { id, configFile, logFile, logLevel = 'info', descriptorsMax } = this.#options
     this.#started = [env, main]
     const log = openSync(logFile, 'a')
     const from = readFileSync(logFile).length
     const args = [main, 'serve', '--config', configFile, '--node', String(id)]
     args.push('--log-level', logLevel)
-    if (joins) args.push('--join')
     const limited = ['-c', `ulimit -n ${descriptorsMax} && exec "$0" "$@"`, process.execPath, ...args]
     const [program, programArgs] = descriptorsMax === undefined ? [process.execPath, args] : ['sh', limited]
-    // At the first start, there is no cluster to look for.
-    const first = this.#exit === undefined ? { LOCKKEEPER_FOUND_AFTER: '0s' } : {}
     const child = spawn(program, programArgs, {
       stdio: ['ignore', log, log],
-      env: { ...process.env, LOCKKEEPER_JOIN_FILE: this.#options.joinFile, ...first, ...env },
+      env: { ...process.env, ...env },
       // Ctrl-C is for this process, which stops its nodes.
       detached: true,
     })

@@ -1,6 +1,7 @@
 import type { NodeInfo } from '../../client/index.js'
 import { FEATURE_LEVEL } from '../../machine/cluster/feature-level.js'
-import { memberName } from '../../platform/member-id.js'
+import { remediesForEmpty } from '../../platform/empty-directory.js'
+import { incarnationOf, memberName } from '../../platform/member-id.js'
 import { isLoopback, parseAddress } from '../../platform/net/address.js'
 import {
   areResultsSubstantial,
@@ -29,14 +30,9 @@ const WARNING_DAYS = 30
 /** Of the quota of results, as in the alert `LockkeeperResultQuota`. */
 const WARNING_SHARE = 0.9
 
-const ALL_EMPTY = `Every node that replied has an empty disk, and waits to join a cluster.
-  If the data still exists, mount it, or start the nodes that have it.
-  If it is lost, use "lockkeeper restore": see "All is lost" in docs/operate/disasters.md.
-  If this cluster has never run, start its nodes with new data directories and without --join.`
-
-export function statusText(reports: readonly Report[]): string {
+export function statusText(reports: readonly Report[], moreWarnings: readonly string[] = []): string {
   const rows = rowsOf(reports)
-  const warnings = [...warningsOf(reports, rows), ...addressWarnings(reports, rows)]
+  const warnings = [...warningsOf(reports, rows), ...moreWarnings, ...addressWarnings(reports, rows)]
   const hasPriorities = rows.some(({ status }) => status?.leaderPriority !== undefined)
   const columns = hasPriorities ? [...NODES, PRIORITY] : NODES
   return [summaryOf(reports, rows), ...warnings, '', renderTable(columns, rows)].join('\n')
@@ -62,7 +58,6 @@ export function warningsOf(reports: readonly Report[], rows: readonly NodeRow[])
     ...resultHeapWarning(reports, rows),
     ...slowDiskWarning(rows),
     ...rows.flatMap(certificateWarning),
-    ...joinWarning(rows),
     ...levelWarnings(reports),
   ]
 }
@@ -120,15 +115,6 @@ function slowDiskWarning(rows: readonly NodeRow[]): string[] {
   return lines.length === 0 ? [] : [...lines, '  See "A disk stalls" in docs/operate/no-leader.md.']
 }
 
-function joinWarning(rows: readonly NodeRow[]): string[] {
-  const names = rows.filter(({ status }) => status?.wouldCreateCluster).map(({ id }) => memberName(id!))
-  if (names.length === 0) return []
-  return [
-    `With empty disks, ${names.length === 1 ? 'node' : 'nodes'} ${names.join(', ')} could create a second cluster.`,
-    '  Restart each with --join: see "Setting up" in docs/operate/install.md.',
-  ]
-}
-
 /** The leader raises the level only when it knows the version of every member. */
 function levelWarnings(reports: readonly Report[]): string[] {
   const { featureLevel = FEATURE_LEVEL, topology } = leaderOf(reports) ?? {}
@@ -176,6 +162,7 @@ export function summaryOf(
       `Cluster ${clusterId}: node ${memberName(nodeId)} is the leader (term ${term}).`,
       ...fenced,
       ...rejoins,
+      ...(rows.some((row) => isWaiting(row) && row.role !== FENCED_OFF) ? [waitingText(rows)] : []),
     ].join('\n')
   }
   const follower = followerOf(reports)
@@ -211,8 +198,7 @@ function fencedText({ id, status }: NodeRow): string {
 
 /** Without a leader. Fenced-off nodes can rejoin only when the others have one. */
 function remedyFor(rows: readonly NodeRow[]): string {
-  if (rows.every(({ status }) => status?.commitIndex === 0 && status.topology?.members.length === 0))
-    return ALL_EMPTY
+  if (rows.some(isWaiting) && rows.every(({ role }) => role !== FENCED_OFF)) return waitingText(rows)
   const fenced = rows.filter(({ role }) => role === FENCED_OFF).length
   const down = rows
     .filter(({ role }) => role === UNREACHABLE)
@@ -226,6 +212,22 @@ function remedyFor(rows: readonly NodeRow[]): string {
   return down.length > 0
     ? `Start ${down.join(' and ')}. With a majority of intact nodes, the fenced-off nodes rejoin by themselves.`
     : 'The intact nodes are a majority: check that they can reach each other. The fenced-off nodes then rejoin by themselves.'
+}
+
+function isWaiting({ status }: NodeRow): boolean {
+  return status?.commitIndex === 0 && status.topology?.members.length === 0
+}
+
+function waitingText(rows: readonly NodeRow[]): string {
+  const names = rows.filter(isWaiting).map(({ id }) => memberName(id!))
+  const subject =
+    names.length === 1
+      ? `Node ${names[0]} has an empty data directory, and waits.`
+      : `Nodes ${names.join(', ')} have empty data directories, and wait.`
+  const clusterExists = rows.some(
+    ({ id = 0, status }) => status?.topology?.foundingId || status?.commitIndex || incarnationOf(id) > 0,
+  )
+  return [subject, ...remediesForEmpty(clusterExists)].join('\n  ')
 }
 
 function remedyForIntact(rows: readonly NodeRow[]): string {

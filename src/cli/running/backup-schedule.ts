@@ -1,6 +1,8 @@
 import { mkdir, readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { DamagedBackupError } from '../../cluster/recovery/backup/format.js'
+import { verifyBackup } from '../../cluster/recovery/backup/read.js'
 import { messageOf } from '../../platform/error-message.js'
 import { exitCodeOf } from '../errors.js'
 import { CliError, EXIT } from '../exit-codes.js'
@@ -21,6 +23,8 @@ export interface BackupSchedule {
 const NAME = /^lockkeeper-\d{8}T\d{6}Z$/
 /** After a failure, the next attempt comes earlier than the next backup. */
 const RETRY_MS = 60_000
+/** In place of the cluster and founding of a file. */
+const DAMAGED = 'damaged'
 
 /** Saves a backup regularly until `signal` is aborted, and deletes the oldest ones. Failures are printed, and do not end it. */
 export async function saveRegularly(
@@ -28,10 +32,8 @@ export async function saveRegularly(
   onSaved: (file: string, backup: SavedBackup) => void,
   signal: AbortSignal,
 ): Promise<void> {
-  if (directory === '-') throw new CliError(EXIT.usage, '--every needs a directory, not stdout')
-  await mkdir(directory, { recursive: true }).catch((error: Error) => {
-    throw new CliError(EXIT.fatal, `cannot use ${directory} as a directory for backups: ${error.message}`)
-  })
+  await prepare(directory)
+  const origins = new Map<string, string>()
   while (!signal.aborted) {
     let waitMs = everyMs
     try {
@@ -42,16 +44,64 @@ export async function saveRegularly(
       printError(`no backup was saved: ${messageOf(error)}`)
       waitMs = Math.min(everyMs, RETRY_MS)
     }
-    await deleteOldest(directory, keep).catch((error: Error) =>
+    await deleteOldest(directory, keep, origins).catch((error: Error) =>
       printError(`old backups were not deleted: ${error.message}`),
     )
     await sleep(waitMs, undefined, { signal }).catch(() => undefined)
   }
 }
 
-async function deleteOldest(directory: string, keep: number): Promise<void> {
-  const names = (await readdir(directory)).filter((name) => NAME.test(name)).sort()
-  for (const name of names.slice(0, -keep)) await rm(join(directory, name), { force: true })
+/** Saves one backup as `saveRegularly` does, for a scheduler that is not this process. Rejects as `saveBackup` does. */
+export async function saveOnce(
+  { addresses, directory, keep }: Omit<BackupSchedule, 'everyMs'>,
+  onSaved: (file: string, backup: SavedBackup) => void,
+): Promise<void> {
+  await prepare(directory)
+  const file = join(directory, nameAt(new Date()))
+  onSaved(file, await saveBackup(addresses, file))
+  await deleteOldest(directory, keep, new Map())
+}
+
+async function prepare(directory: string): Promise<void> {
+  if (directory === '-') throw new CliError(EXIT.usage, '--every and --keep need a directory, not stdout')
+  await mkdir(directory, { recursive: true }).catch((error: Error) => {
+    throw new CliError(EXIT.fatal, `cannot use ${directory} as a directory for backups: ${error.message}`)
+  })
+}
+
+/**
+ * The newest backup of each cluster and founding stays: an empty cluster that has taken the place of the real one must not push
+ * out all that is left of it. So does a file that cannot be read now. `origins` saves reading a file again.
+ */
+async function deleteOldest(directory: string, keep: number, origins: Map<string, string>): Promise<void> {
+  const names = (await readdir(directory))
+    .filter((name) => NAME.test(name))
+    .sort()
+    .reverse()
+  for (const name of origins.keys()) if (!names.includes(name)) origins.delete(name)
+  if (names.length <= keep) return
+  const seen = new Set<string>()
+  for (const [age, name] of names.entries()) {
+    const file = join(directory, name)
+    try {
+      const origin = origins.get(name) ?? (await originOf(file))
+      origins.set(name, origin)
+      if (age >= keep && (seen.has(origin) || origin === DAMAGED)) await rm(file, { force: true })
+      seen.add(origin)
+    } catch (error) {
+      printError(`${file} was not deleted: ${messageOf(error)}`)
+    }
+  }
+}
+
+async function originOf(file: string): Promise<string> {
+  try {
+    const { header, foundingId } = await verifyBackup(file)
+    return `${header.clusterId}/${foundingId}`
+  } catch (error) {
+    if (error instanceof DamagedBackupError) return DAMAGED
+    throw error
+  }
 }
 
 function nameAt(date: Date): string {

@@ -15,7 +15,15 @@ export interface MemberSyncParts {
   readonly beforeRollout: boolean
   readonly operator: Pick<Operator, 'members' | 'change'>
   /** Asks a node which member it runs as. Rejects as a call of the client does. */
-  readonly identify: (node: ListedNode) => Promise<{ readonly clusterId: string; readonly nodeId: number }>
+  readonly identify: (node: ListedNode) => Promise<NodeIdentity>
+}
+
+interface NodeIdentity {
+  readonly clusterId: string
+  readonly nodeId: number
+  readonly topology?:
+    | { readonly foundingId?: number | undefined; readonly members: readonly unknown[] }
+    | undefined
 }
 
 export type SyncOutcome =
@@ -40,6 +48,7 @@ export class MemberSync {
 
   /** Rejects with a `CliError` if the nodes are of another cluster, and as the operator does. */
   async step(): Promise<SyncOutcome> {
+    if (this.#parts.beforeRollout && (await this.#areAllEmpty())) return { kind: 'done' }
     const view = await this.#parts.operator.members()
     this.#assertCluster('the running nodes are', view.clusterId)
     this.#firstIndex ??= view.lastIndex
@@ -56,6 +65,19 @@ export class MemberSync {
       }
     }
     return obstacles.length === 0 ? { kind: 'done' } : { kind: 'waiting', message: obstacles.join('; ') }
+  }
+
+  /** Nodes that all wait for a cluster have no majority to lose. */
+  async #areAllEmpty(): Promise<boolean> {
+    const { nodes, identify } = this.#parts
+    const replies = await Promise.allSettled(nodes.map(identify))
+    const waiting = replies
+      .flatMap((reply) => (reply.status === 'fulfilled' ? [reply.value] : []))
+      .filter(({ topology }) => topology?.members.length === 0 && !topology.foundingId)
+    // Even an empty directory belongs to one cluster.
+    for (const { clusterId, nodeId } of waiting)
+      this.#assertCluster(`node ${memberName(nodeId)} is`, clusterId)
+    return waiting.length === nodes.length
   }
 
   /** Any of these may be the next. Dead members leave first, because they count in majorities; live ones stay until their successors vote. */
@@ -97,10 +119,7 @@ export class MemberSync {
   async #add(node: ListedNode): Promise<string> {
     const { clusterId, nodeId: id } = await this.#parts.identify(node).catch((error: unknown) => {
       if (!(error instanceof UnreachableError)) throw error
-      throw new RefusedError(
-        'NOT_READY',
-        `node ${node.id} does not reply at ${node.client}; start it with --join`,
-      )
+      throw new RefusedError('NOT_READY', `node ${node.id} does not reply at ${node.client}; start it`)
     })
     this.#assertCluster(`node ${node.id} is`, clusterId)
     if (numberOf(id) !== node.id)

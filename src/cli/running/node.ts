@@ -1,4 +1,4 @@
-import { mustJoin } from '../../cluster/recovery/index.js'
+import { keepFilesPrivate } from '../../cluster/recovery/new-directory.js'
 import type { NodeConfig } from '../../platform/config/config.js'
 import { messageOf } from '../../platform/error-message.js'
 import { nodeStderr, nodeStdout } from '../../platform/log/log-output.js'
@@ -16,9 +16,10 @@ import { writesToTerminal } from './terminal.js'
 /**
  * Runs the core of one node in this process, and its gateway in a child; resolves when a signal has stopped it and all is closed. A node that has lost acknowledged data
  * is repaired from its peers and started again. Rejects with a `CliError` if the node stops itself, and with the reason if it
- * cannot start. `foundAfterMs`: how long a node without data looks for an existing cluster before it creates one.
+ * cannot start.
  */
-export async function runNode(config: NodeConfig, logLevel: LogLevel, foundAfterMs = 0): Promise<void> {
+export async function runNode(config: NodeConfig, logLevel: LogLevel): Promise<void> {
+  keepFilesPrivate()
   const logger = createLogger(logLevel, { cluster: config.clusterId, node: config.id })
   nodeStderr.onRecovered = (dropped) =>
     logger.error({ dropped }, 'log lines could not be written, and were dropped')
@@ -35,8 +36,7 @@ export async function runNode(config: NodeConfig, logLevel: LogLevel, foundAfter
       nodeStdout.write(`${readyLine(config, node.clientAddress)}\n${redisLine}`)
       reportReady()
     }
-    const joins = config.joins || (await mustJoin(config, foundAfterMs, logger, stop))
-    if (!stop.aborted) await runAndRepair(stop, { config: { ...config, joins }, logger, gateway, onReady })
+    await runAndRepair(stop, { config, logger, gateway, onReady })
     if (gateway.lost.aborted)
       throw new CliError(EXIT.fatal, `node ${config.id} stopped itself: ${messageOf(gateway.lost.reason)}`)
   } catch (error) {

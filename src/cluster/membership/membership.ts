@@ -381,7 +381,7 @@ export class MembershipService {
     const behind = lastIndex - match
     const isReached = this.#parts.transport.connected().has(id)
     if (match > 0 && behind <= BEHIND_MAX && isReached) return
-    const remedy = 'check that it was started with --join and an empty directory, and that it can be reached'
+    const remedy = 'check that it was started with an empty directory, and that it can be reached'
     if (match === 0 || !isReached)
       throw new ChangeRefused('NOT_READY', `node ${memberName(id)} does not respond; ${remedy}`)
     const figures = `${behind} entries behind, at most ${BEHIND_MAX} are allowed`

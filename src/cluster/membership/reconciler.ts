@@ -77,7 +77,9 @@ export class MembershipReconciler {
   onHello(hello: Hello, isAccepted: boolean): void {
     const { self, replica, identity, fencing, onFailed } = this.#parts
     const foundingId = knownFoundingId(replica.machine, identity)
-    const loss = lossInHello(hello, { ...replica.status, self, disk: identity.facts.disk, foundingId })
+    const { awaitedAfter } = replica.machine.founding
+    const own = { ...replica.status, self, disk: identity.facts.disk, foundingId, awaitedAfter }
+    const loss = lossInHello(hello, own)
     // The contact is saved first, because the repair that follows a report needs it.
     if (isAccepted || loss !== undefined) saveSender(hello, identity).catch(onFailed)
     if (loss !== undefined) fencing.onShown(hello.from, loss.reason, loss.fenceReason)

@@ -1,4 +1,4 @@
-export { mustJoin } from './existing-cluster.js'
+export { findCluster, waitingProblem, watchEmptyNode } from './empty-node.js'
 export { watchFencedOff } from './fenced-off.js'
 export { watchListedNodes } from './listed-nodes.js'
 export { rejoin } from './rejoin.js'

@@ -72,7 +72,7 @@ async function copyIntactPart(node: DiskOwner, recoverable: RecoverableDisk): Pr
     if (start === undefined || !last?.index)
       throw new SalvageError(
         node.data,
-        'neither a checkpoint nor the beginning of the log is intact. Run "lockkeeper restore" with a backup, or with --empty',
+        'neither a checkpoint nor the beginning of the log is intact. Run "lockkeeper restore" with a backup; without one, see "All is lost" in docs/operate/disasters.md',
       )
     const end = { hardState: { term: last.term, vote: NOBODY }, last }
     await makeDirectory(scratch)

@@ -127,7 +127,7 @@ export function refusal(hello: Hello, receiver: Receiver): HelloRefusal | undefi
       `node ${from} is not a member as far as node ${own} knows: it rejoins by itself, unless it was removed`,
     )
   return refused(
-    `node ${from} is not a member as far as node ${own} knows: stop it if it was removed; if it is new, start it with --join and add it with "lockkeeper members add"; otherwise use the same list of nodes everywhere`,
+    `node ${from} is not a member as far as node ${own} knows: stop it if it was removed; if it is new, add it with "lockkeeper members add"; otherwise use the same list of nodes everywhere`,
   )
 }
 

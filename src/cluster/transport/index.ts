@@ -1,4 +1,4 @@
-export { type Hello, isMeantFor, type PeerDirectory } from './hello.js'
+export type { Hello, PeerDirectory } from './hello.js'
 export { PEER_PROTOCOL, PeerIdentity, SERVER_NAME } from './peer-identity.js'
 export { PeerPort } from './peer-port.js'
 export { RecoveryPeer, RecoveryPeerError } from './recovery-peer.js'

@@ -63,7 +63,7 @@ export class AccessRules {
   /** Refuses a client without a role: it could do nothing but use memory. */
   checkRole(principal: Principal): Refused | undefined {
     if (!this.policy.isEnabled || !this.#roleSetOf(principal).isEmpty) return undefined
-    const problem = `${nameOfUser(principal.name)} has no role; an administrator can give it one`
+    const problem = `${nameOfUser(principal.name)} has no role; an administrator can give it one with "lockkeeper user set NAME --role client"`
     return refuse('PERMISSION_DENIED', problem)
   }
 

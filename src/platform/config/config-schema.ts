@@ -301,10 +301,10 @@ const file = section(
             'The name of the cluster: 1 to 64 letters, digits, `.`, `_` or `-`. Never change it, and never give it to a second cluster.',
           ),
         tokensFromClock: z
-          .boolean(expect('true or false (false is the default)'))
-          .optional()
+          .boolean(expect('true or false (true is the default)'))
+          .default(true)
           .describe(
-            'With `true`, a new cluster takes its [first token](guarantees.md#p2-fencing) from the clock. One that exists goes on counting.',
+            'A new cluster takes its [first token](guarantees.md#p2-fencing) from the clock, and with `false` begins at 1. One that exists goes on counting.',
           ),
       },
       'a section with the key id',

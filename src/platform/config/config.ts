@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import * as z from 'zod'
 import { messageOf } from '../error-message.js'
@@ -44,10 +44,8 @@ export interface NodeConfig {
   readonly leaderPriority?: number | undefined
   /** All nodes of the file, including this one: the first voters of a new cluster. */
   readonly nodes: readonly ConfiguredNode[]
-  /** The node joins a running cluster, and learns the members from it. Only has an effect at the first start. */
+  /** With an empty log, the node waits for a cluster unless `lockkeeper init` has run. Only `lockkeeper dev` needs no such step. */
   readonly joins: boolean
-  /** Whether the same command would create a cluster if the disks were empty now. Only `lockkeeper serve` reports that. */
-  readonly wouldCreate?: () => boolean
   readonly timing: Timing
   readonly storage: Storage
   readonly clients: Clients
@@ -63,26 +61,32 @@ export interface NodeConfig {
  * Reads a configuration file and returns the configuration of node `id`. A relative data directory is resolved against the
  * current one. Throws a `ConfigError` that lists all problems.
  */
-export function loadNodeConfig(file: string, id: number, joins = false): NodeConfig {
-  const { cluster, nodes, timing, storage, clients, auth, audit, metrics, yaml } = withPaths(
-    file,
-    loadCluster(file),
-    id,
-  )
+export function loadNodeConfig(file: string, id: number): NodeConfig {
+  return nodeConfigOf(file, loadCluster(file), id)
+}
+
+/** As `loadNodeConfig`, for a node of a new cluster: only its file must list all members. */
+export function loadFounderConfig(file: string, id: number): NodeConfig {
+  const loaded = loadCluster(file)
+  const config = nodeConfigOf(file, loaded, id)
+  const text = sizeProblem(config.nodes.length)
+  if (text !== undefined)
+    throw new ConfigError(file, [{ line: loaded.yaml.lineOf(['nodes']), key: 'nodes', text }])
+  return config
+}
+
+function nodeConfigOf(file: string, loaded: ClusterFile, id: number): NodeConfig {
+  const { cluster, nodes, timing, storage, clients, auth, audit, metrics } = withPaths(file, loaded, id)
   const node = nodeOf(file, nodes, id)
-  // A node that joins, or has data, does not create a cluster, and its file need not list all members.
-  const problem = !joins && isEmpty(node.data) ? sizeProblem(nodes.length) : undefined
-  if (problem !== undefined)
-    throw new ConfigError(file, [{ line: yaml.lineOf(['nodes']), key: 'nodes', text: problem }])
   const jwt = auth.jwt === undefined ? {} : { jwt: auth.jwt }
   return {
     ...node,
     ...jwt,
     ...auditOf(audit, id),
     clusterId: cluster.id,
-    ...(cluster.tokensFromClock && { tokensFromClock: true }),
+    tokensFromClock: cluster.tokensFromClock,
     nodes,
-    joins,
+    joins: true,
     timing,
     storage,
     clients,
@@ -167,18 +171,6 @@ export function withPaths(file: string, loaded: ClusterFile, id?: number): Clust
   }
   if (problems.length > 0) throw new ConfigError(file, problems)
   return { ...loaded, ...changed }
-}
-
-/**
- * Whether the directory has no entries but the `lost+found` of a new file system. Also true if it does not exist or can't
- * be read: opening it reports the reason.
- */
-export function isEmpty(directory: string): boolean {
-  try {
-    return readdirSync(directory).every((name) => name === 'lost+found')
-  } catch {
-    return true
-  }
 }
 
 /** Throws a `ConfigError` if the file has no such node. */

@@ -20,6 +20,8 @@ export interface IdentityFacts {
   readonly foundingId: number
   /** The other nodes, as far as this one knows them: it rejoins through them, whatever its configuration file lists. */
   readonly contacts?: readonly Contact[]
+  /** As whom the node has last started with an empty log. A restore next to it cannot open its log to see that. */
+  readonly waitedAs?: { readonly clusterId: string; readonly nodeId: number }
 }
 
 /** Another node, by its number, with 'host:port' for peers and for clients. */

@@ -126,6 +126,7 @@ export class Proposals {
   readonly #pending = new Map<number, PendingBatch>()
   #repeatTimer: Timer | undefined
   #stopped = false
+  #ledTerm = 0
 
   constructor(parts: ProposalsParts) {
     this.#parts = parts
@@ -203,11 +204,13 @@ export class Proposals {
 
   /**
    * There may be a new leader: all pending batches are sent to it, oldest first. It keeps them until it is ready.
-   * `serving` is about this node: if it leads and serves, it has its batches already.
+   * If this node leads, it needs its batches only once in a term.
    */
   onStatus(status: Status): void {
     if (status.leader !== this.#parts.self) this.#dropLeaderBatches()
-    if (status.leader !== NOBODY && !status.serving) this.#repeat(() => true)
+    if (status.leader === NOBODY || status.serving || status.term === this.#ledTerm) return
+    if (status.leader === this.#parts.self) this.#ledTerm = status.term
+    this.#repeat(() => true)
   }
 
   /** The stream to a peer is open again; what was in flight to it may have been lost. */

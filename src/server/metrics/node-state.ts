@@ -20,7 +20,6 @@ export interface ObservedParts {
   readonly roundTripsMs: () => ReadonlyMap<NodeId, number>
   readonly isFencedOff: () => boolean
   readonly meetsOtherCluster: () => boolean
-  readonly wouldCreateCluster: () => boolean
   /** What this node has refused because of the quota of a user, by resource. */
   readonly quotaRefusals: () => Readonly<Record<'requests' | 'watches', number>>
   /** Of this node: the open watches, and renewals that came late so far. */
@@ -119,7 +118,6 @@ function raftMetrics({
   roundTripsMs,
   isFencedOff,
   meetsOtherCluster,
-  wouldCreateCluster,
 }: ObservedParts): readonly MetricSpec[] {
   return [
     {
@@ -174,11 +172,6 @@ function raftMetrics({
       name: 'lockkeeper_other_cluster',
       help: '1 if this node has met another cluster of its name within the last minute.',
       read: meetsOtherCluster,
-    },
-    {
-      name: 'lockkeeper_would_create_cluster',
-      help: '1 if this node lacks --join, and would create a second cluster on an empty disk.',
-      read: wouldCreateCluster,
     },
   ]
 }

@@ -156,7 +156,6 @@ export class Inspection {
       results: { count, usedBytes, quotaBytes },
       featureLevel: replica.machine.level,
       leaderPriority: this.#servedClients.context.leaderPriority,
-      wouldCreateCluster: this.#servedClients.context.wouldCreateCluster(),
       slowWriteMs: replica.slowWriteMs,
       fenceReason: fencedOff(),
       shortage: reserves.shortage ?? '',

@@ -51,10 +51,15 @@ export class IdentityFile implements IdentityStore {
 
 /** The other nodes that the node in `directory` knows; none if its file is damaged. Rejects with an `UnusableDirectoryError`. */
 export async function contactsIn(directory: string): Promise<readonly Contact[]> {
+  return (await intactFactsIn(directory))?.contacts ?? []
+}
+
+/** Unlike the log, they can be read while the node runs. Undefined if the file is missing or damaged. */
+export async function intactFactsIn(directory: string): Promise<IdentityFacts | undefined> {
   try {
-    return (await inDirectory(directory, () => read(directory)))?.contacts ?? []
+    return await inDirectory(directory, () => read(directory))
   } catch (error) {
-    if (error instanceof DamagedIdentityError) return []
+    if (error instanceof DamagedIdentityError) return undefined
     throw error
   }
 }

@@ -1,24 +1,37 @@
-import { readdir, rm } from 'node:fs/promises'
+import { readdir, rename, rm } from 'node:fs/promises'
 import { join, resolve, sep } from 'node:path'
+import { isDeepStrictEqual } from 'node:util'
 import { type LogStart, NOBODY } from '../../../raft/index.js'
 import type { StateRecordChange } from '../../replica/ports/state-record.js'
 import { isRecordsName, LevelRecordStore } from '../checkpoints/index.js'
-import { makeDirectory } from '../files/directory.js'
-import { inDirectory, notEmpty } from '../files/errors.js'
-import { type Identity, LOG_DATABASE, openLog, ownerOf, WRITE_COUNTER, WriteCounter } from '../log/index.js'
-import { IDENTITY_FILE, IdentityFile } from './identity-file.js'
+import { syncDirectory } from '../files/directory.js'
+import { inDirectory, LockedDirectoryError, notEmpty } from '../files/errors.js'
+import { makeOwnedDirectory, ownLike } from '../files/ownership.js'
+import {
+  type DiskIdentity,
+  hasWrites,
+  type Identity,
+  LOG_DATABASE,
+  openLog,
+  ownerOf,
+  WRITE_COUNTER,
+  WriteCounter,
+} from '../log/index.js'
+import { FOUNDING_PERMISSION } from './founding-permission.js'
+import { IDENTITY_FILE, IdentityFile, intactFactsIn } from './identity-file.js'
 import { openNodeDisk } from './level-node-disk.js'
 import { QUARANTINE } from './quarantine.js'
 import { replaceNodeDisk, UNFINISHED } from './replace.js'
+import { STAGED } from './staged-disk.js'
 
 /** At the root of a new file system. */
 const LOST_AND_FOUND = 'lost+found'
 
 /**
  * Makes the disk of a new node whose cluster begins with a checkpoint: the records as of `start`, and an empty log after it.
- * `directory` must be missing, or have nothing to lose: the disk of a stopped node that has never received anything is
- * replaced. `expected`: paths that may lie in the directory, and stay. Otherwise rejects with an `UnusableDirectoryError`
- * or a `LockedDirectoryError`, and nothing is written.
+ * `directory` must be missing, or have nothing to lose: the disk of a node that has never received anything is replaced,
+ * by that node itself if it runs. `expected`: paths that may lie in the directory, and stay. Otherwise rejects with an
+ * `UnusableDirectoryError` or a `LockedDirectoryError`, and nothing is written.
  */
 export async function seedNodeDisk(
   directory: string,
@@ -28,13 +41,37 @@ export async function seedNodeDisk(
   expected: readonly string[] = [],
 ): Promise<void> {
   await inDirectory(directory, async () => {
-    await makeDirectory(directory)
-    await assertUnused(directory, expected)
+    await makeOwnedDirectory(directory)
+    // Peers may have met the node on this disk, and would take another number for a loss.
+    const facts = await intactFactsIn(directory)
+    const disk = isDeepStrictEqual(facts?.waitedAs, identity) ? facts?.disk : undefined
+    const build = async (unfinished: string): Promise<void> => {
+      await write(unfinished, { ...identity, ...(disk !== undefined && { disk }) }, start, records)
+      await ownLike(directory, unfinished)
+    }
+    try {
+      await assertUnused(directory, expected)
+    } catch (error) {
+      if (!(error instanceof LockedDirectoryError) || disk === undefined) throw error
+      return await stage(directory, build)
+    }
     // It may name the cluster that the node has waited for.
     await rm(join(directory, IDENTITY_FILE), { force: true })
-    await replaceNodeDisk(directory, (unfinished) => write(unfinished, identity, start, records))
+    await replaceNodeDisk(directory, build)
     await rm(join(directory, QUARANTINE), { recursive: true, force: true })
   })
+}
+
+async function stage(directory: string, build: (unfinished: string) => Promise<void>): Promise<void> {
+  const unfinished = join(directory, UNFINISHED)
+  await rm(unfinished, { recursive: true, force: true })
+  await build(unfinished)
+  if (await hasWrites(directory)) {
+    await rm(unfinished, { recursive: true })
+    throw notEmpty(directory, 'its node has received data from the others meanwhile')
+  }
+  await rename(unfinished, join(directory, STAGED))
+  await syncDirectory(directory)
 }
 
 /** As `seedNodeDisk`, in place of the disk in `directory`, which is moved to the quarantine. Rejects as `replaceNodeDisk`. */
@@ -63,11 +100,14 @@ async function assertUnused(directory: string, expected: readonly string[]): Pro
   if (await hasData(directory, names)) throw notEmpty(directory, 'it has the data of a node')
 }
 
-/** What a node writes at its first start, and what an interrupted restore leaves. */
+/** What `init` and a node's first start write, and what an interrupted restore leaves. */
 function isOfNewDisk(name: string): boolean {
   const finished = name.replace(/\.unfinished$/, '')
   const isRecords = isRecordsName(finished) && /^\D+\d+$/.test(finished)
-  return isRecords || [LOG_DATABASE, WRITE_COUNTER, IDENTITY_FILE, UNFINISHED].includes(finished)
+  return (
+    isRecords ||
+    [LOG_DATABASE, WRITE_COUNTER, IDENTITY_FILE, FOUNDING_PERMISSION, UNFINISHED].includes(finished)
+  )
 }
 
 async function hasData(directory: string, names: readonly string[]): Promise<boolean> {
@@ -89,7 +129,7 @@ async function hasData(directory: string, names: readonly string[]): Promise<boo
 /** Resolves with the number of the new disk. */
 async function write(
   directory: string,
-  identity: Identity,
+  identity: Identity & Partial<DiskIdentity>,
   start: LogStart,
   changes: readonly StateRecordChange[],
 ): Promise<number> {

@@ -31,7 +31,6 @@ export class MonthNodes implements AsyncDisposable {
   static async start(installation: Installation, folder: string): Promise<MonthNodes> {
     const cluster = await agedCluster({ isSecure: true }, SMALLEST_HEAP, installation.main)
     const nodes = new MonthNodes(cluster, installation, folder)
-    await cluster.markCreated()
     for (const [role, rules] of Object.entries(ROLES))
       await nodes.operate(
         `lockkeeper certs client ${role} --role ${role}; lockkeeper role set ${role} ${rules}`,

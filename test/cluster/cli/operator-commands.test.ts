@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { readdir } from 'node:fs/promises'
+import { copyFile, mkdir, readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
@@ -54,6 +54,22 @@ describe('for operators', { timeout: 90_000 }, () => {
     await assert.rejects(other.lock('ended/delayed', { waitMs: 0 }))
     await eventually('the holder is notified', SOON_MS, () => held.state === 'lost' || undefined)
     assert.equal((await runCli(end)).code, 75)
+  })
+
+  it('"backup --keep" never deletes the newest backup of another founding', async () => {
+    const directory = join(cluster.directory, 'kept')
+    const save = async (...args: string[]) => assert.equal((await runCli(['backup', ...args])).code, 0)
+    const [older, newest, own] = [1, 2, 3].map((year) => `lockkeeper-200${year}0101T000000Z`)
+    await mkdir(directory)
+    {
+      await using earlier = await LocalCluster.start({ nodes: 1 })
+      await save('--connect', earlier.addresses, join(directory, older!))
+    }
+    await copyFile(join(directory, older!), join(directory, newest!))
+    await save('--connect', cluster.addresses, join(directory, own!))
+    await save('--connect', cluster.addresses, '--keep', '1', directory)
+    const kept = (await readdir(directory)).sort()
+    assert.deepEqual([kept.length, kept[0], kept.includes(own!)], [2, newest, false])
   })
 
   it('"backup --every" saves backups regularly, keeps the newest, and goes on after a failure', async () => {

@@ -6,6 +6,7 @@ import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { saveBackup } from '../../../src/cli/running/backup-file.js'
 import { connect } from '../../../src/client/index.js'
 import { verifyBackup } from '../../../src/cluster/recovery/backup/read.js'
+import { revokeFounding } from '../../../src/storage/node-disk/index.js'
 import { Cli, MAIN } from '../../support/harness/cli.js'
 import { Program } from '../../support/harness/program.js'
 
@@ -58,11 +59,12 @@ describe('a backup', { timeout: 120_000 }, () => {
     assert.equal((await verifyBackup(path('redirected'))).checksum, JSON.parse(stderr).checksum)
   })
 
-  it('is piped into a restore, on a new file system where a node has waited with --join', async () => {
+  it('is piped into a restore, on a new file system where a node has waited', async () => {
     await using next = await LocalCluster.create({ clusterId: 'next', nodes: 1 })
     const node = ['--config', join(next.directory, 'node-1.yaml'), '--node', '1']
+    await revokeFounding(next.dataDirectory(1))
     await mkdir(join(next.dataDirectory(1), 'lost+found'), { recursive: true })
-    await using waiting = new Cli(['serve', '--join', ...node])
+    await using waiting = new Cli(['serve', ...node])
     await waiting.line(/ready|wait/)
     waiting.signal('SIGTERM')
     await waiting.ended()

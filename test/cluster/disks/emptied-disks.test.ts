@@ -45,8 +45,6 @@ test('a planned replacement of a disk logs no error and no advice', { timeout: 1
   await using cluster = await LocalCluster.start()
   await acquired(cluster, 'before', LOCKS)
   await cluster.settled()
-  await cluster.node(1).stop()
-  await cluster.node(1).start({ LOCKKEEPER_JOIN: '1' })
   await replaceDisk(cluster, 3)
   await assertLogged(cluster.node(3), /rejoins by itself.*has rejoined the cluster/s)
   for (const node of cluster.nodes)
@@ -140,5 +138,5 @@ async function acquired(cluster: LocalCluster, prefix: string, count: number): P
 async function replaceDisk(cluster: LocalCluster, id: number): Promise<void> {
   await cluster.node(id).stop()
   await rm(cluster.dataDirectory(id), { recursive: true })
-  await cluster.node(id).start({ LOCKKEEPER_JOIN: '1' })
+  await cluster.node(id).start()
 }

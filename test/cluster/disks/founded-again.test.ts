@@ -8,6 +8,7 @@ import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect } from '../../../src/client/index.js'
 import { firstTokenAt } from '../../../src/machine/cluster/founding.js'
 import { loadCluster } from '../../../src/platform/config/config.js'
+import { initNode } from '../../support/harness/init.js'
 
 test('tokensFromClock leaves a cluster alone, and gives greater tokens to one that a bare majority creates again', {
   timeout: 180_000,
@@ -25,15 +26,18 @@ test('tokensFromClock leaves a cluster alone, and gives greater tokens to one th
   assert.equal(await tokenWith(1, 2), 1)
   for (const id of [1, 2]) {
     const file = join(cluster.directory, `node-${id}.yaml`)
-    writeFileSync(file, readFileSync(file, 'utf8').replace('cluster:\n', '$&  tokensFromClock: true\n'))
+    writeFileSync(file, readFileSync(file, 'utf8').replace('  tokensFromClock: false\n', ''))
   }
   assert.equal(await tokenWith(1, 2), 2)
 
-  for (const id of [1, 2]) rmSync(cluster.dataDirectory(id), { recursive: true })
+  for (const id of [1, 2]) {
+    rmSync(cluster.dataDirectory(id), { recursive: true })
+    await initNode(join(cluster.directory, `node-${id}.yaml`), id)
+  }
   const least = firstTokenAt(Date.now())
   const first = await tokenWith(1, 2)
   assert.ok(first > least)
-  assert.ok((await tokenWith(2, 3)) > first, 'a late founder without the key follows the log')
+  assert.ok((await tokenWith(2, 3)) > first, 'a late founder with tokens from 1 follows the log')
 })
 
 test('the configurations for production take their tokens from the clock', () => {

@@ -66,12 +66,17 @@ test('a larger cluster continues from a salvaged backup, or from nothing, with g
 }, async () => {
   await using cluster = await LocalCluster.start()
   const killAll = () => Promise.all(cluster.nodes.map((node) => node.kill()))
-  async function restore(source: string) {
+  async function restore(...command: string[]) {
     for (const { id } of cluster.nodes) {
       const file = configOf(cluster, id)
-      await writeFile(file, (await readFile(file, 'utf8')).replace('id: local', 'id: local-next'))
+      await writeFile(
+        file,
+        (await readFile(file, 'utf8'))
+          .replace('id: local', 'id: local-next')
+          .replace('tokensFromClock: false', 'tokensFromClock: true'),
+      )
       await rm(cluster.dataDirectory(id), { recursive: true })
-      await onNode(cluster, id, ['restore', source])
+      await onNode(cluster, id, command)
     }
     await Promise.all(cluster.nodes.map((node) => node.start()))
     await cluster.leader()
@@ -85,11 +90,10 @@ test('a larger cluster continues from a salvaged backup, or from nothing, with g
   assert.match(await onNode(cluster, id, ['salvage'], 70), /has other nodes/)
   const file = join(cluster.directory, 'survivor')
   await onNode(cluster, id, ['salvage', '--backup', file])
-  const second = await restore(file)
+  const second = await restore('restore', file)
   assert.ok(second.token > first.token && !second.hasRun)
 
   await killAll()
-  await onNode(cluster, 1, ['restore', file, '--empty'], 64)
-  const third = await restore('--empty')
+  const third = await restore('init')
   assert.ok(third.token > second.token && third.hasRun)
 })

@@ -11,6 +11,7 @@ import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect } from '../../../src/client/index.js'
 import { parseAddress } from '../../../src/platform/net/address.js'
 import { IDENTITY_FILE, IdentityFile } from '../../../src/storage/node-disk/identity-file.js'
+import { permitFounding } from '../../../src/storage/node-disk/index.js'
 import { runCli } from '../../support/harness/cli.js'
 import {
   flipByteOf,
@@ -88,11 +89,13 @@ describe('a node that cannot start says why, and what to do, if', { timeout: 120
     const other = createServer((socket) => socket.destroy())
     const config = parseDocument(await readFile(join(cluster.directory, 'node-1.yaml'), 'utf8')).toJS()
     await new Promise<void>((resolve) => other.listen(parseAddress(config.nodes[0].client), resolve))
+    const data = join(cluster.directory, 'data-new')
+    await permitFounding({ data, clusterId: config.cluster.id, id: 1, nodes: config.nodes })
     const { code, stderr } = await start((text) => text.replaceAll('data-1', 'data-new'))
     await new Promise((resolve) => other.close(resolve))
     assert.equal(code, EXIT.fatal)
     assert.match(stderr, /can't listen for clients at/)
-    await assert.rejects(readdir(join(cluster.directory, 'data-new')), { code: 'ENOENT' })
+    assert.deepEqual(await readdir(data), ['may-found'])
   })
 
   it('the data directory cannot be created', async () => {

@@ -36,7 +36,7 @@ fullTest(
       await node.stop()
       writeFileSync(file, stringify(shared))
     }
-    await Promise.all(cluster.nodes.map((node) => node.start({ LOCKKEEPER_JOIN: '1' })))
+    await Promise.all(cluster.nodes.map((node) => node.start()))
     for (const node of cluster.nodes) {
       await assertLogged(node, /names nodes that are not members.*belong to another cluster of this name/s)
       assert.equal(await metric(cluster, 'other_cluster', node.id), 1)

@@ -11,6 +11,7 @@ import { connect } from '../../../src/client/index.js'
 import { LogOutput } from '../../../src/platform/log/log-output.js'
 import { MAIN } from '../../support/harness/cli.js'
 import { eventually } from '../../support/harness/eventually.js'
+import { initNode } from '../../support/harness/init.js'
 import { ask } from '../../unit/gateway/admin/operator.js'
 
 const root = mkdtempSync(join(tmpdir(), 'lockkeeper-log-'))
@@ -32,7 +33,8 @@ async function serve(t: TestContext, output: number) {
   const data = mkdtempSync(join(root, 'data-'))
   const config = { cluster: { id: 'test' }, nodes: [{ id: 1, client, peer, admin, data }] }
   writeFileSync(`${data}.yaml`, JSON.stringify(config))
-  const args = [MAIN, 'serve', '--config', `${data}.yaml`, '--node', '1', '--found-after', '0']
+  const args = [MAIN, 'serve', '--config', `${data}.yaml`, '--node', '1']
+  await initNode(`${data}.yaml`, 1)
   const node = spawn(process.execPath, args, { stdio: ['ignore', output, output] })
   t.after(() => {
     node.kill('SIGKILL')

@@ -172,31 +172,18 @@ test('an invalid change is refused, and the error says what to do', TIMEOUT, asy
   )
 })
 
-test('--join only counts at the first start: later starts depend on the disk', TIMEOUT, async () => {
-  await using cluster = await ChangingCluster.start()
-  const { node, peer, client } = await cluster.newcomer(4)
-  await node.kill()
-  await cluster.again(4, false).start()
-  await cluster.operate('members', 'add', '4', peer, client)
-  await cluster.original.node(1).kill()
-  await cluster.again(1, true).start()
-  await cluster.operate('transfer', '4')
-  await cluster.operate('transfer', '1')
-  await cluster.voters(1, 2, 3, 4)
-})
-
 test(
   'a node that founded its own cluster is not mixed with another one of the same name',
   TIMEOUT,
   async () => {
     await using cluster = await ChangingCluster.start()
-    const { node, peer, client } = await cluster.newcomer(4, { joins: false })
+    const { node, peer, client } = await cluster.newcomer(4, { founds: true })
     cluster.addresses = client
     assert.equal((await cluster.members()).leaderId, 4)
     cluster.addresses = cluster.original.addresses
     await cluster.operate('members', 'add', '4', peer, client, '--learner')
     const { code, stderr } = await cluster.attempt('members', 'promote', '4')
-    assert.match(stderr, /node 4 does not respond; check that it was started with --join/)
+    assert.match(stderr, /node 4 does not respond; check that it was started with an empty directory/)
     assert.equal(code, EXIT.tempFail)
     await assertLogged(node, /node \d belongs to another cluster with the name/)
     assert.ok(node.isRunning)

@@ -31,8 +31,7 @@ async function makeGarbage(locks: number, ...flags: string[]): Promise<GarbageRe
   await using cluster = await LocalCluster.create({ nodes: 1 })
   const options = ['--max-old-space-size=512', '--max-semi-space-size=1', `--import=${PROBE}`, ...flags]
   const args = [...options, MAIN, 'serve', '--config', join(cluster.directory, 'node-1.yaml'), '--node', '1']
-  const env = { ...process.env, LOCKKEEPER_FOUND_AFTER: '0s' }
-  const core = spawn(process.execPath, args, { env, stdio: ['ignore', 'pipe', 'ignore'], ...TIMEOUT })
+  const core = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'ignore'], ...TIMEOUT })
   const closed = once(core, 'close')
   let keeper: Keeper | undefined
   try {

@@ -12,6 +12,7 @@ import { processPorts } from '../../../src/client/connect.js'
 import { type ConnectOptions, connect, connectWith } from '../../../src/client/index.js'
 import { CredentialFiles } from '../../../src/platform/tls/credential-files.js'
 import type { SessionCredentials, WatchResponse } from '../../../src/protocol/lockkeeper/v1/lockkeeper.js'
+import { runCli } from '../../support/harness/cli.js'
 import { type AdminRequest, ask } from '../../unit/gateway/admin/operator.js'
 import { secondsFromNow, TestIssuer } from '../../unit/platform/jwt/issuer.js'
 import { AS_LOCALHOST } from '../../unit/platform/tls/certificates.js'
@@ -165,6 +166,9 @@ describe('the identity of clients with TLS', { timeout: 60_000 }, () => {
     const admin = await initCertificates(config, certs)
     const client = secure(admin)
     node = await OneNode.start(1, { jwt: issuer.config, tls: join(certs, 'nodes/1'), client })
+    // These clients have names, and no roles.
+    const { code, stderr } = await runCli(['auth', 'disable', '--connect', node.address, '--tls', admin])
+    assert.equal(code, 0, stderr)
   })
   after(async () => {
     await node.stop()

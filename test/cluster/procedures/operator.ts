@@ -33,7 +33,8 @@ export class OperatorOfManual implements AsyncDisposable {
   /** Sets up three nodes with TLS and roles. */
   async setUp(): Promise<void> {
     await this.follow('Setting up')
-    await this.follow('Enable access control')
+    await this.follow('Control access')
+    await this.follow('Enable it in an existing cluster')
     await this.service.stop()
     this.service.isRestricted = true
     await this.service.check()

@@ -8,6 +8,7 @@ import { TcpProxy } from '../../../scripts/cluster/tcp-proxy.js'
 import { freeAddresses } from '../../../src/cli/local-cluster/free-ports.js'
 import { NodeProcess } from '../../../src/cli/local-cluster/node-process.js'
 import { connect } from '../../../src/client/index.js'
+import { initNode } from '../../support/harness/init.js'
 
 /** As with the published ports of containers: nodes listen at addresses that nobody else knows. */
 test('nodes can be reached at other addresses than those at which they listen', {
@@ -28,7 +29,11 @@ test('nodes can be reached at other addresses than those at which they listen', 
     const configFile = join(directory, `${id}.yaml`)
     // Others need not know where this node listens.
     const own = members.map((member) => (member.id === id ? { ...member, listen } : member))
-    await writeFile(configFile, stringify({ cluster: { id: 'published' }, nodes: own }))
+    await writeFile(
+      configFile,
+      stringify({ cluster: { id: 'published', tokensFromClock: false }, nodes: own }),
+    )
+    await initNode(configFile, id)
     nodes.push(new NodeProcess({ id, configFile, logFile: join(directory, `${id}.log`) }))
   }
   await Promise.all(nodes.map((node) => node.start()))

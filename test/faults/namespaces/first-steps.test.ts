@@ -47,7 +47,7 @@ describe('in a network of its own', { skip: needsNamespaces() || needs('ip') }, 
     }))
     const config = JSON.stringify({ cluster: { id: 'a' }, nodes })
     await using node = start(
-      `echo '${config}' >a.yaml; lockkeeper serve --config a.yaml --node 1 --join --insecure 2>&1`,
+      `echo '${config}' >a.yaml; lockkeeper serve --config a.yaml --node 1 --insecure 2>&1`,
     )
     assert.match((await node.line(/loopback/)).text, /"node-1:7201".*"127\.0\.1\.1".*listen\.peer/)
   })

@@ -41,7 +41,6 @@ describe('the web page', { skip: NO_BROWSER, timeout: 240_000 }, () => {
   it('warns as long as nodes would create a second cluster', async () => {
     const warning = page.getByText('nodes 1, 2, 3 could create a second cluster')
     await warning.waitFor()
-    await cluster.markCreated()
     await page.getByText('could create a second cluster').waitFor({ state: 'detached' })
   })
 

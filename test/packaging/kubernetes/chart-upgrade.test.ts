@@ -15,7 +15,6 @@ import { needs } from '../../support/needs.js'
 const KINDS = {
   apps: 'StatefulSet',
   batch: 'Job',
-  'rbac.authorization.k8s.io': 'Role RoleBinding',
   policy: 'PodDisruptionBudget',
   'networking.k8s.io': 'NetworkPolicy',
 }
@@ -25,16 +24,27 @@ function resourcesOf(groupVersion: string, ...kinds: string[]) {
     name: `${kind.toLowerCase()}s`,
     kind,
     namespaced: true,
-    verbs: ['get'],
+    verbs: ['get', 'list'],
   }))
   return { kind: 'APIResourceList', groupVersion, resources }
 }
 
-/** What an API server has of a cluster of one node, whose pod is not ready. */
+const LIVE = {
+  metadata: {
+    name: 'lockkeeper',
+    labels: { 'app.kubernetes.io/name': 'lockkeeper' },
+    annotations: { 'meta.helm.sh/release-name': 'lockkeeper' },
+  },
+  spec: { template: { spec: { volumes: [{ name: 'created', configMap: { name: 'lockkeeper-created' } }] } } },
+  status: { currentRevision: 'a', updateRevision: 'a' },
+}
+const UPGRADE = 'template --is-upgrade --dry-run=server --disable-openapi-validation'
+
+/** What an API server has of a release of 0.9.0. */
 const OBJECTS = {
   '/version': { major: '1', minor: '33', gitVersion: 'v1.33.0' },
   '/api': { kind: 'APIVersions', versions: ['v1'] },
-  '/api/v1': resourcesOf('v1', 'ConfigMap', 'Service', 'ServiceAccount'),
+  '/api/v1': resourcesOf('v1', 'ConfigMap', 'Service'),
   '/apis': {
     kind: 'APIGroupList',
     groups: Object.keys(KINDS).map((name) => ({
@@ -48,12 +58,15 @@ const OBJECTS = {
       resourcesOf(`${name}/v1`, ...kind.split(' ')),
     ]),
   ),
-  '/apis/apps/v1/namespaces/default/statefulsets/lockkeeper': {
+  '/api/v1/namespaces/default/configmaps/lockkeeper-created': {
+    apiVersion: 'v1',
+    kind: 'ConfigMap',
+    metadata: { name: 'lockkeeper-created' },
+  },
+  '/apis/apps/v1/namespaces/default/statefulsets': {
     apiVersion: 'apps/v1',
-    kind: 'StatefulSet',
-    metadata: { name: 'lockkeeper' },
-    spec: { replicas: 1 },
-    status: { replicas: 1 },
+    kind: 'StatefulSetList',
+    items: [LIVE],
   },
 }
 
@@ -86,16 +99,23 @@ describe('the chart, for a cluster that is installed', { skip: needs('helm') }, 
       .stdout
   }
 
-  it('checks a resize while no pod is ready, and lets no new pod create a cluster', async () => {
-    const guards = async (nodes: number) => {
-      const text = await helm('template --is-upgrade --dry-run=server --disable-openapi-validation', {
-        nodes,
-      })
-      return [text.includes('join: "true"'), text.includes('pre-upgrade')]
-    }
-    assert.deepEqual(await guards(3), [true, true])
-    // A first installation that has failed can still be corrected.
-    assert.deepEqual(await guards(1), [false, false])
+  it('refuses to rename the StatefulSet', async () => {
+    await assert.rejects(
+      helm(UPGRADE, { fullnameOverride: 'locks' }),
+      /rename the StatefulSet lockkeeper to locks/,
+    )
+    assert.match(await helm(UPGRADE, { fullnameOverride: 'lockkeeper' }), /kind: StatefulSet/)
+  })
+
+  it('keeps the ConfigMap that pods of 0.9.0 mount until the last of them is gone', async () => {
+    const isKept = async () =>
+      /name: lockkeeper-created.*cluster-1c168adb: "true"/s.test(await helm(UPGRADE, {}))
+    assert.ok(await isKept())
+    LIVE.spec.template.spec.volumes = []
+    LIVE.status.updateRevision = 'b'
+    assert.ok(await isKept())
+    LIVE.status.currentRevision = 'b'
+    assert.ok(!(await isKept()))
   })
 
   it('accepts empty keys', async () => {

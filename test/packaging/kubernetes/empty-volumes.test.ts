@@ -36,8 +36,9 @@ test('the chart begins with tokens from the clock, and then creates no second cl
   }
 
   const tokenMin = firstTokenAt(Date.now())
-  const values = 'clusterId=orders,nodes=1,insecure=true,restore.empty=true'
+  const values = 'clusterId=orders,nodes=1,insecure=true'
   await succeed(`helm install lockkeeper cluster-configs/helm --set ${values}`)
+  await kubelet.exec('lockkeeper-1', 'lockkeeper init')
   await succeed('kubectl wait --for=condition=complete job --all --timeout=100s')
   {
     await using keeper = await connect(ADDRESS)
@@ -49,4 +50,6 @@ test('the chart begins with tokens from the clock, and then creates no second cl
     connector.call(ADDRESS, 'getStatus', {}, 2_000).catch(() => sleep(250)),
   )
   assert.deepEqual([status.commitIndex, status.topology?.members], [0, []])
+  // The check before a rollout passes.
+  await succeed('helm upgrade lockkeeper cluster-configs/helm --reset-then-reuse-values')
 })

@@ -2,8 +2,9 @@ import http from 'node:http'
 import https from 'node:https'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { IContainer, IPod } from 'kubernetes-models/v1'
+import { eventually } from '../../support/harness/eventually.js'
 import type { Ended, Program } from '../../support/harness/program.js'
-import { CORE, type ControlPlane } from './control-plane.js'
+import { CORE, type ControlPlane, SOON_MS } from './control-plane.js'
 import { PodSandbox } from './sandbox.js'
 
 const POLL_MS = 250
@@ -42,6 +43,18 @@ export class Kubelet implements AsyncDisposable {
   /** The names of the pods whose nodes serve. */
   get serving(): string[] {
     return [...this.#pods.values()].flatMap(({ name, wasReady }) => (wasReady ? [name] : [])).sort()
+  }
+
+  /** As `kubectl exec`, once the node of the pod runs. Rejects unless the command succeeds. */
+  async exec(name: string, line: string): Promise<void> {
+    const { pod, sandbox } = await eventually(`${name} runs`, SOON_MS, () =>
+      [...this.#pods.values()].find(
+        (each) => each.name === name && !each.isDeleted && each.program?.lines.length,
+      ),
+    )
+    await using program = await sandbox.exec(pod.spec!.containers[0]!, line.split(' '))
+    const { code, stderr } = await program.ended(SOON_MS)
+    if (code !== 0) throw new Error(`${line} in ${name}: ${stderr}`)
   }
 
   /** Kills the node in this pod, and keeps it down until the result is called. */

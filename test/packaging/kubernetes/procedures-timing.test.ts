@@ -9,7 +9,11 @@ import { after, before, describe, it } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
 import { parse } from 'yaml'
-import { addNodeCertificates, initCertificates } from '../../../src/cli/certificates/certificates.js'
+import {
+  addClientCertificate,
+  addNodeCertificates,
+  initCertificates,
+} from '../../../src/cli/certificates/certificates.js'
 import { connect } from '../../../src/client/index.js'
 import { Operator } from '../../../src/client/reading/operator.js'
 import { eventually } from '../../support/harness/eventually.js'
@@ -19,10 +23,11 @@ import { CORE, ControlPlane, SOON_MS } from './control-plane.js'
 import { Kubelet } from './kubelet.js'
 import { addressOfPod, withAddresses } from './sandbox.js'
 
-const RELEASE = '766bee0b'
+const RELEASE = '4e3e7ef9'
 const CHART = 'cluster-configs/helm'
 const ADDRESSES = [1, 2, 3].map((ordinal) => `${addressOfPod(ordinal)}:7101`)
 const ACCOUNT = '/var/run/secrets/kubernetes.io/serviceaccount'
+const USER = 'system:serviceaccount:default:default'
 const skip =
   needs('helm', 'kubectl', 'kube-apiserver', 'kube-controller-manager', 'etcd') || needsCommit(RELEASE)
 
@@ -67,7 +72,7 @@ describe('the procedures of docs/operate/kubernetes.md, with the controllers of 
     return stdout
   }
 
-  const UPGRADE = `helm upgrade lockkeeper ${CHART} --reuse-values --set rolloutCheckTimeout=1m`
+  const UPGRADE = `helm upgrade lockkeeper ${CHART} --reset-then-reuse-values --set rolloutCheckTimeout=1m`
 
   /** Resolves with the error of helm and what the check has printed. */
   async function refused(values: string): Promise<string> {
@@ -152,10 +157,31 @@ describe('the procedures of docs/operate/kubernetes.md, with the controllers of 
     ])
     await initCertificates(await writeConfig('clusterId=orders'), path('certs'))
     await writeSecret()
-    await succeed('helm install lockkeeper --set clusterId=orders,tls.secret=tls', path('chart.tgz'))
+    await succeed(
+      'helm install lockkeeper --set clusterId=orders,tls.secret=tls,join=true',
+      path('chart.tgz'),
+    )
+    // Every pod runs the program of this checkout, whatever its image.
+    for (const id of [1, 2]) await kubelet.exec(`lockkeeper-${id}`, 'lockkeeper init')
     assert.deepEqual(await settled(3), [1, 2, 3])
     client = await startClient(path('certs/clients/admin'))
   })
+
+  step(
+    'take over its values without join, and keep what its pods mount until they are replaced',
+    async () => {
+      assert.match(await refused('nodes=3'), /join/)
+      const { join: _, ...values } = parse(await succeed('helm get values lockkeeper -o yaml'))
+      writeFileSync(path('values.json'), JSON.stringify(values))
+      await succeed(
+        `helm upgrade lockkeeper ${CHART} --set rolloutCheckTimeout=1m --values`,
+        path('values.json'),
+      )
+      await succeed('kubectl get configmap lockkeeper-created')
+      assert.deepEqual(await settled(3), [1, 2, 3])
+      assert.match(await refused('fullnameOverride=locks'), /would rename the StatefulSet/)
+    },
+  )
 
   step('refuse an upgrade while a pod is down, and one that changes the id of the cluster', async () => {
     const bringBack = kubelet.takeDown('lockkeeper-1')
@@ -195,6 +221,12 @@ describe('the procedures of docs/operate/kubernetes.md, with the controllers of 
         [3, 2, 1].map((ordinal) => `stopped lockkeeper-${ordinal} next to 2`),
       )
 
+      assert.doesNotMatch(await succeed('kubectl get configmaps'), /lockkeeper-created/)
+
+      await kubelet.exec(
+        'lockkeeper-1',
+        `lockkeeper user set ${USER} --role client --connect ${ADDRESSES} --tls ${path('certs/clients/admin')}`,
+      )
       const { status } = await plane.call('POST', `${CORE}/serviceaccounts/default/token`, {
         spec: { audiences: ['locks'] },
       })
@@ -239,13 +271,16 @@ describe('the procedures of docs/operate/kubernetes.md, with the controllers of 
 
   step('restore a scheduled backup as a new cluster with greater tokens', async () => {
     await client!.keeper.once('paid', () => 'before the backup', { ttl: '1h' })
-    mkdirSync(path('backups'))
-    for (const year of [2001, 2002]) writeFileSync(path(`backups/orders-${year}0101T000000Z`), '')
-    await succeed('kubectl create secret generic backup --from-file', path('certs/clients/admin'))
+    mkdirSync(path('backups/orders'), { recursive: true })
+    for (const year of [2001, 2002]) writeFileSync(path(`backups/orders/lockkeeper-${year}0101T000000Z`), '')
+    await succeed(
+      'kubectl create secret generic backup --from-file',
+      await addClientCertificate('backup', path('certs'), ['backup']),
+    )
     await succeed('kubectl create job now --from=cronjob/lockkeeper-backup')
     await succeed('kubectl wait --for=condition=complete --timeout=2m job/now')
-    const [older, file, ...more] = readdirSync(path('backups')).sort()
-    assert.deepEqual([older, more], ['orders-20020101T000000Z', []])
+    const [older, file, ...more] = readdirSync(path('backups/orders')).sort()
+    assert.deepEqual([older, more], ['lockkeeper-20020101T000000Z', []])
 
     await client!.assertServed()
     const { tokens, stop } = client!
@@ -264,12 +299,14 @@ describe('the procedures of docs/operate/kubernetes.md, with the controllers of 
     const config = await writeConfig('clusterId=orders-2')
     for (const id of [1, 2, 3]) await addNodeCertificates(config, id, path('certs'))
     await writeSecret()
-    const values = `clusterId=orders-2,nodes=3,join=false,restore.file=${file}`
+    const values = `clusterId=orders-2,nodes=3,restore.volume.hostPath.path=${path('backups')}`
     await succeed(`helm install lockkeeper ${CHART} --set ${values} --values`, path('values.yaml'))
+    for (const id of [1, 2])
+      await kubelet.exec(`lockkeeper-${id}`, `/app/scripts/container-start restore /backups/orders/${file}`)
     assert.deepEqual(await settled(3), [1, 2, 3])
 
     client = await startClient(path('certs/clients/admin'))
-    await succeed(`${UPGRADE} --set restore.file=,restore.empty=false`)
+    await succeed(`${UPGRADE} --set restore.volume=null`)
     assert.deepEqual(await settled(3), [1, 2, 3])
     assert.ok(client.tokens[0]! > tokens.at(-1)!)
     assert.equal(await client.keeper.once('paid', () => 'again', { ttl: '1h' }), 'before the backup')

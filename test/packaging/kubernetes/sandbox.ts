@@ -53,11 +53,20 @@ export class PodSandbox {
       await this.#mount(volume, join(this.#root, mountPath), subPath ?? expand(subPathExpr))
     }
     symlinkSync(resolve('.'), join(this.#root, 'app'))
-    const [command, ...args] = [...(container.command ?? [ENTRYPOINT]), ...(container.args ?? [])].map(
-      (word) => this.#translate(expand(word)),
+    return await this.exec(
+      container,
+      [...(container.command ?? [ENTRYPOINT]), ...(container.args ?? [])].map(expand),
     )
-    const translated = Object.entries(env).map(([name, value]) => [name, this.#translate(value)])
-    return new Program(command!, args, { env: Object.fromEntries(translated), cwd: this.#root })
+  }
+
+  /** Runs a further program in a container that has been started. */
+  async exec(container: IContainer, words: readonly string[]): Promise<Program> {
+    const [command, ...args] = words.map((word) => this.#translate(word === 'lockkeeper' ? ENTRYPOINT : word))
+    const env = Object.entries(await this.#envOf(container)).map(([name, value]) => [
+      name,
+      this.#translate(value),
+    ])
+    return new Program(command!, args, { env: Object.fromEntries(env), cwd: this.#root })
   }
 
   #translate(text: string): string {

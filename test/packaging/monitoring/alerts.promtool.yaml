@@ -23,7 +23,6 @@ tests:
       - { series: 'lockkeeper_leader_changes_total{cluster="c",node="1"}', values: "1x100 2x300" }
       - { series: 'lockkeeper_peer_connected{cluster="c",node="1",peer="2"}', values: "1x400" }
       - { series: 'lockkeeper_fenced_off{cluster="c",node="1"}', values: "0x400" }
-      - { series: 'lockkeeper_would_create_cluster{cluster="c",node="1"}', values: "0x400" }
       - { series: 'lockkeeper_entries_behind{cluster="c",node="1"}', values: "0x400" }
       - { series: 'lockkeeper_certificate_expiry_timestamp_seconds{cluster="c",node="1"}', values: "0x400" }
       - {
@@ -62,7 +61,6 @@ tests:
       - { series: 'lockkeeper_leader_changes_total{cluster="c",node="1"}', values: "0+1x400" }
       - { series: 'lockkeeper_peer_connected{cluster="c",node="1",peer="2"}', values: "0x400" }
       - { series: 'lockkeeper_fenced_off{cluster="c",node="1"}', values: "1x400" }
-      - { series: 'lockkeeper_would_create_cluster{cluster="c",node="1"}', values: "1x400" }
       - { series: 'lockkeeper_entries_behind{cluster="c",node="1"}', values: "40x400" }
       - {
           series: 'lockkeeper_certificate_expiry_timestamp_seconds{cluster="c",node="1"}',
@@ -101,7 +99,6 @@ tests:
           - { labels: '{alertname="LockkeeperLeaderChanges"}', value: 1 }
           - { labels: '{alertname="LockkeeperPeerDisconnected"}', value: 1 }
           - { labels: '{alertname="LockkeeperFencedOff"}', value: 1 }
-          - { labels: '{alertname="LockkeeperWouldCreateCluster"}', value: 1 }
           - { labels: '{alertname="LockkeeperBehind"}', value: 1 }
           - { labels: '{alertname="LockkeeperCertificateExpires"}', value: 1 }
           - { labels: '{alertname="LockkeeperRefusesConnections"}', value: 1 }

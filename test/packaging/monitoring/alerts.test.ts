@@ -19,7 +19,6 @@ test('the shipped alerts report a disk that stalls, and then a dead node, and no
   timeout: 90_000,
 }, async () => {
   await using cluster = await LocalCluster.start()
-  await cluster.markCreated()
   await using prometheus = await watched(cluster)
   await using keeper = await connect(cluster.addresses)
   const leader = await cluster.leader()

@@ -1,7 +1,7 @@
 /** What a new user types into the search, and a part of the answer. A model wrote these questions. */
 export const QUESTIONS: Readonly<Record<string, RegExp>> = {
   'my job takes longer than the TTL': /renews/,
-  "a node's disk has died": /--join/,
+  "a node's disk has died": /rejoins/,
   'what does LOCK_LOST mean': /LOCK_LOST.*[Ss]top/s,
   'how do I run a cron job on only one host': /lockkeeper lock/,
   'how do I avoid charging a card twice': /strict/,

@@ -12,6 +12,7 @@ install_node 1
 sed 's|\\./data/secure|/var/lib/lockkeeper|; s|\\./certs|/etc/certs|' /opt/lockkeeper-*/cluster-configs/secure.yaml >/etc/lockkeeper.yaml
 lockkeeper certs init --config /etc/lockkeeper.yaml --directory /etc/certs
 chown -R lockkeeper /etc/certs
+for n in 1 2 3; do lockkeeper init --config /etc/lockkeeper.yaml --node $n; done
 cd /etc/systemd/system
 mkdir lockkeeper@.service.d
 printf '[Service]\\nWatchdogSec=15\\nStandardOutput=append:/var/log/node-%%i\\n' >lockkeeper@.service.d/test.conf

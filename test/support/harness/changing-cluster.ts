@@ -9,6 +9,7 @@ import { NodeProcess } from '../../../src/cli/local-cluster/node-process.js'
 import type { ResponseOf } from '../../../src/protocol/methods.js'
 import { runCli } from './cli.js'
 import { eventually } from './eventually.js'
+import { initNode } from './init.js'
 import type { Ended } from './program.js'
 
 export type ListedMembers = ResponseOf<'listMembers'>
@@ -16,8 +17,8 @@ export type ListedMembers = ResponseOf<'listMembers'>
 export interface NewcomerOptions {
   /** The id of the cluster by default. */
   readonly clusterId?: string
-  /** Whether it is started with --join; true by default. */
-  readonly joins?: boolean
+  /** It has the permission to found a cluster of its own. */
+  readonly founds?: boolean
 }
 
 /** A node that was not one of the first members. */
@@ -35,7 +36,6 @@ export class ChangingCluster implements AsyncDisposable {
   /** For every node. */
   readonly #storage: Pick<LocalClusterOptions, 'checkpointMiB'>
   readonly #newcomers = new Map<number, Newcomer>()
-  readonly #restarted: NodeProcess[] = []
   /** The addresses for the command line. */
   addresses: string
 
@@ -56,20 +56,11 @@ export class ChangingCluster implements AsyncDisposable {
     return this.#newcomers.get(id)?.node ?? this.original.node(id)
   }
 
-  /** A new process of the same node, started with --join or without it. */
-  again(id: number, joins: boolean): NodeProcess {
-    const { directory } = this.original
-    const files = {
-      configFile: join(directory, `node-${id}.yaml`),
-      logFile: join(directory, `node-${id}.log`),
-    }
-    const node = new NodeProcess({ id, ...files, joins })
-    this.#restarted.push(node)
-    return node
-  }
-
   /** Starts a node whose configuration has no other node. */
-  async newcomer(id: number, { clusterId = 'local', joins = true }: NewcomerOptions = {}): Promise<Newcomer> {
+  async newcomer(
+    id: number,
+    { clusterId = 'local', founds = false }: NewcomerOptions = {},
+  ): Promise<Newcomer> {
     const { directory } = this.original
     const [peer, client] = (await freeAddresses(2)) as [string, string]
     const configFile = join(directory, `node-${id}.yaml`)
@@ -80,7 +71,8 @@ export class ChangingCluster implements AsyncDisposable {
       stringify({ cluster: { id: clusterId }, nodes: [entry], storage: this.#storage }),
     )
     if (tls !== undefined) await addNodeCertificates(configFile, id, join(directory, 'certs'))
-    const node = new NodeProcess({ id, configFile, logFile: join(directory, `node-${id}.log`), joins })
+    if (founds) await initNode(configFile, id)
+    const node = new NodeProcess({ id, configFile, logFile: join(directory, `node-${id}.log`) })
     const newcomer = { node, peer, client }
     this.#newcomers.set(id, newcomer)
     await node.start()
@@ -120,7 +112,7 @@ export class ChangingCluster implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     const newcomers = [...this.#newcomers.values()].map(({ node }) => node)
-    await Promise.all([...newcomers, ...this.#restarted].map((node) => node.stop()))
+    await Promise.all(newcomers.map((node) => node.stop()))
     await this.original.stop()
   }
 }

@@ -11,6 +11,7 @@ import { Operator } from '../../../src/client/reading/operator.js'
 import type { ConfiguredNode } from '../../../src/platform/config/config.js'
 import { Cli } from './cli.js'
 import { eventually } from './eventually.js'
+import { initNode } from './init.js'
 import type { Ended } from './program.js'
 
 const POLL_MS = 150
@@ -28,10 +29,11 @@ export interface SiteOptions {
 export interface Start {
   /** The nodes in its configuration file; all by default. */
   readonly listed?: readonly number[]
-  readonly flags?: readonly string[]
+  /** The node has the permission to found a cluster. */
+  readonly init?: boolean
 }
 
-/** Three machines, on which a test runs `lockkeeper` as an operator would: each start has its own file and flags. */
+/** Three machines, on which a test runs `lockkeeper` as an operator would: each start has its own file. */
 export class Site implements AsyncDisposable {
   readonly #running = new Map<number, Cli>()
   readonly #started: Cli[] = []
@@ -84,8 +86,10 @@ export class Site implements AsyncDisposable {
   }
 
   /** Resolves when the node is ready. */
-  async serve(id: number, { listed, flags = [] }: Start = {}): Promise<Cli> {
-    const cli = this.#cli(['serve', '--config', await this.file(id, listed), '--node', `${id}`, ...flags])
+  async serve(id: number, { listed, init = false }: Start = {}): Promise<Cli> {
+    const file = await this.file(id, listed)
+    if (init) await initNode(file, id)
+    const cli = this.#cli(['serve', '--config', file, '--node', `${id}`])
     this.#running.set(id, cli)
     return await this.#until(`node ${id} is ready`, () => (cli.lines.length > 0 ? cli : undefined))
   }
@@ -119,7 +123,7 @@ export class Site implements AsyncDisposable {
     return await this.#until(`there are three voters, with ${expected}`, whole)
   }
 
-  /** Adds a node that waits with --join to the cluster of node 1, as a voter. */
+  /** Adds a node that waits to the cluster of node 1, as a voter. */
   async add(id: number): Promise<void> {
     using operator = new Operator([this.node(1).client], this.#tls)
     const { peer, client } = this.node(id)

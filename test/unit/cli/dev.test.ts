@@ -4,12 +4,12 @@ import { devConfig } from '../../../src/cli/running/dev-node.js'
 import { loadNodeConfig } from '../../../src/platform/config/config.js'
 
 describe('lockkeeper dev', () => {
-  it('has the same configuration as cluster-configs/dev.yaml', () => {
+  it('has the same configuration as cluster-configs/dev.yaml, and needs no init', () => {
     const { data, ...fromFile } = loadNodeConfig('cluster-configs/dev.yaml', 1)
     const { data: ownData, ...own } = devConfig(7101, './data/dev')
-    assert.equal(ownData, data)
+    assert.deepEqual([ownData, own.joins], [data, false])
     assert.deepEqual(
-      { ...own, nodes: own.nodes.map((node) => ({ ...node, data })) },
+      { ...own, joins: true, tokensFromClock: false, nodes: own.nodes.map((node) => ({ ...node, data })) },
       { ...fromFile, nodes: fromFile.nodes.map((node) => ({ ...node, data })) },
     )
   })

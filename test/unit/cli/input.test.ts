@@ -61,16 +61,6 @@ describe('the command line', () => {
     const { config, node, logLevel } = parsed('serve', 'serve --log-level WARNING').opts()
     assert.deepEqual([config, node, logLevel], [join(root, 'a.yaml'), 2, 'warn'])
   })
-
-  it('joins with any value of LOCKKEEPER_JOIN, and warns of one that says no', (t) => {
-    const write = t.mock.method(process.stderr, 'write', () => true)
-    for (const [value, warnings] of Object.entries({ false: 1, '"0"\r': 1, 1: 0, '': 0 })) {
-      process.env.LOCKKEEPER_JOIN = value
-      write.mock.resetCalls()
-      assert.equal(parsed('serve', 'serve --config a.yaml --node 2').opts().join, true)
-      assert.equal(write.mock.callCount(), warnings)
-    }
-  })
 })
 
 describe('config check', () => {
@@ -129,6 +119,6 @@ describe('certs', () => {
 
   it('warns of a name that looks like a list', async () => {
     assert.match((await run('certs client alice,bob')).stderr, /"alice,bob" is one client, not a list/)
-    assert.equal((await run('certs client alice')).stderr, '')
+    assert.equal((await run('certs client alice --role client')).stderr, '')
   })
 })

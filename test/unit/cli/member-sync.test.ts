@@ -42,7 +42,7 @@ describe('members sync', () => {
   it('adds each node that runs as the member that it is, and waits for the others', async () => {
     assert.deepEqual(await sync('1 2002 3', [1, 2, 3, 4, 5], { running: [1005] }), {
       changes: ['add 1005', 'promote 1005'],
-      waitsFor: 'node 4 does not reply at n4:2; start it with --join',
+      waitsFor: 'node 4 does not reply at n4:2; start it',
     })
   })
 

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { after, describe, it } from 'node:test'
 import { RAFT_DEFAULTS } from '../../../raft/index.js'
-import { DEFAULT_STORAGE, loadNodeConfig } from '../../../src/platform/config/config.js'
+import { DEFAULT_STORAGE, loadFounderConfig, loadNodeConfig } from '../../../src/platform/config/config.js'
 import { ConfigError } from '../../../src/platform/config/config-error.js'
 
 const directory = mkdtempSync(join(tmpdir(), 'lockkeeper-config-'))
@@ -31,7 +31,7 @@ nodes:
 
 function load(text: string, id = 1) {
   writeFileSync(file, text)
-  return loadNodeConfig(file, id)
+  return loadFounderConfig(file, id)
 }
 
 /** Changes the valid file and checks that it is refused, with an error that contains all expected parts. */
@@ -116,14 +116,11 @@ describe('a valid configuration file', () => {
     )
   })
 
-  it('may list any number of nodes if the node joins or has data, because it creates no cluster', () => {
+  it('may list any number of nodes unless it is for a new cluster', () => {
     const data = join(directory, 'data-4')
     const fourth = `  - id: 4\n    peer: 127.0.0.1:7204\n    client: 127.0.0.1:7104\n    data: ${data}\n`
     writeFileSync(file, VALID + fourth)
-    mkdirSync(data)
-    refusal(() => loadNodeConfig(file, 4), file, 'has 4 entries')
-    assert.equal(loadNodeConfig(file, 4, true).joins, true)
-    writeFileSync(join(data, 'CURRENT'), '')
+    refusal(() => loadFounderConfig(file, 4), file, 'has 4 entries')
     assert.equal(loadNodeConfig(file, 4).nodes.length, 4)
   })
 

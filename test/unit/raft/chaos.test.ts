@@ -40,7 +40,13 @@ class RaftChaos {
     this.loss = this.#pick([0, 0.02, 0.2])
     this.crashShare = this.#pick([0.1, 1])
     this.snapshotSpeed = this.#pick([0.05, 1])
-    const tight = { ...SHORT_TIMEOUTS, appendBytesMax: 140, inflightBytesMax: 300, pendingReadsMax: 5 }
+    const tight = {
+      ...SHORT_TIMEOUTS,
+      appendBytesMax: 140,
+      inflightBytesMax: 300,
+      pendingReadsMax: 5,
+      logsFirstMembers: true,
+    }
     this.cluster = new RaftCluster(ids, () => this.random, this.#pick([SHORT_TIMEOUTS, tight]), voters)
   }
 

@@ -22,7 +22,8 @@ describe('a node with TLS, for clients without a certificate', { timeout: 60_000
   let directory: string
   let tls: string
   let node: OneNode
-  let revision = 0
+  /** The first is the policy with which the cluster was founded. */
+  let revision = 1
 
   before(async () => {
     directory = await mkdtemp(join(tmpdir(), 'lockkeeper-'))

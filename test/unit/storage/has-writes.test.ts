@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { it } from 'node:test'
 import { hasWrites, openNodeDisk } from '../../../src/storage/node-disk/index.js'
 
-it('counts a directory as empty until its first write, so that its node looks for an existing cluster (fault 17)', async (t) => {
+it('counts a directory as empty until its first write, so that init accepts that of a node that has only waited', async (t) => {
   const directory = await mkdtemp(join(tmpdir(), 'lockkeeper-writes-'))
   t.after(() => rm(directory, { recursive: true }))
   assert.equal(await hasWrites(directory), false)

@@ -15,6 +15,8 @@ export type BackupSource = string | { readonly name: string; readonly parts: Asy
 
 export interface VerifiedBackup {
   readonly header: BackupHeader
+  /** Of the cluster that was backed up; 0 if it had none. */
+  readonly foundingId: number
   readonly bytes: number
   /** SHA-256 of the file in hexadecimal, as `sha256sum` prints it. */
   readonly checksum: string
@@ -56,7 +58,7 @@ async function read(source: BackupSource, isWanted: IsWanted): Promise<ReadBacku
       if (!FORMAT_ERRORS.some((kind) => error instanceof kind)) throw error
       throw damaged(frames.name, (error as Error).message, { cause: error })
     })
-    return { ...content, ...(await frames.finish()) }
+    return { ...content, foundingId: content.machine.founding.id, ...(await frames.finish()) }
   } finally {
     await frames.close()
   }

@@ -1,5 +1,5 @@
 import { firstTokenAt } from '../../../machine/cluster/founding.js'
-import { Machine } from '../../../machine/machine.js'
+import type { Machine } from '../../../machine/machine.js'
 import { ClockBehindError } from '../../../platform/clock-behind-error.js'
 import type { LogPosition } from '../../../replica/ports/log-store.js'
 import { encodeChange } from '../../../replica/record-codec.js'
@@ -64,15 +64,6 @@ export async function restoreBackup(source: BackupSource, target: RestoreTarget)
   const successor = machine.restoredCluster(Date.parse(takenAt))
   successor.revocations.addFormerCluster(clusterId)
   return { from: clusterId, takenAt, index, ...(await seedSuccessor(successor, { index, term }, target)) }
-}
-
-/** The log of nodes that were left out, and have created a cluster by themselves, must not seem to continue from here. */
-const EMPTY_START: LogPosition = { index: 1_000_000, term: 1 }
-
-/** As `restoreBackup`, without a backup: the new cluster has nothing, and takes its first token from the clock. */
-export function restoreEmpty(target: RestoreTarget): Promise<Seeded> {
-  const successor = new Machine().restoredCluster(0)
-  return seedSuccessor(successor, EMPTY_START, target)
 }
 
 /** Writes the disk of a node that begins with `successor`. Rejects with a `ClockBehindError`, or as `seed` does. */

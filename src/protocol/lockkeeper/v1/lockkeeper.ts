@@ -880,7 +880,7 @@ export interface GetStatusResponse {
   leaderPriority?:
     | number
     | undefined;
-  /** True if the cluster has run, and this node would create a second one if it were started in the same way on an empty disk. */
+  /** Always absent, because no node creates a cluster by itself. */
   wouldCreateCluster?:
     | boolean
     | undefined;
@@ -9416,7 +9416,7 @@ export const LockkeeperService = {
     responseSerialize: (value: BackupResponse): Buffer => Buffer.from(BackupResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): BackupResponse => BackupResponse.decode(value),
   },
-  /** Adds a node as a learner, which receives the log and has no vote. Start the node with --join first. */
+  /** Adds a node as a learner, which receives the log and has no vote. Start the node first. */
   addMember: {
     path: "/lockkeeper.v1.Lockkeeper/AddMember" as const,
     requestStream: false as const,
@@ -9634,7 +9634,7 @@ export interface LockkeeperServer extends UntypedServiceImplementation {
    * Refused with BUSY if the node can't finish it: start over at another node.
    */
   backup: handleServerStreamingCall<BackupRequest, BackupResponse>;
-  /** Adds a node as a learner, which receives the log and has no vote. Start the node with --join first. */
+  /** Adds a node as a learner, which receives the log and has no vote. Start the node first. */
   addMember: handleUnaryCall<AddMemberRequest, AddMemberResponse>;
   /** Changes the addresses of a member, which may be running or not. */
   updateMember: handleUnaryCall<UpdateMemberRequest, UpdateMemberResponse>;

@@ -28,7 +28,8 @@ const SETTING_UP: CommandRow[] = [
   { run: 'certs client billing --role payments', prints: /certs\/clients\/billing$/m },
   { run: 'certs renew certs/clients/billing', prints: /^$/ },
   { run: 'certs show certs/clients/billing', prints: /billing.*payments/ },
-  { run: 'serve --config one.yaml --node 1 --found-after 0s', prints: /is ready/, until: 'nodes' },
+  { run: 'init --config one.yaml --node 1', prints: /^Node 1 may found cluster shop/ },
+  { run: 'serve --config one.yaml --node 1', prints: /is ready/, until: 'nodes' },
   { run: 'status --wait 1m', prints: /^Cluster shop: node 1 is the leader/, json: /"role":"leader"/ },
   { run: 'health --config one.yaml --node 1', prints: /ready/, isPolled: true },
 ]
@@ -89,7 +90,7 @@ const OPERATING: CommandRow[] = [
   { run: 'debug bundle bundle --profile 100ms', prints: /^Node 1: .*bundle/ },
   { run: 'backup shop.backup', prints: /shop\.backup/, json: /"cluster":"shop"/ },
   { run: 'members sync --config one.yaml', prints: /^The voters are the nodes in .*one\.yaml/ },
-  { run: 'serve --config two.yaml --node 2 --join', prints: /is ready/, until: 'nodes' },
+  { run: 'serve --config two.yaml --node 2', prints: /is ready/, until: 'nodes' },
   { run: 'members add 2 $PEER_2 $CLIENT_2 --learner', prints: /^Node 2 is a member now/ },
   { run: 'members update 2 $PEER_2 $CLIENT_2', prints: /^Node 2 is at / },
   { run: 'members', prints: /^ *2 .*learner/m, json: /"id":2,/ },

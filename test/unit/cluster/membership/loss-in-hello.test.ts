@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { lossInHello, type OwnView } from '../../../../src/cluster/membership/loss-in-hello.js'
-import { foundByHello } from '../../../../src/cluster/recovery/existing-cluster.js'
+import { restoredFoundingId } from '../../../../src/cluster/membership/restored-founding-id.js'
 import { pack, unpack } from '../../../../src/cluster/transport/frame.js'
 import { decodeHello, encodeHello, type Hello } from '../../../../src/cluster/transport/hello.js'
 
@@ -33,8 +33,22 @@ function view(voters: number[], foundingId = OURS): OwnView {
 
 describe('a hello', () => {
   const [alone, ofThree, joining] = [view([1]), view([1, 2, 3]), view([], 0)]
+  const restored = { ...view([1, 2, 3], 0), awaitedAfter: 2 ** 47 }
   const older = { foundingId: THEIRS, knownDisk: OLD_DISK, leader: 2 }
   const cases: [what: string, OwnView, Partial<Hello>, loss: string | undefined][] = [
+    ['of a living cluster to a node that was restored by mistake', restored, {}, 'other_disk'],
+    [
+      'of a cluster from the same backup to a restored node',
+      restored,
+      { foundingId: restoredFoundingId(2 ** 52, restored) },
+      undefined,
+    ],
+    [
+      'of a cluster from another backup to a restored node',
+      restored,
+      { foundingId: restoredFoundingId(7, { awaitedAfter: 2 ** 47 + 1_024 }) },
+      'other_disk',
+    ],
     ['of a learner to the sole voter', alone, {}, undefined],
     ['to a later incarnation of a node that waits to join', joining, { to: 1_001 }, 'other_disk'],
     ['to a later incarnation of a member', ofThree, { to: 1_001 }, 'earlier_copy'],
@@ -73,21 +87,4 @@ describe('a hello', () => {
       isFencedOff: false,
     })
   })
-})
-
-describe('a node without data', () => {
-  const nodes = [1, 2, 3].map((id) => ({ id, peer: '', client: '', data: '' }))
-  const cases: [what: string, Partial<Hello>, isExpected: boolean | undefined][] = [
-    ['keeps looking if a listed node is as new', { lastIndex: 0, knownDisk: 0 }, undefined],
-    ['keeps looking if a node of another cluster connects', { clusterId: 'green' }, undefined],
-    ['starts as a founder if the other founders were faster', { knownDisk: 0 }, true],
-    ['joins if it is known on a disk', {}, false],
-    ['joins if it is known as a later incarnation', { knownDisk: 0, to: 1_001 }, false],
-    ['joins if a node connects that it does not list', { knownDisk: 0, from: 4 }, false],
-  ]
-  for (const [what, hello, isExpected] of cases)
-    it(what, () => {
-      const node = foundByHello({ ...HELLO, ...hello }, { id: 1, clusterId: 'blue', nodes })
-      assert.equal(node?.isExpected, isExpected)
-    })
 })

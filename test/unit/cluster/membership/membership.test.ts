@@ -85,7 +85,7 @@ describe('the leader', () => {
     await after(node, node.membership.add(4, FOURTH))
     await assert.rejects(node.membership.promote(4), {
       code: 'NOT_READY',
-      message: /node 4 does not respond; check that it was started with --join/,
+      message: /node 4 does not respond; check that it was started with an empty directory/,
     })
   })
 

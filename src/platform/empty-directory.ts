@@ -1,0 +1,19 @@
+/**
+ * What to do about a node that waits with an empty data directory, one sentence each. Creating a cluster comes last, and never
+ * once a node of the existing one has answered: a second cluster would grant the same locks.
+ */
+export function remediesForEmpty(clusterExists: boolean): string[] {
+  const mount = 'If the data still exists, mount its volume, or start the nodes that have it.'
+  const restore = 'use "lockkeeper restore": see "All is lost" in docs/operate/disasters.md.'
+  return clusterExists
+    ? [
+        mount,
+        `If most nodes have lost theirs, ${restore}`,
+        'The cluster exists: a member rejoins by itself, and a new node needs "lockkeeper members add".',
+      ]
+    : [
+        mount,
+        `If it is lost, ${restore}`,
+        'Only if this cluster has never run, create it with "lockkeeper init" on a majority of its nodes.',
+      ]
+}

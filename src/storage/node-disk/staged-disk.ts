@@ -1,0 +1,31 @@
+/** A restore cannot replace the disk of a node that runs and waits. It leaves the new disk next to that one, and the node takes it. */
+import { rename, rm } from 'node:fs/promises'
+import { join } from 'node:path'
+import { exists, syncDirectory } from '../files/directory.js'
+import { inDirectory } from '../files/errors.js'
+import { hasWrites } from '../log/index.js'
+import { QUARANTINE } from './quarantine.js'
+import { finishReplacement, REPLACEMENT } from './replace.js'
+
+/** In the data directory: a complete disk. */
+export const STAGED = 'restored'
+
+export function hasStagedDisk(directory: string): Promise<boolean> {
+  return inDirectory(directory, () => exists(join(directory, STAGED)))
+}
+
+export function dropStagedDisk(directory: string): Promise<void> {
+  return inDirectory(directory, () => rm(join(directory, STAGED), { recursive: true, force: true }))
+}
+
+/** To be called before the disk is opened. A node that has voted or received anything meanwhile keeps its own. */
+export async function takeStagedDisk(directory: string): Promise<void> {
+  if (!(await hasStagedDisk(directory))) return
+  if (await hasWrites(directory)) return await dropStagedDisk(directory)
+  await inDirectory(directory, async () => {
+    await rename(join(directory, STAGED), join(directory, REPLACEMENT))
+    await syncDirectory(directory)
+    await finishReplacement(directory)
+    await rm(join(directory, QUARANTINE), { recursive: true, force: true })
+  })
+}
