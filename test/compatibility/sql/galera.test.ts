@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { after, before, describe, it } from 'node:test'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { createPool } from 'mysql2/promise'
 import { mysqlGuard, StaleTokenError } from '../../../src/client/guards/index.js'
 import { DatabaseServer, NO_GALERA } from '../guards/database-server.js'
@@ -116,14 +117,16 @@ describe('holders on two nodes of Galera', { skip: NO_GALERA }, () => {
     let route: number[] = []
     const next = guardOn({ getConnection: () => pools[route.shift() ?? 1]!.getConnection() })
     const old = guardOn(pools[0]!)
-    for (let trial = 0; trial < TRIALS; trial++) {
-      const name = `accounts/${++count}`
-      await catchUp()
-      await runAhead(0)
-      await old(name, 5)
-      route = [0]
-      assert.equal(await next(name, 6), true)
-      assert.deepEqual(await rowsOf(name), ['5 saw 0', '6 saw 1'])
-    }
+    const name = `accounts/${++count}`
+    await catchUp()
+    // Meanwhile, this node applies nothing.
+    await sessions[1]!.run('flush tables with read lock')
+    await old(name, 5)
+    route = [0]
+    const payment = next(name, 6)
+    await sleep(1_000)
+    await sessions[1]!.run('unlock tables')
+    assert.equal(await payment, true)
+    assert.deepEqual(await rowsOf(name), ['5 saw 0', '6 saw 1'])
   })
 })
