@@ -6,6 +6,7 @@ import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect } from '../../../src/client/index.js'
 import { fullTest } from '../../support/full-run.js'
 import { eventually } from '../../support/harness/eventually.js'
+import { initNode } from '../../support/harness/init.js'
 import { ClientDriver, connectAll, STEP_MS_MAX, scenario } from '../driver.js'
 import { ProxiedNode } from '../proxied-node.js'
 import { NO_TOOLS } from '../tools.js'
@@ -29,6 +30,7 @@ describe('every client', { skip: NO_TOOLS }, () => {
     await cluster.node(1).kill()
     await old.close()
     rmSync(cluster.dataDirectory(1), { recursive: true })
+    await initNode(`${cluster.directory}/node-1.yaml`, 1)
     await cluster.node(1).start()
     await using _new = await elect('new')
     for (const observer of observers) observer.signal('SIGCONT')

@@ -28,7 +28,7 @@ test('tokensFromClock leaves a cluster alone, and gives greater tokens to one th
     const file = join(cluster.directory, `node-${id}.yaml`)
     writeFileSync(file, readFileSync(file, 'utf8').replace('  tokensFromClock: false\n', ''))
   }
-  assert.equal(await tokenWith(1, 2), 2)
+  assert.equal(await tokenWith(1, 2), 3)
 
   for (const id of [1, 2]) {
     rmSync(cluster.dataDirectory(id), { recursive: true })

@@ -7,6 +7,7 @@ import { parse, stringify } from 'yaml'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect } from '../../../src/client/index.js'
 import { fullTest } from '../../support/full-run.js'
+import { initNode } from '../../support/harness/init.js'
 import { assertLogged } from '../../support/harness/logged.js'
 
 const TIMEOUT = { timeout: 120_000 }
@@ -25,6 +26,7 @@ fullTest(
       const file = join(cluster.directory, `node-${node.id}.yaml`)
       const shared = parse(readFileSync(file, 'utf8'))
       writeFileSync(file, stringify({ ...shared, nodes: [shared.nodes[node.id - 1]] }))
+      await initNode(file, node.id)
       await node.start()
       await (await connect(cluster.clientAddress(node.id))).close()
       assert.equal(await metric(cluster, 'other_cluster', node.id), 0)

@@ -3,12 +3,13 @@ import { readdir, rm } from 'node:fs/promises'
 import { test } from 'node:test'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { eventually } from '../../support/harness/eventually.js'
+import { initNode } from '../../support/harness/init.js'
 import { UnarySession } from '../../support/harness/unary-session.js'
 
 const REFUSED_MS = 20_000
 const LONG_TTL_MS = 60_000
 
-test('a majority that restarts with empty disks does not mix with the node that kept its disk, and no disk is given up', {
+test('a majority that is founded again on empty disks does not mix with the node that kept its disk, and no disk is given up', {
   timeout: 120_000,
 }, async () => {
   await using cluster = await LocalCluster.start()
@@ -17,7 +18,10 @@ test('a majority that restarts with empty disks does not mix with the node that 
   await before.open(LONG_TTL_MS)
   for (const name of ['a', 'b', 'c']) await before.acquire(name, 0)
   await Promise.all(cluster.nodes.map((node) => node.kill()))
-  for (const { id } of [one, two]) await rm(cluster.dataDirectory(id), { recursive: true })
+  for (const { id } of [one, two]) {
+    await rm(cluster.dataDirectory(id), { recursive: true })
+    await initNode(`${cluster.directory}/node-${id}.yaml`, id)
+  }
 
   await Promise.all([one.start(), two.start()])
   await cluster.leader([one, two])

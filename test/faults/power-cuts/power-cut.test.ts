@@ -5,6 +5,7 @@ import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect } from '../../../src/client/index.js'
 import { fullTest } from '../../support/full-run.js'
 import { agree, assertSameLogs } from '../../support/harness/agreement.js'
+import { initNode } from '../../support/harness/init.js'
 import { assertNothingLost, Load } from '../../support/harness/load.js'
 import { NO_POWER_DISKS, PowerDisk } from '../../support/harness/mounts.js'
 
@@ -26,6 +27,8 @@ class PowerCluster implements AsyncDisposable {
       ({ id }) => new PowerDisk(cluster.dataDirectory(id), join(cluster.directory, `image-${id}`)),
     )
     const power = new PowerCluster(cluster, disks)
+    // The disks hide what was in their directories.
+    for (const { id } of cluster.nodes) await initNode(join(cluster.directory, `node-${id}.yaml`), id)
     await Promise.all(cluster.nodes.map((node) => node.start()))
     await cluster.leader()
     return power

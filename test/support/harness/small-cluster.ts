@@ -1,4 +1,5 @@
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
+import { initNode } from './init.js'
 import { SmallDisk } from './mounts.js'
 
 /** A node keeps 128 MiB and sixteen times this in reserve. */
@@ -21,6 +22,8 @@ export class SmallCluster implements AsyncDisposable {
       cluster.nodes.map(({ id }) => [id, new SmallDisk(cluster.dataDirectory(id), DISK_MIB)]),
     )
     const small = new SmallCluster(cluster, disks)
+    // The disks hide what was in their directories.
+    for (const { id } of cluster.nodes) await initNode(`${cluster.directory}/node-${id}.yaml`, id)
     await Promise.all(cluster.nodes.map((node) => node.start()))
     await cluster.leader()
     return small
