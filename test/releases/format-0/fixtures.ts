@@ -21,6 +21,20 @@ export function writeFiles(directory, files) {
   }
 }
 
+/** Reads each field of format 0 that has another name now. */
+const RENAMED = {
+  session: (now) => now.sessionId,
+  sinceMs: (now) => now.elapsedMs,
+  seats: (now) => now.permitNumbers,
+  holds: (now) => now.holdCount,
+  holding: (now) => now.holderCount ?? now.heldCount,
+  waiting: (now) => now.waiterCount ?? now.waitingCount,
+  joined: (now) => now.memberCount,
+  restMs: (now) => now.cooldownLeftMs,
+  openMs: (now) => now.ageMs,
+  kept: (now) => now.storedResult && { ...now.storedResult, leftMs: now.storedResultLeftMs },
+}
+
 /** Compares with what a client of format 0 has read, by the names that it used. Times have moved on. */
 export async function assertAcknowledged(keeper, { names, sessions }) {
   // A new leader continues from the time of the last entry, and the last session was opened this long before the client read the ages.
@@ -30,9 +44,10 @@ export async function assertAcknowledged(keeper, { names, sessions }) {
     if (Array.isArray(old)) return now.map((item, k) => timeless(old[k], item))
     const keys = Object.keys(old).filter((key) => !['usage', 'revision'].includes(key))
     const isTime = (key) => /^(since|ago|open)Ms$/.test(key)
-    const read = (key) => (/(left|rest)Ms$/i.test(key) ? now[key] > 0 : timeless(old[key], now[key]))
+    const field = (key) => (key in now ? now[key] : RENAMED[key]?.(now))
+    const read = (key) => (/(left|rest)Ms$/i.test(key) ? field(key) > 0 : timeless(old[key], field(key)))
     return Object.fromEntries(
-      keys.map((key) => [key, isTime(key) ? now[key] >= old[key] - unloggedMs : read(key)]),
+      keys.map((key) => [key, isTime(key) ? field(key) >= old[key] - unloggedMs : read(key)]),
     )
   }
   for (const old of names) {
