@@ -4,6 +4,9 @@
  * A client may send a command again after a lost reply, at any later time. So each call has a record, a key that the guard creates before
  * the call and deletes after it. The call runs only while its record is `OPEN`, and leaves its result there. A call whose record has expired
  * does not run, so the limit on records never allows a second effect.
+ *
+ * A full Redis refuses a script's `set`, unless the script has already written. A holder must still read and free memory there, so a `del`
+ * comes before the `set` of a record. It never comes before the work, which could then exceed the limit.
  */
 
 /** The call has not begun. */
@@ -15,7 +18,9 @@ export const UNKNOWN_STATUS = '-1'
 const RECORD_MS = 600_000
 const RESULT_BYTES_MAX = 65_536
 
-export const OPEN_RECORD = `redis.call('set', KEYS[1], '${OPEN}', 'px', ${RECORD_MS}, 'nx')`
+export const OPEN_RECORD = `if redis.call('get', KEYS[1]) then return end
+redis.pcall('del', KEYS[1])
+redis.call('set', KEYS[1], '${OPEN}', 'px', ${RECORD_MS})`
 
 /** Returns 1 if the call has never begun. */
 export const DELETE_RECORD = `local state = redis.call('get', KEYS[1])
@@ -60,8 +65,16 @@ if state ~= '${OPEN}' then
   return {${UNKNOWN_STATUS}}
 end
 ${CHECK}
-redis.call('set', record, 'begun', 'px', ${RECORD_MS})
-local result = work()
+local result = redis.pcall('set', record, 'begun', 'px', ${RECORD_MS})
+if not result.err then
+  result = work()
+elseif result.err:find('OOM ') then
+  local hasReturned, value = pcall(work)
+  redis.pcall('del', record)
+  redis.call('set', record, 'begun', 'px', ${RECORD_MS})
+  if not hasReturned then error(value, 0) end
+  result = value
+end
 if type(result) == 'table' and result.err then return result end
 pcall(function()
   local packed = cmsgpack.pack(result)

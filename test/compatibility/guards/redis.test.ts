@@ -169,6 +169,24 @@ describe('a guard for Redis', { skip: NO_REDIS, timeout: 120_000, concurrency: t
     assert.deepEqual(await resend('loading', () => Promise.reject(new Error('LOADING'))), ['unknown', '1'])
   })
 
+  it('lets a holder read and free the memory of a full Redis, once, and fill no more', async () => {
+    await using full = await DatabaseServer.redis()
+    using direct = closing(new Redis(full.url))
+    const twice = new RedisGuard(async (args) => {
+      if (args[1]!.includes('function work')) await direct.call(...args).catch(() => undefined)
+      return await direct.call(...args)
+    })
+    await twice.call(claim(1), 'rpush', 'jobs', 'a', 'b', 'c')
+    await direct.config('SET', 'maxmemory', 1)
+    assert.equal(await twice.call(claim(1), 'llen', 'jobs'), 3)
+    assert.equal(await twice.call(claim(1), 'lpop', 'jobs'), 'a')
+    await assert.rejects(twice.script(claim(1), "redis.call('lpop', KEYS[1]) error('half done')", ['jobs']), {
+      outcome: 'unknown',
+    })
+    await assert.rejects(guardOf(direct).call(claim(1), 'rpush', 'jobs', 'd'), /OOM/)
+    assert.deepEqual(await direct.lrange('jobs', 0, -1), ['c'])
+  })
+
   it('works on Redis Cluster with a hash tag, and never without one', async () => {
     await using node = await DatabaseServer.redis(true)
     using admin = closing(new Redis(node.url))
