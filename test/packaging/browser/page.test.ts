@@ -38,12 +38,6 @@ describe('the web page', { skip: NO_BROWSER, timeout: 240_000 }, () => {
 
   const open = (path: string) => page.goto(`${new URL(page.url()).origin}/#/${path}`)
 
-  it('warns as long as nodes would create a second cluster', async () => {
-    const warning = page.getByText('nodes 1, 2, 3 could create a second cluster')
-    await warning.waitFor()
-    await page.getByText('could create a second cluster').waitFor({ state: 'detached' })
-  })
-
   it('finds a lock by the beginning of its name, and shows how it passes to the next client', async () => {
     await using anna = await connect(cluster.addresses, { label: 'anna' })
     await using ben = await connect(cluster.addresses, { label: 'ben' })

@@ -108,7 +108,8 @@ describe('a node whose authority expires first, and whose files were joined with
   }
 
   it('serves clients', async () => {
-    await attempt([await certificate('CN=more'), root], [await of(issuer), issuer])
+    const own = await certificate('CN=own, O=client', { issuer })
+    await attempt([await certificate('CN=more'), root], [own, issuer])
   })
 
   it('shows the end of the chain in its status and its health', async () => {
