@@ -78,7 +78,9 @@ export class UnaryCaller extends Actor {
     if (claim?.label !== label)
       history.broken('P5 exactly once: a grant that is not in the log', { label, answer, claim })
     await this.#pause(random.exponential(holdMs))
-    await (random.chance(0.5) || log.level < 3 ? this.#ask('keepAlive', { session }) : this.#renewInBatch(session))
+    await (random.chance(0.5) || log.level < 3
+      ? this.#ask('keepAlive', { session })
+      : this.#renewInBatch(session))
     const { token } = answer
     await this.#ask('release', { ...PLAIN_RELEASE, session, slot: 2, seq: this.#seq, token })
     if (claim?.end === undefined)
