@@ -50,6 +50,8 @@ export class Twin extends TwinRevocations {
 
   /** One command, after all that is due by now. */
   perform(command: Command): string {
+    // It is refused before any work is done for it.
+    if (command.op === 'unknown') return 'UNSUPPORTED'
     return this.withBudget(() => this.obey(command))
   }
 
