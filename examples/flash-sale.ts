@@ -7,7 +7,7 @@
  * Run it again with the same ticket: all buyers learn that it was sold. Nodes: LOCKKEEPER_ADDRESSES, host:port with commas.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { connect } from 'lockkeeper'
+import { connect, NotDoneError } from 'lockkeeper'
 
 const ADDRESSES = process.env.LOCKKEEPER_ADDRESSES ?? '127.0.0.1:7101,127.0.0.1:7102,127.0.0.1:7103'
 const BUYERS = 10_000
@@ -22,7 +22,8 @@ interface Sale {
   readonly token: number
 }
 
-class CardDeclined extends Error {}
+/** It declares that nothing was charged, so the next buyer gets a turn. After any other failure, nobody does. */
+class CardDeclined extends NotDoneError {}
 
 const [ticket = 'ticket-1'] = process.argv.slice(2)
 const keepers = await Promise.all(
@@ -51,12 +52,12 @@ async function buy(buyer: number): Promise<Sale | undefined> {
   }
 }
 
-/** Runs for one buyer at a time. If this program failed here, the next buyer would have a greater token. */
+/** Runs for one buyer at a time. If this program failed here, the ticket would stay unsold until somebody has checked the payment. */
 async function pay(buyer: number, token: number): Promise<Sale> {
   await sleep(PAYMENT_MS)
   if (buyer < DECLINED) {
     console.log(`buyer ${buyer}, token ${token}: card declined`)
-    throw new CardDeclined()
+    throw new CardDeclined('the card was declined')
   }
   console.log(`buyer ${buyer}, token ${token}: paid`)
   return { buyer, token }

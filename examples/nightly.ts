@@ -20,6 +20,8 @@ const everyMs = Number(period)
 const keeper = await connect(ADDRESSES, { ttlMs: 3_000, label: host })
 const options = {
   every: everyMs,
+  // A report is safe to write twice, so another host repeats a run that was interrupted.
+  strict: false,
   // A run that hangs is aborted, and does not prevent the run of tomorrow.
   atMost: everyMs / 2,
   // If a host fails during a run, another host starts the next one, but not before the work of the first can have ended.

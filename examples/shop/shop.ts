@@ -112,13 +112,15 @@ async function payOut({ due }: ScheduledRun): Promise<void> {
     if (receipt === null) throw new Error('the provider has declined the payout')
     await patiently(() => pool.query('update payouts set receipt = $2 where due = $1', [due, receipt]))
   }
-  // Another host repeats a run that was interrupted, with the same `due`.
-  await keeper.once(`shop/payouts/${due!.toISOString()}`, transfer, { ttl: '24h', strict: true })
+  // Another host repeats a run that was interrupted, with the same `due`. Only the transfer must not begin twice.
+  await keeper.once(`shop/payouts/${due!.toISOString()}`, transfer, { ttl: '24h' })
 }
 
 const pruning = await readFile(new URL('prune.sql', import.meta.url), 'utf8')
-keeper.schedule('shop/payout', { cron: '0 2 * * *', onError: console.error }, payOut)
-keeper.schedule('shop/pruning', { every: '1d', onError: console.error }, () => pool.query(pruning))
+keeper.schedule('shop/payout', { cron: '0 2 * * *', strict: false, onError: console.error }, payOut)
+keeper.schedule('shop/pruning', { every: '1d', strict: false, onError: console.error }, () =>
+  pool.query(pruning),
+)
 
 // The provider and the database
 

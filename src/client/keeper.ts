@@ -1,4 +1,4 @@
-import type { SessionState } from '../protocol/lockkeeper/v1/lockkeeper.js'
+import type { FinishRequest, SessionState } from '../protocol/lockkeeper/v1/lockkeeper.js'
 import { KeeperClosedError, type LockkeeperError, RefusedError } from './errors.js'
 import { type KeeperEvent, logEvent } from './events.js'
 import { assertKnown } from './known-options.js'
@@ -38,6 +38,7 @@ import type { Jsonified } from './primitives/once/jsonified.js'
 import { type OnceOptions, once } from './primitives/once/once.js'
 import { withRetries } from './primitives/retry.js'
 import { Schedule, type ScheduleOptions } from './primitives/schedules/schedule.js'
+import { ScheduleNames } from './primitives/schedules/schedule-names.js'
 import type { ScheduledRun } from './primitives/schedules/scheduled-job.js'
 import type { ClaimInfo, NameInfo, NodeInfo } from './reading/info.js'
 import { type ClaimList, Reader } from './reading/reads.js'
@@ -47,6 +48,7 @@ import { RepeatedFailure } from './reports/repeated-failure.js'
 import { type TroubleReport, WARNING_CODES } from './reports/report.js'
 import type { ClientContext } from './session/context.js'
 import { Escrow } from './session/escrow.js'
+import { isRecorded } from './session/requests.js'
 import { Route } from './session/route.js'
 import { ClientSession } from './session/session.js'
 import type { CloseOptions } from './shutdown/close-options.js'
@@ -92,6 +94,7 @@ export class Keeper implements AsyncDisposable {
   #reportListeners: Set<(report: TroubleReport) => void> | undefined
   readonly #acquireListeners: AcquireListeners
   readonly #shutdown: Shutdown
+  #scheduleNames: ScheduleNames | undefined
   /** With `lazy`, there is none before the first use. */
   #session: ClientSession | undefined
 
@@ -136,6 +139,7 @@ export class Keeper implements AsyncDisposable {
         return new Escrow(ports, this.#route, hello, connectTimeoutMs, shutdown.closed)
       },
       perform: (operation) => this.#currentSession().perform(operation),
+      finish: (request, after) => this.#finish(request, after),
       report: (report) => this.#report(report),
       get: (name) => this.#reader.get(name),
       claims: (name, list) => this.#reader.claims(name, list),
@@ -294,7 +298,8 @@ export class Keeper implements AsyncDisposable {
 
   /** Runs `work` once per period, or at each time of a cron expression, across all hosts with the same schedule: see `Schedule`. */
   schedule(name: string, options: ScheduleOptions, work: (run: ScheduledRun) => unknown): Schedule {
-    return new Schedule(this.#context, name, options, work)
+    this.#scheduleNames ??= new ScheduleNames()
+    return new Schedule(this.#context, this.#scheduleNames, name, options, work)
   }
 
   /**
@@ -409,6 +414,12 @@ export class Keeper implements AsyncDisposable {
     if (!this.#shutdown.takesCalls) throw new KeeperClosedError()
     if (this.#session === undefined || this.#session.isOver) this.#session = this.#openSession()
     return this.#session
+  }
+
+  async #finish(request: FinishRequest, after: Promise<unknown> | undefined): Promise<boolean> {
+    const session = this.#session?.isOver === false ? this.#session : this.#currentSession()
+    const value = request.afterSession === session.id ? { ...request, afterSession: 0 } : request
+    return isRecorded(await session.call({ $case: 'finish', value }, after))
   }
 
   /** That of the holder. Never rejects. */

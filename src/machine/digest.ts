@@ -51,6 +51,7 @@ export class Digest {
         this.#mix(reply.count)
         break
       case 'queued':
+      case 'askAgain':
         this.#mix(reply.claim)
         break
       case 'opened':

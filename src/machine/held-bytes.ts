@@ -23,6 +23,8 @@ export const BYTES = {
   place: 64,
   /** Of a claim that is more than a plain lock. */
   options: 150,
+  /** Of a claim that has a run. */
+  work: 80,
   /** Of a claim that names an owner. */
   owner: 340,
   /** The bytes of a claim that is a key; a queue key takes `queueKey` more. */
@@ -55,7 +57,7 @@ export const BYTES = {
   /** A cooldown, a suspension or a stored result. */
   nameAttribute: 210,
   /** What a stored result takes more, without its text. */
-  storedResult: 100,
+  storedResult: 132,
   /** Of any text. Half of it if all characters are Latin. */
   character: 2,
 } as const
@@ -69,6 +71,7 @@ export function claimBytes(claim: Claim): number {
   if (keyed !== undefined)
     bytes += BYTES.key + (keyed.key === '' ? 0 : BYTES.queueKey + textBytes(names[0]!) + textBytes(keyed.key))
   if (options === DEFAULT_ACQUIRE_OPTIONS) return bytes
+  if (claim.work !== undefined) bytes += BYTES.work
   return bytes + BYTES.options + (options.owner === '' ? 0 : BYTES.owner)
 }
 
@@ -136,6 +139,11 @@ export function heapBytesOf(data: string): number {
 }
 
 /** What a stored result of this size counts as in the quota of results. */
-export function quotaBytesOf(dataHeapBytes: number): number {
-  return Math.max(LIMITS.resultBytesMin, dataHeapBytes)
+export function quotaBytesOf(dataHeapBytes: number, description = ''): number {
+  return Math.max(LIMITS.resultBytesMin, dataHeapBytes) + heapBytesOf(description)
+}
+
+/** What a claim for work that is done once reserves in that quota: the room for the record of an unknown outcome. */
+export function reservationOf({ work }: Pick<Claim, 'work'>): number {
+  return quotaBytesOf(0, work?.description)
 }

@@ -88,7 +88,7 @@ interface ReadonlyQueue {
   readonly waiting: ReadonlyClaimList
   readonly granted: ReadonlyClaimList
   readonly cooldown: object | undefined
-  readonly storedResult: { readonly data: string; readonly token: Token } | undefined
+  readonly storedResult: { readonly data: string; readonly token: Token; readonly run: number } | undefined
 }
 
 interface ReadonlyClaimList {
@@ -98,5 +98,5 @@ interface ReadonlyClaimList {
 }
 
 type ReadonlyClaim = Readonly<
-  Pick<Claim, 'data' | 'id' | 'keyed' | 'since' | 'mode' | 'names' | 'options' | 'session' | 'token'>
+  Pick<Claim, 'data' | 'id' | 'keyed' | 'since' | 'mode' | 'names' | 'options' | 'session' | 'token' | 'work'>
 >

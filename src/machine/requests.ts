@@ -8,7 +8,7 @@ import { claimsAt } from './backlog/tasks.js'
 import { acquireAny } from './claims/acquire-any.js'
 import { type ClaimLifecycle, upgradeOf } from './claims/claim-lifecycle.js'
 import { grantOf, isBeforeAll } from './claims/claims.js'
-import { isGrantable, useOf } from './claims/grant-rule.js'
+import { isGrantable } from './claims/grant-rule.js'
 import type { InterventionHandler } from './claims/intervention-handler.js'
 import { resize } from './claims/resize.js'
 import type {
@@ -28,6 +28,9 @@ import { hashRequest } from './commands/request-hash.js'
 import { looksAt } from './deadlocks/wait-for.js'
 import type { AdapterRequests } from './keys/adapter-requests.js'
 import type { Claim, Queue } from './names/queues.js'
+import { finish, settle } from './once/outcomes.js'
+import { keepResult, storedAnswer } from './once/records.js'
+import { begin, replyByRecord, withFittingDescription } from './once/runs.js'
 import type { RequestSlot, Session } from './sessions/sessions.js'
 
 const RELEASED: CommandReply = { kind: 'released' }
@@ -59,7 +62,7 @@ export class Requests {
     if (slot !== undefined && request.seq < slot.seq) return refusals.STALE_REQUEST
     if (slot !== undefined && this.#isBusy(slot, request)) return refusals.SLOT_BUSY
     const reply = refusal ?? this.#performNew(session, request)
-    const isFinal = reply !== refusals.LEFTOVERS_IN_THE_WAY && reply !== refusals.SEARCH_POSTPONED
+    const isFinal = reply.kind !== 'refused' || reply.code !== 'BUSY'
     // An adapter reports `BUSY` as not done, so a copy of its request must not be performed later.
     if (isFinal || session.use === 'adapter') this.#remember(session, request, hash, reply)
     return reply
@@ -128,6 +131,12 @@ export class Requests {
       case 'resume':
       case 'resize':
         return rules.check(principal, 'force', [request.name])
+      case 'finish':
+        return request.notDone ? undefined : rules.check(principal, 'acquire', [request.name])
+      case 'settle':
+        return (
+          rules.check(principal, 'acquire', [request.name]) ?? rules.check(principal, 'force', [request.name])
+        )
       case 'requestRelease':
         return rules.check(principal, 'release-others', [request.name])
       case 'release':
@@ -162,6 +171,10 @@ export class Requests {
         return acquireAny(this.#lifecycle, session, request)
       case 'resize':
         return resize(this.#lifecycle, request)
+      case 'finish':
+        return finish(this.#lifecycle, session, request)
+      case 'settle':
+        return settle(this.#lifecycle, session, request)
       case 'release':
         return this.#release(session, request)
       case 'update':
@@ -181,7 +194,10 @@ export class Requests {
     const reply = this.#clear(command) ?? this.#replyAtOnce(session, command)
     if (reply !== undefined)
       return this.#isDueToLeftover(reply, command) ? refusals.LEFTOVERS_IN_THE_WAY : reply
-    const claim = lifecycle.enter(session, command)
+    const claim = lifecycle.enter(
+      session,
+      command.work ? withFittingDescription(lifecycle, command) : command,
+    )
     const isWaiting = !isGrantable(claim)
     const isExtended =
       isWaiting &&
@@ -192,8 +208,9 @@ export class Requests {
       lifecycle.retract(claim)
       return refusal
     }
-    if (!isWaiting) return lifecycle.grant(claim)
-    return lifecycle.wait(claim, isExtended ? LIMITS.waitExtensionMs : command.waitMs)
+    if (isWaiting) return lifecycle.wait(claim, isExtended ? LIMITS.waitExtensionMs : command.waitMs)
+    if (command.work !== undefined) begin(lifecycle, claim, command.work)
+    return lifecycle.grant(claim)
   }
 
   #clear(command: Acquire): Refused | undefined {
@@ -228,10 +245,15 @@ export class Requests {
 
   /** A reply without a new claim: a refusal, a stored result, or a claim that the owner holds already. */
   #replyAtOnce(session: Session, command: Acquire): CommandReply | undefined {
-    const { options } = command
+    const lifecycle = this.#lifecycle
+    const { options, work } = command
+    const first = lifecycle.rules.recordsWork
+      ? (replyByRecord(lifecycle, session, command) ?? this.#checkRoom(session, command))
+      : ((work && refusals.UNSUPPORTED) ??
+        this.#checkRoom(session, command) ??
+        storedAnswer(lifecycle, command))
     return (
-      this.#checkRoom(session, command) ??
-      this.#findStoredResult(command) ??
+      first ??
       this.#checkResultRoom(command) ??
       (options.upgradeToken > 0 ? this.#checkUpgrade(session, command) : undefined) ??
       (options.reentrant ? this.#reenter(session, command) : undefined) ??
@@ -247,7 +269,10 @@ export class Requests {
     if (tooMany !== undefined) return tooMany
     if (session.claims.size >= LIMITS.claimsPerSessionMax)
       return refusals.limitReached('claims per session', LIMITS.claimsPerSessionMax)
-    return this.#lifecycle.checkData(command.data) ?? this.#lifecycle.claims.checkRoom(command)
+    return (
+      this.#lifecycle.checkData(command.data) ??
+      this.#lifecycle.claims.checkRoom(command, this.#lifecycle.rules)
+    )
   }
 
   /** The names of a claim that is upgraded are counted already. */
@@ -263,23 +288,11 @@ export class Requests {
     return options.fingerprint === undefined ? undefined : rules.resultRoom.checkClaim(resultQuota)
   }
 
-  #findStoredResult({ names, mode, options }: Acquire): CommandReply | undefined {
-    if (mode.kind === 'member') return undefined
-    for (const name of names) {
-      const result = this.#lifecycle.claims.queues.get(name)?.storedResult
-      if (result === undefined) continue
-      const { token, data, fingerprint } = result
-      if (fingerprint === options.fingerprint) return { kind: 'storedResult', token, data }
-      const use = useOf({ mode: { kind: 'exclusive' }, options: { ...options, fingerprint } })
-      return refusals.otherUse(name, use)
-    }
-    return undefined
-  }
-
   /** For a repeated request whose reply was a stored result. It is never performed again. */
   #repeatStoredResult(request: Request): CommandReply {
     return (
-      (request.op === 'acquire' ? this.#findStoredResult(request) : undefined) ?? refusals.STORED_RESULT_GONE
+      (request.op === 'acquire' ? storedAnswer(this.#lifecycle, request) : undefined) ??
+      refusals.STORED_RESULT_GONE
     )
   }
 
@@ -341,8 +354,8 @@ export class Requests {
     const tooMany = cooldownMs > 0 ? this.#lifecycle.checkAttributes() : undefined
     if (tooMany !== undefined) return tooMany
     if (successor > 0 && !this.#promote(successor, claim)) return refusals.NOT_A_SUCCESSOR
-    if (result !== undefined) this.#lifecycle.storeResult(claim, result)
-    this.#lifecycle.release(claim, cooldownMs)
+    if (result !== undefined) keepResult(this.#lifecycle, claim, result.result, result.resultTtlMs)
+    this.#lifecycle.leave(claim, 'released', cooldownMs)
     return RELEASED
   }
 
@@ -443,6 +456,7 @@ const CANCELLABLE: ReadonlySet<CommandReply['kind']> = new Set([
   'granted',
   'grantedAny',
   'storedResult',
+  'askAgain',
 ] as const)
 
 function permitsOf(request: Request): number {

@@ -27,6 +27,7 @@ export function rulesAt(level: number): Rules {
     forgetsEndedGrants: level >= 5,
     allowsTokensFromClock: level >= 6,
     revokesOtherClusters: level >= 6,
+    recordsWork: level >= 7,
   }
 }
 

@@ -34,4 +34,6 @@ export interface Rules {
   readonly allowsTokensFromClock: boolean
   /** A revocation can name a node of another cluster. */
   readonly revokesOtherClusters: boolean
+  /** The machine keeps the record of work that is done once: see `src/machine/once`. */
+  readonly recordsWork: boolean
 }

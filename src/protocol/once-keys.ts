@@ -1,21 +1,5 @@
-/** How all clients record work that is done once, and so how a node or an operator finds a key whose outcome is unknown. See docs/reference/writing-a-client.md. */
-
-/** Markers are not JSON, so that no client mistakes one for a result. The cluster stores `done` itself if a result exceeds its quota. */
-export const MARKERS = { done: '(done)', unknown: '(unknown)' } as const
-
-/** These follow the key in the names that belong to it. A token follows `notDone`. A token, a dash and a description follow `about`. */
-export const KEY_SUFFIXES = {
-  running: '#running',
-  settled: '#settled',
-  notDone: '#not-done-',
-  about: '#about-',
-} as const
-
-/** The names that record a settlement have this fingerprint. It keeps a key of the user from being taken for one of them. */
-export const SETTLEMENT_FINGERPRINT = '(settlement)'
-
-/** A caller that has lost its key during the work takes it again with this priority, ahead of all others. */
-export const RETAKE_PRIORITY = 255
+/** How a node or an operator finds a key whose outcome is unknown, also in the names that release 0.9.0 has stored next to it. */
+import { KEY_SUFFIXES, MARKERS } from './schema/work-keys.js'
 
 /** What a name has that matters to the outcome of a key. */
 export interface KeyFacts {

@@ -58,6 +58,8 @@ export const OPERATIONS: {
     responseBytes: ({ grants }) => 16 * grants.length,
   },
   resize: { field: 15, purpose: 'takes', ...SMALL },
+  finish: { field: 16, purpose: 'keeps', ...SMALL },
+  settle: { field: 17, purpose: 'takes', ...SMALL },
 }
 
 /** The functions of the result take only the value of this request or response. */

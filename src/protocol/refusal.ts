@@ -14,12 +14,25 @@ export class RefusalError extends Error {
     readonly leaderAddress = '',
     /** With `LIMIT`: the limit that was reached, if the machine has it. */
     readonly limit = 0,
+    /** With `BUSY`: another node would not help. */
+    readonly onEveryNode = false,
   ) {
     super(message)
   }
 
   static in(refusal: Refusal): RefusalError {
-    return new RefusalError(codeOf(refusal), refusal.message, refusal.leaderAddress, refusal.limit)
+    return new RefusalError(
+      codeOf(refusal),
+      refusal.message,
+      refusal.leaderAddress,
+      refusal.limit,
+      refusal.onEveryNode,
+    )
+  }
+
+  /** The cluster as a whole has no room for the request. */
+  static noRoom(message: string): RefusalError {
+    return new RefusalError('BUSY', message, '', 0, true)
   }
 
   /** Of the machine. */
@@ -27,12 +40,14 @@ export class RefusalError extends Error {
     code,
     message,
     limit,
+    onEveryNode,
   }: {
     code: CodeName
     message: string
     limit?: number | undefined
+    onEveryNode?: boolean
   }): RefusalError {
-    return new RefusalError(code, message, '', limit)
+    return new RefusalError(code, message, '', limit, onEveryNode)
   }
 }
 
@@ -96,6 +111,7 @@ export function toRefusal({
   message,
   leaderAddress = '',
   limit = 0,
+  onEveryNode,
 }: Pick<RefusalError, 'code' | 'message'> & Partial<RefusalError>): Refusal {
   return {
     code: RefusalCode[code],
@@ -103,6 +119,7 @@ export function toRefusal({
     leaderAddress,
     limit,
     retryAfterMs: RETRY_AFTER_MS[code] ?? 0,
+    ...(onEveryNode && { onEveryNode }),
   }
 }
 

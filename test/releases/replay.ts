@@ -38,14 +38,14 @@ export function stateOf(machine: Machine): object {
     claims: byId(claims.values()).map((claim) => ({
       ...pick(
         claim,
-        'id session slot seq names label holdCount since data rank permitNumbers mode options keyed',
+        'id session slot seq names label holdCount since data rank permitNumbers mode options keyed work hasBegun',
       ),
       token: claim.token ?? 0,
       waitsUntil: claim.waitLimit?.at ?? 0,
     })),
     grantQueue: claims.grantQueue.ids,
     nameAttributes: byId(nameAttributes.values()).map((attribute) =>
-      pick(attribute, 'kind id name untilAt user note token fingerprint data'),
+      pick(attribute, 'kind id name untilAt user note token fingerprint data run description'),
     ),
     interventions: machine.interventions.all,
     members: byId(machine.members.all),

@@ -73,7 +73,7 @@ async function explainNotHeld(error: unknown, name: string, addresses: readonly 
 
 function stillClosedText(state: NameInfo): string {
   const remedy =
-    state.suspension === undefined ? cooldownRemedy(state.name) : 'Run "lockkeeper resume" to end that'
+    state.suspension === undefined ? cooldownRemedy(state) : 'Run "lockkeeper resume" to end that'
   return `nobody holds "${state.name}", so it was not changed; it is ${unavailability(state)}. ${remedy}`
 }
 

@@ -32,28 +32,34 @@ const OUTPUT_BYTES_MAX = 15 * 1024
 const HELP = `
 Examples:
   lockkeeper once invoice-2024-031 -- ./send-invoice 2024-031
-  lockkeeper once migrate-v42 --keep 30d -- ./migrate
-  lockkeeper once charge-17 --strict -- ./charge 17
+  lockkeeper once charge-17 --not-done-code 3 -- ./charge 17
+  lockkeeper once migrate-v42 --keep 30d --no-strict -- ./migrate
 
 The first caller runs the command. Others wait until it has finished, and print
 its stored output (stdout, up to 15 KiB) without running it. So do later
 callers, until the time of --keep has passed.
 
-If the command fails, its exit code is returned, nothing is stored, and the next
-caller runs it again. If it succeeds during an outage, this waits up to a minute
-to record that. If the caller that runs it is lost, the next one waits for one
-more --ttl, and takes over with a greater LOCKKEEPER_TOKEN. The environment of
-the command is the same as with "lockkeeper lock".
+If the command fails, its exit code is returned. It may have taken effect, so
+later callers exit with 73 until "lockkeeper settle" says whether it has. The
+same holds if its caller is lost. It runs again only if it has exited with the
+code that you give as --not-done-code. After a request to stop, that code is
+ignored, because the signal may have caused it.
 
-Use --strict for payments: once the command has started, it runs again only if
-it has exited with the code that you give as --not-done-code. After a request
-to stop, that code is ignored, because the signal may have caused it.
+With --no-strict, the next caller runs a failed command again. If the caller is
+lost, the next one waits for one more --ttl, and takes over with a greater
+LOCKKEEPER_TOKEN.
+
+If the command succeeds during an outage, this waits up to a minute to record
+that. Its environment is the same as with "lockkeeper lock".
 
 ${exitCodesOfRunning({
   0: 'the command succeeded, now or earlier',
   73: 'a different command or an unknown outcome for the key, or a limit',
   75: 'timed out',
 })}`
+
+const WAYS_ON =
+  'Check whether it took effect, and then run "lockkeeper settle". To avoid this, give --not-done-code for a failure without an effect, or --no-strict for a command that may repeat'
 
 interface OnceFlags extends HoldFlags {
   readonly wait?: number
@@ -83,14 +89,13 @@ export function addOnce(program: Command): void {
       'refuse the key for work with another fingerprint (default: the command)',
       validLabel,
     )
-    .option('--strict', 'do not run the command again after any failure')
+    .option('--strict', 'do not run the command again after any failure (default)')
+    .option('--no-strict', 'the command is safe to repeat: run it again after a failure or a lost caller')
     .addOption(
       new Option(
         '--not-done-code <code>',
-        'as --strict, but this exit code says that the command did nothing; ignored after a request to stop',
-      )
-        .argParser(wholeNumber(1, TIMEOUT_CODE - 1))
-        .implies({ strict: true }),
+        'this exit code says that the command did nothing; ignored after a request to stop',
+      ).argParser(wholeNumber(1, TIMEOUT_CODE - 1)),
     )
     .addOption(waitOption())
     .addOption(quietOption())
@@ -138,7 +143,7 @@ async function runOnce(
   output: OutputCopy,
 ): Promise<number> {
   const { keep, fingerprint = digestOf(command), label = command[0]! } = flags
-  const { strict = false, notDoneCode } = flags
+  const { strict = true, notDoneCode } = flags
   let hasRun = false
   const work = async (held: Held): Promise<StoredOutput> => {
     hasRun = true
@@ -184,7 +189,7 @@ function exitCodeAfter(error: unknown, key: string): number {
   if (error instanceof CommandFailed) return error.exitCode
   if (error instanceof RefusedError && error.code === 'CONFLICT') throw differentCommand(key)
   if (error instanceof NoResultError && error.outcome === 'unknown')
-    throw new CliError(EXIT.conflict, error.message)
+    throw new CliError(EXIT.conflict, new NoResultError(key, 'unknown', WAYS_ON).message)
   // Any other exit code would make a script repeat the command.
   if (!(error instanceof NoResultError || error instanceof LockLostError) || error.outcome !== 'done')
     throw error

@@ -1,11 +1,13 @@
 import { type Command, InvalidArgumentError, Option } from 'commander'
+import { RefusedError } from '../../client/errors.js'
 import { MARKERS, RESULT_BYTES_MAX } from '../../client/primitives/once/stored-result.js'
+import { LIMITS } from '../../machine/commands/limits.js'
 import { CliError, EXIT } from '../exit-codes.js'
 import { addressesOf, connectOption } from '../options.js'
-import { validLabel, validName } from '../parsers.js'
+import { duration, validLabel, validName } from '../parsers.js'
 import { exitCodesOfConnecting } from '../printing/help.js'
 import { printEscaped } from '../printing/print.js'
-import { KeySettlement } from '../settlement.js'
+import { Interventions } from '../running/interventions.js'
 
 /** The rest of an intervention's note is for the verdict. */
 const NOTE_BYTES_MAX = 200
@@ -14,22 +16,24 @@ const HELP = `
 Examples:
   lockkeeper settle charge/17 --not-done --note "no such charge, anna"
   lockkeeper settle charge/17 --done --result '{"receipt":"r-17"}'
+  lockkeeper settle charge/18 --done --ttl 7d   if a restore has lost its record
 
 First make sure that the caller that ran the work has stopped, and ask the
 provider whether the work took effect. --done cannot be undone. This needs the
-permissions "read", "acquire" and "force" for the names that begin with the key.
+permissions "acquire" and "force" for the key.
 The audit log and "lockkeeper show" have the verdict and the note.
 
 ${exitCodesOfConnecting({
   0: 'settled',
   73: 'the outcome is not unknown, or a limit is reached',
-  75: 'the key is held or suspended',
+  75: 'the key is held',
 })}`
 
 interface SettleFlags {
   readonly done?: boolean
   readonly notDone?: boolean
   readonly result?: string
+  readonly ttl?: number
   readonly note?: string
 }
 
@@ -41,21 +45,42 @@ export function addSettle(program: Command): void {
     .argument('<key>', 'identifies the work', validName)
     .option('--done', 'it took effect, and must not run again')
     .option('--result <json>', 'with --done: what later callers get', validResult)
+    .option(
+      '--ttl <duration>',
+      'with --done, for a key without a record: how long it counts as done',
+      duration(1, LIMITS.nameAttributeMsMax),
+    )
     .addOption(
-      new Option('--not-done', 'it had no effect, so the next caller runs it').conflicts(['done', 'result']),
+      new Option('--not-done', 'it had no effect, so the next caller runs it').conflicts([
+        'done',
+        'result',
+        'ttl',
+      ]),
     )
     .option('--note <text>', 'your evidence and name', validNote)
     .addOption(connectOption())
     .addHelpText('after', HELP)
-    .action(
-      async (key: string, { done, notDone, result = MARKERS.done, note }: SettleFlags, self: Command) => {
-        if (!done && !notDone)
-          throw new CliError(EXIT.usage, 'the outcome is missing; give --done or --not-done')
-        await using settlement = new KeySettlement(addressesOf(self), key)
-        await settlement.settle(done ? result : undefined, note || 'no note')
-        printEscaped(`Settled "${key}" as ${done ? 'done' : 'not done. The next caller runs the work'}.`)
-      },
-    )
+    .action(async (key: string, flags: SettleFlags, self: Command) => {
+      const { done = false, notDone = false, result = MARKERS.done, ttl: ttlMs = 0 } = flags
+      if (!done && !notDone)
+        throw new CliError(EXIT.usage, 'the outcome is missing; give --done or --not-done')
+      const note = `settled as ${done ? 'done' : 'not done'}: ${flags.note || 'no note'}`
+      await using interventions = new Interventions(addressesOf(self))
+      await interventions
+        .perform('settle', { key, result: done ? result : undefined, notDone, note, token: 0, ttlMs })
+        .catch((error: unknown) => Promise.reject(explained(error, key, done)))
+      printEscaped(`Settled "${key}" as ${done ? 'done' : 'not done. The next caller runs the work'}.`)
+    })
+}
+
+function explained(error: unknown, key: string, isDone: boolean): unknown {
+  if (!(error instanceof RefusedError)) return error
+  const unchanged = `"${key}" was not changed`
+  if (error.code === 'TIMEOUT') return new CliError(EXIT.tempFail, `${unchanged}: ${error.message}`)
+  if (error.code === 'CONFLICT') return new CliError(EXIT.conflict, `${unchanged}: ${error.message}`)
+  if (error.code !== 'NOT_HELD') return error
+  const remedy = isDone ? '. Check its spelling; if a restore has lost its record, give --ttl' : ''
+  return new CliError(EXIT.conflict, `${unchanged}: it has no work with an unknown outcome${remedy}`)
 }
 
 /** Keeps the text, because parsing would round large integers. */

@@ -6,7 +6,8 @@ import { validName } from '../parsers.js'
 import { exitCodesOfConnecting } from '../printing/help.js'
 import { nameText } from '../printing/name.js'
 import { print } from '../printing/print.js'
-import { examineKey, withReaders } from '../reader.js'
+import { examinedKey } from '../printing/unknown-keys.js'
+import { examine, withReaders } from '../reader.js'
 
 const HELP = `
 Examples:
@@ -28,7 +29,7 @@ export function addShow(program: Command): void {
     .addHelpText('after', HELP)
     .action(async (name: string, { json = false }: JsonFlag, self: Command) => {
       await withReaders(addressesOf(self), async ({ reader }) => {
-        const state = await examineKey(reader, await withAllClaims(reader, await reader.get(name)))
+        const state = await examine(reader, await withAllClaims(reader, await reader.get(name)), examinedKey)
         print(json ? JSON.stringify(state) : nameText(state))
       })
     })

@@ -1,8 +1,9 @@
 import type { ClaimInfo, InterventionInfo, NameInfo } from '../../client/index.js'
-import { KEY_SUFFIXES } from '../../protocol/once-keys.js'
+import { KEY_SUFFIXES } from '../../protocol/schema/work-keys.js'
 import { interventionText, modeText, ownerText } from './claims.js'
 import { formatCount } from './count.js'
 import { formatDuration } from './durations.js'
+import { shellWord } from './shell-word.js'
 import { type Column, printable, renderTable } from './table.js'
 import { type ExaminedName, hasUnknownMarker, unknownText } from './unknown-keys.js'
 
@@ -32,11 +33,14 @@ export function unavailability({ suspension, cooldownLeftMs }: NameInfo): string
 }
 
 /** A cooldown outlasts a release by force, because work that has lost the lock may still run. */
-export function cooldownRemedy(name: string): string {
+export function cooldownRemedy(state: NameInfo): string {
+  const { name } = state
+  if (hasUnknownMarker(state))
+    return 'Its host may still record the outcome of its work. If it does not, run "lockkeeper settle"'
   // To end this cooldown would let the next caller repeat the work.
   if (name.endsWith(KEY_SUFFIXES.running))
     return 'It marks work of "once" that has begun: find out whether that took effect, and run "lockkeeper settle" for its key'
-  const steal = `lockkeeper lock --steal '${name.replaceAll("'", "'\\''")}' -- true`
+  const steal = `lockkeeper lock --steal ${shellWord(name)} -- true`
   return `The cooldown ends by itself. If the earlier work has stopped and the next may begin, end it with (${steal}), which also evicts a new holder. If this is the name of a schedule, that runs its job again at once`
 }
 

@@ -1,19 +1,16 @@
 import type { NameInfo } from '../../client/index.js'
-import {
-  descriptionIn,
-  KEY_SUFFIXES,
-  MARKERS,
-  onceKeysOf,
-  unsettledNameOf,
-} from '../../protocol/once-keys.js'
+import { descriptionIn, onceKeysOf, unsettledNameOf } from '../../protocol/once-keys.js'
+import { KEY_SUFFIXES, MARKERS } from '../../protocol/schema/work-keys.js'
+import { shellWord } from './shell-word.js'
 
 /** The state of a name, with what the names next to it say of it. */
 export interface ExaminedName extends NameInfo {
   /** This name shows that the outcome of this key of `once` is unknown. */
   readonly unknownKey?: string
-  /** What the application has said about the work for that key. */
-  readonly description?: string
 }
+
+type Get = (name: string) => Promise<NameInfo | undefined>
+type List = (prefix: string) => Promise<readonly NameInfo[] | undefined>
 
 /** Marks the names that show an unknown outcome. `all` must include the names that belong to the same keys. */
 export function withUnknownKeys(names: readonly NameInfo[], all = names): ExaminedName[] {
@@ -27,12 +24,12 @@ export function withUnknownKeys(names: readonly NameInfo[], all = names): Examin
     const keys = maybeUnknown(state) ? onceKeysOf(state.name) : []
     const unknownKey = keys.find((key) => unsettledNameOf(key, factsOf) === state.name)
     if (unknownKey === undefined) return state
-    const description = descriptions.get(unknownKey)
+    const description = state.description ?? descriptions.get(unknownKey)
     return { ...state, unknownKey, ...(description !== undefined && { description }) }
   })
 }
 
-/** The newest description of each key. */
+/** The newest description of each key, from the names that release 0.9.0 has stored. */
 export function descriptionsOf(names: readonly NameInfo[]): Map<string, string> {
   const all = names.flatMap(({ name }) => descriptionIn(name) ?? [])
   return new Map(all.sort((one, other) => one.token - other.token).map(({ key, text }) => [key, text]))
@@ -44,11 +41,7 @@ export function isShown({ name }: NameInfo): boolean {
 }
 
 /** Does the same for one name, and reads what belongs to it only if it may be unknown. */
-export async function examined(
-  state: NameInfo,
-  get: (name: string) => Promise<NameInfo | undefined>,
-  list: (prefix: string) => Promise<readonly NameInfo[] | undefined>,
-): Promise<ExaminedName> {
+export async function examined(state: NameInfo, get: Get, list: List): Promise<ExaminedName> {
   if (!maybeUnknown(state)) return state
   const key = hasUnknownMarker(state) ? state.name : onceKeysOf(state.name).at(-1)!
   const { running, settled, notDone, about } = KEY_SUFFIXES
@@ -65,6 +58,17 @@ export async function examined(
   return withUnknownKeys([state], [state, ...others.flatMap((other) => other ?? [])])[0]!
 }
 
+/** Also finds an unknown outcome that only the mark shows, as after a caller of release 0.9.0 was killed. */
+export async function examinedKey(state: NameInfo, get: Get, list: List): Promise<ExaminedName> {
+  if (state.storedResult !== undefined || maybeUnknown(state)) return await examined(state, get, list)
+  const mark = await get(state.name + KEY_SUFFIXES.running)
+  if (mark === undefined || !maybeUnknown(mark)) return state
+  const { unknownKey, description } = await examined(mark, get, list)
+  return unknownKey === state.name
+    ? { ...state, unknownKey, ...(description !== undefined && { description }) }
+    : state
+}
+
 /** Whether it has the marker of an unknown outcome, which stays after the key has been settled. */
 export function hasUnknownMarker({ storedResult }: NameInfo): boolean {
   return storedResult?.data === MARKERS.unknown
@@ -72,7 +76,12 @@ export function hasUnknownMarker({ storedResult }: NameInfo): boolean {
 
 export function unknownText(key: string, description?: string): string {
   const about = description === undefined ? '' : ` (${description})`
-  return `The outcome of "${key}"${about} is unknown. Find out whether its work took effect, and run "lockkeeper settle".`
+  return `The outcome of "${key}"${about} is unknown. Find out whether its work took effect, and run (${settleCommand(key, '--done')}), or the same with --not-done.`
+}
+
+function settleCommand(key: string, verdict: string): string {
+  const words = key.startsWith('-') ? [verdict, '--', shellWord(key)] : [shellWord(key), verdict]
+  return `lockkeeper settle ${words.join(' ')}`
 }
 
 function maybeUnknown(state: NameInfo): boolean {

@@ -37,10 +37,10 @@ export function whyText(name: string, names: readonly NameInfo[]): string {
 
 /** What the name is used for, where that explains a wait or its absence. */
 function useLines(state: NameInfo): string[] {
-  const { storedResult, storedResultLeftMs, memberCount, cooldownLeftMs, name } = state
+  const { storedResult, storedResultLeftMs, memberCount, cooldownLeftMs } = state
   const forced = state.interventions.filter(({ kind }) => kind === 'forceRelease' || kind === 'steal').at(-1)
   return [
-    cooldownLeftMs > 0 && `${cooldownRemedy(name)}.`,
+    cooldownLeftMs > 0 && `${cooldownRemedy(state)}.`,
     conditionOf(state).text === 'elected' &&
       state.waiterCount > 0 &&
       'It looks like an election, whose candidates stand by.',

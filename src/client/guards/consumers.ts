@@ -5,59 +5,110 @@ import { assertFunction, toKeptMs, toTimerMs } from '../options.js'
 import { callSafely, type Held, releaseQuietly } from '../primitives/held.js'
 import type { Lock } from '../primitives/locks/lock.js'
 import type { Jsonified } from '../primitives/once/jsonified.js'
+import { NotDoneError } from '../primitives/once/not-done.js'
 import { ONCE_OPTIONS, type OnceOptions } from '../primitives/once/once.js'
+import { NoResultError } from '../primitives/once/stored-result.js'
 import { hasGivenUp, isClosed, isOutage } from '../primitives/repeat.js'
 import { runInLockContext } from '../work/lock-context.js'
 import { mayHaveTakenEffect, outcomeOf, thrownByWork, withOutcome } from '../work/outcome.js'
+import { digestOf } from './fingerprints.js'
 
 const DELAY_MS = 1_000
 /** Like an outage, these say nothing about the job. A keeper is closed when its process shuts down, and another worker takes over. */
 const TEMPORARY: readonly ErrorCode[] = ['TIMEOUT', 'UNREACHABLE', 'SESSION_EXPIRED', 'CLOSED']
+const POSTPONEMENTS = ['DelayedError', 'WaitingError', 'WaitingChildrenError', 'RateLimitError']
 
 export interface ConsumeOptions<Message> extends Omit<OnceOptions, 'fingerprint'> {
   /** The same for all deliveries of a message, and unique in the cluster: `invoices/31`. */
   readonly key: (message: Message) => string
+  /**
+   * Identifies the content of a message, in at most 256 bytes. Another message under a used key is then refused with `CONFLICT`. For a job of
+   * BullMQ, the default is a digest of its name and data.
+   */
+  readonly fingerprint?: (message: Message) => string
   /** Gets the error of a message that was handled, but whose result could not be stored. `console.error` by default. */
   readonly onError?: (error: unknown) => void
 }
 
 /**
  * Wraps the handler of a queue that delivers at least once, such as a processor of BullMQ. A duplicate waits for the first delivery and gets
- * its result; if that fails, the duplicate is handled.
+ * its result.
  *
  * Resolves whenever the message has been handled, so that it is acknowledged; with `undefined` if the result cannot be stored. Otherwise
- * it rejects as `keeper.once()` does: do not acknowledge the message then. A job of BullMQ that could not start because the
- * cluster is unavailable is delayed instead, and so is one that gives up at a shutdown, unless it is `strict`.
+ * it rejects as `keeper.once()` does. After the outcome `notDone`, let the message be delivered again. After a `NoResultError`, no delivery
+ * runs until the key is settled, so move the message to the dead letters.
+ *
+ * A job of BullMQ fails without further attempts if its key is unknown or belongs to another job. It is delayed if it could not start
+ * because the cluster is unavailable, and if it gives up at a shutdown and may run again.
  */
 export function consumeOnce<Message, T>(
   keeper: Pick<Keeper, 'once'>,
   options: ConsumeOptions<Message>,
   handler: (message: Message, claim: Held) => T | Promise<T>,
 ): (message: Message, workerToken?: unknown) => Promise<Jsonified<T>> {
-  assertKnown(options, { ...ONCE_OPTIONS, key: true, onError: true })
-  assertFunction('key', options.key, "(message) => 'invoices/' + message.id")
-  const { key, onError = console.error, ...rest } = { ...options, ttl: toKeptMs('ttl', options.ttl) }
+  assertKnown(options, { ...ONCE_OPTIONS, key: true, fingerprint: true, onError: true })
+  assertFunction('key', options.key, "(message) => 'invoices/' + message.invoice")
+  if (options.fingerprint !== undefined)
+    assertFunction('fingerprint', options.fingerprint, '(message) => message.digest')
+  const { key, fingerprint = fingerprintOfJob, onError = console.error, ...given } = options
+  const rest = { ...given, ttl: toKeptMs('ttl', options.ttl) }
+  const isStrict = options.strict !== false
   return async (message, workerToken) => {
     const delay =
       isJob(message) && typeof workerToken === 'string'
         ? (reason: unknown) => delayJob(message, workerToken, DELAY_MS, reason)
         : undefined
     let hasStarted = false
-    const work = (claim: Held): T | Promise<T> => {
+    const work = async (claim: Held): Promise<T> => {
       hasStarted = true
-      if (delay === undefined || rest.strict) return handler(message, claim)
-      return delayIfGivenUp(() => handler(message, claim), claim, delay)
+      if (!isJob(message)) return await handler(message, claim)
+      const handle = (): T | Promise<T> => handler(message, claim)
+      try {
+        return await (delay ? delayIfGivenUp(handle, claim, delay, isStrict) : handle())
+      } catch (error) {
+        throw isPostponement(error) ? new Postponed('the job was postponed', { cause: error }) : error
+      }
     }
     try {
-      return await keeper.once(key(message), work, rest)
+      return await keeper.once(key(message), work, { ...rest, fingerprint: fingerprint(message) })
     } catch (error) {
+      if (error instanceof Postponed) throw error.cause
       if (delay !== undefined && !hasStarted && isTemporary(error)) return await delay(error)
-      if (outcomeOf(error) !== 'done') throw error
+      if (outcomeOf(error) !== 'done') throw isJob(message) ? forBullmq(error, hasStarted, isStrict) : error
       callSafely(() => onError(error))
       // Only a lost claim leaves a result that could have been stored.
       return (error instanceof LockLostError ? error.result : undefined) as Jsonified<T>
     }
   }
+}
+
+/** Carries an error of BullMQ through `once`, as the declaration that the job has done nothing. */
+class Postponed extends NotDoneError {}
+
+/** BullMQ recognizes these by their names, and the last one by its message. */
+function isPostponement(error: unknown): boolean {
+  const { name, message } = Object(error)
+  const isOfBullmq = POSTPONEMENTS.includes(name) || message === 'bullmq:rateLimitExceeded'
+  return isOfBullmq && !mayHaveTakenEffect(error)
+}
+
+/** A further attempt is useless if the key is unknown, or belongs to another job. */
+function forBullmq(error: unknown, hasStarted: boolean, isStrict: boolean): unknown {
+  if (hasStarted) {
+    const isUnknown = isStrict ? outcomeOf(error) !== 'notDone' : mayHaveTakenEffect(error)
+    return isUnknown ? unrecoverable(error) : error
+  }
+  if (error instanceof NoResultError) return unrecoverable(error)
+  if (!(error instanceof LockkeeperError) || error.code !== 'CONFLICT') return error
+  const refusal = new Error(`the job has not run, because its key belongs to another job: ${error}`, {
+    cause: error,
+  })
+  return withOutcome(Object.assign(refusal, { name: 'UnrecoverableError' }), 'notDone')
+}
+
+function fingerprintOfJob(message: unknown): string {
+  const { name, data } = Object(message)
+  return isJob(message) ? digestOf(name, data) : ''
 }
 
 /** What is used of a `Job` of BullMQ. */
@@ -110,11 +161,13 @@ async function delayIfGivenUp<T>(
   handle: () => T | Promise<T>,
   held: Held,
   delay: (reason: unknown) => Promise<never>,
+  needsDeclaration = false,
 ): Promise<T> {
   try {
     return await handle()
   } catch (error) {
-    if (isClosed(held.signal) && hasGivenUp(error, held.signal)) return await delay(error)
+    const mayRepeat = !needsDeclaration || (error instanceof NotDoneError && error.innerOutcome === undefined)
+    if (isClosed(held.signal) && hasGivenUp(error, held.signal) && mayRepeat) return await delay(error)
     throw error
   }
 }

@@ -8,17 +8,20 @@ import type { DiscoveryService } from '@nestjs/core'
 import { RefusedError } from '../errors.js'
 import type { Keeper } from '../keeper.js'
 import type { CloseOptions } from '../shutdown/close-options.js'
+import { type ClosingKeeper, EXPECT_FAILURES } from '../shutdown/closing-keeper.js'
 import { NESTJS_POLICY } from '../shutdown/nestjs-policy.js'
 import { POLICY } from '../shutdown/policy.js'
 import type { ShutdownOptions } from '../shutdown/shutdown.js'
+import { watchSignals } from '../shutdown/signal-watch.js'
 import { jobsOf, type RunningJob } from './jobs.js'
 
 /** Starts the jobs of an application, and at its end stops them and closes the keeper. */
 export class KeeperLifecycle implements OnApplicationBootstrap, OnModuleDestroy, OnApplicationShutdown {
-  readonly #keeper: Keeper
+  readonly #keeper: Keeper & ClosingKeeper
   readonly #discovery: DiscoveryService
   readonly #closeOptions: CloseOptions
   readonly #jobs: RunningJob[] = []
+  #stopWatching: (() => void) | undefined
 
   constructor(keeper: Keeper, discovery: DiscoveryService, closeOptions: CloseOptions) {
     this.#keeper = keeper
@@ -27,6 +30,8 @@ export class KeeperLifecycle implements OnApplicationBootstrap, OnModuleDestroy,
   }
 
   onApplicationBootstrap(): void {
+    // The modules of the application close their pools before any hook of this one runs.
+    this.#stopWatching = watchSignals(() => this.#keeper[EXPECT_FAILURES]?.())
     // A provider may have several tokens.
     const seen = new Set<unknown>()
     for (const wrapper of [...this.#discovery.getProviders(), ...this.#discovery.getControllers()]) {
@@ -48,6 +53,8 @@ export class KeeperLifecycle implements OnApplicationBootstrap, OnModuleDestroy,
   }
 
   async onModuleDestroy(): Promise<void> {
+    this.#stopWatching?.()
+    this.#keeper[EXPECT_FAILURES]?.()
     await Promise.all(this.#jobs.map((job) => job.stop()))
   }
 

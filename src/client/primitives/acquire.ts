@@ -81,7 +81,7 @@ export function awaitGrant<H>(
   })
 }
 
-/** For claims that are not `ONCE`: what was granted, or null if it was not available. */
+/** For claims that are not `WORK`: what was granted, or null if it was not available. */
 export function heldOf<H>(outcome: AcquireOutcome<H>): H | null {
   switch (outcome.kind) {
     case 'held':

@@ -46,6 +46,11 @@ export type ScopedRequest = AcquireRequest & {
   usualHoldMs?: number
   /** By default it follows from the mode: see `purposeOf`. */
   purpose?: ClaimPurpose
+  /**
+   * Called if strict work may count as begun although its caller has not got the claim. The request was made in the session `afterSession`,
+   * and `answered` resolves when it is no longer in progress there.
+   */
+  withdraw?: (afterSession: number, answered?: Promise<unknown>) => void
 }
 
 /** Without `data`, which a campaign takes as its value. */

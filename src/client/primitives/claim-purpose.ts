@@ -1,10 +1,7 @@
 import { ClaimMode } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 
-/**
- * What a claim is for. Permits count as a `lock`. `once` takes a `key`, or a `strictKey` and its `mark`. To store the result of finished work
- * after a loss, it takes its key again as a `record`.
- */
-export type ClaimPurpose = 'lock' | 'leadership' | 'membership' | 'key' | 'strictKey' | 'mark' | 'record'
+/** What a claim is for. Permits count as a `lock`. `once` takes a `strictKey`, or a `key` for work that may repeat. */
+export type ClaimPurpose = 'lock' | 'leadership' | 'membership' | 'key' | 'strictKey'
 
 /** The contexts of the locks from whose work a call stems. A timer or a listener keeps them after that work is over. */
 export type LockOrigin = readonly { readonly isOver: boolean }[] | undefined
@@ -22,5 +19,5 @@ export function purposeOf({
   readonly purpose?: ClaimPurpose
   readonly mode: ClaimMode
 }): ClaimPurpose {
-  return purpose ?? (mode === ClaimMode.ONCE ? 'key' : mode === ClaimMode.MEMBER ? 'membership' : 'lock')
+  return purpose ?? (mode === ClaimMode.MEMBER ? 'membership' : 'lock')
 }

@@ -8,7 +8,7 @@ import {
   ClaimMode,
   type StoredResult,
 } from '../../protocol/lockkeeper/v1/lockkeeper.js'
-import type { Operation } from '../../protocol/operations.js'
+import type { Operation, OperationResponse } from '../../protocol/operations.js'
 import { type LockkeeperError, LockLostError, quote } from '../errors.js'
 import type { KeeperEvent } from '../events.js'
 import { assertKnown } from '../known-options.js'
@@ -81,7 +81,7 @@ export interface ReleaseOptions {
 /** Exactly one of these is called, once. */
 export interface AcquireHandlers<H> {
   readonly onGranted: (held: H) => void
-  /** The work has been done before. Only for `ONCE`. */
+  /** The work has been done before. Only for `WORK`. */
   readonly onStoredResult: (result: StoredResult) => void
   readonly onFailed: (error: LockkeeperError) => void
 }
@@ -134,7 +134,9 @@ export interface HandleSession {
   handlesOf(held: HeldClaim): readonly HeldClaim[]
   /** Ends every handle of this claim as lost, and frees its names after the margin and the lock delay. */
   endOverdue(held: HeldClaim, owner: string, maxHoldMs: number): void
-  /** Resolves with the number of claims concerned. Rejects with a `RefusedError`, or when the session is lost. */
+  /** Sends a request when `after` has resolved. Rejects with a `RefusedError`, or when the session is lost. */
+  call(operation: Operation, after?: Promise<unknown>): Promise<OperationResponse>
+  /** Resolves with the number of claims concerned. Rejects as `call` does. */
   perform(operation: Operation): Promise<number>
 }
 
@@ -379,9 +381,10 @@ export class HeldClaim implements Held {
     return this.#handleState
   }
 
-  /** Declares for how long its names must be granted to nobody if it is cut off, in ms. An exit keeps the lock delay, as a crash does. */
-  cooldownWhenCutOff(cause: CutOffCause): number {
-    return cause === 'exit' ? this.#entry.lockDelayMs : 0
+  /** For the session, which ends although the program has not released this. An exit keeps the lock delay, as a crash does. */
+  beforeCutOff(cause: CutOffCause): void {
+    const { lockDelayMs } = this.#entry
+    if (cause === 'exit' && lockDelayMs > 0) void this.releaseLeaving(lockDelayMs)
   }
 
   /**

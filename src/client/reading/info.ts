@@ -19,6 +19,7 @@ const MODES = {
   [ClaimMode.PERMITS]: 'permits',
   [ClaimMode.MEMBER]: 'member',
   [ClaimMode.ONCE]: 'once',
+  [ClaimMode.WORK]: 'once',
 } as const
 
 const INTERVENTIONS = {
@@ -27,6 +28,7 @@ const INTERVENTIONS = {
   [InterventionKind.FORCE_RELEASE]: 'forceRelease',
   [InterventionKind.SUSPEND]: 'suspend',
   [InterventionKind.RESUME]: 'resume',
+  [InterventionKind.SETTLE]: 'settle',
 } as const
 
 const ROLES = {

@@ -1,14 +1,15 @@
 import type { AcquireRequest, AcquireResponse } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import type { Operation, OperationResponse } from '../../protocol/operations.js'
-import { KeeperClosedError } from '../errors.js'
+import { KeeperClosedError, type LockkeeperError, RefusedError } from '../errors.js'
 import type { ScopedRequest } from '../primitives/claim-options.js'
 import { purposeOf } from '../primitives/claim-purpose.js'
 import type { AcquireHandlers, HandleClass, HandleSession, HeldClaim, Limit } from '../primitives/held.js'
 import { currentOrigin } from '../work/lock-context.js'
 import type { Handles } from './handles.js'
 import { assertFits } from './outbox.js'
+import { isTransient } from './refusals.js'
 import type { SessionReleases } from './releases.js'
-import type { ReplyHandlers, SessionRequests } from './requests.js'
+import type { Pending, ReplyHandlers, SessionRequests } from './requests.js'
 
 /** Sends a session's requests for claims, and turns their grants into handles. */
 export class Acquisitions {
@@ -32,15 +33,63 @@ export class Acquisitions {
   /** See `HandleSession.acquire`. */
   acquire<H extends HeldClaim>(
     Handle: HandleClass<H>,
-    request: AcquireRequest,
+    request: ScopedRequest,
     handlers: AcquireHandlers<H>,
     limit?: Limit,
   ): () => void {
+    if (request.purpose === 'strictKey') return this.#acquireStrictKey(Handle, request, handlers, limit)
     const onResult = (result: OperationResponse): void => {
       if (result.$case === 'acquire') this.#acquired(Handle, request, result.value, handlers)
     }
     const operation = { $case: 'acquire', value: request } as const
-    return this.#submitClaim(operation, request, { onResult, onFailed: handlers.onFailed }, limit)
+    const pending = this.#submitClaim(operation, request, { onResult, onFailed: handlers.onFailed }, limit)
+    return () => this.#requests.cancel(pending)
+  }
+
+  /** The grant records that the work has begun. So a request that ends without its caller getting the claim is withdrawn. */
+  #acquireStrictKey<H extends HeldClaim>(
+    Handle: HandleClass<H>,
+    request: ScopedRequest,
+    handlers: AcquireHandlers<H>,
+    limit: Limit | undefined,
+  ): () => void {
+    let pending: Pending
+    let isReserved = false
+    const withdraw = (): void => {
+      if (isReserved || pending.isSent) request.withdraw?.(this.#session.id, this.#requests.removal(pending))
+    }
+    const onFailed = (error: LockkeeperError): void => {
+      const isRefused = error instanceof RefusedError && !isTransient(error)
+      if (isReserved || !isRefused) withdraw()
+      handlers.onFailed(error)
+    }
+    const onResult = (result: OperationResponse): void => {
+      if (result.$case !== 'acquire') return
+      if (!result.value.askAgain)
+        return this.#acquired(Handle, request, result.value, { ...handlers, onFailed })
+      isReserved = true
+      try {
+        ask()
+      } catch (error) {
+        onFailed(error as LockkeeperError)
+      }
+    }
+    const origin = currentOrigin()
+    const ask = (): void => {
+      pending = this.#submitClaim(
+        { $case: 'acquire', value: request },
+        request,
+        { onResult, onFailed },
+        limit,
+        origin,
+      )
+    }
+    ask()
+    return () => {
+      if (pending.handlers === undefined) return
+      this.#requests.cancel(pending)
+      withdraw()
+    }
   }
 
   /** Like `acquire`, for each of the first `count` names that are free. A lock that was lost before the reply is left out. */
@@ -62,21 +111,22 @@ export class Acquisitions {
     }
     const operation = { $case: 'acquireAny', value: request } as const
     assertFits(operation)
-    return this.#submitClaim(operation, request, { onResult, onFailed }, limit)
+    const pending = this.#submitClaim(operation, request, { onResult, onFailed }, limit)
+    return () => this.#requests.cancel(pending)
   }
 
   #submitClaim(
     operation: Operation,
     request: ScopedRequest,
     { onResult, onFailed }: ReplyHandlers,
-    limit?: Limit,
-  ) {
-    const claim = { purpose: purposeOf(request), origin: currentOrigin() }
+    limit: Limit | undefined,
+    origin = currentOrigin(),
+  ): Pending {
+    const claim = { purpose: purposeOf(request), origin }
     if (!this.#session.keeper.shutdown.admits(claim)) throw new KeeperClosedError()
     const handlers = { onResult, onFailed, claim }
     const after = this.#releases.queued.aheadOf(request)
-    const pending = this.#requests.submit(operation, handlers, limit?.atMs, limit?.onLimit, after)
-    return () => this.#requests.cancel(pending)
+    return this.#requests.submit(operation, handlers, limit?.atMs, limit?.onLimit, after)
   }
 
   #acquired<H extends HeldClaim>(

@@ -1,5 +1,5 @@
 import type { Clock } from '../../platform/clock.js'
-import type { AcquireRequest, ClientHello } from '../../protocol/lockkeeper/v1/lockkeeper.js'
+import type { AcquireRequest, ClientHello, FinishRequest } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import type { Operation } from '../../protocol/operations.js'
 import type { AcquireOutcome } from '../primitives/acquire.js'
 import type { HandleClass, HeldClaim } from '../primitives/held.js'
@@ -32,6 +32,11 @@ export interface ClientContext {
   ): Promise<AcquireOutcome<H>>
   /** Any operation but acquire and release. Resolves with the number of claims concerned. @throws KeeperClosedError */
   perform(operation: Operation): Promise<number>
+  /**
+   * Sends it when `after` has resolved, also while a closing keeper still has its session. Resolves with whether the outcome is recorded.
+   * Rejects as `perform` does.
+   */
+  finish(request: FinishRequest, after?: Promise<unknown>): Promise<boolean>
   /** Opens or resumes an escrow session. @throws KeeperClosedError */
   escrow(hello: ClientHello): Escrow
   report(report: TroubleReport): void

@@ -1,4 +1,5 @@
 import type { AcquireRequest } from '../../protocol/lockkeeper/v1/lockkeeper.js'
+import type { OperationResponse } from '../../protocol/operations.js'
 import { type LockkeeperError, LockLostError } from '../errors.js'
 import { KEPT_MS_MAX } from '../options.js'
 import type { HandleSession, HeldClaim, ReleaseOutcome } from '../primitives/held.js'
@@ -9,7 +10,7 @@ import { assertFits } from './outbox.js'
 import { OverdueClaims } from './overdue-claims.js'
 import { QueuedReleases } from './queued-releases.js'
 import { isClaimGone } from './refusals.js'
-import { type ReleaseEffects, releaseOf, type SessionRequests } from './requests.js'
+import { isRecorded, type ReleaseEffects, releaseOf, type SessionRequests } from './requests.js'
 
 /** The three ways in which an open session gives up a claim: its program waits for that, has gone on, or has held it for too long. */
 export class SessionReleases {
@@ -44,7 +45,9 @@ export class SessionReleases {
       const operation = releaseOf(held.token, effects)
       assertFits(operation)
       const limitMs = onSlow && clock.nowMs() + connectTimeoutMs
-      this.#requests.submit(operation, { onResult: () => over('released'), onFailed }, limitMs, onSlow)
+      const onResult = (result: OperationResponse): void =>
+        over(operation.$case !== 'finish' || isRecorded(result) ? 'released' : 'lost')
+      this.#requests.submit(operation, { onResult, onFailed }, limitMs, onSlow)
     })
     // A caller that does not wait for the release must not be ended by an unhandled rejection.
     outcome.catch(() => undefined)

@@ -1,8 +1,8 @@
 import { type Linked, LinkedList } from '../../collections/linked-list.js'
-import { backoffMs } from '../../platform/backoff.js'
 import type { Clock, Timer } from '../../platform/clock.js'
 import type {
   AcquireRequest,
+  FinishRequest,
   NumberedReply,
   NumberedRequest,
   ReleaseRequest,
@@ -10,6 +10,7 @@ import type {
 import { type Operation, type OperationResponse, operationTraitsOf } from '../../protocol/operations.js'
 import { type LockkeeperError, RefusedError } from '../errors.js'
 import type { WantedClaim } from '../primitives/claim-purpose.js'
+import { PostponedRequests } from './postponed-requests.js'
 import { isSessionOver, isTransient, toRefusedError } from './refusals.js'
 import { RequestSlots } from './slots.js'
 
@@ -17,16 +18,30 @@ import { RequestSlots } from './slots.js'
 export const UNNUMBERED = { session: undefined, slot: 0, seq: 0 } as const
 
 /** What a release does in addition to granting the names to the next in the queue. */
-export type ReleaseEffects = Partial<
-  Pick<ReleaseRequest, 'successor' | 'cooldownMs' | 'result' | 'resultTtlMs'>
->
+export interface ReleaseEffects extends Partial<Pick<ReleaseRequest, 'successor' | 'cooldownMs'>> {
+  /** The claim is for work that is done once, and this request ends it. */
+  readonly finish?: FinishRequest
+}
 
-export function releaseOf(token: number, effects: ReleaseEffects = {}): Operation {
-  const { successor = 0, cooldownMs = 0, result = '', resultTtlMs = 0 } = effects
+export function releaseOf(
+  token: number,
+  { successor = 0, cooldownMs = 0, finish }: ReleaseEffects = {},
+): Operation {
+  if (finish !== undefined) return { $case: 'finish', value: finish }
   return {
     $case: 'release',
-    value: { session: undefined, slot: 0, seq: 0, token, successor, cooldownMs, result, resultTtlMs },
+    value: { session: undefined, slot: 0, seq: 0, token, successor, cooldownMs, result: '', resultTtlMs: 0 },
   }
+}
+
+/** False also for the reply that a closed session makes up. */
+export function isRecorded(result: OperationResponse): boolean {
+  return result.$case === 'finish' && result.value.recorded
+}
+
+/** True for the requests that end a claim. */
+function isRelease({ $case }: Operation): boolean {
+  return $case === 'release' || $case === 'finish'
 }
 
 /** Exactly one of the two is called, once. */
@@ -88,8 +103,6 @@ const ACQUIRES_MAX = 64_512
 const NEVER = Number.POSITIVE_INFINITY
 const CANCEL: Operation = { $case: 'cancel', value: UNNUMBERED }
 const RELEASED: OperationResponse = { $case: 'release', value: {} }
-const RETRY_FIRST_MS = 50
-const RETRY_MAX_MS = 500
 /**
  * If a request was sent again less than this long ago, its last transient refusal is still reported as the reason when its time
  * is up.
@@ -105,23 +118,22 @@ const CHECK_LIMITS_MS = 50
  */
 export class SessionRequests {
   readonly #clock: Clock
-  readonly #random: () => number
   readonly #sender: Sender
   readonly #slots = new RequestSlots()
   /** In the order of sending, which is the order of arrival in the queues. */
   readonly #pending = new LinkedList<Pending>()
   readonly #bySlot: (Pending | undefined)[] = []
-  /** Refused with a transient error, and to be sent again soon. */
-  readonly #postponed = new Set<Pending>()
-  #retry: Timer | undefined
-  #retries = 0
+  readonly #postponed: PostponedRequests<Pending>
   #limitsTimer: Timer | undefined
   #nextLimitMs = NEVER
 
   constructor(clock: Clock, random: () => number, sender: Sender) {
     this.#clock = clock
-    this.#random = random
     this.#sender = sender
+    this.#postponed = new PostponedRequests(clock, random, {
+      send: (pending) => this.#send(pending),
+      findNode: () => sender.findNode(),
+    })
   }
 
   /** Whether the node has yet to answer any of them; it has answered those that it refused with a transient error. */
@@ -179,6 +191,7 @@ export class SessionRequests {
     if (pending.isSent) {
       pending.cancel = 'sent'
       this.#sender.send({ slot: pending.slot, seq: pending.seq, operation: CANCEL })
+      this.#postponed.hurry(pending)
     } else this.#forget(pending)
   }
 
@@ -187,14 +200,16 @@ export class SessionRequests {
     const pending = this.#bySlot[slot]
     if (pending === undefined || pending.seq !== seq || result === undefined) return undefined
     if (result.$case !== 'refusal') {
-      this.#retries = 0
+      if (pending.refusal !== undefined && result.$case !== 'cancel') this.#postponed.onAccepted()
       this.#accept(pending, result)
       return undefined
     }
     const refusal = toRefusedError(result.value)
     if (isSessionOver(refusal)) return refusal
-    if (isTransient(refusal)) this.#postpone(pending, refusal)
-    else this.#refuse(pending, refusal)
+    if (isTransient(refusal)) {
+      pending.refusal = refusal
+      this.#postponed.add(pending, result.value.onEveryNode === true && pending.cancel === 'none')
+    } else this.#refuse(pending, refusal)
     return undefined
   }
 
@@ -203,11 +218,15 @@ export class SessionRequests {
     const wanted = [...this.#pending].filter(({ operation, handlers }) =>
       isWanted(operation, handlers !== undefined),
     )
-    const removal = (pending: Pending): Promise<void> =>
-      new Promise((resolve) => {
-        pending.onRemoved = [...(pending.onRemoved ?? []), resolve]
-      })
-    return wanted.length === 0 ? undefined : Promise.all(wanted.map(removal))
+    return wanted.length === 0 ? undefined : Promise.all(wanted.map((pending) => this.removal(pending)))
+  }
+
+  /** Resolves when this request is no longer in progress. Returns undefined if it is not now. */
+  removal(pending: Pending): Promise<void> | undefined {
+    if (!this.#pending.has(pending)) return undefined
+    return new Promise((resolve) => {
+      pending.onRemoved = [...(pending.onRemoved ?? []), resolve]
+    })
   }
 
   /** The acquires for which a caller waits, the oldest first. */
@@ -227,7 +246,7 @@ export class SessionRequests {
 
   /** The releases that have no reply yet, in the order in which they were made. */
   releases(): NumberedRequest[] {
-    const releases = [...this.#pending].filter(({ operation }) => operation.$case === 'release')
+    const releases = [...this.#pending].filter(({ operation }) => isRelease(operation))
     return releases.map(({ slot, seq, operation }) => ({ slot, seq, operation }))
   }
 
@@ -239,7 +258,7 @@ export class SessionRequests {
 
   /** Ends all requests: with the error, or without one as if each had been a release that succeeded. */
   finish(error: LockkeeperError | undefined): void {
-    this.#retry?.cancel()
+    this.#postponed.stop()
     this.#limitsTimer?.cancel()
     const unfinished = [...this.#pending]
     for (const pending of unfinished) this.#remove(pending)
@@ -264,7 +283,7 @@ export class SessionRequests {
   /** Ends all requests but the releases and cancellations, without cancelling them in the cluster. */
   failAllButReleases(error: LockkeeperError): void {
     for (const pending of [...this.#pending]) {
-      if (pending.operation.$case === 'release' || pending.cancel === 'sent') continue
+      if (isRelease(pending.operation) || pending.cancel === 'sent') continue
       this.#remove(pending)
       pending.handlers?.onFailed(error)
     }
@@ -330,20 +349,6 @@ export class SessionRequests {
     if (pending.onRemoved !== undefined) for (const action of pending.onRemoved) action()
   }
 
-  #postpone(pending: Pending, refusal: RefusedError): void {
-    pending.refusal = refusal
-    this.#postponed.add(pending)
-    if (this.#retry !== undefined) return
-    if (isPowerOfTwo(this.#retries + 1)) this.#sender.findNode()
-    const pauseMs = backoffMs(this.#retries++, RETRY_FIRST_MS, RETRY_MAX_MS, this.#random)
-    this.#retry = this.#clock.after(pauseMs, () => {
-      this.#retry = undefined
-      const due = [...this.#postponed]
-      this.#postponed.clear()
-      for (const postponed of due) this.#send(postponed)
-    })
-  }
-
   #checkLimitsAt(atMs: number): void {
     this.#limitsTimer?.cancel()
     this.#nextLimitMs = atMs
@@ -366,10 +371,6 @@ export class SessionRequests {
     this.#nextLimitMs = NEVER
     if (nextMs !== NEVER) this.#checkLimitsAt(Math.max(nextMs, nowMs + CHECK_LIMITS_MS))
   }
-}
-
-function isPowerOfTwo(n: number): boolean {
-  return (n & (n - 1)) === 0
 }
 
 function isAcquire(operation: Operation): boolean {

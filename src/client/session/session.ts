@@ -172,7 +172,8 @@ export class ClientSession implements HandleSession {
 
   /** After `close` it waits for the same confirmation: otherwise the cluster may still hold the claim. */
   release(held: HeldClaim, effects?: ReleaseEffects, onSlow?: () => void): Promise<ReleaseOutcome> {
-    if (this.#end !== undefined) return Promise.resolve(this.#isClosed ? 'released' : 'lost')
+    if (this.#end !== undefined)
+      return Promise.resolve(this.#isClosed && !effects?.finish ? 'released' : 'lost')
     return this.#releases.release(held, effects, onSlow)
   }
 
@@ -197,17 +198,21 @@ export class ClientSession implements HandleSession {
     if (!this.isOver) this.#releases.endOverdue(held, owner, maxHoldMs, this.#lease!.marginMs)
   }
 
-  perform(operation: Operation): Promise<number> {
-    return new Promise((resolve, reject) => {
+  call(operation: Operation, after?: Promise<unknown>): Promise<OperationResponse> {
+    return new Promise((onResult, reject) => {
       if (this.#end !== undefined) throw this.#end
       assertFits(operation)
-      const onResult = ({ value }: OperationResponse): void => resolve('count' in value ? value.count : 0)
       // Only a final refusal proves that the cluster has not performed it.
       const onFailed = (error: LockkeeperError): void =>
         reject(error instanceof RefusedError && !isTransient(error) ? error : withOutcome(error, 'unknown'))
-      const after = operation.$case === 'resize' ? this.#releases.queued.aheadOf() : undefined
       this.#requests.submit(operation, { onResult, onFailed }, undefined, undefined, after)
     })
+  }
+
+  async perform(operation: Operation): Promise<number> {
+    const after = operation.$case === 'resize' ? this.#releases.queued.aheadOf() : undefined
+    const { value } = await this.call(operation, after)
+    return 'count' in value ? value.count : 0
   }
 
   get shutdown(): SessionShutdown {

@@ -12,8 +12,6 @@ export const NESTJS_POLICY: ShutdownPolicy = {
   awaitsReleaseOf: (purpose) => purpose !== 'leadership' && purpose !== 'membership',
 
   admits({ purpose, origin }, keeper) {
-    if (purpose === 'record') return true
-    if (keeper.hasStrictWorkFailed && (purpose === 'strictKey' || purpose === 'mark')) return false
     if (origin?.some(({ isOver }) => !isOver)) return true
     return purpose === 'lock' && keeper.awaitsLockWithoutContext()
   },

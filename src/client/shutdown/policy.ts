@@ -7,8 +7,6 @@ export const POLICY: unique symbol = Symbol.for('lockkeeper.shutdownPolicy')
 
 /** What a policy may know of a keeper that is finishing. */
 interface FinishingKeeper {
-  /** True if strict work has failed since the keeper began to close. */
-  readonly hasStrictWorkFailed: boolean
   /** True while the shutdown waits for a lock whose work has no context, so that its calls cannot be told from those of others. */
   awaitsLockWithoutContext(): boolean
 }

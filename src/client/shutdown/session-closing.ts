@@ -53,5 +53,5 @@ export class SessionClosing {
 
 /** The closing must wait for such a request. */
 export function leavesRecord({ $case, value }: Operation): boolean {
-  return $case === 'release' && (value.cooldownMs > 0 || value.resultTtlMs > 0)
+  return $case === 'finish' || ($case === 'release' && value.cooldownMs > 0)
 }

@@ -2,7 +2,6 @@ import type { Clock } from '../../platform/clock.js'
 import { KeeperClosedError } from '../errors.js'
 import type { LastRequests } from '../ports.js'
 import type { WantedClaim } from '../primitives/claim-purpose.js'
-import type { CutOffCause } from '../primitives/handle-state.js'
 import type { HeldClaim } from '../primitives/held.js'
 import type { Handles } from '../session/handles.js'
 import type { SessionReleases } from '../session/releases.js'
@@ -52,6 +51,11 @@ export class SessionShutdown {
     return this.#session.requests.answered((_, isAwaited) => isAwaited)
   }
 
+  /** Resolves when the outcomes of work have their replies. Returns undefined if there are none. */
+  recorded(): Promise<unknown> | undefined {
+    return this.#session.requests.answered(({ $case }) => $case === 'finish')
+  }
+
   /** Rejects the calls that wait for a grant, except those that are admitted. */
   refuseClaims(isAdmitted?: (claim: WantedClaim) => boolean): void {
     this.#session.requests.cancelClaims(newError, isAdmitted)
@@ -74,11 +78,13 @@ export class SessionShutdown {
     const session = this.#session
     const { handles, requests, releases } = session
     handles.checkLimits()
-    leaveCooldowns([...this.#kept, ...handles.all], 'close')
+    for (const held of [...this.#kept, ...handles.all]) held.beforeCutOff('close')
     for (const held of this.#kept) held.transition('close')
     if (session.state() === 'over') return Promise.resolve()
     handles.endAll('close', () => error)
     const { isUncertain } = releases.overdue
+    // A request for a strict key that is merely dropped could begin its work in the cluster.
+    requests.cancelClaims(newError, ({ purpose }) => purpose !== 'strictKey')
     requests.failAllButReleases(error)
     if (session.state() === 'opening') {
       session.giveUp(error)
@@ -100,15 +106,7 @@ export class SessionShutdown {
     if (session.state() !== 'open') return 'is over'
     if (this.#closing === undefined) this.keepClaims()
     if (overdue.isUncertain || cooldowns.isKeeping) return 'must expire'
-    if (this.#closing === undefined) leaveCooldowns(this.#kept, 'exit')
+    if (this.#closing === undefined) for (const held of this.#kept) held.beforeCutOff('exit')
     return { ...session.handOver(), releases: session.requests.releases() }
-  }
-}
-
-/** A session that is closed leaves no lock delay, so each handle that declares a cooldown is released with it first. */
-function leaveCooldowns(handles: readonly HeldClaim[], cause: CutOffCause): void {
-  for (const held of handles) {
-    const cooldownMs = held.cooldownWhenCutOff(cause)
-    if (cooldownMs > 0) void held.releaseLeaving(cooldownMs)
   }
 }

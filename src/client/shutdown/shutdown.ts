@@ -51,7 +51,7 @@ export class Shutdown {
   readonly #closed = new LazyAborter()
   #phase: ShutdownPhase = 'open'
   #call: CloseCall | undefined
-  #hasStrictWorkFailed = false
+  #strictWork: 'admitted' | 'untilFailure' | 'refused' = 'admitted'
 
   constructor(ports: Ports, keeper: ClosableKeeper) {
     this.#ports = ports
@@ -106,12 +106,17 @@ export class Shutdown {
   }
 
   admits(claim: WantedClaim): boolean {
-    return this.#phase !== 'finishing' || (this.#admission()?.(claim) ?? true)
+    return (this.#phase === 'open' && this.#strictWork !== 'refused') || (this.#admission()?.(claim) ?? true)
+  }
+
+  /** From now on, a failure of strict work refuses all further strict work, because what that needs may have been closed. */
+  expectFailures(): void {
+    if (this.#strictWork === 'admitted') this.#strictWork = 'untilFailure'
   }
 
   onStrictWorkFailed(): void {
-    if (this.#phase !== 'finishing') return
-    this.#hasStrictWorkFailed = true
+    if (this.#strictWork !== 'untilFailure') return
+    this.#strictWork = 'refused'
     this.#refuseUnadmitted()
   }
 
@@ -156,18 +161,22 @@ export class Shutdown {
 
   async #keep({ policy }: CloseCall, waitMs: number, error: KeeperClosedError): Promise<void> {
     const { clock } = this.#ports
-    const handles = this.#keeper.session()?.keepClaims() ?? []
+    const session = this.#keeper.session()
+    const handles = session?.keepClaims() ?? []
     this.#abortSignals(error)
-    // A mark is released when the end of its work is recorded.
-    for (const held of handles)
-      if (held.purpose === 'mark' || this.#awaitsReleaseOf(held)) held.beginWork('block')
+    for (const held of handles) if (this.#awaitsReleaseOf(held)) held.beginWork('block')
     const ended = new AbortController()
-    void Promise.resolve(this.work.ended(handles)).then(() => ended.abort())
-    await pause(clock, waitMs, ended.signal)
     // The work's last step, such as storing the result of `once`, is sent before the session ends.
-    if (ended.signal.aborted) return await policy.yieldToWork(clock)
-    const isRunning = handles.some((held) => held.purpose !== 'mark' && this.work.isAwaited(held))
-    warnOfRunningWork(waitMs, isRunning)
+    void Promise.resolve(this.work.ended(handles))
+      .then(() => policy.yieldToWork(clock))
+      .then(() => session?.recorded())
+      .then(() => ended.abort())
+    await pause(clock, waitMs, ended.signal)
+    if (!ended.signal.aborted)
+      warnOfRunningWork(
+        waitMs,
+        handles.some((held) => this.work.isAwaited(held)),
+      )
   }
 
   #awaitsReleaseOf({ purpose }: HeldClaim): boolean {
@@ -191,18 +200,18 @@ export class Shutdown {
 
   #refuseUnadmitted(): void {
     const admits = this.#admission()
-    if (admits !== undefined && this.#phase === 'finishing') this.#keeper.session()?.refuseClaims(admits)
+    if (admits !== undefined && this.takesCalls) this.#keeper.session()?.refuseClaims(admits)
   }
 
-  /** Returns the policy's verdict on claims at this moment, or undefined if it admits all. */
+  /** Returns the verdict on claims at this moment, or undefined if all are admitted. */
   #admission(): ((claim: WantedClaim) => boolean) | undefined {
-    const { admits } = this.#call!.policy
+    const admits = this.#phase === 'finishing' ? this.#call!.policy.admits : undefined
+    const refusesStrictWork = this.#strictWork === 'refused'
+    if (admits === undefined && !refusesStrictWork) return undefined
     let isAwaited: boolean | undefined
-    const keeper = {
-      hasStrictWorkFailed: this.#hasStrictWorkFailed,
-      awaitsLockWithoutContext: () => (isAwaited ??= this.#awaitsLockWithoutContext()),
-    }
-    return admits && ((claim) => admits(claim, keeper))
+    const keeper = { awaitsLockWithoutContext: () => (isAwaited ??= this.#awaitsLockWithoutContext()) }
+    return (claim) =>
+      !(refusesStrictWork && claim.purpose === 'strictKey') && (admits?.(claim, keeper) ?? true)
   }
 
   #awaitsLockWithoutContext(): boolean {
@@ -221,7 +230,7 @@ export class Shutdown {
   }
 }
 
-/** @param isRunning false if only marks are left, whose work has ended */
+/** @param isRunning false if only the outcome of work that has ended is left to record */
 function warnOfRunningWork(waitMs: number, isRunning: boolean): void {
   const [message, detail] = isRunning
     ? [
@@ -229,7 +238,7 @@ function warnOfRunningWork(waitMs: number, isRunning: boolean): void {
         'Stop the work at lock.signal, or raise waitMs.',
       ]
     : [
-        `the cluster has not confirmed the end of strict work within ${waitMs} ms, so its outcome may stay unknown`,
+        `the cluster has not confirmed the end of the work of once within ${waitMs} ms, so its outcome may stay unknown`,
         'See "lockkeeper locks --unknown".',
       ]
   process.emitWarning(message, { code: 'LOCKKEEPER_WORK_STILL_RUNS', detail })

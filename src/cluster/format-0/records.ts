@@ -53,7 +53,18 @@ export function readRecord(key: string, fields: OldFields): MachineRecord {
     case 'u':
       return { kind: 'suspension', id, name, untilAt: untilAt ?? undefined, note }
     case 'k':
-      return { kind: 'storedResult', id, name, untilAt, token, fingerprint, data, user: '' }
+      return {
+        kind: 'storedResult',
+        id,
+        name,
+        untilAt,
+        token,
+        fingerprint,
+        data,
+        user: '',
+        run: 0,
+        description: '',
+      }
     case 'n':
       return { kind: 'members', all: fields.map(([id, peer, client]) => ({ id, peer, client })) }
     case 'd':
@@ -128,6 +139,8 @@ function toClaim(fields: OldFields): MachineRecord {
     permitNumbers: permitNumbers ?? undefined,
     options: options ? toOptions(options) : NO_OLD_OPTIONS,
     keyed: undefined,
+    work: undefined,
+    hasBegun: false,
   }
 }
 

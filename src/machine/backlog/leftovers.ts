@@ -32,6 +32,7 @@ export interface LeftoverState {
   readonly mayHaveLeftovers: boolean
   hasEnded(claim: Claim, at?: number): boolean
   isOver(claim: Claim, at?: number): boolean
+  answerFor(claim: Claim): object | undefined
   expire(claim: Claim): void
   expireAttribute(attribute: NameAttribute): void
   grantWaiters(): void
@@ -154,7 +155,7 @@ export function hasLeftoverFirst(lifecycle: LeftoverState, names: readonly strin
 function waitsOnlyForBacklog(lifecycle: LeftoverState, claim: Claim, at: number): boolean {
   const mayLook = beginSweep(lifecycle)
   return claim.places.every(({ queue }) => {
-    if (claim.options.fingerprint !== undefined && queue.storedResult !== undefined) return true
+    if (lifecycle.answerFor(claim) !== undefined) return true
     if (isBlocked(lifecycle, queue, claim, at)) return false
     return hasRoom(lifecycle, queue, claim, at, mayLook) ?? lifecycle.mayHaveLeftovers
   })

@@ -16,7 +16,6 @@ import type {
   Refused,
   StoredResultReply,
   Token,
-  WorkResult,
 } from '../commands/command.js'
 import { LIMITS } from '../commands/limits.js'
 import * as refusals from '../commands/refusals.js'
@@ -28,7 +27,9 @@ import type { NameAttributes } from '../names/name-attributes.js'
 import type { EndReason } from '../names/name-change.js'
 import type { Claim, NameAttribute } from '../names/queues.js'
 import { ResultQuota } from '../names/result-quota.js'
-import type { Eviction, StoredResultRecord } from '../records/generated.js'
+import { keepUnknown, storedAnswer } from '../once/records.js'
+import { dropExcusedMarker } from '../once/released-keys.js'
+import type { Eviction } from '../records/generated.js'
 import type { Rules } from '../rules.js'
 import type { Session, Sessions } from '../sessions/sessions.js'
 import { type ClaimRequest, type Claims, checkPermits } from './claims.js'
@@ -151,10 +152,11 @@ export class ClaimLifecycle {
   }
 
   #examine(claim: Claim): void {
-    const result = resultFor(claim)
+    if (claim.options.fingerprint !== undefined) dropExcusedMarker(this, claim.names[0]!)
+    const answer = this.answerFor(claim)
     if (this.isOver(claim)) this.expire(claim)
     else if (this.#isDenied(claim)) return
-    else if (result !== undefined) this.#replyWith(claim, result)
+    else if (answer !== undefined) this.#replyWith(claim, answer)
     else if (isGrantable(claim)) this.#grantWaiting(claim)
     else if (!this.#refuseAfterResize(claim)) {
       this.budget.spend(examinationOf(claim))
@@ -228,13 +230,20 @@ export class ClaimLifecycle {
     this.budget.spend(workOf(claim))
     const waitedMs = this.at - claim.since
     this.claims.uncountWait(claim)
-    this.#decide(claim, this.claims.grant(claim, this.#nextToken, this.at))
+    const granted = this.claims.grant(claim, this.#nextToken, this.at)
+    // The waiter may have died, so only its next request begins strict work.
+    this.#decide(claim, claim.work?.repeatable === false ? { kind: 'askAgain', claim: claim.id } : granted)
     this.#granted(claim, waitedMs)
   }
 
-  #replyWith(claim: Claim, { token, data }: StoredResultRecord): void {
+  /** What a waiter for work that is done once gets in place of a grant. */
+  answerFor(claim: Claim): StoredResultReply | Refused | undefined {
+    return claim.options.fingerprint === undefined ? undefined : storedAnswer(this, claim)
+  }
+
+  #replyWith(claim: Claim, answer: StoredResultReply | Refused): void {
     this.budget.spend(workOf(claim))
-    this.endWait(claim, { kind: 'storedResult', token, data }, 'storedResult')
+    this.endWait(claim, answer, answer.kind === 'refused' ? 'cancelled' : 'storedResult')
   }
 
   /** It has ended, or its wait limit has passed. It is not granted anything then, whenever it is removed. */
@@ -294,7 +303,7 @@ export class ClaimLifecycle {
   expireAttribute(attribute: NameAttribute): void {
     const isResult = this.rules.resultReachesAllWaiters && attribute.kind === 'storedResult'
     const waiter = isResult ? this.claims.queues.get(attribute.name)!.waiting.first?.claim : undefined
-    if (waiter !== undefined && resultFor(waiter) === attribute) return this.#examine(waiter)
+    if (waiter !== undefined && this.answerFor(waiter) !== undefined) return this.#examine(waiter)
     this.budget.spend(workOfName(attribute.name))
     this.endAttribute(attribute)
   }
@@ -305,16 +314,11 @@ export class ClaimLifecycle {
     this.leave(claim, reason)
   }
 
-  release(claim: Claim, cooldownMs: number): void {
-    this.leave(claim, 'released')
-    this.#startCooldowns(claim, this.at + cooldownMs)
-  }
-
   /**
    * Removes a claim from its session and its queues, reports it, and starts the cooldowns that it leaves. An upgrade
-   * that waits to replace it is refused.
+   * that waits to replace it is refused. Work that has begun under it becomes unknown, unless its client never had the grant.
    */
-  leave(claim: Claim, reason: EndReason): void {
+  leave(claim: Claim, reason: EndReason, cooldownMs = 0): void {
     const upgrade = claim.token === undefined ? undefined : upgradeOf(claim)
     if (upgrade !== undefined) this.#endUpgrade(upgrade)
     if (claim.token === undefined) this.claims.uncountWait(claim)
@@ -324,6 +328,8 @@ export class ClaimLifecycle {
       forgetEndedGrants(this.sessions, this.claims, claim)
     this.entryEvents.change('left', claim, reason, this.at - claim.since)
     this.#startCooldowns(claim, cooldownEndOf(claim, reason, this.at))
+    if (cooldownMs > 0) this.#startCooldowns(claim, this.at + cooldownMs)
+    if (claim.hasBegun && reason !== 'cancelled') keepUnknown(this, claim, this.userOf(claim))
   }
 
   /**
@@ -374,22 +380,6 @@ export class ClaimLifecycle {
     this.claims.leave(claim)
   }
 
-  /** The result of the work that this claim, which is held, was for. */
-  storeResult(claim: Claim, { result, resultTtlMs }: WorkResult): void {
-    const { names, token, options } = claim
-    const queue = this.nameAttributes.set({
-      kind: 'storedResult',
-      id: this.claims.nextId++,
-      name: names[0]!,
-      untilAt: this.at + resultTtlMs,
-      token: token!,
-      fingerprint: options.fingerprint!,
-      data: this.rules.resultRoom.fit(this.resultQuota, result),
-      user: this.#userOf(claim),
-    })
-    this.claims.reconsider(queue)
-  }
-
   suspend(name: string, forMs: number | undefined, note: string): void {
     const untilAt = forMs === undefined ? undefined : this.at + forMs
     this.nameAttributes.set({ kind: 'suspension', id: this.claims.nextId++, name, untilAt, note })
@@ -423,19 +413,20 @@ export class ClaimLifecycle {
     for (const claim of backup.claims.values()) {
       const isClosed = backup.#reasonToExpire(claim) === 'closed' && !backup.evictions.covers(claim)
       this.#startCooldowns(claim, cooldownEndOf(claim, isClosed ? 'closed' : 'expired', this.at), backup)
+      if (claim.hasBegun) keepUnknown(this, claim, backup.userOf(claim))
     }
   }
 
   /** The names of the claim are granted to nobody until then. A cooldown that lasts longer stays as it is. */
   #startCooldowns(claim: Claim, untilAt: number, origin: ClaimLifecycle = this): void {
     if (untilAt <= this.at) return
-    const user = origin.#userOf(claim)
+    const user = origin.userOf(claim)
     for (const name of claim.names)
       if (untilAt > (this.claims.queues.get(name)?.cooldown?.untilAt ?? 0))
         this.nameAttributes.set({ kind: 'cooldown', id: this.claims.nextId++, name, untilAt, user })
   }
 
-  #userOf({ session }: Claim): string {
+  userOf({ session }: Claim): string {
     return this.sessions.get(session)!.principal.name
   }
 
@@ -456,11 +447,6 @@ function cooldownEndOf({ token, options, since }: Claim, reason: EndReason, at: 
   const { lockDelayMs, minHoldMs } = options
   const isLost = reason === 'expired' || reason === 'forced'
   return Math.max(minHoldMs > 0 ? since + minHoldMs : 0, isLost && lockDelayMs > 0 ? at + lockDelayMs : 0)
-}
-
-/** The result that a claim for work that is done once waits for. */
-function resultFor({ places, options }: Claim): StoredResultRecord | undefined {
-  return options.fingerprint === undefined ? undefined : places[0]!.queue.storedResult
 }
 
 /** The claim that waits to replace this one, which is held. It is the first waiter of all its names. */

@@ -18,11 +18,12 @@ import type {
   Refused,
   SessionId,
   Token,
+  WorkRun,
 } from '../commands/command.js'
 import { LIMITS } from '../commands/limits.js'
 import { exceedsCapacity, limitReached, otherUse } from '../commands/refusals.js'
 import type { Deadlines } from '../deadlines.js'
-import { BYTES, claimBytes, heapBytesOf, permitsBytes, textBytes } from '../held-bytes.js'
+import { BYTES, claimBytes, heapBytesOf, permitsBytes, reservationOf, textBytes } from '../held-bytes.js'
 import { LeasedKeys } from '../keys/leased-keys.js'
 import { QueueKeys } from '../keys/queue-keys.js'
 import { type Claim, type Queue, type QueuePlace, Queues } from '../names/queues.js'
@@ -30,7 +31,9 @@ import type { ChangeTracker } from '../records/dirty-records.js'
 import type { ClaimRecord, KeyFields } from '../records/generated.js'
 import { forEach, type Steps, sorted, sortedById } from '../steps.js'
 import { isCampaign } from './campaign.js'
-import { isGrantable, useOf } from './grant-rule.js'
+
+import { isGrantable, isSameUse, useOf, type WorkRules } from './grant-rule.js'
+
 import { PermitNumbers } from './permit-numbers.js'
 import { WaitAges } from './wait-ages.js'
 
@@ -43,6 +46,7 @@ const NOWHERE: readonly QueuePlace[] = []
 export interface ClaimRequest
   extends Pick<Acquire, 'slot' | 'seq' | 'names' | 'mode' | 'label' | 'data' | 'options'> {
   readonly keyed?: KeyFields
+  readonly work?: WorkRun | undefined
 }
 
 export class Claims {
@@ -65,7 +69,7 @@ export class Claims {
   readonly #byToken = new IdMap<Claim>()
   #dataHeapBytes = 0
   #heldBytes = 0
-  #onceCount = 0
+  #reservedResultBytes = 0
 
   /** `groupMax`: see `GrantQueue`. */
   constructor(
@@ -93,9 +97,9 @@ export class Claims {
     return this.#dataHeapBytes
   }
 
-  /** Claims for work that is done once, held and waiting. */
-  get onceCount(): number {
-    return this.#onceCount
+  /** What the claims for work that is done once, held and waiting, count as in the quota of results. */
+  get reservedResultBytes(): number {
+    return this.#reservedResultBytes
   }
 
   /** Estimated memory of claims and names: see `BYTES`. */
@@ -116,7 +120,10 @@ export class Claims {
   }
 
   /** `LIMIT` if there are too many claims, `CONFLICT` if a name is used in another way. */
-  checkRoom({ names, mode, options }: Pick<Acquire, 'names' | 'mode' | 'options'>): Refused | undefined {
+  checkRoom(
+    { names, mode, options }: Pick<Acquire, 'names' | 'mode' | 'options'>,
+    rules: WorkRules,
+  ): Refused | undefined {
     if (this.#byId.size >= LIMITS.claimsMax) return limitReached('claims in the cluster', LIMITS.claimsMax)
     for (const name of names) {
       const queue = this.queues.get(name)
@@ -125,7 +132,7 @@ export class Claims {
         return limitReached('claims per name', LIMITS.claimsPerNameMax)
       if (mode.kind === 'member') continue
       const known = (queue.granted.first ?? queue.waiting.first)?.claim
-      if (known !== undefined && useOf(known, queue) !== useOf({ mode, options }, queue))
+      if (known !== undefined && !isSameUse(known, { mode, options }, queue, rules))
         return otherUse(name, useOf(known, queue))
       const tooMany = checkPermits(queue, mode)
       if (tooMany !== undefined) return tooMany
@@ -135,7 +142,7 @@ export class Claims {
 
   /** Enters the queues of all its names, each behind the claims of the same rank. */
   enter(session: SessionId, request: ClaimRequest, at: number): Claim {
-    const { slot, seq, names, mode, label, data, options, keyed } = request
+    const { slot, seq, names, mode, label, data, options, keyed, work } = request
     const rank = options.steal ? RANK.stealing : options.upgradeToken > 0 ? RANK.first : options.priority
     const claim = newClaim({
       id: this.nextId++,
@@ -148,6 +155,8 @@ export class Claims {
       options,
       data,
       keyed,
+      work,
+      hasBegun: false,
       rank,
       holdCount: 1,
       permitNumbers: undefined,
@@ -243,6 +252,11 @@ export class Claims {
     claim.data = data
   }
 
+  setBegun(claim: Claim, hasBegun: boolean): void {
+    this.#dirtyRecords.touch(claim)
+    claim.hasBegun = hasBegun
+  }
+
   /** `keyed` must have the same key as before. */
   setKeyed(claim: Claim, keyed: KeyFields): void {
     this.#dirtyRecords.touch(claim)
@@ -267,7 +281,7 @@ export class Claims {
     this.#byId.delete(claim.id)
     this.#dataHeapBytes -= claim.dataHeapBytes
     this.#heldBytes -= claimBytes(claim)
-    if (claim.options.fingerprint !== undefined) this.#onceCount--
+    if (claim.options.fingerprint !== undefined) this.#reservedResultBytes -= reservationOf(claim)
     if (claim.token !== undefined) this.#byToken.delete(claim.token)
     this.queueKeys.remove(claim)
     this.leasedKeys.remove(claim)
@@ -287,7 +301,7 @@ export class Claims {
     this.leasedKeys.add(claim)
     this.#dataHeapBytes += claim.dataHeapBytes
     this.#heldBytes += claimBytes(claim)
-    if (claim.options.fingerprint !== undefined) this.#onceCount++
+    if (claim.options.fingerprint !== undefined) this.#reservedResultBytes += reservationOf(claim)
   }
 
   #hold(claim: Claim, token: Token): void {
@@ -353,6 +367,8 @@ function newClaim(record: Omit<ClaimRecord, 'kind' | 'token' | 'waitLimit'>): Cl
     options,
     data,
     keyed: record.keyed,
+    work: record.work,
+    hasBegun: record.hasBegun,
     dataHeapBytes: heapBytesOf(data),
     rank,
     holdCount,

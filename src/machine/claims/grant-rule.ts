@@ -6,6 +6,8 @@
 import type { PermitsMode } from '../commands/command.js'
 import type { Claim, Queue } from '../names/queues.js'
 
+type ClaimUse = Pick<Claim, 'mode' | 'options'>
+
 /** False for a claim that is granted already, or has left: it is not the first waiter. */
 export function isGrantable(claim: Claim): boolean {
   const { mode } = claim
@@ -52,9 +54,25 @@ export function isVacant(queue: Queue | undefined): boolean {
 }
 
 /** How a claim uses a name. All claims on a name must use it in the same way, except for members. */
-export function useOf({ mode, options }: Pick<Claim, 'mode' | 'options'>, queue?: Queue): string {
+export function useOf({ mode, options }: ClaimUse, queue?: Queue): string {
   if (mode.kind === 'permits') return `a semaphore of ${capacityOf(queue, mode)}`
   return options.fingerprint === undefined
     ? 'a lock'
     : `work that is done once, with fingerprint '${options.fingerprint}'`
+}
+
+/** What these functions need of `Rules`. */
+export interface WorkRules {
+  readonly recordsWork: boolean
+}
+
+export function isSameUse(a: ClaimUse, b: ClaimUse, queue: Queue, rules: WorkRules): boolean {
+  const { fingerprint } = a.options
+  if (fingerprint === undefined) return useOf(a, queue) === useOf(b, queue)
+  return isSameWork(fingerprint, b.options.fingerprint, rules)
+}
+
+/** An empty fingerprint matches any, so that a record still serves a caller that has begun to send one. */
+export function isSameWork(known: string, given: string | undefined, rules: WorkRules): boolean {
+  return known === given || (rules.recordsWork && given !== undefined && (known === '' || given === ''))
 }

@@ -44,6 +44,12 @@ export interface StoredResultReply {
   readonly data: string
 }
 
+/** A waiter for strict work holds the key now. The work begins with its next acquire. */
+export interface AskAgainReply {
+  readonly kind: 'askAgain'
+  readonly claim: ClaimId
+}
+
 export interface SwappedReply {
   readonly kind: 'swapped'
   /** Right after the last write. */
@@ -64,6 +70,7 @@ export type CommandReply =
   | GrantedReply
   | GrantedAnyReply
   | StoredResultReply
+  | AskAgainReply
   | { readonly kind: 'queued'; readonly claim: ClaimId }
   | { readonly kind: 'released' }
   /** `count`: of the claims that it concerned. */
@@ -77,7 +84,7 @@ export type CommandReply =
   | Refused
 
 /** How a claim that was queued is decided. */
-export type ClaimOutcome = GrantedReply | StoredResultReply | Refused
+export type ClaimOutcome = GrantedReply | StoredResultReply | AskAgainReply | Refused
 
 export type MachineEvent =
   /** A claim that was queued has been granted, answered, or refused (TIMEOUT, CANCELLED, SESSION_EXPIRED, NOT_HELD). */

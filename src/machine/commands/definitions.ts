@@ -106,6 +106,21 @@ const RESULT = struct('WorkResult', {
   common: { result: [DATA], resultTtlMs: [integer(1, LIMITS.nameAttributeMsMax)] },
 })
 
+export const WORK = struct('WorkRun', {
+  doc: 'One attempt at work that is done once.',
+  common: {
+    run: [ID, 'Drawn at random by the client. No view shows it.'],
+    ttlMs: [integer(1, LIMITS.nameAttributeMsMax), 'How long its outcome is kept.'],
+    description: [data(LIMITS.descriptionBytesMax), 'For operators, if its outcome is unknown.'],
+    repeatable: [flag, 'If its claim ends without an outcome, the key is free instead of unknown.'],
+  },
+})
+
+const OUTCOME = {
+  result: [optional(DATA), 'Undefined with `notDone`.'],
+  notDone: [flag, 'The work has had no effect.'],
+} as const
+
 const ROLES = list(LABEL, 0, LIMITS.rolesPerUserMax)
 
 export const PRINCIPAL = struct('Principal', {
@@ -328,6 +343,7 @@ export const COMMAND = union('Command', '', 'op', 'What the log tells the machin
       mode: [MODE],
       options: [inline(OPTIONS)],
     },
+    later: { 7: { work: [optional(WORK), 'It needs a fingerprint, which may be empty.'] } },
   },
   release: {
     number: 65,
@@ -429,6 +445,35 @@ export const COMMAND = union('Command', '', 'op', 'What the log tells the machin
       name: [NAME],
       capacity: [optional(integer(1, LIMITS.capacityMax)), 'Undefined with `unset`.'],
       unset: [flag, 'Claims give the capacity again.'],
+    },
+  },
+  finish: {
+    number: 77,
+    since: 7,
+    doc: 'Records the outcome of a run, from any session. The reply counts 1 if that outcome is recorded, and otherwise 0.',
+    base: REQUEST,
+    common: {
+      name: [NAME],
+      run: [ID],
+      ...OUTCOME,
+      ttlMs: [COOLDOWN_MS, '0: as the acquire has said.'],
+    },
+    rare: {
+      afterSession: [ID_OR_0, 'It is refused with BUSY while this session is open.'],
+      repeatable: [flag, 'A free key gets the result too.'],
+      fingerprint: [LABEL],
+    },
+  },
+  settle: {
+    number: 78,
+    since: 7,
+    doc: 'An operator records the outcome of work that is unknown.',
+    base: REQUEST,
+    common: {
+      ...INTERVENTION,
+      ...OUTCOME,
+      token: [ID_OR_0, 'The token that the record must have; 0: any.'],
+      ttlMs: [COOLDOWN_MS, 'For a key without a record; 0: such a key is refused.'],
     },
   },
   unknownRequest: { number: 127, doc: 'Like `unknown`, but its reply is remembered.', base: REQUEST },

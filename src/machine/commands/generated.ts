@@ -142,6 +142,18 @@ export interface AcquireOptions {
   readonly traceParent: string
 }
 
+/** One attempt at work that is done once. */
+export interface WorkRun {
+  /** Drawn at random by the client. No view shows it. */
+  readonly run: number
+  /** How long its outcome is kept. */
+  readonly ttlMs: number
+  /** For operators, if its outcome is unknown. */
+  readonly description: string
+  /** If its claim ends without an outcome, the key is free instead of unknown. */
+  readonly repeatable: boolean
+}
+
 /** The result of work that is done once, and for how long it is stored. */
 export interface WorkResult {
   readonly result: string
@@ -326,6 +338,8 @@ export interface Acquire extends RequestId {
   /** For programs that look at the queue: the value of a leader, the address of a group member. */
   readonly data: string
   readonly mode: Mode
+  /** It needs a fingerprint, which may be empty. */
+  readonly work: WorkRun | undefined
   readonly options: AcquireOptions
 }
 
@@ -450,6 +464,43 @@ export interface Resize extends RequestId {
   readonly unset: boolean
 }
 
+/**
+ * Records the outcome of a run, from any session. The reply counts 1 if that outcome is recorded, and otherwise
+ * 0.
+ */
+export interface Finish extends RequestId {
+  readonly op: 'finish'
+  readonly name: string
+  readonly run: number
+  /** Undefined with `notDone`. */
+  readonly result: string | undefined
+  /** The work has had no effect. */
+  readonly notDone: boolean
+  /** 0: as the acquire has said. */
+  readonly ttlMs: number
+  /** It is refused with BUSY while this session is open. */
+  readonly afterSession: number
+  /** A free key gets the result too. */
+  readonly repeatable: boolean
+  readonly fingerprint: string
+}
+
+/** An operator records the outcome of work that is unknown. */
+export interface Settle extends RequestId {
+  readonly op: 'settle'
+  readonly name: string
+  /** For people: who does this, and why. */
+  readonly note: string
+  /** Undefined with `notDone`. */
+  readonly result: string | undefined
+  /** The work has had no effect. */
+  readonly notDone: boolean
+  /** The token that the record must have; 0: any. */
+  readonly token: number
+  /** For a key without a record; 0: such a key is refused. */
+  readonly ttlMs: number
+}
+
 /** Like `unknown`, but its reply is remembered. */
 export interface UnknownRequest extends RequestId {
   readonly op: 'unknownRequest'
@@ -486,6 +537,8 @@ export type Command =
   | GrantLease
   | AcquireAny
   | Resize
+  | Finish
+  | Settle
   | UnknownRequest
 
 export const DEFAULT_PRINCIPAL: Principal = Object.freeze({ name: '', roles: [] })
@@ -599,6 +652,10 @@ export function writeMode(value: Mode): unknown[] {
   }
 }
 
+export function writeWorkRun(value: WorkRun): unknown[] {
+  return [value.run, value.ttlMs, value.description, value.repeatable]
+}
+
 export function writeWorkResult(value: WorkResult): unknown[] {
   return [value.result, value.resultTtlMs]
 }
@@ -696,6 +753,22 @@ export function writeCommand(value: Command): unknown[] {
         value.capacity ?? null,
         value.unset,
       ]
+    case 'finish':
+      return writeFinish(value)
+    case 'settle':
+      return [
+        78,
+        value.session,
+        value.key,
+        value.slot,
+        value.seq,
+        value.name,
+        value.note,
+        value.result ?? null,
+        value.notDone,
+        value.token,
+        value.ttlMs,
+      ]
     case 'unknownRequest':
       return [127, value.session, value.key, value.slot, value.seq]
   }
@@ -770,6 +843,7 @@ function writeAcquire(value: Acquire): unknown[] {
   if (
     value.data === '' &&
     value.mode.kind === 'exclusive' &&
+    value.work === undefined &&
     (value.options === DEFAULT_ACQUIRE_OPTIONS ||
       (value.options.owner === '' &&
         !value.options.reentrant &&
@@ -791,6 +865,28 @@ function writeAcquire(value: Acquire): unknown[] {
       value.waitMs ?? null,
       value.label,
     ]
+  if (value.work === undefined)
+    return [
+      64,
+      value.session,
+      value.key,
+      value.slot,
+      value.seq,
+      value.names,
+      value.waitMs ?? null,
+      value.label,
+      value.data,
+      writeMode(value.mode),
+      value.options.owner,
+      value.options.reentrant,
+      value.options.priority,
+      value.options.steal,
+      value.options.upgradeToken,
+      value.options.lockDelayMs,
+      value.options.minHoldMs,
+      value.options.fingerprint ?? null,
+      value.options.traceParent,
+    ]
   return [
     64,
     value.session,
@@ -811,6 +907,7 @@ function writeAcquire(value: Acquire): unknown[] {
     value.options.minHoldMs,
     value.options.fingerprint ?? null,
     value.options.traceParent,
+    value.work === undefined ? null : writeWorkRun(value.work),
   ]
 }
 
@@ -877,6 +974,37 @@ function writeAcquireAny(value: AcquireAny): unknown[] {
     value.lockDelayMs,
     value.minHoldMs,
     value.traceParent,
+  ]
+}
+
+function writeFinish(value: Finish): unknown[] {
+  if (value.afterSession === 0 && !value.repeatable && value.fingerprint === '')
+    return [
+      77,
+      value.session,
+      value.key,
+      value.slot,
+      value.seq,
+      value.name,
+      value.run,
+      value.result ?? null,
+      value.notDone,
+      value.ttlMs,
+    ]
+  return [
+    77,
+    value.session,
+    value.key,
+    value.slot,
+    value.seq,
+    value.name,
+    value.run,
+    value.result ?? null,
+    value.notDone,
+    value.ttlMs,
+    value.afterSession,
+    value.repeatable,
+    value.fingerprint,
   ]
 }
 
@@ -1011,6 +1139,23 @@ function readMemberMode(tuple: readonly unknown[]): MemberMode | undefined {
   return { kind: 'member' }
 }
 
+export function readWorkRun(tuple: unknown): WorkRun | undefined {
+  if (!Array.isArray(tuple)) return undefined
+  const run = tuple[0]
+  const ttlMs = tuple[1]
+  const description = tuple[2]
+  const repeatable = tuple[3]
+  if (
+    tuple.length !== 4 ||
+    typeof run !== 'number' ||
+    typeof ttlMs !== 'number' ||
+    typeof description !== 'string' ||
+    typeof repeatable !== 'boolean'
+  )
+    return undefined
+  return { run, ttlMs, description, repeatable }
+}
+
 export function readWorkResult(tuple: unknown): WorkResult | undefined {
   if (!Array.isArray(tuple)) return undefined
   const result = tuple[0]
@@ -1110,6 +1255,10 @@ export function readCommand(tuple: unknown): Command | undefined {
       return readAcquireAny(tuple)
     case 76:
       return readResize(tuple)
+    case 77:
+      return readFinish(tuple)
+    case 78:
+      return readSettle(tuple)
     case 127:
       return readUnknownRequest(tuple)
     default:
@@ -1335,6 +1484,7 @@ function readAcquire(tuple: readonly unknown[]): Acquire | undefined {
       label,
       data: '',
       mode: DEFAULT_MODE,
+      work: undefined,
       options: DEFAULT_ACQUIRE_OPTIONS,
     }
   const data = tuple[8]
@@ -1349,7 +1499,6 @@ function readAcquire(tuple: readonly unknown[]): Acquire | undefined {
   const fingerprint = tuple[17]
   const traceParent = tuple[18]
   if (
-    tuple.length !== 19 ||
     typeof data !== 'string' ||
     mode === undefined ||
     typeof owner !== 'string' ||
@@ -1363,6 +1512,44 @@ function readAcquire(tuple: readonly unknown[]): Acquire | undefined {
     typeof traceParent !== 'string'
   )
     return undefined
+  if (tuple.length === 19)
+    return {
+      op: 'acquire',
+      session,
+      key,
+      slot,
+      seq,
+      names,
+      waitMs: waitMs ?? undefined,
+      label,
+      data,
+      mode,
+      work: undefined,
+      options:
+        owner === '' &&
+        !reentrant &&
+        priority === 0 &&
+        !steal &&
+        upgradeToken === 0 &&
+        lockDelayMs === 0 &&
+        minHoldMs === 0 &&
+        fingerprint === null &&
+        traceParent === ''
+          ? DEFAULT_ACQUIRE_OPTIONS
+          : {
+              owner,
+              reentrant,
+              priority,
+              steal,
+              upgradeToken,
+              lockDelayMs,
+              minHoldMs,
+              fingerprint: fingerprint ?? undefined,
+              traceParent,
+            },
+    }
+  const work = tuple[19] === null ? undefined : readWorkRun(tuple[19])
+  if (tuple.length !== 20 || (work === undefined && tuple[19] !== null)) return undefined
   return {
     op: 'acquire',
     session,
@@ -1374,6 +1561,7 @@ function readAcquire(tuple: readonly unknown[]): Acquire | undefined {
     label,
     data,
     mode,
+    work,
     options:
       owner === '' &&
       !reentrant &&
@@ -1698,6 +1886,111 @@ function readResize(tuple: readonly unknown[]): Resize | undefined {
   return { op: 'resize', session, key, slot, seq, name, capacity: capacity ?? undefined, unset }
 }
 
+function readFinish(tuple: readonly unknown[]): Finish | undefined {
+  const session = tuple[1]
+  const key = tuple[2]
+  const slot = tuple[3]
+  const seq = tuple[4]
+  const name = tuple[5]
+  const run = tuple[6]
+  const result = tuple[7]
+  const notDone = tuple[8]
+  const ttlMs = tuple[9]
+  if (
+    typeof session !== 'number' ||
+    typeof key !== 'number' ||
+    typeof slot !== 'number' ||
+    typeof seq !== 'number' ||
+    typeof name !== 'string' ||
+    typeof run !== 'number' ||
+    (result !== null && typeof result !== 'string') ||
+    typeof notDone !== 'boolean' ||
+    typeof ttlMs !== 'number'
+  )
+    return undefined
+  if (tuple.length === 10)
+    return {
+      op: 'finish',
+      session,
+      key,
+      slot,
+      seq,
+      name,
+      run,
+      result: result ?? undefined,
+      notDone,
+      ttlMs,
+      afterSession: 0,
+      repeatable: false,
+      fingerprint: '',
+    }
+  const afterSession = tuple[10]
+  const repeatable = tuple[11]
+  const fingerprint = tuple[12]
+  if (
+    tuple.length !== 13 ||
+    typeof afterSession !== 'number' ||
+    typeof repeatable !== 'boolean' ||
+    typeof fingerprint !== 'string'
+  )
+    return undefined
+  return {
+    op: 'finish',
+    session,
+    key,
+    slot,
+    seq,
+    name,
+    run,
+    result: result ?? undefined,
+    notDone,
+    ttlMs,
+    afterSession,
+    repeatable,
+    fingerprint,
+  }
+}
+
+function readSettle(tuple: readonly unknown[]): Settle | undefined {
+  const session = tuple[1]
+  const key = tuple[2]
+  const slot = tuple[3]
+  const seq = tuple[4]
+  const name = tuple[5]
+  const note = tuple[6]
+  const result = tuple[7]
+  const notDone = tuple[8]
+  const token = tuple[9]
+  const ttlMs = tuple[10]
+  if (
+    tuple.length !== 11 ||
+    typeof session !== 'number' ||
+    typeof key !== 'number' ||
+    typeof slot !== 'number' ||
+    typeof seq !== 'number' ||
+    typeof name !== 'string' ||
+    typeof note !== 'string' ||
+    (result !== null && typeof result !== 'string') ||
+    typeof notDone !== 'boolean' ||
+    typeof token !== 'number' ||
+    typeof ttlMs !== 'number'
+  )
+    return undefined
+  return {
+    op: 'settle',
+    session,
+    key,
+    slot,
+    seq,
+    name,
+    note,
+    result: result ?? undefined,
+    notDone,
+    token,
+    ttlMs,
+  }
+}
+
 function readUnknownRequest(tuple: readonly unknown[]): UnknownRequest | undefined {
   const session = tuple[1]
   const key = tuple[2]
@@ -1805,6 +2098,14 @@ export function checkAcquireOptionsFields(value: AcquireOptions): Refused | unde
   )
 }
 
+export function checkWorkRunFields(value: WorkRun): Refused | undefined {
+  return (
+    checkInteger('run', value.run, 1, Number.MAX_SAFE_INTEGER) ??
+    checkInteger('ttl_ms', value.ttlMs, 1, 2_678_400_000) ??
+    checkData('description', value.description, 512)
+  )
+}
+
 export function checkWorkResultFields(value: WorkResult): Refused | undefined {
   return (
     checkData('result', value.result, 16_384) ??
@@ -1881,6 +2182,10 @@ export function checkCommandFields(value: Command): Refused | undefined {
       return checkAcquireAnyFields(value)
     case 'resize':
       return checkResizeFields(value)
+    case 'finish':
+      return checkFinishFields(value)
+    case 'settle':
+      return checkSettleFields(value)
     case 'unknownRequest':
       return checkRequestIdFields(value)
     default:
@@ -1987,6 +2292,7 @@ export function checkAcquireFields(value: Acquire): Refused | undefined {
     checkText('label', value.label, 0, 256) ??
     checkData('data', value.data, 16_384) ??
     checkModeFields(value.mode) ??
+    (value.work === undefined ? undefined : checkWorkRunFields(value.work)) ??
     (value.options === DEFAULT_ACQUIRE_OPTIONS ? undefined : checkAcquireOptionsFields(value.options))
   )
 }
@@ -2092,6 +2398,29 @@ export function checkResizeFields(value: Resize): Refused | undefined {
   )
 }
 
+export function checkFinishFields(value: Finish): Refused | undefined {
+  return (
+    checkRequestIdFields(value) ??
+    checkText('name', value.name, 1, 512) ??
+    checkInteger('run', value.run, 1, Number.MAX_SAFE_INTEGER) ??
+    (value.result === undefined ? undefined : checkData('result', value.result, 16_384)) ??
+    checkInteger('ttl_ms', value.ttlMs, 0, 2_678_400_000) ??
+    checkInteger('after_session', value.afterSession, 0, Number.MAX_SAFE_INTEGER) ??
+    checkText('fingerprint', value.fingerprint, 0, 256)
+  )
+}
+
+export function checkSettleFields(value: Settle): Refused | undefined {
+  return (
+    checkRequestIdFields(value) ??
+    checkText('name', value.name, 1, 512) ??
+    checkText('note', value.note, 0, 256) ??
+    (value.result === undefined ? undefined : checkData('result', value.result, 16_384)) ??
+    checkInteger('token', value.token, 0, Number.MAX_SAFE_INTEGER) ??
+    checkInteger('ttl_ms', value.ttlMs, 0, 2_678_400_000)
+  )
+}
+
 /** The feature level that introduced each. */
 export const COMMAND_LEVELS: Readonly<Record<Command['op'], number>> = {
   unknown: 1,
@@ -2123,6 +2452,8 @@ export const COMMAND_LEVELS: Readonly<Record<Command['op'], number>> = {
   grantLease: 3,
   acquireAny: 4,
   resize: 4,
+  finish: 7,
+  settle: 7,
   unknownRequest: 1,
 }
 
@@ -2144,7 +2475,7 @@ export const COMMAND_SIZES: Readonly<Record<number, readonly number[]>> = {
   13: [0, 0, 5],
   14: [0, 0, 0, 0, 5],
   15: [0, 0, 0, 0, 8],
-  64: [19],
+  64: [19, 19, 19, 19, 19, 19, 20],
   65: [9],
   66: [5],
   67: [7],
@@ -2157,6 +2488,8 @@ export const COMMAND_SIZES: Readonly<Record<number, readonly number[]>> = {
   74: [0, 0, 8, 8, 9],
   75: [0, 0, 0, 12],
   76: [0, 0, 0, 8],
+  77: [0, 0, 0, 0, 0, 0, 13],
+  78: [0, 0, 0, 0, 0, 0, 11],
   127: [5],
 }
 
@@ -2188,6 +2521,10 @@ export function hashCommand(hash: number, value: Command): number {
       return hashAcquireAny(hash, value)
     case 'resize':
       return hashResize(hash, value)
+    case 'finish':
+      return hashFinish(hash, value)
+    case 'settle':
+      return hashSettle(hash, value)
     case 'unknownRequest':
       return hashNumber(hash, 127)
     default:
@@ -2203,6 +2540,7 @@ function hashAcquire(hash: number, value: Acquire): number {
   if (
     value.data === '' &&
     value.mode.kind === 'exclusive' &&
+    value.work === undefined &&
     (value.options === DEFAULT_ACQUIRE_OPTIONS ||
       (value.options.owner === '' &&
         !value.options.reentrant &&
@@ -2227,6 +2565,8 @@ function hashAcquire(hash: number, value: Acquire): number {
   next =
     value.options.fingerprint === undefined ? hashAbsent(next) : hashText(next, value.options.fingerprint)
   next = hashText(next, value.options.traceParent)
+  if (value.work === undefined) return next
+  next = value.work === undefined ? hashAbsent(next) : hashWorkRun(next, value.work)
   return next
 }
 
@@ -2325,6 +2665,31 @@ function hashResize(hash: number, value: Resize): number {
   return next
 }
 
+function hashFinish(hash: number, value: Finish): number {
+  let next = hashNumber(hash, 77)
+  next = hashText(next, value.name)
+  next = hashNumber(next, value.run)
+  next = value.result === undefined ? hashAbsent(next) : hashText(next, value.result)
+  next = hashNumber(next, value.notDone ? 1 : 0)
+  next = hashNumber(next, value.ttlMs)
+  if (value.afterSession === 0 && !value.repeatable && value.fingerprint === '') return next
+  next = hashNumber(next, value.afterSession)
+  next = hashNumber(next, value.repeatable ? 1 : 0)
+  next = hashText(next, value.fingerprint)
+  return next
+}
+
+function hashSettle(hash: number, value: Settle): number {
+  let next = hashNumber(hash, 78)
+  next = hashText(next, value.name)
+  next = hashText(next, value.note)
+  next = value.result === undefined ? hashAbsent(next) : hashText(next, value.result)
+  next = hashNumber(next, value.notDone ? 1 : 0)
+  next = hashNumber(next, value.token)
+  next = hashNumber(next, value.ttlMs)
+  return next
+}
+
 function hashMode(hash: number, value: Mode): number {
   switch (value.kind) {
     case 'exclusive':
@@ -2342,6 +2707,15 @@ function hashPermitsMode(hash: number, value: PermitsMode): number {
   let next = hashNumber(hash, 3)
   next = hashNumber(next, value.permits)
   next = hashNumber(next, value.capacity)
+  return next
+}
+
+function hashWorkRun(hash: number, value: WorkRun): number {
+  let next = hash
+  next = hashNumber(next, value.run)
+  next = hashNumber(next, value.ttlMs)
+  next = hashText(next, value.description)
+  next = hashNumber(next, value.repeatable ? 1 : 0)
   return next
 }
 
@@ -2407,6 +2781,10 @@ export function textSizeOfCommand(value: Command, sizeOf: (text: string) => numb
       return textSizeOfAcquireAny(value, sizeOf)
     case 'resize':
       return textSizeOfResize(value, sizeOf)
+    case 'finish':
+      return textSizeOfFinish(value, sizeOf)
+    case 'settle':
+      return textSizeOfSettle(value, sizeOf)
     default:
       return 0
   }
@@ -2467,6 +2845,13 @@ export function textSizeOfAcquireOptions(
     (value.fingerprint === undefined ? 0 : sizeOf(value.fingerprint)) +
     sizeOf(value.traceParent)
   )
+}
+
+export function textSizeOfWorkRun(
+  value: Pick<WorkRun, 'description'>,
+  sizeOf: (text: string) => number,
+): number {
+  return sizeOf(value.description)
 }
 
 export function textSizeOfWorkResult(
@@ -2567,7 +2952,7 @@ export function textSizeOfRevokeCertificates(
 }
 
 export function textSizeOfAcquire(
-  value: Pick<Acquire, 'names' | 'label' | 'data' | 'options'>,
+  value: Pick<Acquire, 'names' | 'label' | 'data' | 'options' | 'work'>,
   sizeOf: (text: string) => number,
 ): number {
   return (
@@ -2576,7 +2961,8 @@ export function textSizeOfAcquire(
     sizeOf(value.data) +
     sizeOf(value.options.owner) +
     (value.options.fingerprint === undefined ? 0 : sizeOf(value.options.fingerprint)) +
-    sizeOf(value.options.traceParent)
+    sizeOf(value.options.traceParent) +
+    (value.work === undefined ? 0 : textSizeOfWorkRun(value.work, sizeOf))
   )
 }
 
@@ -2644,4 +3030,20 @@ export function textSizeOfAcquireAny(
 
 export function textSizeOfResize(value: Pick<Resize, 'name'>, sizeOf: (text: string) => number): number {
   return sizeOf(value.name)
+}
+
+export function textSizeOfFinish(
+  value: Pick<Finish, 'name' | 'result' | 'fingerprint'>,
+  sizeOf: (text: string) => number,
+): number {
+  return (
+    sizeOf(value.name) + (value.result === undefined ? 0 : sizeOf(value.result)) + sizeOf(value.fingerprint)
+  )
+}
+
+export function textSizeOfSettle(
+  value: Pick<Settle, 'name' | 'note' | 'result'>,
+  sizeOf: (text: string) => number,
+): number {
+  return sizeOf(value.name) + sizeOf(value.note) + (value.result === undefined ? 0 : sizeOf(value.result))
 }

@@ -170,7 +170,20 @@ const LEVEL_5 = {
   revocationsMax: 1_000,
 } as const
 
-export const LIMITS_BY_LEVEL = { 1: LEVEL_1, 2: LEVEL_2, 3: LEVEL_3, 4: LEVEL_4, 5: LEVEL_5, 6: {} } as const
+const LEVEL_7 = {
+  /** Bytes of the description of work in UTF-8. */
+  descriptionBytesMax: 512,
+} as const
+
+export const LIMITS_BY_LEVEL = {
+  1: LEVEL_1,
+  2: LEVEL_2,
+  3: LEVEL_3,
+  4: LEVEL_4,
+  5: LEVEL_5,
+  6: {},
+  7: LEVEL_7,
+} as const
 
 /** Each node makes its own views, so their limits may change at any time. */
 const OF_VIEWS = {
@@ -184,4 +197,12 @@ const OF_VIEWS = {
   claimsShownMax: 100,
 } as const
 
-export const LIMITS = { ...LEVEL_1, ...LEVEL_2, ...LEVEL_3, ...LEVEL_4, ...LEVEL_5, ...OF_VIEWS } as const
+export const LIMITS = {
+  ...LEVEL_1,
+  ...LEVEL_2,
+  ...LEVEL_3,
+  ...LEVEL_4,
+  ...LEVEL_5,
+  ...LEVEL_7,
+  ...OF_VIEWS,
+} as const

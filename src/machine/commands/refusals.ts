@@ -28,6 +28,8 @@ export interface Refused {
   readonly message: string
   /** With `LIMIT`: the limit that was reached. */
   readonly limit?: number
+  /** With `BUSY`, which is never stored: another node would not help. */
+  readonly onEveryNode?: boolean
 }
 
 /** A message names the fields of the public contract exactly: `wait_ms`. */
@@ -70,6 +72,17 @@ export const LEFTOVERS_IN_THE_WAY = refuse(
 export const SEARCH_POSTPONED = refuse(
   'BUSY',
   'not performed, because the cluster is busy with long searches for deadlocks; send the same request again in a moment',
+)
+export const EARLIER_SESSION_IS_OPEN: Refused = {
+  ...refuse('BUSY', 'not performed, because after_session is still open; send the same request again later'),
+  onEveryNode: true,
+}
+export const KEY_IS_HELD = refuse('TIMEOUT', 'a caller holds the key, and may still be working; wait for it')
+export const KEY_IS_DONE = refuse('CONFLICT', 'the work is recorded as done')
+export const KEY_HAS_OTHER_TOKEN = refuse('CONFLICT', 'the key has the record of another run; check it again')
+export const KEY_HAS_NO_RECORD = refuse(
+  'NOT_HELD',
+  'the key has no record; to store a result for it, give ttl_ms',
 )
 export const TOKEN_NEVER_GRANTED = refuse(
   'NOT_HELD',
@@ -136,6 +149,13 @@ export function endedByForce(note: string): Refused {
 
 export function otherUse(name: string, use: string): Refused {
   return refuse('CONFLICT', `'${name}' is in use as ${use}; use it in the same way, or use another name`)
+}
+
+export function missingId(key: string): Refused {
+  return refuse(
+    'INVALID',
+    `the key ${quoted(key)} ends as if its id were missing, so other work would count as done; end it with the id of this work`,
+  )
 }
 
 export function exceedsCapacity(name: string, capacity: number): Refused {

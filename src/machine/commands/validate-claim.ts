@@ -6,6 +6,9 @@ export function validateClaim(command: Acquire): Refused | undefined {
   const { mode, names, waitMs, options } = command
   const broken =
     ofMode(mode, names.length, waitMs) ??
+    (command.work !== undefined && options.fingerprint === undefined
+      ? 'work needs a fingerprint'
+      : undefined) ??
     (options === DEFAULT_ACQUIRE_OPTIONS ? undefined : ofOptions(command))
   return broken === undefined ? undefined : refuse('INVALID', broken)
 }

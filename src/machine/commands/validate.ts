@@ -7,6 +7,7 @@ import type { Request } from './command.js'
 import { type Command, checkCommandFields, checkRequestIdFields } from './generated.js'
 import { type Refused, refuse, UNSUPPORTED } from './refusals.js'
 import { validateClaim } from './validate-claim.js'
+import { validateOutcome } from './validate-outcome.js'
 import { validatePolicy } from './validate-policy.js'
 import { validateSwap } from './validate-swap.js'
 
@@ -18,6 +19,7 @@ export function validateCommand(command: Command): Refused | undefined {
   if (command.op === 'acquire') return validateClaim(command)
   if (command.op === 'resize' && command.unset !== (command.capacity === undefined))
     return refuse('INVALID', 'give either a capacity or unset')
+  if (command.op === 'finish' || command.op === 'settle') return validateOutcome(command)
   if (command.op === 'swap') return validateSwap(command)
   return command.op === 'setAccessPolicy' ? validatePolicy(command.policy) : undefined
 }

@@ -11,6 +11,7 @@ import {
   nameAttributeBytes,
   promisedBytes,
   quotaBytesOf,
+  reservationOf,
   sessionBytes,
   slotBytes,
 } from '../held-bytes.js'
@@ -61,8 +62,17 @@ function checkQueue(machine: Machine, queue: Queue): void {
     'P3: waiters are ordered by rank, then by arrival',
     { name },
   )
-  const uses = new Set([...holders, ...waiters].map((claim) => useOf(claim, queue)))
+  const uses = new Set([...holders, ...waiters].map((claim) => kindOfUse(machine, claim, queue)))
   assert(uses.size <= 1, 'all claims on a name use it in the same way', { name, uses: [...uses] })
+  assert(holders.length === 0 || queue.storedResult === undefined, 'a key with a record has no holder', {
+    name,
+  })
+  assert(!waiters.some(({ hasBegun }) => hasBegun), 'work begins only under a holder', { name })
+}
+
+/** Waiters with different fingerprints may follow a claim that has an empty one. */
+function kindOfUse({ rules }: Machine, claim: Claim, queue: Queue): string {
+  return rules.recordsWork && claim.options.fingerprint !== undefined ? 'work' : useOf(claim, queue)
 }
 
 function isBefore(a: Claim, b: Claim): boolean {
@@ -314,11 +324,12 @@ function checkNameAttribute(machine: Machine, attribute: NameAttribute): void {
 function checkResultQuota({ claims, nameAttributes, resultQuota }: Machine): void {
   let count = 0
   let bytes = 0
-  for (const { options } of claims.values()) if (options.fingerprint !== undefined) bytes += quotaBytesOf(0)
+  for (const claim of claims.values())
+    if (claim.options.fingerprint !== undefined) bytes += reservationOf(claim)
   for (const each of nameAttributes.values()) {
     if (each.kind !== 'storedResult') continue
     count++
-    bytes += quotaBytesOf(each.dataHeapBytes)
+    bytes += quotaBytesOf(each.dataHeapBytes, each.description)
   }
   const isRight = resultQuota.count === count && resultQuota.usedBytes === bytes
   assert(isRight, 'the quota of results counts each result and each reservation', { count, bytes })

@@ -46,6 +46,8 @@ export interface NameView {
   /** `until` is undefined if it lasts until the name is resumed. */
   readonly suspension: { readonly until: number | undefined; readonly note: string } | undefined
   readonly storedResult: { readonly token: Token; readonly data: string; readonly until: number } | undefined
+  /** Set if the outcome of described work is unknown. */
+  readonly description?: string
   /** Set if the semaphore was resized. */
   readonly capacity?: number
 }
@@ -92,6 +94,7 @@ export function viewName(queue: Queue, state: State): NameView {
       data: storedResult.data,
       until: storedResult.untilAt,
     },
+    ...(storedResult?.description && { description: storedResult.description }),
     ...(queue.capacity && { capacity: queue.capacity.permits }),
   }
 }

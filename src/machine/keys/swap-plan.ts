@@ -97,7 +97,7 @@ function checkName(
   if (kind === 'succeed' && queue.isBlocked) return refusals.suspended(name, queue.suspension?.note ?? '')
   if (kind === 'create' && key === '' && !isVacant(queue)) return refusals.LEFTOVERS_IN_THE_WAY
   const options = DEFAULT_ACQUIRE_OPTIONS
-  const refused = lifecycle.claims.checkRoom({ names: [name], mode: DEFAULT_MODE, options })
+  const refused = lifecycle.claims.checkRoom({ names: [name], mode: DEFAULT_MODE, options }, lifecycle.rules)
   if (refused !== undefined)
     return hasLeftoverFirst(lifecycle, [name]) ? refusals.LEFTOVERS_IN_THE_WAY : refused
   if (queue.storedResult === undefined) return undefined

@@ -120,7 +120,7 @@ export class NameAttributes {
     if (attribute.kind !== 'storedResult') return
     this.#resultHeldBytes += sign * bytes
     this.#dataHeapBytes += sign * attribute.dataHeapBytes
-    this.#resultQuotaBytes += sign * quotaBytesOf(attribute.dataHeapBytes)
+    this.#resultQuotaBytes += sign * quotaBytesOf(attribute.dataHeapBytes, attribute.description)
   }
 }
 
@@ -141,7 +141,7 @@ function newAttribute(record: NameAttributeRecord, deadline: Deadline | undefine
       return { kind, id, name, permits, deadline, isRecorded: false, isGone: false, dirty: undefined }
     }
     case 'storedResult': {
-      const { kind, untilAt, token, fingerprint, data, user } = record
+      const { kind, untilAt, token, fingerprint, data, user, run, description } = record
       return {
         kind,
         id,
@@ -152,6 +152,8 @@ function newAttribute(record: NameAttributeRecord, deadline: Deadline | undefine
         data,
         dataHeapBytes: heapBytesOf(data),
         user,
+        run,
+        description,
         deadline,
         isRecorded: false,
         isGone: false,

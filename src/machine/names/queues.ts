@@ -9,7 +9,7 @@ import type { Linked, LinkedList } from '../../collections/linked-list.js'
 import { OrderedKeys } from '../../collections/ordered-keys.js'
 import type { PermitNumbers } from '../claims/permit-numbers.js'
 import { RankMap } from '../claims/rank-map.js'
-import type { AcquireOptions, ClaimId, Mode, SessionId, Token } from '../commands/command.js'
+import type { AcquireOptions, ClaimId, Mode, SessionId, Token, WorkRun } from '../commands/command.js'
 import type { Deadline } from '../deadlines.js'
 import type { Bookkeeping } from '../records/dirty-records.js'
 import type {
@@ -35,6 +35,10 @@ export interface Claim extends Bookkeeping {
   data: string
   /** Set if it is a key: a claim that a swap has made. */
   keyed: KeyFields | undefined
+  /** Set if the machine keeps the record of its work. */
+  readonly work: WorkRun | undefined
+  /** Its strict work may have taken effect, so the key is unknown if the claim ends without an outcome. */
+  hasBegun: boolean
   /** Stored, because `heapBytesOf` may read the whole text. */
   dataHeapBytes: number
   /**

@@ -3,14 +3,12 @@
  * such work reserves room for a marker before the work starts, and a result that does not fit is replaced by the marker.
  */
 
+import { MARKERS } from '../../protocol/schema/work-keys.js'
 import type { Claims } from '../claims/claims.js'
 import { LIMITS } from '../commands/limits.js'
 import { limitReached, type Refused } from '../commands/refusals.js'
 import { BYTES, heapBytesOf, quotaBytesOf } from '../held-bytes.js'
 import type { NameAttributes } from './name-attributes.js'
-
-/** Stored in place of a result for which there is no room. It is part of the contract: see `StoredResult` in lockkeeper.proto. */
-const DONE_MARKER = '(done)'
 
 /** The limits of the cluster that results may have to share with claims and cooldowns. */
 interface SharedLimits {
@@ -66,12 +64,16 @@ export class ResultQuota {
 
   /** Includes the reservations. It exceeds the quota only if that was lowered, or did not apply yet. */
   get usedBytes(): number {
-    return this.#nameAttributes.resultQuotaBytes + this.#claims.onceCount * LIMITS.resultBytesMin
+    return this.#nameAttributes.resultQuotaBytes + this.#claims.reservedResultBytes
+  }
+
+  hasRoomFor(bytes: number): boolean {
+    return this.usedBytes + bytes <= this.quotaBytes
   }
 
   /** `LIMIT` if there is no room for the reservation of another claim. */
   checkRoom(): Refused | undefined {
-    if (this.usedBytes + LIMITS.resultBytesMin <= this.quotaBytes) return undefined
+    if (this.hasRoomFor(LIMITS.resultBytesMin)) return undefined
     return limitReached(
       'bytes of stored results, so the work was not started',
       this.quotaBytes,
@@ -82,6 +84,6 @@ export class ResultQuota {
   /** What to store for a claim that still has its reservation. */
   fit(result: string): string {
     const moreBytes = quotaBytesOf(heapBytesOf(result)) - LIMITS.resultBytesMin
-    return moreBytes === 0 || this.usedBytes + moreBytes <= this.quotaBytes ? result : DONE_MARKER
+    return moreBytes === 0 || this.hasRoomFor(moreBytes) ? result : MARKERS.done
   }
 }

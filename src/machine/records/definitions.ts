@@ -19,7 +19,7 @@ import {
   text,
   union,
 } from '../../protocol/schema/kinds.js'
-import { MODE, OPTIONS, POLICY, PRINCIPAL } from '../commands/definitions.js'
+import { MODE, OPTIONS, POLICY, PRINCIPAL, WORK } from '../commands/definitions.js'
 import { REFUSAL_CODES } from '../commands/refusals.js'
 
 const NUMBER = integer(0, Number.MAX_SAFE_INTEGER)
@@ -64,6 +64,7 @@ const REPLY = union('CommandReply', 'Reply', 'kind', '', {
   },
   changed: { number: 14, since: 3 },
   grantedAny: { number: 15, since: 4, common: { grants: [list(GRANT)] } },
+  askAgain: { number: 16, since: 7, common: { claim: [NUMBER] } },
 })
 
 const KEY_FIELDS = struct('KeyFields', {
@@ -94,7 +95,7 @@ const DISK = struct('RegisteredDisk', {
 const INTERVENTION = struct('Intervention', {
   doc: 'Something that was done to a name by force, shown to operators.',
   common: {
-    kind: [choice('steal', 'forceRelease', 'suspend', 'resume')],
+    kind: [choice('steal', 'forceRelease', 'suspend', 'resume', 'settle')],
     name: [TEXT],
     token: [NUMBER, 'Of the claim that was ended; 0: of none.'],
     session: [NUMBER, 'That did it.'],
@@ -204,7 +205,7 @@ export const RECORD = union(
         mode: [MODE],
         options: [inline(OPTIONS)],
       },
-      later: { 3: { keyed: [optional(KEY_FIELDS)] } },
+      later: { 3: { keyed: [optional(KEY_FIELDS)] }, 7: { work: [optional(WORK)], hasBegun: [flag] } },
     },
     cooldown: {
       number: 5,
@@ -232,6 +233,12 @@ export const RECORD = union(
         data: [TEXT],
       },
       rare: OF_USER,
+      later: {
+        7: {
+          run: [NUMBER, 'The run that has left it; 0: none.'],
+          description: [TEXT, 'It is kept only while the outcome is unknown.'],
+        },
+      },
     },
     members: { number: 8, common: { all: [list(MEMBER)] } },
     disks: { number: 9, common: { registered: [list(DISK)] } },

@@ -50,6 +50,18 @@ export interface KeyFields {
   readonly isBinary: boolean
 }
 
+/** One attempt at work that is done once. */
+export interface WorkRun {
+  /** Drawn at random by the client. No view shows it. */
+  readonly run: number
+  /** How long its outcome is kept. */
+  readonly ttlMs: number
+  /** For operators, if its outcome is unknown. */
+  readonly description: string
+  /** If its claim ends without an outcome, the key is free instead of unknown. */
+  readonly repeatable: boolean
+}
+
 /** Where a member is reached. */
 export interface MemberAddresses {
   readonly id: number
@@ -67,7 +79,7 @@ export interface RegisteredDisk {
 
 /** Something that was done to a name by force, shown to operators. */
 export interface Intervention {
-  readonly kind: 'steal' | 'forceRelease' | 'suspend' | 'resume'
+  readonly kind: 'steal' | 'forceRelease' | 'suspend' | 'resume' | 'settle'
   readonly name: string
   /** Of the claim that was ended; 0: of none. */
   readonly token: number
@@ -159,6 +171,8 @@ export interface ClaimRecord {
   readonly permitNumbers: readonly number[] | undefined
   readonly mode: Mode
   readonly keyed: KeyFields | undefined
+  readonly work: WorkRun | undefined
+  readonly hasBegun: boolean
   readonly options: AcquireOptions
 }
 
@@ -199,6 +213,10 @@ export interface StoredResultRecord {
   readonly data: string
   /** Whose claim has left it. It counts as one name in their quota. */
   readonly user: string
+  /** The run that has left it; 0: none. */
+  readonly run: number
+  /** It is kept only while the outcome is unknown. */
+  readonly description: string
 }
 
 export interface MembersRecord {
@@ -310,6 +328,8 @@ export function writeCommandReply(value: CommandReply): unknown[] {
       return [14]
     case 'grantedAny':
       return [15, value.grants.map(writeIndexedGrant)]
+    case 'askAgain':
+      return [16, value.claim]
   }
 }
 
@@ -330,6 +350,10 @@ function writeRefusedReply(value: Extract<CommandReply, { kind: 'refused' }>): u
 
 export function writeKeyFields(value: KeyFields): unknown[] {
   return [value.key, value.createRevision, value.modRevision, value.version, value.isBinary]
+}
+
+export function writeWorkRun(value: WorkRun): unknown[] {
+  return [value.run, value.ttlMs, value.description, value.repeatable]
 }
 
 export function writeMemberAddresses(value: MemberAddresses): unknown[] {
@@ -531,6 +555,8 @@ function writeClaimRecord(value: ClaimRecord): unknown[] {
     value.permitNumbers === undefined &&
     value.mode.kind === 'exclusive' &&
     value.keyed === undefined &&
+    value.work === undefined &&
+    !value.hasBegun &&
     (value.options === DEFAULT_ACQUIRE_OPTIONS ||
       (value.options.owner === '' &&
         !value.options.reentrant &&
@@ -555,7 +581,7 @@ function writeClaimRecord(value: ClaimRecord): unknown[] {
       value.since,
       value.waitLimit === undefined ? null : writeRecordedDeadline(value.waitLimit),
     ]
-  if (value.keyed === undefined)
+  if (value.keyed === undefined && value.work === undefined && !value.hasBegun)
     return [
       4,
       value.id,
@@ -581,6 +607,34 @@ function writeClaimRecord(value: ClaimRecord): unknown[] {
       value.options.minHoldMs,
       value.options.fingerprint ?? null,
       value.options.traceParent,
+    ]
+  if (value.work === undefined && !value.hasBegun)
+    return [
+      4,
+      value.id,
+      value.session,
+      value.slot,
+      value.seq,
+      value.names,
+      value.label,
+      value.holdCount,
+      value.token ?? null,
+      value.since,
+      value.waitLimit === undefined ? null : writeRecordedDeadline(value.waitLimit),
+      value.data,
+      value.rank,
+      value.permitNumbers ?? null,
+      writeMode(value.mode),
+      value.options.owner,
+      value.options.reentrant,
+      value.options.priority,
+      value.options.steal,
+      value.options.upgradeToken,
+      value.options.lockDelayMs,
+      value.options.minHoldMs,
+      value.options.fingerprint ?? null,
+      value.options.traceParent,
+      value.keyed === undefined ? null : writeKeyFields(value.keyed),
     ]
   return [
     4,
@@ -608,6 +662,8 @@ function writeClaimRecord(value: ClaimRecord): unknown[] {
     value.options.fingerprint ?? null,
     value.options.traceParent,
     value.keyed === undefined ? null : writeKeyFields(value.keyed),
+    value.work === undefined ? null : writeWorkRun(value.work),
+    value.hasBegun,
   ]
 }
 
@@ -617,9 +673,22 @@ function writeCooldownRecord(value: CooldownRecord): unknown[] {
 }
 
 function writeStoredResultRecord(value: StoredResultRecord): unknown[] {
-  if (value.user === '')
+  if (value.user === '' && value.run === 0 && value.description === '')
     return [7, value.id, value.name, value.untilAt, value.token, value.fingerprint, value.data]
-  return [7, value.id, value.name, value.untilAt, value.token, value.fingerprint, value.data, value.user]
+  if (value.run === 0 && value.description === '')
+    return [7, value.id, value.name, value.untilAt, value.token, value.fingerprint, value.data, value.user]
+  return [
+    7,
+    value.id,
+    value.name,
+    value.untilAt,
+    value.token,
+    value.fingerprint,
+    value.data,
+    value.user,
+    value.run,
+    value.description,
+  ]
 }
 
 export function readEviction(tuple: unknown): Eviction | undefined {
@@ -704,6 +773,8 @@ export function readCommandReply(tuple: unknown): CommandReply | undefined {
       return readChangedReply(tuple)
     case 15:
       return readGrantedAnyReply(tuple)
+    case 16:
+      return readAskAgainReply(tuple)
     default:
       return undefined
   }
@@ -837,6 +908,14 @@ function readGrantedAnyReply(
   return { kind: 'grantedAny', grants }
 }
 
+function readAskAgainReply(
+  tuple: readonly unknown[],
+): Extract<CommandReply, { kind: 'askAgain' }> | undefined {
+  const claim = tuple[1]
+  if (tuple.length !== 2 || typeof claim !== 'number') return undefined
+  return { kind: 'askAgain', claim }
+}
+
 export function readKeyFields(tuple: unknown): KeyFields | undefined {
   if (!Array.isArray(tuple)) return undefined
   const key = tuple[0]
@@ -854,6 +933,23 @@ export function readKeyFields(tuple: unknown): KeyFields | undefined {
   )
     return undefined
   return { key, createRevision, modRevision, version, isBinary }
+}
+
+export function readWorkRun(tuple: unknown): WorkRun | undefined {
+  if (!Array.isArray(tuple)) return undefined
+  const run = tuple[0]
+  const ttlMs = tuple[1]
+  const description = tuple[2]
+  const repeatable = tuple[3]
+  if (
+    tuple.length !== 4 ||
+    typeof run !== 'number' ||
+    typeof ttlMs !== 'number' ||
+    typeof description !== 'string' ||
+    typeof repeatable !== 'boolean'
+  )
+    return undefined
+  return { run, ttlMs, description, repeatable }
 }
 
 export function readMemberAddresses(tuple: unknown): MemberAddresses | undefined {
@@ -884,7 +980,11 @@ export function readIntervention(tuple: unknown): Intervention | undefined {
   const at = tuple[5]
   if (
     tuple.length !== 6 ||
-    (kind !== 'steal' && kind !== 'forceRelease' && kind !== 'suspend' && kind !== 'resume') ||
+    (kind !== 'steal' &&
+      kind !== 'forceRelease' &&
+      kind !== 'suspend' &&
+      kind !== 'resume' &&
+      kind !== 'settle') ||
     typeof name !== 'string' ||
     typeof token !== 'number' ||
     typeof session !== 'number' ||
@@ -1202,6 +1302,8 @@ function readClaimRecord(tuple: readonly unknown[]): ClaimRecord | undefined {
       permitNumbers: undefined,
       mode: DEFAULT_MODE,
       keyed: undefined,
+      work: undefined,
+      hasBegun: false,
       options: DEFAULT_ACQUIRE_OPTIONS,
     }
   const data = tuple[11]
@@ -1251,6 +1353,8 @@ function readClaimRecord(tuple: readonly unknown[]): ClaimRecord | undefined {
       permitNumbers: permitNumbers ?? undefined,
       mode,
       keyed: undefined,
+      work: undefined,
+      hasBegun: false,
       options:
         owner === '' &&
         !reentrant &&
@@ -1275,7 +1379,54 @@ function readClaimRecord(tuple: readonly unknown[]): ClaimRecord | undefined {
             },
     }
   const keyed = tuple[24] === null ? undefined : readKeyFields(tuple[24])
-  if (tuple.length !== 25 || (keyed === undefined && tuple[24] !== null)) return undefined
+  if (keyed === undefined && tuple[24] !== null) return undefined
+  if (tuple.length === 25)
+    return {
+      kind: 'claim',
+      id,
+      session,
+      slot,
+      seq,
+      names,
+      label,
+      holdCount,
+      token: token ?? undefined,
+      since,
+      waitLimit,
+      data,
+      rank,
+      permitNumbers: permitNumbers ?? undefined,
+      mode,
+      keyed,
+      work: undefined,
+      hasBegun: false,
+      options:
+        owner === '' &&
+        !reentrant &&
+        priority === 0 &&
+        !steal &&
+        upgradeToken === 0 &&
+        lockDelayMs === 0 &&
+        minHoldMs === 0 &&
+        fingerprint === null &&
+        traceParent === ''
+          ? DEFAULT_ACQUIRE_OPTIONS
+          : {
+              owner,
+              reentrant,
+              priority,
+              steal,
+              upgradeToken,
+              lockDelayMs,
+              minHoldMs,
+              fingerprint: fingerprint ?? undefined,
+              traceParent,
+            },
+    }
+  const work = tuple[25] === null ? undefined : readWorkRun(tuple[25])
+  const hasBegun = tuple[26]
+  if (tuple.length !== 27 || (work === undefined && tuple[25] !== null) || typeof hasBegun !== 'boolean')
+    return undefined
   return {
     kind: 'claim',
     id,
@@ -1293,6 +1444,8 @@ function readClaimRecord(tuple: readonly unknown[]): ClaimRecord | undefined {
     permitNumbers: permitNumbers ?? undefined,
     mode,
     keyed,
+    work,
+    hasBegun,
     options:
       owner === '' &&
       !reentrant &&
@@ -1362,10 +1515,37 @@ function readStoredResultRecord(tuple: readonly unknown[]): StoredResultRecord |
   )
     return undefined
   if (tuple.length === 7)
-    return { kind: 'storedResult', id, name, untilAt, token, fingerprint, data, user: '' }
+    return {
+      kind: 'storedResult',
+      id,
+      name,
+      untilAt,
+      token,
+      fingerprint,
+      data,
+      user: '',
+      run: 0,
+      description: '',
+    }
   const user = tuple[7]
-  if (tuple.length !== 8 || typeof user !== 'string') return undefined
-  return { kind: 'storedResult', id, name, untilAt, token, fingerprint, data, user }
+  if (typeof user !== 'string') return undefined
+  if (tuple.length === 8)
+    return {
+      kind: 'storedResult',
+      id,
+      name,
+      untilAt,
+      token,
+      fingerprint,
+      data,
+      user,
+      run: 0,
+      description: '',
+    }
+  const run = tuple[8]
+  const description = tuple[9]
+  if (tuple.length !== 10 || typeof run !== 'number' || typeof description !== 'string') return undefined
+  return { kind: 'storedResult', id, name, untilAt, token, fingerprint, data, user, run, description }
 }
 
 function readMembersRecord(tuple: readonly unknown[]): MembersRecord | undefined {
@@ -1487,6 +1667,13 @@ export function textSizeOfKeyFields(value: Pick<KeyFields, 'key'>, sizeOf: (text
   return sizeOf(value.key)
 }
 
+export function textSizeOfWorkRun(
+  value: Pick<WorkRun, 'description'>,
+  sizeOf: (text: string) => number,
+): number {
+  return sizeOf(value.description)
+}
+
 export function textSizeOfMemberAddresses(
   value: Pick<MemberAddresses, 'peer' | 'client'>,
   sizeOf: (text: string) => number,
@@ -1539,7 +1726,7 @@ export function textSizeOfSlotRecord(
 }
 
 export function textSizeOfClaimRecord(
-  value: Pick<ClaimRecord, 'names' | 'label' | 'data' | 'options' | 'keyed'>,
+  value: Pick<ClaimRecord, 'names' | 'label' | 'data' | 'options' | 'keyed' | 'work'>,
   sizeOf: (text: string) => number,
 ): number {
   return (
@@ -1549,7 +1736,8 @@ export function textSizeOfClaimRecord(
     sizeOf(value.options.owner) +
     (value.options.fingerprint === undefined ? 0 : sizeOf(value.options.fingerprint)) +
     sizeOf(value.options.traceParent) +
-    (value.keyed === undefined ? 0 : textSizeOfKeyFields(value.keyed, sizeOf))
+    (value.keyed === undefined ? 0 : textSizeOfKeyFields(value.keyed, sizeOf)) +
+    (value.work === undefined ? 0 : textSizeOfWorkRun(value.work, sizeOf))
   )
 }
 
@@ -1568,10 +1756,16 @@ export function textSizeOfSuspensionRecord(
 }
 
 export function textSizeOfStoredResultRecord(
-  value: Pick<StoredResultRecord, 'name' | 'fingerprint' | 'data' | 'user'>,
+  value: Pick<StoredResultRecord, 'name' | 'fingerprint' | 'data' | 'user' | 'description'>,
   sizeOf: (text: string) => number,
 ): number {
-  return sizeOf(value.name) + sizeOf(value.fingerprint) + sizeOf(value.data) + sizeOf(value.user)
+  return (
+    sizeOf(value.name) +
+    sizeOf(value.fingerprint) +
+    sizeOf(value.data) +
+    sizeOf(value.user) +
+    sizeOf(value.description)
+  )
 }
 
 export function textSizeOfMembersRecord(

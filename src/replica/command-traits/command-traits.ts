@@ -181,6 +181,17 @@ const TRAITS: { readonly [C in Command as C['op']]: CommandTraits<C> } = {
     relieves: growth.isOfOperatorOnUsedName,
     growsState: growth.isNew,
   },
+  finish: {
+    ...NUMBERED,
+    work: weights.workOfOutcome,
+    growsState: growth.isNew,
+  },
+  settle: {
+    ...NUMBERED,
+    work: weights.workOfOutcome,
+    relieves: growth.isOfOperatorOnUsedName,
+    growsState: growth.isNew,
+  },
   swap: {
     ...NUMBERED,
     isUrgent: onlyRenewsKeys,

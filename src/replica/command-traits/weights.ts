@@ -30,6 +30,10 @@ export function workOfHeld({ token }: { readonly token: Token }, { claims }: Rea
   return workOfClaim(claims.withToken(token))
 }
 
+export function workOfOutcome({ name }: { readonly name: string }): number {
+  return workOfName(name)
+}
+
 /** A new key may bring a session. */
 export function workOfSwap({ steps }: Swap): number {
   return steps.reduce((work, step) => work + workOfName(step.name) + (createsKey(step) ? 1 : 0), 0)
@@ -39,9 +43,7 @@ export function workOfCancel({ session, slot }: Cancel, machine: ReadonlyMachine
   const { reply } = machine.sessions.get(session)!.slots.get(slot)!
   if (reply.kind === 'grantedAny')
     return reply.grants.reduce((work, grant) => work + workOfHeld(grant, machine), 0)
-  return reply.kind === 'queued' || reply.kind === 'granted'
-    ? workOfClaim(machine.claims.get(reply.claim))
-    : 0
+  return 'claim' in reply ? workOfClaim(machine.claims.get(reply.claim)) : 0
 }
 
 /** A claim on free names waits for nobody. If they are taken before it is applied, the `SendWindow` notices the time. */

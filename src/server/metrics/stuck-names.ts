@@ -1,7 +1,8 @@
 import { isCampaign } from '../../machine/claims/campaign.js'
 import { type Deadline, Deadlines } from '../../machine/deadlines.js'
 import type { ReadonlyMachine } from '../../machine/readonly-machine.js'
-import { KEY_SUFFIXES, type KeyFacts, onceKeysOf, unsettledNameOf } from '../../protocol/once-keys.js'
+import { type KeyFacts, onceKeysOf, unsettledNameOf } from '../../protocol/once-keys.js'
+import { KEY_SUFFIXES } from '../../protocol/schema/work-keys.js'
 import type { AppliedEntry } from '../../replica/applier.js'
 
 /** A hold that has refused a try, or outlasted a waiter, keeps others out for this long afterwards, although nobody waits. */

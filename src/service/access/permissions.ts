@@ -27,6 +27,8 @@ const NEEDS: { readonly [M in AnyMethod]: 'in the log' | ((request: RequestTo<M>
   suspend: 'in the log',
   resume: 'in the log',
   resize: 'in the log',
+  finish: 'in the log',
+  settle: 'in the log',
   getName: ({ name }) => ['read', name],
   listClaims: ({ name }) => ['read', name],
   // It has only the names that the caller may read.

@@ -48,8 +48,7 @@ function shortageRefusal(
   const traits = traitsOf(command)
   const { shortage, nearShortage, resultShortage, criticalShortage } = reserves
   if (shortage !== undefined && traits.growsState(command, machine) && !finishesWork(command, machine))
-    return new RefusalError(
-      'BUSY',
+    return RefusalError.noRoom(
       `nothing new is accepted because of ${shortage}. Releases and renewals are accepted; send the same request again later`,
     )
   if (
@@ -65,13 +64,11 @@ function shortageRefusal(
     traits.growsLargeSession(command, machine) &&
     !finishesWork(command, machine)
   )
-    return new RefusalError(
-      'BUSY',
+    return RefusalError.noRoom(
       `sessions with ${LARGE_SESSION.claims} claims or more, or with ${LARGE_SESSION.slots} slots, may not grow because of ${nearShortage}. Send the same request again later`,
     )
   if (resultShortage !== undefined && takesNewKey(command, machine))
-    return new RefusalError(
-      'BUSY',
+    return RefusalError.noRoom(
       `the work was not started because of ${resultShortage}. Send the same request again later`,
     )
   return undefined

@@ -45,11 +45,13 @@ const RECORDED: { readonly [M in AuditedMethod]: PolicyVerb | 'with all' | 'if r
   cancel: 'with all',
   update: 'with all',
   downgrade: 'with all',
+  finish: 'with all',
   forceRelease: 'force',
   requestRelease: 'release-others',
   suspend: 'force',
   resume: 'force',
   resize: 'force',
+  settle: 'force',
   getName: 'if refused',
   listNames: 'if refused',
   listClaims: 'if refused',
@@ -117,8 +119,9 @@ const REQUEST_FIELDS = [
   'selector',
   'undo',
   'rejoins',
+  'notDone',
 ]
-const RESPONSE_FIELDS = ['token', 'grants', 'count', 'revision', 'leaderId', 'wasOpen', 'outcome']
+const RESPONSE_FIELDS = ['token', 'grants', 'count', 'revision', 'leaderId', 'wasOpen', 'outcome', 'recorded']
 
 /** These calls may have more names than one claim. */
 const NAMES_MAX: { readonly [M in AuditedMethod]?: number } = {
@@ -216,13 +219,16 @@ export class Audit {
   #namesIn(request: {
     names?: readonly string[]
     name?: string
+    /** The number that opens a session is secret. */
+    key?: string | number
     token?: number
     keys?: readonly KeyId[]
   }): readonly string[] {
-    const { names, name, token, keys } = request
-    if (keys !== undefined) return keys.map((key) => key.name)
+    const { names, name, key, token, keys } = request
+    if (keys !== undefined) return keys.map((each) => each.name)
     if (names !== undefined) return names
     if (name !== undefined) return [name]
+    if (typeof key === 'string') return [key]
     return (token && this.#context.replica.machine.claims.withToken(token)?.names) || []
   }
 

@@ -10,6 +10,7 @@ import type {
   Notice,
   Refused,
   RequestId,
+  WorkRun,
 } from '../../machine/commands/command.js'
 import { DEFAULT_ACQUIRE_OPTIONS, isDefaultAcquireOptions } from '../../machine/commands/generated.js'
 import { refuse } from '../../machine/commands/refusals.js'
@@ -18,6 +19,7 @@ import {
   type AcquireResponse,
   ClaimMode,
   type ClaimNotice,
+  type FinishRequest,
   NoticeKind,
   type ReleaseRequest,
 } from '../../protocol/lockkeeper/v1/lockkeeper.js'
@@ -101,6 +103,23 @@ const CONVERSIONS: {
     }),
     toResponse: (reply) => emptyIf(reply, 'done'),
   },
+  finish: {
+    toCommand: toFinish,
+    toResponse: (reply) => (reply.kind === 'done' ? { recorded: reply.count > 0 } : undefined),
+  },
+  settle: {
+    toCommand: (numbers, { key, note, result, notDone, token, ttlMs }) => ({
+      op: 'settle',
+      ...numbers,
+      name: key,
+      note,
+      result,
+      notDone,
+      token,
+      ttlMs,
+    }),
+    toResponse: (reply) => emptyIf(reply, 'done'),
+  },
 }
 
 export const OPERATION_NAMES = Object.keys(CONVERSIONS) as readonly OperationName[]
@@ -160,6 +179,30 @@ function toAcquire({ session, key, slot, seq }: RequestId, request: AcquireReque
     data,
     mode,
     options: toOptions(request),
+    work: request.mode === ClaimMode.WORK ? toWork(request) : undefined,
+  }
+}
+
+function toWork({ run = 0, ttlMs = 0, description = '', repeatable = false }: AcquireRequest): WorkRun {
+  return { run, ttlMs, description, repeatable }
+}
+
+function toFinish({ session, key, slot, seq }: RequestId, request: FinishRequest): Command {
+  const { key: name, run, result, notDone, ttlMs, afterSession, repeatable, fingerprint } = request
+  return {
+    op: 'finish',
+    session,
+    key,
+    slot,
+    seq,
+    name,
+    run,
+    result,
+    notDone,
+    ttlMs,
+    afterSession,
+    repeatable,
+    fingerprint,
   }
 }
 
@@ -173,7 +216,8 @@ function toOptions(request: AcquireRequest): AcquireOptions {
     upgradeToken: request.upgradeToken,
     lockDelayMs: request.lockDelayMs,
     minHoldMs: request.minHoldMs,
-    fingerprint: request.mode === ClaimMode.ONCE ? request.fingerprint : undefined,
+    fingerprint:
+      request.mode === ClaimMode.WORK || request.mode === ClaimMode.ONCE ? request.fingerprint : undefined,
     traceParent: request.traceParent,
   }
   return isDefaultAcquireOptions(options) ? DEFAULT_ACQUIRE_OPTIONS : options
@@ -185,6 +229,7 @@ function toMode({ mode, permits, capacity }: AcquireRequest): Mode | undefined {
     case ClaimMode.UNSPECIFIED:
     case ClaimMode.EXCLUSIVE:
     case ClaimMode.ONCE:
+    case ClaimMode.WORK:
       return EXCLUSIVE
     case ClaimMode.SHARED:
       return { kind: 'shared' }
@@ -202,6 +247,8 @@ const EXCLUSIVE: Mode = { kind: 'exclusive' }
 function toAcquireResponse(reply: FinalReply): AcquireResponse | undefined {
   if (reply.kind === 'granted')
     return { token: reply.token, permitNumbers: [...(reply.permitNumbers ?? [])], storedResult: undefined }
+  if (reply.kind === 'askAgain')
+    return { token: 0, permitNumbers: [], storedResult: undefined, askAgain: true }
   if (reply.kind !== 'storedResult') return undefined
   return { token: 0, permitNumbers: [], storedResult: { token: reply.token, data: reply.data } }
 }

@@ -59,6 +59,7 @@ export function nameState(
     usage: usage.of(name),
     revision: machine.revision,
     capacity: view.capacity,
+    description: view.description,
   }
 }
 
@@ -67,6 +68,7 @@ const INTERVENTION_KINDS = {
   forceRelease: InterventionKind.FORCE_RELEASE,
   suspend: InterventionKind.SUSPEND,
   resume: InterventionKind.RESUME,
+  settle: InterventionKind.SETTLE,
 } as const
 
 /** `isShown`: whether the client may see this name of the claim. */

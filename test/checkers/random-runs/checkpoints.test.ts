@@ -10,6 +10,7 @@ import { heapBytes } from '../../support/heap-bytes.js'
 import { acquire, CheckedMachine, machineWith, options, release } from '../../unit/machine/commands.js'
 import { crowdedEntriesWith } from '../../unit/machine/crowded-stories.js'
 import { keyEntriesWith } from '../../unit/machine/key-stories.js'
+import { onceEntriesWith } from '../../unit/machine/once-stories.js'
 import { poolEntriesWith } from '../../unit/machine/pool-stories.js'
 import { portrait } from '../../unit/machine/portrait.js'
 import { entriesWith } from '../../unit/machine/stories.js'
@@ -50,6 +51,7 @@ const storiesWith = (workMax: number) =>
     crowdedEntriesWith(workMax),
     keyEntriesWith(workMax),
     poolEntriesWith(workMax),
+    onceEntriesWith(workMax),
   )
 
 /** What one entry does of what nobody asked for in it: all, or so little that much is left to the next. */

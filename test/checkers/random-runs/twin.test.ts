@@ -18,6 +18,7 @@ import {
 import { crowdedEntriesWith } from '../../unit/machine/crowded-stories.js'
 import { entangledClaims } from '../../unit/machine/entangled-claims.js'
 import { keyEntriesWith } from '../../unit/machine/key-stories.js'
+import { onceEntriesWith } from '../../unit/machine/once-stories.js'
 import { poolEntriesWith } from '../../unit/machine/pool-stories.js'
 import { disksOf, membersOf, portrait } from '../../unit/machine/portrait.js'
 import { entries, entriesWith } from '../../unit/machine/stories.js'
@@ -122,6 +123,33 @@ const WITH_POOLS = [
   'too large after a resize',
 ]
 
+const WITH_RUNS = [
+  'asked to ask again',
+  'asked again',
+  'finished',
+  'finished late',
+  'declared as not done',
+  'withdrawn late',
+  'repeatable work filled a free key',
+  'unknown after it was forced',
+  'unknown after it was expired',
+  'unknown after it was released',
+  'unknown is withheld',
+  'other work was done while it waited',
+  'settled',
+  'settled a mark',
+  'settled a free key',
+  'found a mark of 0.9.0',
+  'found a settlement of 0.9.0',
+  'a marker of 0.9.0 was excused',
+  'a late mark of 0.9.0',
+  'acquire: INVALID',
+  'acquire: UNSUPPORTED',
+  'finish: BUSY',
+  'settle: LIMIT',
+  'settle: TIMEOUT',
+]
+
 /** How often a command came to something, and a rule decided. */
 const tally = new Map<string, number>()
 
@@ -218,6 +246,14 @@ describe('the machine', () => {
     playWithBudgets([1, 2, LIMITS.workMax], poolEntriesWith, effort(240, 4_500))
     assert.deepEqual(
       WITH_POOLS.filter((what) => !tally.has(what)),
+      [],
+    )
+  })
+
+  it('replies like the model when runs, operators and clients of 0.9.0 share a key', () => {
+    playWithBudgets([1, 2, LIMITS.workMax], onceEntriesWith, effort(600, 6_000))
+    assert.deepEqual(
+      WITH_RUNS.filter((what) => !tally.has(what)),
       [],
     )
   })

@@ -15,6 +15,7 @@ import { Companion } from './companion.js'
 import type { History } from './history.js'
 import { KeeperWatcher } from './keeper-watcher.js'
 import type { LogModel } from './log-model.js'
+import type { Payments } from './payments.js'
 
 /** Without a logger, some reports would be warnings of the process. */
 const SILENT = { info: () => undefined, warn: () => undefined }
@@ -33,6 +34,7 @@ export interface ClientParts {
   readonly workers: number
   readonly log: LogModel
   readonly checks: ClientChecks
+  readonly payments: Payments
   readonly history: History
 }
 
@@ -51,6 +53,8 @@ const EXPECTED: ReadonlySet<string> = new Set([
 
 /** The share of clients whose process has a second session. */
 const WITH_COMPANION = 0.4
+/** The share of calls that are for work that is done once. */
+const PAYMENTS = 0.15
 const RECONNECT_MS = 100
 /** Longer than any TTL. */
 const LONG_HOLD_MS = 6_000
@@ -223,6 +227,7 @@ export class Client {
     // Sometimes for so long that the session is more likely to be lost meanwhile.
     const long = random.chance(0.1)
     const hold = (): Promise<void> => this.#pause(long ? LONG_HOLD_MS : random.exponential(holdMs))
+    if (random.chance(PAYMENTS)) return await this.#pay(keeper, hold)
     const dice = random.next()
     if (dice < 0.06) await this.#hang(keeper, name)
     else if (dice < 0.3) await this.#holdAndRelease(keeper, name, {}, hold)
@@ -260,6 +265,17 @@ export class Client {
       this.#note(label, 'done')
     } catch (error) {
       this.#failed(label, error)
+    }
+    this.ended.push(label)
+  }
+
+  async #pay(keeper: Keeper, hold: () => Promise<void>): Promise<void> {
+    const label = this.#label()
+    try {
+      await this.#parts.payments.pay(keeper, label, this.#parts.random, hold)
+    } catch (error) {
+      // The level of the cluster may be held back.
+      if (Object(error).code !== 'UNSUPPORTED') this.#failed(label, error)
     }
     this.ended.push(label)
   }

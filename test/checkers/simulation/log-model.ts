@@ -12,7 +12,7 @@ import type { EntryResult } from '../../../src/machine/machine.js'
 import { outcome } from '../../unit/machine/commands.js'
 import { Twin } from '../../unit/machine/twin.js'
 import { waitsForItself } from '../../unit/machine/twin-deadlock.js'
-import { isHeld, type TwinClaim } from '../../unit/machine/twin-names.js'
+import { isHeld, type TwinAttribute, type TwinClaim } from '../../unit/machine/twin-names.js'
 import type { TwinSession } from '../../unit/machine/twin-sessions.js'
 import { appliedInWords } from '../../unit/machine/twin-words.js'
 
@@ -77,6 +77,7 @@ export class LogModel extends Twin {
   readonly #notDone = new Set<string>()
   /** The open sessions that adapters have made, with their last deadlines. */
   readonly #deadlines = new Map<TwinSession, number>()
+  readonly #expiries = new Map<string, number>()
   #granted: LoggedClaim[] = []
   #nowMs = 0
 
@@ -189,15 +190,29 @@ export class LogModel extends Twin {
     this.saw(`granted ${claim.kind}`)
   }
 
-  override leave(claim: LoggedClaim, reason: string): void {
+  override leave(claim: LoggedClaim, reason: string, cooldownMs?: number): void {
     claim.end = reason
-    super.leave(claim, reason)
+    super.leave(claim, reason, cooldownMs)
+  }
+
+  override expireAttribute(attribute: TwinAttribute): void {
+    if (attribute.kind === 'storedResult')
+      this.#expiries.set(attribute.name, this.expiriesOf(attribute.name) + 1)
+    super.expireAttribute(attribute)
+  }
+
+  /** How often a stored result of this key has expired. */
+  expiriesOf(key: string): number {
+    return this.#expiries.get(key) ?? 0
   }
 
   #accepted(claim: LoggedClaim): void {
     const { label, names } = claim
     const earlier = this.byLabel.get(label)
-    if (this.#ended.has(label) || (earlier !== undefined && earlier.end !== 'storedResult'))
+    // A run that was to ask again may have lost its key meanwhile.
+    const mayFollow =
+      earlier === undefined || earlier.end === 'storedResult' || (earlier.work && earlier.end === 'forced')
+    if (this.#ended.has(label) || !mayFollow)
       this.#contradiction('P5 exactly once: one call made two claims, or one after it ended', {
         earlier,
         claim,

@@ -39,6 +39,7 @@ import { Observer } from './observer.js'
 import { type ClusterOperator, startOperators } from './operator.js'
 import { INTEGRITY, type Seams, type SimulationOptions, type SimulationResult } from './options.js'
 import { Participant } from './participant.js'
+import { Payments } from './payments.js'
 import { RedisClient } from './redis-client.js'
 import { drawScenario, type Scenario } from './scenario.js'
 import { PARTICIPANTS_NAMES, story } from './stories.js'
@@ -74,6 +75,7 @@ export class Simulation {
   readonly #log: LogModel
   readonly #checks: ClientChecks
   readonly #access: AccessChecks
+  readonly #payments: Payments
   readonly #clientNetwork: ClientNetwork
   readonly #peers: PeerNetwork
   readonly #cluster: Cluster
@@ -98,15 +100,15 @@ export class Simulation {
   constructor(options: SimulationOptions) {
     this.#options = options
     this.#seams = { ...INTEGRITY, ...options.seams }
-    const random = new Random(options.seed)
-    this.#random = random
+    this.#random = new Random(options.seed)
     this.#history = new History(this.#world, options.print)
-    const company = new Random(options.seed, 1)
+    const [random, company] = [this.#random, new Random(options.seed, 1)]
     const scenario = drawScenario(random, company, new Random(options.seed, 3))
     this.#scenario = scenario
     this.#upgrade = new Upgrade(scenario.level1Share * options.troubleMs)
     this.#log = new LogModel(scenario.tuning.workMax, this.#history.broken.bind(this.#history))
     this.#checks = new ClientChecks(this.#world, this.#log, this.#history)
+    this.#payments = new Payments(this.#log, this.#history)
     this.#access = new AccessChecks(this.#log, this.#history)
     const [world, paths, certificates] = [this.#world, this.#paths, new Certificates()]
     this.#peerWeather = { ...scenario.weather }
@@ -387,6 +389,7 @@ export class Simulation {
       addresses: () => this.#addresses,
       names: this.#scenario.names,
       options: drawOptions(ttlMs, random),
+      payments: this.#payments,
       log: this.#log,
       checks: this.#checks,
       history: this.#history,

@@ -50,4 +50,18 @@ describe('a newcomer with "lockkeeper dev"', () => {
     const script = blocks.map(({ code }) => code.replace('127.0.0.1:7301', admin)).join('')
     assert.match(await project.run('sh', '-ec', script), /^\{"token":"\d+",.*\}\{\}$/)
   })
+
+  it('does work once over HTTP, and not again after a caller that has stopped', {
+    skip: needs('curl', 'jq'),
+  }, async () => {
+    const [block] = blocksOf('docs/use/other-languages.md', { heading: 'Work that is done once' })
+    const script = block!.code.replace('127.0.0.1:7301', admin)
+    assert.equal(await project.run('sh', '-ec', script), 'charging the card\n{"recorded":true}')
+    const storedBy = async (again: string) =>
+      JSON.parse(await project.run('sh', '-ec', again)).storedResult.data
+    assert.equal(await storedBy(script), '"r-19"')
+    const other = script.replaceAll('charge/19', 'charge/20')
+    assert.equal(await project.run('sh', '-ec', other.replace(/call Finish.*/, '')), 'charging the card\n')
+    assert.equal(await storedBy(other), '(unknown)')
+  })
 })

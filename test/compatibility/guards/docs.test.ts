@@ -164,10 +164,16 @@ const EXAMPLES: Record<string, { readonly server?: keyof typeof SKIPS; readonly 
   'a consumer': {
     code: `
       let sent = 0
-      const sendInvoice = () => sent++
+      const sendInvoice = () => assert.equal(++sent, 1)
       ${block('consumeOnce')}
-      assert.deepEqual(await handle({ id: 1 }), await handle({ id: 1 }))
-      assert.equal(sent, 1)`,
+      ${block('async function onMessage')}
+      const ends = []
+      const deliver = (invoice) =>
+        onMessage({ data: { invoice }, ack: () => ends.push('ack'), reject: ({ requeue }) => ends.push(requeue) })
+      for (const invoice of [1, 1, 2, 2, undefined]) await deliver(invoice)
+      await keeper.close()
+      await deliver(3)
+      assert.deepEqual([sent, ends], [2, ['ack', 'ack', false, false, false, true]])`,
   },
   BullMQ: {
     server: 'redis',

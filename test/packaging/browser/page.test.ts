@@ -118,7 +118,7 @@ describe('the web page', { skip: NO_BROWSER, timeout: 240_000 }, () => {
     await using anna = await connect(cluster.addresses, { label: 'anna' })
     await using lost = await connect(cluster.addresses)
     const begin = (keeper: Keeper, digit: string, description: string) => {
-      const options = { ttl: '1h', strict: true, [DESCRIPTION]: description } as const
+      const options = { ttl: '1h', [DESCRIPTION]: description } as const
       return new Promise((begun) =>
         keeper.once(`keys/${digit.repeat(64)}`, () => new Promise(begun), options),
       )
@@ -132,6 +132,11 @@ describe('the web page', { skip: NO_BROWSER, timeout: 240_000 }, () => {
     assert.equal(await page.getByRole('link', { name: 'keys/' }).count(), 2)
     await page.getByRole('link', { name: 'keys/bbbbbbbb…' }).click()
     await page.getByText(`The outcome of "keys/${'b'.repeat(64)}" (<b>order/18) is unknown`).waitFor()
+    await page.getByText(`lockkeeper settle 'keys/${'b'.repeat(64)}' --done`).waitFor()
+    await anna.lock('old#running', { lockDelayMs: 3_600_000 })
+    await anna.forceRelease('old#running')
+    await open('name/old')
+    await page.getByText(`lockkeeper settle 'old' --done`).waitFor()
   })
 
   it('names no flag of the command line if no node answers, and recovers by itself', async () => {

@@ -57,7 +57,35 @@ export function appendEveryCommand(log: LogWriter): void {
   const { policy } = log.machine.access
   log.setPolicy({ ...policy, users: [...policy.users, { name: 'operator', roles: ['admin'] }] })
   appendKeys(log)
+  appendRuns(log)
   leaveWork(log)
+}
+
+/** Leaves a key in each state: running, reserved, done, unknown and settled. */
+function appendRuns(log: LogWriter): void {
+  const [host, waiter] = [log.open(), log.open()]
+  const work = (run: number) => ({
+    work: { run, ttlMs: DAY_MS, description: `order ${run}`, repeatable: false },
+  })
+  const keys = ['running', 'reserved', 'done', 'unknown', 'settled'].map((state) => `run/${state}`)
+  const tokens = log.hold(keys.map((key, k) => host.acquire(key, { fingerprint: 'work' }, work(k + 1))))
+  const finish = { op: 'finish', ttlMs: 0, afterSession: 0, repeatable: false, fingerprint: '' } as const
+  log.append([
+    waiter.acquire('run/reserved', { fingerprint: '' }, work(9)),
+    { ...finish, ...host.next(), name: 'run/reserved', run: 2, result: undefined, notDone: true },
+    { ...finish, ...host.next(), name: 'run/done', run: 3, result: '"paid"', notDone: false },
+    ...tokens.slice(3).map((token) => host.release(token)),
+    {
+      op: 'settle',
+      ...waiter.next(),
+      name: 'run/settled',
+      note: 'booked',
+      result: '17',
+      notDone: false,
+      token: 0,
+      ttlMs: 0,
+    },
+  ])
 }
 
 function appendKeys(log: LogWriter): void {

@@ -2,6 +2,7 @@ import { FEATURE_LEVEL } from '../../../src/machine/cluster/feature-level.js'
 import { LIMITS } from '../../../src/machine/commands/limits.js'
 import fc from '../../support/fast-check.js'
 import { keyEntriesWith } from '../../unit/machine/key-stories.js'
+import { onceEntriesWith } from '../../unit/machine/once-stories.js'
 import { poolEntriesWith } from '../../unit/machine/pool-stories.js'
 import { entries } from '../../unit/machine/stories.js'
 import { type RecordedLogs, stateOf } from '../replay.js'
@@ -13,6 +14,7 @@ const RANDOM_STORIES = {
   'random commands meet on few names': entries,
   'keys and claims meet on few names': keyEntriesWith(LIMITS.workMax),
   'free names are taken and semaphores are resized': poolEntriesWith(LIMITS.workMax),
+  'runs and clients of 0.9.0 share a key': onceEntriesWith(LIMITS.workMax),
 }
 
 /** Logs on the newest feature level of this build, with what applying them gives. */

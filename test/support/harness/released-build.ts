@@ -9,8 +9,6 @@ import { ROOT } from '../../releases/recordings.js'
 
 /** The release from which clusters are upgraded in tests. */
 export const PREVIOUS = { version: '0.9.0', commit: '4e3e7ef9', level: 6 }
-/** The last release with a lower feature level than today's. */
-export const PREVIOUS_LEVEL = { version: '0.4.0', commit: '1e4c744b', level: 5 }
 /** The last release whose client has no `finishMs`, so that a deployment cuts work short. */
 export const WITHOUT_FINISHING = { version: '0.7.0', commit: '685d4070' }
 

@@ -83,10 +83,11 @@ describe('a cron schedule', () => {
     assert.deepEqual([runs, ahead.errors, behind.errors], [['ahead'], [], []])
   })
 
-  it('is taken over by another host if its own ends during the run, with the same due time', async () => {
+  it('is taken over by another host if its own ends during a run that may repeat, with the same due time', async () => {
     const runs: unknown[] = []
     await using first = await Host.start('crash', ({ due }) => new Promise(() => runs.push(due)), {
       onError: () => undefined,
+      strict: false,
     })
     await using second = await Host.start('crash', ({ due }) => runs.push(due))
     first.wallMs = DUE_MS + 5
@@ -98,13 +99,17 @@ describe('a cron schedule', () => {
     assert.deepEqual(runs, [new Date(DUE), new Date(DUE)])
   })
 
-  it('reports that a shutdown has aborted a run, which another host repeats with the same due time', async () => {
+  it('reports that a shutdown has aborted a run that may repeat, which another host repeats with the same due time', async () => {
     const runs: unknown[] = []
-    await using first = await Host.start('shutdown', async ({ due, signal }) => {
-      runs.push(due)
-      await once(signal, 'abort')
-      throw signal.reason
-    })
+    await using first = await Host.start(
+      'shutdown',
+      async ({ due, signal }) => {
+        runs.push(due)
+        await once(signal, 'abort')
+        throw signal.reason
+      },
+      { strict: false },
+    )
     await using second = await Host.start('shutdown', ({ due }) => runs.push(due))
     first.wallMs = DUE_MS
     await until(() => runs.length === 1)
@@ -167,6 +172,25 @@ describe('a cron schedule', () => {
     assert.match(after('2030-03-30T12:00Z'), /^2030-03-31T01/)
     assert.match(after('2030-10-26T12:00Z'), /^2030-10-27T00:30/)
     for (const time of ['00:30', '01:10']) assert.match(after(`2030-10-27T${time}Z`), /^2030-10-28T01:30/)
+  })
+
+  it('refuses what another scheduler would read differently, and gives the spelling to use', () => {
+    for (const [cron, timeZone, spelling] of [
+      ['0 12 * * ? *', 'UTC', "give '0 12 * * *'"],
+      ['15 10 ? * 2-6 *', 'UTC', "give '15 10 * * MON-FRI'"],
+      ['? 12 * * *', 'UTC', "give '* 12 * * *'"],
+      ['0 0 12 ? * 6#3', 'UTC', "'0 0 12 ? * FRI#3' if it is from Quartz, or '0 0 12 ? * SAT#3' if"],
+      ['0 2 * * *', 'BST', "'Europe/London'"],
+      ['0 2 * * *', 'est', "'America/New_York'"],
+      ['0 2 * * *', 'CEST', "'Europe/Berlin'"],
+    ])
+      assert.throws(
+        () => new CronTimes(cron, timeZone, 0),
+        (error) => error.code === 'INVALID' && error.message.includes(spelling),
+        cron,
+      )
+    for (const cron of ['0 0 12 1 * ?', '0 0 12 ? * FRI#2', '0 12 ? * MON-FRI', '0 12 * * 1-5'])
+      for (const timeZone of ['GMT', 'utc', 'Japan']) assert.ok(new CronTimes(cron, timeZone, 0).after(0) > 0)
   })
 
   it('runs on the days that match either day field, even if one has a step', () => {

@@ -1,10 +1,13 @@
 import assert from 'node:assert/strict'
 import { before, describe, it } from 'node:test'
 import type { Keeper } from '../../../src/client/index.js'
+import { RefusalError, toRefusal } from '../../../src/protocol/refusal.js'
 import { World } from './peer.js'
 import { countsOf, Served, until, waiting } from './served.js'
 
 const MINUTE = { ttl: '1m' } as const
+const DONE = { token: 0, permitNumbers: [], storedResult: { token: 1, data: '1' } }
+const REPEATABLE = { ...MINUTE, strict: false }
 
 describe('once()', () => {
   const served = new Served()
@@ -63,8 +66,8 @@ describe('once()', () => {
   it('stores undefined and null as results', async () => {
     assert.equal(await ann.once('void', () => undefined, MINUTE), undefined)
     assert.equal(await bob.once('void', () => assert.fail('done before'), MINUTE), undefined)
-    assert.equal(await ann.once('null', () => null, MINUTE), null)
-    assert.equal(await bob.once('null', () => assert.fail('done before'), MINUTE), null)
+    assert.equal(await ann.once('nil', () => null, MINUTE), null)
+    assert.equal(await bob.once('nil', () => assert.fail('done before'), MINUTE), null)
   })
 
   it('runs the work again when the result’s TTL has passed', async () => {
@@ -75,7 +78,7 @@ describe('once()', () => {
     assert.equal(await ann.once('short', work, { ttl: 50 }), 2)
   })
 
-  it('lets the next in the queue run the work if it fails', async () => {
+  it('lets the next in the queue run work that may repeat if it fails', async () => {
     let fail = (): void => undefined
     const first = ann.once(
       'fails',
@@ -83,7 +86,7 @@ describe('once()', () => {
         new Promise((_, reject) => {
           fail = () => reject(new Error('card declined'))
         }),
-      MINUTE,
+      REPEATABLE,
     )
     await until(async () => (await bob.get('fails')).holderCount === 1)
     const second = bob.once('fails', (claim) => claim.token, MINUTE)
@@ -93,7 +96,7 @@ describe('once()', () => {
     assert.ok((await second) > 0)
   })
 
-  it('lets the next in the queue run the work if its session is lost, with a greater token', async () => {
+  it('lets the next in the queue run work that may repeat if its session is lost, with a greater token', async () => {
     const lost = await served.connect({ ttlMs: 1_000 })
     let finish = (_made: string): void => undefined
     let lostToken = 0
@@ -105,7 +108,7 @@ describe('once()', () => {
           finish = resolve
         })
       },
-      MINUTE,
+      REPEATABLE,
     )
     await until(() => lostToken > 0)
     const second = bob.once('crash', ({ token }) => `by ${token}`, MINUTE)
@@ -200,49 +203,61 @@ describe('once() when replies get lost', () => {
     assert.notDeepEqual([second.slot, second.seq], [first.slot, first.seq])
     world.link.grant(second, 7)
     await world.clock.turn()
-    world.link.answer(world.link.last('release'), { $case: 'release', value: {} })
+    world.link.answer(world.link.last('finish'), { $case: 'finish', value: { recorded: true } })
     assert.equal(await doing, 'done')
   })
+
+  it('withdraws a request whose session is lost before the reply, and names that session', async () => {
+    const world = new World()
+    const keeper = await world.connect()
+    const { id } = keeper.session
+    const doing = assert.rejects(keeper.once('key', assert.fail, MINUTE), { outcome: 'notDone' })
+    await world.clock.turn()
+    const asked = world.link.last('acquire')
+    world.link.refuse(asked, 'SESSION_EXPIRED')
+    await doing
+    await world.clock.turn()
+    world.link.say({
+      welcome: {
+        clusterId: 'c',
+        nodeId: 1,
+        session: { ...world.link.hello.session, id: id + 1 },
+        ttlMs: 10_000,
+      },
+    })
+    await world.clock.turn()
+    const { run, notDone, afterSession } = world.link.last('finish').operation.value
+    assert.deepEqual([run, notDone, afterSession], [asked.operation.value.run, true, id])
+  })
 })
 
-it('lets the session expire at a close if the cluster refuses the cooldown of strict work', async () => {
+it('once() says to upgrade the nodes first if they do not know its mode', async () => {
+  const world = new World()
+  const doing = (await world.connect()).once('key', assert.fail, MINUTE)
+  await world.clock.turn()
+  world.link.refuse(world.link.last('acquire'), 'UNSUPPORTED')
+  await assert.rejects(doing, { code: 'UNSUPPORTED', outcome: 'notDone', message: /upgrade the nodes first/ })
+  assert.equal(world.link.count('finish'), 0)
+})
+
+it('calls of once() that wait for room do not move the keeper, and few of them are repeated', async () => {
   const world = new World()
   const keeper = await world.connect()
-  void keeper.once('key', () => new Promise(() => {}), { ...MINUTE, strict: true })
-  for (const token of [7, 8]) {
-    await world.clock.turn()
-    world.link.grant(world.link.last('acquire'), token)
-  }
-  await world.clock.turn()
   const { link } = world
-  const closed = keeper.close()
-  await world.clock.turn()
-  assert.equal(link.last('release').operation.value.cooldownMs, 60_000)
-  link.refuse(link.last('release'), 'LIMIT')
-  await world.clock.pass(2_000)
-  await closed
-  assert.deepEqual([link.count('release'), link.count('closeSession')], [1, 0])
-})
-
-describe('once() with a full cluster', () => {
-  async function start(work: () => unknown) {
-    const world = new World()
-    const doing = (await world.connect()).once('key', work, MINUTE)
-    doing.catch(() => undefined)
-    const last = async (operation: 'acquire' | 'release' | 'update') => {
-      await world.clock.turn()
-      return world.link.last(operation)
-    }
-    return { world, doing, last }
+  for (let k = 0; k < 500; k++) keeper.once(`key/${k}`, assert.fail, MINUTE).catch(String)
+  const noRoom = { $case: 'refusal', value: toRefusal(RefusalError.noRoom('low memory')) } as const
+  let refused = 0
+  const pass = async (ms: number) => {
+    await world.clock.pass(ms)
+    const asked = link.requests.filter(({ operation }) => operation.$case === 'acquire').slice(refused)
+    refused += asked.length
+    return asked
   }
-
-  it('starts no work without room for a marker', async () => {
-    const { world, doing, last } = await start(() => assert.fail('must not run'))
-    const reserving = await last('acquire')
-    assert.ok(reserving.operation.value.data.length >= '(unknown)'.length)
-    world.link.refuse(reserving, 'LIMIT')
-    world.link.grant(await last('acquire'), 7)
-    world.link.answer(await last('release'), { $case: 'release', value: {} })
-    await assert.rejects(doing, { code: 'LIMIT', outcome: 'notDone' })
-  })
+  for (const request of await pass(0)) link.answer(request, noRoom)
+  for (let round = 0; round < 4; round++) for (const request of await pass(100)) link.answer(request, noRoom)
+  assert.equal(world.link, link)
+  assert.ok(refused > 500 && refused < 1_000, `${refused}`)
+  const probes = await pass(500)
+  for (const request of probes) link.answer(request, { $case: 'acquire', value: DONE })
+  assert.equal(probes.length + (await pass(500)).length, 500)
 })

@@ -67,14 +67,17 @@ for (const [name, { run, resolvesIfDone }] of Object.entries(WRAPPERS))
       assert.equal((await errorOf(run(world.ann, never))).outcome, 'notDone')
     })
 
+    it('is unknown if the work throws', async () => {
+      await using world = await start()
+      const thrown = new Error('declined')
+      assert.equal(await errorOf(run(world.ann, () => Promise.reject(thrown))), thrown)
+      assert.equal(outcomeOf(thrown), 'unknown')
+    })
+
     it('is unknown if the work throws, even if its last step did nothing', async () => {
       await using world = await start()
       const { ann, bob } = world
       await bob.lock('taken')
-      const thrown = new Error('declined')
-      assert.equal(await errorOf(run(ann, () => Promise.reject(thrown))), thrown)
-      assert.equal(outcomeOf(thrown), 'unknown')
-      await world.t.advance(10)
       const error = await errorOf(run(ann, () => ann.withLock('taken', { waitMs: 0 }, never)))
       assert.deepEqual(
         [error.name, error.outcome, error.innerOutcome],
@@ -243,7 +246,7 @@ describe('a step that may have taken effect', () => {
     await using world = await start()
     const error = new Error('declined')
     error.cause = new AggregateError([error, error])
-    await errorOf(world.ann.once('pay', () => Promise.reject(error), HOUR))
+    await errorOf(world.ann.once('pay', () => Promise.reject(error), { ...HOUR, strict: false }))
     assert.equal(await world.bob.once('pay', () => 'paid', HOUR), 'paid')
   })
 
@@ -269,7 +272,7 @@ describe('the outcome of fencedFetch', () => {
     return { url: `http://127.0.0.1:${server.address().port}`, [Symbol.asyncDispose]: close }
   }
   const pay = (keeper, url, method = 'POST') =>
-    errorOf(keeper.once('pay', (claim) => fencedFetch(claim, url, { method }), HOUR))
+    errorOf(keeper.once('pay', (claim) => fencedFetch(claim, url, { method }), { ...HOUR, strict: false }))
 
   it('is unknown if the signal of a lost lock aborts a request that has arrived', async () => {
     await using world = await start()

@@ -52,11 +52,11 @@ for (const [kind, options] of Object.entries(KINDS))
       assert.equal(w.completed.length, 1)
     })
 
-    it('runs again if an outage has made it give up', async () => {
+    it('runs again if an outage has made it give up, and it may repeat', async () => {
       await using w = await world()
       let runs = 0
       await w.host(
-        options,
+        { ...options, strict: false },
         async ({ signal }) => runs++ === 0 && (await once(new EventTarget(), 'x', { signal })),
       )
       await w.t.advance('3s')
@@ -68,12 +68,12 @@ for (const [kind, options] of Object.entries(KINDS))
       assert.equal(w.errors.find(({ code }) => code === 'LOCK_LOST').outcome, 'unknown')
     })
 
-    it('is completed by the next host if its only host dies in the run', async () => {
+    it('is completed by the next host if its only host dies in the run, and it may repeat', async () => {
       await using w = await world()
-      const first = await w.host(options, never)
+      const first = await w.host({ ...options, strict: false }, never)
       await w.t.advance('4s')
       w.t.freeze(first)
-      await w.host(options)
+      await w.host({ ...options, strict: false })
       await w.t.advance('30s')
       assert.equal(w.completed.length, 1)
     })
@@ -154,7 +154,7 @@ describe('a time of cron', () => {
     assert.deepEqual([w.completed, w.errors], [[], []])
   })
 
-  it('has the key under which a host of version 0.1 runs it', async () => {
+  it('has the key under which a host of any version runs it', async () => {
     await using w = await world()
     await deployAcrossIt(w)
     const old = await w.t.connect()
@@ -162,19 +162,6 @@ describe('a time of cron', () => {
     await w.host(CRON)
     await w.t.advance('5s')
     assert.deepEqual([w.completed, w.errors], [[], []])
-  })
-
-  it('is not run again by a host of version 0.1 in the hour that is repeated', async () => {
-    await using t = await testCluster({ nodes: 1, now: new Date('2026-10-25T00:29:59Z') })
-    const keeper = await t.connect()
-    let runs = 0
-    const options = { cron: '30 2,14 * * *', timeZone: 'Europe/Berlin', onError: assert.ifError }
-    keeper.schedule('job', options, () => runs++)
-    await t.advance('2s')
-    const key = 'job@2026-10-25T01:30:00.000Z'
-    await keeper.once(key, () => runs++, { ttl: '70m' })
-    assert.equal(runs, 1)
-    assert.ok((await keeper.get(key)).storedResultLeftMs > 2 * 3_600_000)
   })
 
   it('is reported by one host if it comes during a run', async () => {
@@ -209,5 +196,69 @@ describe('a time of cron', () => {
       for (const [k, ms] of runs.slice(0, 5).entries())
         assert.deepEqual([times.latest(fromMs, ms - 1), times.latest(fromMs, ms)], [runs[k - 1], ms])
     }
+  })
+})
+
+describe('a run whose host dies', () => {
+  for (const [kind, options] of Object.entries({ every: { every: '1m' }, cron: { cron: '* * * * *' } }))
+    it(`is not repeated with ${kind}, and the next run takes place`, async () => {
+      await using w = await world()
+      const first = await w.host(options, never)
+      await w.t.advance('4s')
+      w.t.freeze(first)
+      await w.host(options)
+      await w.t.advance('50s')
+      assert.equal(w.completed.length, 0)
+      assert.deepEqual(
+        w.errors.map(({ name, outcome }) => `${name} ${outcome}`),
+        kind === 'cron' ? ['NoResultError unknown'] : [],
+      )
+      await w.t.advance('25s')
+      assert.equal(w.completed.length, 1)
+    })
+
+  it('is run by another host if it has died while it waited for the lock of the job', async () => {
+    await using w = await world()
+    const options = { ...CRON, whenLate: 'queue' }
+    const lock = await (await w.t.connect()).lock('job')
+    const first = await w.host(options, never)
+    await w.t.advance('4s')
+    w.t.freeze(first)
+    await w.host(options)
+    await w.t.advance('15s')
+    await lock.release()
+    await w.t.advance('15s')
+    assert.deepEqual([w.completed.length, w.errors], [1, []])
+  })
+})
+
+describe('two schedules of one keeper with the same name', () => {
+  const idle = { onError: assert.ifError }
+
+  it('are refused until the first is stopped, unless their cron expressions differ', async () => {
+    await using w = await world()
+    const keeper = await w.t.connect()
+    for (const first of [CRON, { every: '1h' }]) {
+      const schedule = keeper.schedule('job', { ...first, ...idle }, () => undefined)
+      for (const second of [{ cron: ' 0  16 * * *' }, { every: '2h' }])
+        assert.throws(() => keeper.schedule('job', { ...second, ...idle }, assert.fail), {
+          code: 'INVALID',
+          message: /take turns/,
+        })
+      await w.t.advanceUntil(schedule.stop())
+    }
+  })
+
+  it('report a time that both name', async () => {
+    await using w = await world()
+    const keeper = await w.t.connect()
+    const runs = []
+    for (const cron of ['0 16 * * *', '*/20 * * * * *'])
+      keeper.schedule('job', { cron, onError: (error) => w.errors.push(error) }, ({ due }) =>
+        runs.push(due - Date.parse(DUE)),
+      )
+    await w.t.advance('25s')
+    assert.deepEqual([runs, w.missed().map(({ due }) => due.toISOString())], [[0, 20_000], [DUE]])
+    assert.match(w.errors.join(), /another schedule of this name has the same time/)
   })
 })

@@ -97,7 +97,12 @@ describe('a schedule', () => {
     const errors: unknown[] = []
     const tokens: number[] = []
     let end = (): void => undefined
-    const options = { every: everyMs, atLeast: 300, onError: (error: unknown) => errors.push(error) }
+    const options = {
+      every: everyMs,
+      atLeast: 300,
+      strict: false,
+      onError: (error: unknown) => errors.push(error),
+    }
     const schedule = ann.schedule('taken', options, (run) => {
       tokens.push(run.token)
       return new Promise<void>((resolve) => {

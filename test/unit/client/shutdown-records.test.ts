@@ -36,23 +36,30 @@ describe('a scheduled run at a shutdown', () => {
   const endings = { ...ENDINGS, 'is cut off': [() => new Promise(() => {}), true] } as const
 
   for (const [kind, when] of Object.entries(SCHEDULES))
-    for (const [ending, [work, isRepeated]] of Object.entries(endings))
-      it(`of ${kind} is ${isRepeated ? '' : 'not '}repeated if it ${ending}`, async (context) => {
-        context.mock.method(process, 'emitWarning', () => undefined)
-        await using t = await twoHosts()
-        t.old.schedule('job', { ...when, onError() {} }, work)
-        await t.advance('3s')
-        const seen = []
-        t.next.schedule('job', { ...when, onError: (error) => seen.push(error) }, () => seen.push('run'))
-        await t.advanceUntil(t.old.close({ waitMs: 1_000 }))
-        if ('atLeast' in when) assert.deepEqual(seen, [])
-        await t.advance('10s')
-        assert.deepEqual(seen, isRepeated ? ['run'] : [])
-      })
+    for (const [ending, [work, givesUp]] of Object.entries(endings))
+      for (const more of [{}, { strict: false }]) {
+        const isRepeated = givesUp && (more.strict === false || ending === 'throws an error that is notDone')
+        const isReported = givesUp && !isRepeated && 'cron' in when
+        it(`of ${kind}${'strict' in more ? ' that may repeat' : ''} is ${isRepeated ? '' : 'not '}repeated if it ${ending}`, async (context) => {
+          context.mock.method(process, 'emitWarning', () => undefined)
+          await using t = await twoHosts()
+          t.old.schedule('job', { ...when, ...more, onError() {} }, work)
+          await t.advance('3s')
+          const seen = []
+          t.next.schedule('job', { ...when, ...more, onError: (error) => seen.push(error.outcome) }, () =>
+            seen.push('run'),
+          )
+          await t.advanceUntil(t.old.close({ waitMs: 1_000 }))
+          if ('atLeast' in when) assert.ok(!seen.includes('run'))
+          await t.advance('10s')
+          assert.deepEqual(seen, isRepeated ? ['run'] : isReported ? ['unknown'] : [])
+          assert.ok((await t.next.get('job')).cooldownLeftMs <= 3_600_000)
+        })
+      }
 
-  it('is repeated if a wait inside of an inner lock is cancelled', async () => {
+  it('that may repeat is repeated if a wait inside of an inner lock is cancelled', async () => {
     await using t = await twoHosts()
-    const options = { every: '1h', onError() {} } as const
+    const options = { every: '1h', strict: false, onError() {} } as const
     await t.next.lock('taken')
     t.old.schedule('job', options, () => t.old.withLock('inner', () => t.old.lock('taken')))
     await t.advance('1s')
@@ -60,9 +67,9 @@ describe('a scheduled run at a shutdown', () => {
     assert.ok(await t.next.tryLock('job'))
   })
 
-  it('of cron with atLeast is repeated after a crash too', async () => {
+  it('of cron with atLeast that may repeat is repeated after a crash too', async () => {
     await using t = await twoHosts()
-    const options = { cron: '0 2 * * *', atLeast: '30s', onError() {} } as const
+    const options = { cron: '0 2 * * *', atLeast: '30s', strict: false, onError() {} } as const
     let runs = 0
     t.old.schedule('job', options, () => new Promise(() => {}))
     await t.advance('3s')
@@ -79,13 +86,13 @@ describe('a job of BullMQ at a shutdown', () => {
   const WRAPPERS = {
     bullmqProcessor: (keeper, work) =>
       bullmqProcessor(keeper, { name: () => 'job' }, (_, lock) => work(lock)),
+    'consumeOnce that may repeat': once({ strict: false }),
     consumeOnce: once({}),
-    strict: once({ strict: true }),
   }
 
   for (const [wrapper, wrap] of Object.entries(WRAPPERS))
     for (const [ending, [work, givesUp]] of Object.entries(ENDINGS)) {
-      const isDelayed = givesUp && ['bullmqProcessor', 'consumeOnce'].includes(wrapper)
+      const isDelayed = givesUp && (wrapper !== 'consumeOnce' || ending === 'throws an error that is notDone')
       it(`with ${wrapper} is ${isDelayed ? '' : 'not '}delayed if it ${ending}`, async (context) => {
         await using t = await twoHosts()
         const moveToDelayed = context.mock.fn(async () => undefined)
@@ -103,7 +110,7 @@ describe('strict work at a shutdown', () => {
 
   for (const [ending, [work]] of Object.entries(ENDINGS)) {
     const expected = { 'throws an error that is notDone': 'again', returns: 'paid' }[ending] ?? 'unknown'
-    it(`frees its mark if it ${ending}, and the next caller gets "${expected}"`, async () => {
+    it(`records that it ${ending}, and the next caller gets "${expected}"`, async () => {
       await using t = await twoHosts()
       const ended = t.old
         .once('key', (claim) => work(claim).then(() => 'paid'), STRICT)
@@ -111,27 +118,37 @@ describe('strict work at a shutdown', () => {
       await t.advance('100ms')
       await t.advanceUntil(t.old.close({ waitMs: 1_000 }))
       assert.equal(await ended, ending === 'returns' ? 'paid' : undefined)
-      assert.equal((await t.next.get('key#running')).cooldownLeftMs, 0)
+      assert.equal((await t.next.get('key')).cooldownLeftMs, 0)
       assert.equal(await again(t), expected)
     })
   }
 
   for (const when of ['before', 'during'])
-    it(`stays unknown if its key is taken by force ${when} the wait, and it returns`, async () => {
+    it(`stores its result if its key is taken by force ${when} the wait, and it returns`, async () => {
       await using t = await twoHosts()
       let end: (result: string) => void
       const ended = t.old
         .once('key', () => new Promise((resolve) => (end = resolve)), STRICT)
         .catch(outcomeOf)
       await t.advance('100ms')
-      if (when === 'before') await t.next.forceRelease('key')
+      if (when === 'before') await Promise.all([t.next.forceRelease('key'), t.advance('100ms')])
       const closed = t.old.close({ waitMs: 1_000 })
       if (when === 'during') await t.next.forceRelease('key')
       end('paid')
       await t.advanceUntil(closed)
-      assert.equal(await ended, 'done')
-      assert.equal(await again(t), 'unknown')
+      assert.equal(await ended, when === 'before' ? 'done' : 'paid')
+      assert.equal(await again(t), 'paid')
     })
+
+  it('leaves the key free if the keeper is closed while its request is on the way', async () => {
+    await using t = await twoHosts()
+    const calls = Array.from({ length: 3 }, (_, k) =>
+      t.old.once(`key${k || ''}`, assert.fail, STRICT).catch(outcomeOf),
+    )
+    await t.advanceUntil(t.old.close())
+    assert.deepEqual(await Promise.all(calls), ['notDone', 'notDone', 'notDone'])
+    assert.equal(await again(t), 'again')
+  })
 
   it('is not said to run still if only the cluster does not reply', async (context) => {
     const warn = context.mock.method(process, 'emitWarning', () => undefined)
@@ -140,7 +157,10 @@ describe('strict work at a shutdown', () => {
     await t.advance('100ms')
     t.cutOff(t.old)
     await t.advanceUntil(t.old.close({ waitMs: 1_000 }))
-    assert.match(warn.mock.calls[0].arguments[0], /^the cluster has not confirmed the end of strict work/)
+    assert.match(
+      warn.mock.calls[0].arguments[0],
+      /^the cluster has not confirmed the end of the work of once/,
+    )
   })
 
   it('reports a stored result as stored, although its caller has hung up', async () => {

@@ -27,7 +27,14 @@ export function portrait(machine: Machine): object {
     losses,
   ])
   const claims = [...machine.claims.values()].sort((a, b) => a.id - b.id)
-  const ranks = claims.map(({ id, rank, options, keyed }) => [id, rank, options, keyed])
+  const ranks = claims.map(({ id, rank, options, keyed, work, hasBegun }) => [
+    id,
+    rank,
+    options,
+    keyed,
+    work,
+    hasBegun,
+  ])
   const tasks = [...machine.sessions.tasks.values()]
     .map(({ held, waiting }) =>
       [held, waiting].map((list) => [...list].map(({ claim }) => claim.id)).join(' | '),

@@ -400,8 +400,9 @@ const FIRST_LEVELS = [FEATURE_LEVEL, FEATURE_LEVEL, 5, 4, 3, 2, 2, 1, 1]
 export const entriesWith = (
   workMax: number,
   steps = fc.array(step, { maxLength: 40 }),
+  firstLevels = FIRST_LEVELS,
 ): fc.Arbitrary<EntryCommands[]> =>
-  fc.tuple(steps, fc.constantFrom(...FIRST_LEVELS)).map(([all, level]) => {
+  fc.tuple(steps, fc.constantFrom(...firstLevels)).map(([all, level]) => {
     const twin = new Twin(workMax)
     const story: EntryCommands[] = [{ at: 10, commands: [{ op: 'raiseFeatureLevel', level }, ...FIRST] }]
     twin.apply(story[0]!)
@@ -434,7 +435,7 @@ export function among<T>(several: readonly T[], which: number): T | undefined {
 }
 
 /** As the session that the claim is of. */
-function ofSession(by: Requester, claim: TwinClaim | undefined, twin: Twin): Requester {
+export function ofSession(by: Requester, claim: TwinClaim | undefined, twin: Twin): Requester {
   const index = clientsOf(twin).findIndex(({ id }) => id === claim?.session)
   return index < 0 ? by : { ...by, session: index }
 }

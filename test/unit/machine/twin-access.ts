@@ -35,6 +35,10 @@ export function verbsFor(command: Command): PolicyVerb[] {
       return command.successor > 0 || command.cooldownMs > 0 || command.result !== undefined
         ? ['acquire']
         : []
+    case 'finish':
+      return command.notDone ? [] : ['acquire']
+    case 'settle':
+      return ['acquire', 'force']
     case 'requestRelease':
       return ['release-others']
     case 'forceRelease':

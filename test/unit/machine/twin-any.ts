@@ -24,8 +24,8 @@ export class TwinAny extends TwinKeys {
     return `grantedAny ${grants.join()}`
   }
 
-  override leave(claim: TwinClaim, reason: string): void {
-    super.leave(claim, reason)
+  override leave(claim: TwinClaim, reason: string, cooldownMs?: number): void {
+    super.leave(claim, reason, cooldownMs)
     if (this.level < 5) return
     for (const known of this.answers) {
       const tokens = known.answer.startsWith('grantedAny') ? tokensIn(known.answer) : []

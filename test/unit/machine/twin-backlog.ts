@@ -151,7 +151,8 @@ export class TwinBacklog extends TwinSessions {
       this.saw(`${kind} is over`)
       const attribute = this.nameAttributes.find((each) => each.id === id)
       if (attribute === undefined) this.expire(this.claims.find((claim) => claim.id === id)!)
-      else if (this.isAwaited(attribute)) this.examine(this.waiters(attribute.name)[0]!)
+      else if (this.isAwaited(attribute) && this.answerFor(this.waiters(attribute.name)[0]!))
+        this.examine(this.waiters(attribute.name)[0]!)
       else this.expireAttribute(attribute)
     }
   }

@@ -2,7 +2,7 @@
  * The part of the naive model that knows names: their claims in order, their attributes, and which claims may be
  * granted. Every question is asked of every claim there is.
  */
-import type { Acquire, AcquireOptions } from '../../../src/machine/commands/command.js'
+import type { Acquire, AcquireOptions, WorkRun } from '../../../src/machine/commands/command.js'
 import { LIMITS } from '../../../src/machine/commands/limits.js'
 
 export interface TwinClaim {
@@ -24,6 +24,8 @@ export interface TwinClaim {
   deadline: number
   /** It was taken by force, and is yet to be removed. */
   isLost: boolean
+  work?: WorkRun
+  hasBegun?: boolean
   keyed?: { key: string; modRevision: number }
 }
 
@@ -37,6 +39,8 @@ export interface TwinAttribute {
   token: number
   fingerprint: string | undefined
   data: string
+  run?: number
+  description?: string
 }
 
 /** The rank of successors and upgrades: before all priorities. */
@@ -160,21 +164,23 @@ export class TwinNames {
   }
 
   examine(claim: TwinClaim): void {
-    const result = this.found(claim.names[0]!, 'storedResult')
+    if (claim.options.fingerprint !== undefined) this.dropExcused(claim.names[0]!)
+    const answer = this.answerFor(claim)
     if (this.isOver(claim)) this.expire(claim)
     else if (this.isDenied(claim)) {
       this.spendOn(claim)
       this.saw('denied while it waited')
       this.answer(claim, 'PERMISSION_DENIED', 'cancelled')
-    } else if (result !== undefined && claim.options.fingerprint !== undefined) {
+    } else if (answer !== undefined) {
       this.spendOn(claim)
-      this.saw('found while it waited')
-      this.answer(claim, `storedResult ${result.token} '${result.data}'`, 'storedResult')
+      this.saw(answer === 'CONFLICT' ? 'other work was done while it waited' : 'found while it waited')
+      this.answer(claim, answer, answer === 'CONFLICT' ? 'cancelled' : 'storedResult')
     } else if (this.mayHold(claim)) {
       this.spendOn(claim)
       const waitedMs = this.at - claim.since
       this.hold(claim)
-      this.decide(claim, this.grantOf(claim))
+      if (claim.work?.repeatable === false) this.saw('asked to ask again')
+      this.decide(claim, claim.work?.repeatable === false ? `askAgain ${claim.id}` : this.grantOf(claim))
       this.granted(claim, waitedMs)
     } else if (claim.permits > claim.of) {
       this.spendOn(claim)
@@ -185,6 +191,13 @@ export class TwinNames {
       this.clearNames(claim.names)
     }
   }
+
+  /** What a waiter gets in place of a grant. Overridden by the class that has the records of work, as is the next. */
+  answerFor(_claim: Pick<TwinClaim, 'names' | 'options'>): string | undefined {
+    return undefined
+  }
+
+  dropExcused(_key: string): void {}
 
   grantOf({ id, token, permitNumbers }: TwinClaim): string {
     return `granted ${id} token ${token} permit numbers ${permitNumbers.join()}`
@@ -235,7 +248,7 @@ export class TwinNames {
     this.answer(claim, 'TIMEOUT', 'timeout')
   }
 
-  enter(session: number, { names, mode, data, options, waitMs }: Acquire): TwinClaim {
+  enter(session: number, { names, mode, data, options, waitMs, work }: Acquire): TwinClaim {
     const rank = options?.steal ? Infinity : options.upgradeToken > 0 ? FIRST : options.priority
     const claim: TwinClaim = {
       id: ++this.ids,
@@ -254,6 +267,8 @@ export class TwinNames {
       deadline: waitMs === undefined ? Infinity : this.at + waitMs,
       isLost: false,
     }
+    if (work !== undefined)
+      claim.work = 64 + work.description.length <= this.resultRoom() ? work : { ...work, description: '' }
     this.claims.push(claim)
     return claim
   }
@@ -280,7 +295,7 @@ export class TwinNames {
     this.leave(base, 'upgraded')
   }
 
-  leave(claim: TwinClaim, reason: string): void {
+  leave(claim: TwinClaim, reason: string, cooldownMs = 0): void {
     if (isHeld(claim)) {
       const upgrade = this.claims.find(({ token, options }) => !token && options.upgradeToken === claim.token)
       if (upgrade !== undefined) this.endUpgrade(upgrade)
@@ -296,6 +311,11 @@ export class TwinNames {
     for (const name of claim.names)
       if (this.startCooldown(name, Math.max(held, lost)))
         this.saw(held > lost ? 'minimum hold' : 'lock delay')
+    for (const name of claim.names) if (this.startCooldown(name, this.at + cooldownMs)) this.saw('cooldown')
+    if (!claim.hasBegun) return
+    this.saw(`unknown after it was ${reason}`)
+    const from = Math.max(this.at, this.found(claim.names[0]!, 'cooldown')?.until ?? 0)
+    this.keepRecord(claim, '(unknown)', from + claim.work!.ttlMs)
   }
 
   endUpgrade(upgrade: TwinClaim): void {
@@ -339,25 +359,41 @@ export class TwinNames {
     const stored = this.nameAttributes.filter(({ kind }) => kind === 'storedResult')
     const reserved = this.claims.filter(({ options }) => options.fingerprint !== undefined)
     const used = stored.reduce((sum, { data }) => sum + Math.max(64, data.length), 64 * reserved.length)
-    return this.resultQuota - used
+    const descriptions = [...stored, ...reserved.map(({ work }) => work)].map(
+      (each) => each?.description ?? '',
+    )
+    return this.resultQuota - used - descriptions.join('').length
   }
 
-  keepResult({ names, token, options }: TwinClaim, result: string, ttlMs: number): void {
+  /** What is stored in the place of a reservation. */
+  fitted(result: string): string {
     const fits = result.length <= 64 + Math.max(0, this.resultRoom())
     if (!fits) this.saw('marker for a result')
-    const data = fits ? result : '(done)'
+    return fits ? result : '(done)'
+  }
+
+  keepResult(claim: TwinClaim, result: string, ttlMs: number): void {
+    claim.hasBegun = false
+    this.keepRecord(claim, this.fitted(result), this.at + ttlMs)
+  }
+
+  keepRecord({ names, token, options, work }: TwinClaim, data: string, until: number): void {
     const { fingerprint } = options
-    const name = names[0]!
-    this.keep({
-      kind: 'storedResult',
-      name,
-      until: this.at + ttlMs,
-      note: '',
+    this.store({
+      name: names[0]!,
+      until,
       token: token!,
       fingerprint,
       data,
+      run: work?.run,
+      description: work?.description,
     })
-    this.stir([name])
+  }
+
+  store(record: Omit<TwinAttribute, 'id' | 'kind' | 'note'>): void {
+    const description = record.data === '(unknown)' ? record.description : ''
+    this.keep({ ...record, kind: 'storedResult', note: '', description })
+    this.stir([record.name])
   }
 
   end(attribute: TwinAttribute): void {

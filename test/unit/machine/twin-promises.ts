@@ -10,7 +10,7 @@ import type { TwinSessions } from './twin-sessions.js'
 export function wouldHold(claim: TwinClaim, at: number, twin: TwinSessions): boolean {
   const { kind, options } = claim
   return claim.names.every((name) => {
-    if (options.fingerprint !== undefined && twin.found(name, 'storedResult') !== undefined) return true
+    if (twin.answerFor(claim) !== undefined) return true
     const isStolen =
       options.steal && twin.evictions.some((each) => each.kind === 'steal' && each.name === name)
     const blocks = [twin.found(name, 'suspension'), isStolen ? undefined : twin.found(name, 'cooldown')]
@@ -43,7 +43,8 @@ export function brokenPromise(
   const isAccepted = /^(granted|queued|released|done)/.test(reply)
   const token =
     command.op === 'acquire' ? command.options.upgradeToken : 'token' in command ? command.token : 0
-  if (isAccepted && ended.includes(token)) return 'a claim that has ended is not used again'
+  if (isAccepted && command.op !== 'settle' && ended.includes(token))
+    return 'a claim that has ended is not used again'
   const on = (name: string): TwinClaim[] => twin.claims.filter(({ names }) => names.includes(name))
   if (command.op === 'forceRelease' && command.token === 0 && isAccepted)
     if (twin.live(twin.holders(command.name)).length > 0) return 'a name that was taken has no holder'
@@ -60,6 +61,6 @@ export function brokenPromise(
   const hasAttribute = twin.nameAttributes.some(({ name, until }) => names.includes(name) && until > twin.at)
   const isRefused = ['TIMEOUT', 'CONFLICT', 'DEADLOCK'].includes(reply)
   const hasResult = reply === 'CONFLICT' && awaited.some(({ name }) => names.includes(name))
-  const hasCause = others.length > 0 || hasAttribute || hasResult
+  const hasCause = names[0]!.endsWith('#running') || others.length > 0 || hasAttribute || hasResult
   return isRefused && !hasCause ? 'a name that only leftovers have is free' : undefined
 }

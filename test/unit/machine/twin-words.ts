@@ -33,7 +33,8 @@ function replyInWords(reply: CommandReply): string {
     case 'storedResult':
       return `storedResult ${reply.token} '${reply.data}'`
     case 'queued':
-      return `queued ${reply.claim}`
+    case 'askAgain':
+      return `${reply.kind} ${reply.claim}`
     case 'done':
       return `done ${reply.count}`
     case 'refused':

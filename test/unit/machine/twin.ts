@@ -16,8 +16,8 @@ import { LIMITS } from '../../../src/machine/commands/limits.js'
 import { isAllowed, verbsFor } from './twin-access.js'
 import { waitsForItself } from './twin-deadlock.js'
 import { FIRST, isHeld, type TwinClaim } from './twin-names.js'
+import { TwinOnce } from './twin-once.js'
 import { brokenPromise, wouldHold } from './twin-promises.js'
-import { TwinRevocations } from './twin-revocations.js'
 import type { Spoken, TwinAnswer } from './twin-sessions.js'
 
 export interface TwinApplied {
@@ -26,7 +26,7 @@ export interface TwinApplied {
   changes: string[]
 }
 
-export class Twin extends TwinRevocations {
+export class Twin extends TwinOnce {
   members: { id: number; peer: string; client: string }[] = []
   disks: { node: number; disk: number }[] = []
   foundingId = 0
@@ -50,8 +50,6 @@ export class Twin extends TwinRevocations {
 
   /** One command, after all that is due by now. */
   perform(command: Command): string {
-    // It is refused before any work is done for it.
-    if (command.op === 'unknown') return 'UNSUPPORTED'
     return this.withBudget(() => this.obey(command))
   }
 
@@ -167,7 +165,9 @@ export class Twin extends TwinRevocations {
       return 'closed'
     }
     if (session.use === 'operator')
-      return 'name' in command && command.slot === 0 ? this.request(command) : 'INVALID'
+      return 'name' in command && command.op !== 'finish' && command.slot === 0
+        ? this.request(command)
+        : 'INVALID'
     const isOfClient = !['swap', 'grantLease', 'unknownRequest'].includes(command.op)
     return isOfClient && session.use !== 'client' ? 'SESSION_FOREIGN' : this.request(command)
   }
@@ -188,7 +188,7 @@ export class Twin extends TwinRevocations {
     const answer = this.answerNew(command)
     if (answer === 'BUSY' && this.sessionWith(command.session).use !== 'adapter') return answer
     // Claims are numbered, and the answer that speaks of one says its number.
-    const [, number] = /^(?:granted|queued) (\d+)/.exec(answer) ?? []
+    const [, number] = /^(?:granted|queued|askAgain) (\d+)/.exec(answer) ?? []
     this.remember(command, answer, number === undefined ? undefined : Number(number), payload)
     return answer
   }
@@ -242,6 +242,7 @@ export class Twin extends TwinRevocations {
 
   answerTo(command: Exclude<Spoken, Cancel>): string {
     if (this.level < 4 && (command.op === 'acquireAny' || command.op === 'resize')) return 'UNSUPPORTED'
+    if (command.op === 'finish' || command.op === 'settle') return this.recordOutcome(command)
     if ('name' in command) {
       this.clearNames([command.name])
       this.grantOwn()
@@ -298,7 +299,7 @@ export class Twin extends TwinRevocations {
     else if (mode.kind !== 'member') this.clearNames(names)
     else if (!names.every((name) => this.clear(() => membersOf(name)))) return 'BUSY'
     this.grantOwn()
-    const answer = this.answerAtOnce(command)
+    const answer = this.answerByRecord(command) ?? this.answerAtOnce(command)
     if (answer === undefined) return this.stand(this.enter(session, command), command.waitMs)
     if (this.level < 2 || (answer !== 'CONFLICT' && answer !== 'DEADLOCK')) return answer
     return names.some((name) => this.hasLeftoverFirst(name)) ? 'BUSY' : answer
@@ -311,8 +312,12 @@ export class Twin extends TwinRevocations {
     const capacity = mode.kind === 'permits' ? this.capacityOf(names[0]!, mode.capacity) : 0
     if (mode.kind === 'permits' && mode.permits > capacity) return 'CONFLICT'
     const use = useOf(capacity, options.fingerprint)
-    if (mode.kind !== 'member' && met.some((claim) => useOf(claim.of, claim.options.fingerprint) !== use))
-      return 'CONFLICT'
+    const isOtherUse =
+      options.fingerprint === undefined
+        ? met.some((claim) => useOf(claim.of, claim.options.fingerprint) !== use)
+        : met.length > 0 &&
+          !this.isSameWork(this.firstClaim(names[0]!)!.options.fingerprint, options.fingerprint)
+    if (mode.kind !== 'member' && isOtherUse) return 'CONFLICT'
     const result = this.result(command)
     if (result !== undefined) return result
     if (options.fingerprint !== undefined && this.resultRoom() < 64) {
@@ -358,6 +363,7 @@ export class Twin extends TwinRevocations {
       return isDeadlock ? 'DEADLOCK' : 'TIMEOUT'
     }
     if (isFree) {
+      claim.hasBegun = claim.work?.repeatable === false
       this.hold(claim)
       this.granted(claim, 0)
       return this.grantOf(claim)
@@ -384,16 +390,6 @@ export class Twin extends TwinRevocations {
     if (kind === 'permits' && taken + permits <= of && line[0] !== claim) this.saw('fits, behind a greater')
     if (kind === 'shared' && this.holders(name!).some((holder) => holder.kind === 'shared'))
       this.saw('reader behind a writer')
-  }
-
-  result({ names, mode, options }: Acquire): string | undefined {
-    if (mode.kind === 'member') return undefined
-    const results = names.map((name) => this.found(name, 'storedResult')).filter((each) => each !== undefined)
-    const [first] = results
-    if (first === undefined) return undefined
-    if (first.fingerprint !== options?.fingerprint) return 'CONFLICT'
-    this.saw('found at once')
-    return `storedResult ${first.token} '${first.data}'`
   }
 
   checkUpgrade({ session, names }: Acquire, token: number): string | undefined {
@@ -429,8 +425,7 @@ export class Twin extends TwinRevocations {
       if (cooldownMs > 0 && claim.kind === 'member') return 'INVALID'
       if (successor > 0 && !this.promote(successor, claim)) return 'INVALID'
       if (result !== undefined) this.keepResult(claim, result.result, result.resultTtlMs)
-      this.leave(claim, 'released')
-      for (const name of claim.names) if (this.startCooldown(name, this.at + cooldownMs)) this.saw('cooldown')
+      this.leave(claim, 'released', cooldownMs)
       return 'released'
     })
   }
@@ -458,7 +453,8 @@ export class Twin extends TwinRevocations {
       this.remember(command, 'CANCELLED', undefined, undefined)
       return 'cancelled'
     }
-    if (command.seq < known.seq || !/^(queued|granted|storedResult)/.test(known.answer)) return 'cancelled'
+    if (command.seq < known.seq || !/^(queued|granted|storedResult|askAgain)/.test(known.answer))
+      return 'cancelled'
     if (known.answer.startsWith('grantedAny')) this.cancelAny(known.answer)
     this.removeIfEnded(this.claims.find(({ id }) => id === known.claim))
     const claim = this.claims.find(({ id }) => id === known.claim)

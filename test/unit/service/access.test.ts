@@ -32,7 +32,7 @@ import { AttachedStream } from '../../../src/service/stream/attached-stream.js'
 import { WatchedName } from '../../../src/service/watch/watched-name.js'
 import { NO_PORTS } from '../../../src/testing/simulated/serving.js'
 import { HandDrivenNode } from '../replica/hand-driven.js'
-import { PLAIN_CLAIM, PLAIN_RELEASE } from './plain.js'
+import { PLAIN_CLAIM, PLAIN_FINISH, PLAIN_RELEASE } from './plain.js'
 import { KEEP_ALIVE } from './raw-stream.js'
 import { deliver } from './stream-by-hand.js'
 
@@ -65,6 +65,11 @@ const CALLS: {
   suspend: [{ ...NUMBERS, name: 'door', forMs: 0, note: '' }, 'force'],
   resume: [{ ...NUMBERS, name: 'door', note: '' }, 'force'],
   resize: [{ ...NUMBERS, name: 'gate', capacity: 2, unset: false }, 'force'],
+  finish: [{ ...PLAIN_FINISH, ...NUMBERS, key: 'job', run: 1, result: '1' }, 'acquire'],
+  settle: [
+    { ...NUMBERS, key: 'job', result: '1', notDone: false, note: '', token: 0, ttlMs: 1_000 },
+    'force',
+  ],
   getName: [{ name: 'door' }, 'read'],
   listNames: [{ prefix: '', after: '', pageSize: 0 }, undefined],
   listClaims: [{ name: 'door', role: ClaimRole.HOLDER, after: 0, pageSize: 0 }, 'read'],
@@ -253,13 +258,13 @@ describe('access control of the calls', () => {
         assert.notEqual(await call(node), 'PERMISSION_DENIED')
       })
     else
-      it(`${method} needs the permission '${verb}', and no other`, async () => {
+      it(`${method} needs the permission '${verb}', and ${method === 'settle' ? 'acquire' : 'no other'}`, async () => {
         const others = Object.values(CALLS).flatMap(([, each]) =>
           each === undefined || each === verb ? [] : [allow(each)],
         )
         const node = await GuardedNode.start(...others)
         assert.equal(await call(node), 'PERMISSION_DENIED')
-        await node.setRules(allow(verb))
+        await node.setRules(allow(verb), ...(method === 'settle' ? [allow('acquire')] : []))
         const again = { ...request, seq: 2 } as never
         assert.notEqual(await codeOf(node.call(method, again)), 'PERMISSION_DENIED')
       })

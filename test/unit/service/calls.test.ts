@@ -175,7 +175,7 @@ describe('unary calls', () => {
 })
 
 function granted(token: number): AcquireResponse {
-  return { token, permitNumbers: [], storedResult: undefined }
+  return { token, permitNumbers: [], storedResult: undefined, askAgain: undefined }
 }
 
 function fail(): never {

@@ -40,3 +40,5 @@ export function operation<N extends Operation['$case']>(
 export function waiting(waitMs: number | undefined): Pick<wire.AcquireRequest, 'waitMs' | 'ifAvailable'> {
   return { waitMs: waitMs ?? 0, ifAvailable: waitMs === 0 }
 }
+
+export const PLAIN_FINISH = { notDone: false, ttlMs: 0, afterSession: 0, repeatable: false, fingerprint: '' }

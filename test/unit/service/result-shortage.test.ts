@@ -32,20 +32,25 @@ async function withResults(count: number, nodes = 1) {
     fields: Partial<Acquire> = {},
   ): Command =>
     claim(name, {
-      data: '(running)',
-      options: options({ fingerprint: '', lockDelayMs: 1_000, ...more }),
+      options: options({ fingerprint: '', ...more }),
+      work: { run: 7, ttlMs: HOUR_MS, description: '', repeatable: false },
       ...fields,
     })
-  const mark = (name: string, ...more: string[]): Command =>
-    claim('', { names: [`${name}#running`, ...more], waitMs: 0, options: options({ lockDelayMs: HOUR_MS }) })
-  const end = (name: string, fields: object): Command =>
-    release(1, node.machine.claims.queues.get(name)!.granted.first!.claim.token!, {
-      key: 1,
-      slot: slot++ % 500,
-      seq: slot,
-      ...fields,
-    })
-  const store = (name: string): Command => end(name, { result: { result: RESULT, resultTtlMs: HOUR_MS } })
+  const numbers = () => ({ session: 1, key: 1, slot: slot++ % 500, seq: slot })
+  const end = (name: string, fields: object = {}): Command =>
+    release(1, node.machine.claims.queues.get(name)!.granted.first!.claim.token!, { ...numbers(), ...fields })
+  const store = (name: string): Command => ({
+    op: 'finish',
+    ...numbers(),
+    name,
+    run: 7,
+    result: RESULT,
+    notDone: false,
+    ttlMs: 0,
+    afterSession: 0,
+    repeatable: false,
+    fingerprint: '',
+  })
   const perform = async (...commands: Command[]): Promise<void> => {
     node.submit(...commands)
     await cluster.clock.pass(20)
@@ -63,19 +68,19 @@ async function withResults(count: number, nodes = 1) {
   }
   const refusalOf = (command: Command, at = node): string | undefined =>
     submit(at.servedClients.context, command, { isGone: false, onReply: () => undefined })?.message
-  return { cluster, node, claim, key, mark, end, store, perform, leave, refusalOf }
+  return { cluster, node, claim, key, end, store, perform, leave, refusalOf }
 }
 
 describe('when stored results fill the heap', () => {
   it('only new keys are refused, and a large session still grows', async () => {
-    const { node, claim, key, mark, end, perform, leave, refusalOf } = await withResults(MANY_RESULTS)
+    const { node, claim, key, end, perform, leave, refusalOf } = await withResults(MANY_RESULTS)
     const begun = key('begun')
-    await perform(begun, mark('lost'), ...Array.from({ length: 100 }, (_, k) => claim(`held/${k}`)))
-    await perform(end('lost#running', { cooldownMs: HOUR_MS }))
+    await perform(begun, key('lost'), ...Array.from({ length: 100 }, (_, k) => claim(`held/${k}`)))
+    await perform(end('lost'))
     await leave(FREE_BYTES.results + 1)
     assert.equal(refusalOf(key('early')), undefined)
     await leave(FREE_BYTES.results)
-    for (const refused of [key('new'), key('new', { lockDelayMs: 0 }, { waitMs: 0 })])
+    for (const refused of [key('new'), key('new', {}, { waitMs: 0 }), key('new', {}, { work: undefined })])
       assert.match(refusalOf(refused)!, /not started because of low memory for stored results on node 1/)
     const passing = {
       'a lock': claim('plain'),
@@ -84,9 +89,6 @@ describe('when stored results fill the heap', () => {
       'a key with a holder': key('begun'),
       'a key with a result': key('stored/7'),
       'a key with an unknown outcome': key('lost'),
-      'a key that is taken again': key('again', { priority: 255 }),
-      'a settlement': key('other#settled', { fingerprint: '(settlement)' }),
-      'a look-up': key('absent', { lockDelayMs: 0 }, { waitMs: 0, data: '' }),
       'an operator': { ...open(4), op: 'openOperator' },
     }
     for (const [what, command] of Object.entries(passing)) assert.equal(refusalOf(command), undefined, what)
@@ -124,23 +126,22 @@ describe('when locks fill the heap', () => {
 
   for (const stage of ['largeSessions', 'reserve', 'critical'] as const)
     it(`work that has begun ${stage === 'critical' ? 'is refused' : 'is recorded'} at the stage ${stage}`, async () => {
-      const { claim, key, mark, end, store, perform, leave, refusalOf } = await withResults(0)
-      await perform(key('a'), key('b'), key('c#settled', { fingerprint: '(settlement)' }), mark('d'))
+      const { claim, key, end, store, perform, leave, refusalOf } = await withResults(0)
+      await perform(key('a'), key('b'), key('lost'), key('of 0.9.0', {}, { work: undefined }))
+      await perform(end('lost'))
       await perform(...Array.from({ length: 100 }, (_, k) => claim(`held/${k}`)))
       await leave(FREE_BYTES[stage])
-      const steps = [
-        mark('a'),
-        mark('b', 'b#about-2-text'),
-        mark('c'),
-        store('a'),
-        key('e', { priority: 255 }),
-        end('d#running', { cooldownMs: HOUR_MS }),
-      ]
+      const released = end('of 0.9.0', { result: { result: RESULT, resultTtlMs: HOUR_MS } })
+      const steps = [store('a'), key('b'), store('lost'), released]
       assert.deepEqual(
         steps.map((step) => refusalOf(step) !== undefined),
         steps.map(() => stage === 'critical'),
       )
-      const others = [mark('unheld'), mark('held/1'), claim('plain', { options: options({ priority: 255 }) })]
+      const others = [
+        key('unheld'),
+        key('b', {}, { work: undefined }),
+        claim('plain', { options: options({ priority: 255 }) }),
+      ]
       for (const other of others) assert.notEqual(refusalOf(other), undefined)
     })
 })

@@ -79,6 +79,7 @@ const (
 	ClaimMode_CLAIM_MODE_PERMITS     ClaimMode = 3
 	ClaimMode_CLAIM_MODE_MEMBER      ClaimMode = 4
 	ClaimMode_CLAIM_MODE_ONCE        ClaimMode = 5
+	ClaimMode_CLAIM_MODE_WORK        ClaimMode = 6
 )
 
 // Enum value maps for ClaimMode.
@@ -90,6 +91,7 @@ var (
 		3: "CLAIM_MODE_PERMITS",
 		4: "CLAIM_MODE_MEMBER",
 		5: "CLAIM_MODE_ONCE",
+		6: "CLAIM_MODE_WORK",
 	}
 	ClaimMode_value = map[string]int32{
 		"CLAIM_MODE_UNSPECIFIED": 0,
@@ -98,6 +100,7 @@ var (
 		"CLAIM_MODE_PERMITS":     3,
 		"CLAIM_MODE_MEMBER":      4,
 		"CLAIM_MODE_ONCE":        5,
+		"CLAIM_MODE_WORK":        6,
 	}
 )
 
@@ -343,6 +346,7 @@ const (
 	InterventionKind_INTERVENTION_KIND_FORCE_RELEASE InterventionKind = 2
 	InterventionKind_INTERVENTION_KIND_SUSPEND       InterventionKind = 3
 	InterventionKind_INTERVENTION_KIND_RESUME        InterventionKind = 4
+	InterventionKind_INTERVENTION_KIND_SETTLE        InterventionKind = 5
 )
 
 // Enum value maps for InterventionKind.
@@ -353,6 +357,7 @@ var (
 		2: "INTERVENTION_KIND_FORCE_RELEASE",
 		3: "INTERVENTION_KIND_SUSPEND",
 		4: "INTERVENTION_KIND_RESUME",
+		5: "INTERVENTION_KIND_SETTLE",
 	}
 	InterventionKind_value = map[string]int32{
 		"INTERVENTION_KIND_UNSPECIFIED":   0,
@@ -360,6 +365,7 @@ var (
 		"INTERVENTION_KIND_FORCE_RELEASE": 2,
 		"INTERVENTION_KIND_SUSPEND":       3,
 		"INTERVENTION_KIND_RESUME":        4,
+		"INTERVENTION_KIND_SETTLE":        5,
 	}
 )
 
@@ -926,6 +932,10 @@ type AcquireRequest struct {
 	Capacity      uint32                 `protobuf:"varint,18,opt,name=capacity,proto3" json:"capacity,omitempty"`
 	Fingerprint   string                 `protobuf:"bytes,19,opt,name=fingerprint,proto3" json:"fingerprint,omitempty"`
 	TraceParent   string                 `protobuf:"bytes,20,opt,name=trace_parent,json=traceParent,proto3" json:"trace_parent,omitempty"`
+	Run           *uint64                `protobuf:"varint,21,opt,name=run,proto3,oneof" json:"run,omitempty"`
+	TtlMs         *uint64                `protobuf:"varint,22,opt,name=ttl_ms,json=ttlMs,proto3,oneof" json:"ttl_ms,omitempty"`
+	Description   *string                `protobuf:"bytes,23,opt,name=description,proto3,oneof" json:"description,omitempty"`
+	Repeatable    *bool                  `protobuf:"varint,24,opt,name=repeatable,proto3,oneof" json:"repeatable,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1100,11 +1110,40 @@ func (x *AcquireRequest) GetTraceParent() string {
 	return ""
 }
 
+func (x *AcquireRequest) GetRun() uint64 {
+	if x != nil && x.Run != nil {
+		return *x.Run
+	}
+	return 0
+}
+
+func (x *AcquireRequest) GetTtlMs() uint64 {
+	if x != nil && x.TtlMs != nil {
+		return *x.TtlMs
+	}
+	return 0
+}
+
+func (x *AcquireRequest) GetDescription() string {
+	if x != nil && x.Description != nil {
+		return *x.Description
+	}
+	return ""
+}
+
+func (x *AcquireRequest) GetRepeatable() bool {
+	if x != nil && x.Repeatable != nil {
+		return *x.Repeatable
+	}
+	return false
+}
+
 type AcquireResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Token         uint64                 `protobuf:"varint,1,opt,name=token,proto3" json:"token,omitempty"`
 	PermitNumbers []uint32               `protobuf:"varint,2,rep,packed,name=permit_numbers,json=permitNumbers,proto3" json:"permit_numbers,omitempty"`
 	StoredResult  *StoredResult          `protobuf:"bytes,3,opt,name=stored_result,json=storedResult,proto3" json:"stored_result,omitempty"`
+	AskAgain      *bool                  `protobuf:"varint,4,opt,name=ask_again,json=askAgain,proto3,oneof" json:"ask_again,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1158,6 +1197,13 @@ func (x *AcquireResponse) GetStoredResult() *StoredResult {
 		return x.StoredResult
 	}
 	return nil
+}
+
+func (x *AcquireResponse) GetAskAgain() bool {
+	if x != nil && x.AskAgain != nil {
+		return *x.AskAgain
+	}
+	return false
 }
 
 type AcquireAnyRequest struct {
@@ -1872,6 +1918,174 @@ func (*DowngradeResponse) Descriptor() ([]byte, []int) {
 	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{19}
 }
 
+type FinishRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Session       *SessionCredentials    `protobuf:"bytes,1,opt,name=session,proto3" json:"session,omitempty"`
+	Slot          uint32                 `protobuf:"varint,2,opt,name=slot,proto3" json:"slot,omitempty"`
+	Seq           uint64                 `protobuf:"varint,3,opt,name=seq,proto3" json:"seq,omitempty"`
+	Key           string                 `protobuf:"bytes,4,opt,name=key,proto3" json:"key,omitempty"`
+	Run           uint64                 `protobuf:"varint,5,opt,name=run,proto3" json:"run,omitempty"`
+	Result        *string                `protobuf:"bytes,6,opt,name=result,proto3,oneof" json:"result,omitempty"`
+	NotDone       bool                   `protobuf:"varint,7,opt,name=not_done,json=notDone,proto3" json:"not_done,omitempty"`
+	TtlMs         uint64                 `protobuf:"varint,8,opt,name=ttl_ms,json=ttlMs,proto3" json:"ttl_ms,omitempty"`
+	AfterSession  uint64                 `protobuf:"varint,9,opt,name=after_session,json=afterSession,proto3" json:"after_session,omitempty"`
+	Repeatable    bool                   `protobuf:"varint,10,opt,name=repeatable,proto3" json:"repeatable,omitempty"`
+	Fingerprint   string                 `protobuf:"bytes,11,opt,name=fingerprint,proto3" json:"fingerprint,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FinishRequest) Reset() {
+	*x = FinishRequest{}
+	mi := &file_lockkeeper__wire_proto_msgTypes[20]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FinishRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FinishRequest) ProtoMessage() {}
+
+func (x *FinishRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_lockkeeper__wire_proto_msgTypes[20]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FinishRequest.ProtoReflect.Descriptor instead.
+func (*FinishRequest) Descriptor() ([]byte, []int) {
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{20}
+}
+
+func (x *FinishRequest) GetSession() *SessionCredentials {
+	if x != nil {
+		return x.Session
+	}
+	return nil
+}
+
+func (x *FinishRequest) GetSlot() uint32 {
+	if x != nil {
+		return x.Slot
+	}
+	return 0
+}
+
+func (x *FinishRequest) GetSeq() uint64 {
+	if x != nil {
+		return x.Seq
+	}
+	return 0
+}
+
+func (x *FinishRequest) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *FinishRequest) GetRun() uint64 {
+	if x != nil {
+		return x.Run
+	}
+	return 0
+}
+
+func (x *FinishRequest) GetResult() string {
+	if x != nil && x.Result != nil {
+		return *x.Result
+	}
+	return ""
+}
+
+func (x *FinishRequest) GetNotDone() bool {
+	if x != nil {
+		return x.NotDone
+	}
+	return false
+}
+
+func (x *FinishRequest) GetTtlMs() uint64 {
+	if x != nil {
+		return x.TtlMs
+	}
+	return 0
+}
+
+func (x *FinishRequest) GetAfterSession() uint64 {
+	if x != nil {
+		return x.AfterSession
+	}
+	return 0
+}
+
+func (x *FinishRequest) GetRepeatable() bool {
+	if x != nil {
+		return x.Repeatable
+	}
+	return false
+}
+
+func (x *FinishRequest) GetFingerprint() string {
+	if x != nil {
+		return x.Fingerprint
+	}
+	return ""
+}
+
+type FinishResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Recorded      bool                   `protobuf:"varint,1,opt,name=recorded,proto3" json:"recorded,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FinishResponse) Reset() {
+	*x = FinishResponse{}
+	mi := &file_lockkeeper__wire_proto_msgTypes[21]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FinishResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FinishResponse) ProtoMessage() {}
+
+func (x *FinishResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_lockkeeper__wire_proto_msgTypes[21]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FinishResponse.ProtoReflect.Descriptor instead.
+func (*FinishResponse) Descriptor() ([]byte, []int) {
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{21}
+}
+
+func (x *FinishResponse) GetRecorded() bool {
+	if x != nil {
+		return x.Recorded
+	}
+	return false
+}
+
 type ForceReleaseRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Session       *SessionCredentials    `protobuf:"bytes,1,opt,name=session,proto3" json:"session,omitempty"`
@@ -1886,7 +2100,7 @@ type ForceReleaseRequest struct {
 
 func (x *ForceReleaseRequest) Reset() {
 	*x = ForceReleaseRequest{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[20]
+	mi := &file_lockkeeper__wire_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1898,7 +2112,7 @@ func (x *ForceReleaseRequest) String() string {
 func (*ForceReleaseRequest) ProtoMessage() {}
 
 func (x *ForceReleaseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[20]
+	mi := &file_lockkeeper__wire_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1911,7 +2125,7 @@ func (x *ForceReleaseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForceReleaseRequest.ProtoReflect.Descriptor instead.
 func (*ForceReleaseRequest) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{20}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *ForceReleaseRequest) GetSession() *SessionCredentials {
@@ -1965,7 +2179,7 @@ type ForceReleaseResponse struct {
 
 func (x *ForceReleaseResponse) Reset() {
 	*x = ForceReleaseResponse{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[21]
+	mi := &file_lockkeeper__wire_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1977,7 +2191,7 @@ func (x *ForceReleaseResponse) String() string {
 func (*ForceReleaseResponse) ProtoMessage() {}
 
 func (x *ForceReleaseResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[21]
+	mi := &file_lockkeeper__wire_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1990,7 +2204,7 @@ func (x *ForceReleaseResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForceReleaseResponse.ProtoReflect.Descriptor instead.
 func (*ForceReleaseResponse) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{21}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *ForceReleaseResponse) GetCount() uint32 {
@@ -2014,7 +2228,7 @@ type RequestReleaseRequest struct {
 
 func (x *RequestReleaseRequest) Reset() {
 	*x = RequestReleaseRequest{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[22]
+	mi := &file_lockkeeper__wire_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2026,7 +2240,7 @@ func (x *RequestReleaseRequest) String() string {
 func (*RequestReleaseRequest) ProtoMessage() {}
 
 func (x *RequestReleaseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[22]
+	mi := &file_lockkeeper__wire_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2039,7 +2253,7 @@ func (x *RequestReleaseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequestReleaseRequest.ProtoReflect.Descriptor instead.
 func (*RequestReleaseRequest) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{22}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *RequestReleaseRequest) GetSession() *SessionCredentials {
@@ -2093,7 +2307,7 @@ type RequestReleaseResponse struct {
 
 func (x *RequestReleaseResponse) Reset() {
 	*x = RequestReleaseResponse{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[23]
+	mi := &file_lockkeeper__wire_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2105,7 +2319,7 @@ func (x *RequestReleaseResponse) String() string {
 func (*RequestReleaseResponse) ProtoMessage() {}
 
 func (x *RequestReleaseResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[23]
+	mi := &file_lockkeeper__wire_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2118,7 +2332,7 @@ func (x *RequestReleaseResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequestReleaseResponse.ProtoReflect.Descriptor instead.
 func (*RequestReleaseResponse) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{23}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *RequestReleaseResponse) GetCount() uint32 {
@@ -2142,7 +2356,7 @@ type SuspendRequest struct {
 
 func (x *SuspendRequest) Reset() {
 	*x = SuspendRequest{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[24]
+	mi := &file_lockkeeper__wire_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2154,7 +2368,7 @@ func (x *SuspendRequest) String() string {
 func (*SuspendRequest) ProtoMessage() {}
 
 func (x *SuspendRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[24]
+	mi := &file_lockkeeper__wire_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2167,7 +2381,7 @@ func (x *SuspendRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SuspendRequest.ProtoReflect.Descriptor instead.
 func (*SuspendRequest) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{24}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *SuspendRequest) GetSession() *SessionCredentials {
@@ -2221,7 +2435,7 @@ type SuspendResponse struct {
 
 func (x *SuspendResponse) Reset() {
 	*x = SuspendResponse{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[25]
+	mi := &file_lockkeeper__wire_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2233,7 +2447,7 @@ func (x *SuspendResponse) String() string {
 func (*SuspendResponse) ProtoMessage() {}
 
 func (x *SuspendResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[25]
+	mi := &file_lockkeeper__wire_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2246,7 +2460,7 @@ func (x *SuspendResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SuspendResponse.ProtoReflect.Descriptor instead.
 func (*SuspendResponse) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{25}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *SuspendResponse) GetCount() uint32 {
@@ -2269,7 +2483,7 @@ type ResumeRequest struct {
 
 func (x *ResumeRequest) Reset() {
 	*x = ResumeRequest{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[26]
+	mi := &file_lockkeeper__wire_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2281,7 +2495,7 @@ func (x *ResumeRequest) String() string {
 func (*ResumeRequest) ProtoMessage() {}
 
 func (x *ResumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[26]
+	mi := &file_lockkeeper__wire_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2294,7 +2508,7 @@ func (x *ResumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeRequest.ProtoReflect.Descriptor instead.
 func (*ResumeRequest) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{26}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ResumeRequest) GetSession() *SessionCredentials {
@@ -2340,7 +2554,7 @@ type ResumeResponse struct {
 
 func (x *ResumeResponse) Reset() {
 	*x = ResumeResponse{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[27]
+	mi := &file_lockkeeper__wire_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2352,7 +2566,7 @@ func (x *ResumeResponse) String() string {
 func (*ResumeResponse) ProtoMessage() {}
 
 func (x *ResumeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[27]
+	mi := &file_lockkeeper__wire_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2365,7 +2579,7 @@ func (x *ResumeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeResponse.ProtoReflect.Descriptor instead.
 func (*ResumeResponse) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{27}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{29}
 }
 
 type ResizeRequest struct {
@@ -2382,7 +2596,7 @@ type ResizeRequest struct {
 
 func (x *ResizeRequest) Reset() {
 	*x = ResizeRequest{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[28]
+	mi := &file_lockkeeper__wire_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2394,7 +2608,7 @@ func (x *ResizeRequest) String() string {
 func (*ResizeRequest) ProtoMessage() {}
 
 func (x *ResizeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[28]
+	mi := &file_lockkeeper__wire_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2407,7 +2621,7 @@ func (x *ResizeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResizeRequest.ProtoReflect.Descriptor instead.
 func (*ResizeRequest) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{28}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *ResizeRequest) GetSession() *SessionCredentials {
@@ -2460,7 +2674,7 @@ type ResizeResponse struct {
 
 func (x *ResizeResponse) Reset() {
 	*x = ResizeResponse{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[29]
+	mi := &file_lockkeeper__wire_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2472,7 +2686,7 @@ func (x *ResizeResponse) String() string {
 func (*ResizeResponse) ProtoMessage() {}
 
 func (x *ResizeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[29]
+	mi := &file_lockkeeper__wire_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2485,7 +2699,151 @@ func (x *ResizeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResizeResponse.ProtoReflect.Descriptor instead.
 func (*ResizeResponse) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{29}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{31}
+}
+
+type SettleRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Session       *SessionCredentials    `protobuf:"bytes,1,opt,name=session,proto3" json:"session,omitempty"`
+	Slot          uint32                 `protobuf:"varint,2,opt,name=slot,proto3" json:"slot,omitempty"`
+	Seq           uint64                 `protobuf:"varint,3,opt,name=seq,proto3" json:"seq,omitempty"`
+	Key           string                 `protobuf:"bytes,4,opt,name=key,proto3" json:"key,omitempty"`
+	Result        *string                `protobuf:"bytes,5,opt,name=result,proto3,oneof" json:"result,omitempty"`
+	NotDone       bool                   `protobuf:"varint,6,opt,name=not_done,json=notDone,proto3" json:"not_done,omitempty"`
+	Note          string                 `protobuf:"bytes,7,opt,name=note,proto3" json:"note,omitempty"`
+	Token         uint64                 `protobuf:"varint,8,opt,name=token,proto3" json:"token,omitempty"`
+	TtlMs         uint64                 `protobuf:"varint,9,opt,name=ttl_ms,json=ttlMs,proto3" json:"ttl_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SettleRequest) Reset() {
+	*x = SettleRequest{}
+	mi := &file_lockkeeper__wire_proto_msgTypes[32]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SettleRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SettleRequest) ProtoMessage() {}
+
+func (x *SettleRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_lockkeeper__wire_proto_msgTypes[32]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SettleRequest.ProtoReflect.Descriptor instead.
+func (*SettleRequest) Descriptor() ([]byte, []int) {
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{32}
+}
+
+func (x *SettleRequest) GetSession() *SessionCredentials {
+	if x != nil {
+		return x.Session
+	}
+	return nil
+}
+
+func (x *SettleRequest) GetSlot() uint32 {
+	if x != nil {
+		return x.Slot
+	}
+	return 0
+}
+
+func (x *SettleRequest) GetSeq() uint64 {
+	if x != nil {
+		return x.Seq
+	}
+	return 0
+}
+
+func (x *SettleRequest) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *SettleRequest) GetResult() string {
+	if x != nil && x.Result != nil {
+		return *x.Result
+	}
+	return ""
+}
+
+func (x *SettleRequest) GetNotDone() bool {
+	if x != nil {
+		return x.NotDone
+	}
+	return false
+}
+
+func (x *SettleRequest) GetNote() string {
+	if x != nil {
+		return x.Note
+	}
+	return ""
+}
+
+func (x *SettleRequest) GetToken() uint64 {
+	if x != nil {
+		return x.Token
+	}
+	return 0
+}
+
+func (x *SettleRequest) GetTtlMs() uint64 {
+	if x != nil {
+		return x.TtlMs
+	}
+	return 0
+}
+
+type SettleResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SettleResponse) Reset() {
+	*x = SettleResponse{}
+	mi := &file_lockkeeper__wire_proto_msgTypes[33]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SettleResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SettleResponse) ProtoMessage() {}
+
+func (x *SettleResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_lockkeeper__wire_proto_msgTypes[33]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SettleResponse.ProtoReflect.Descriptor instead.
+func (*SettleResponse) Descriptor() ([]byte, []int) {
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{33}
 }
 
 type AttachRequest struct {
@@ -2498,7 +2856,7 @@ type AttachRequest struct {
 
 func (x *AttachRequest) Reset() {
 	*x = AttachRequest{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[30]
+	mi := &file_lockkeeper__wire_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2510,7 +2868,7 @@ func (x *AttachRequest) String() string {
 func (*AttachRequest) ProtoMessage() {}
 
 func (x *AttachRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[30]
+	mi := &file_lockkeeper__wire_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2523,7 +2881,7 @@ func (x *AttachRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachRequest.ProtoReflect.Descriptor instead.
 func (*AttachRequest) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{30}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *AttachRequest) GetHello() *ClientHello {
@@ -2553,7 +2911,7 @@ type ClientHello struct {
 
 func (x *ClientHello) Reset() {
 	*x = ClientHello{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[31]
+	mi := &file_lockkeeper__wire_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2565,7 +2923,7 @@ func (x *ClientHello) String() string {
 func (*ClientHello) ProtoMessage() {}
 
 func (x *ClientHello) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[31]
+	mi := &file_lockkeeper__wire_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2578,7 +2936,7 @@ func (x *ClientHello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClientHello.ProtoReflect.Descriptor instead.
 func (*ClientHello) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{31}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *ClientHello) GetSession() *SessionCredentials {
@@ -2635,6 +2993,8 @@ type NumberedRequest struct {
 	//	*NumberedRequest_Resume
 	//	*NumberedRequest_AcquireAny
 	//	*NumberedRequest_Resize
+	//	*NumberedRequest_Finish
+	//	*NumberedRequest_Settle
 	Operation     isNumberedRequest_Operation `protobuf_oneof:"operation"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2642,7 +3002,7 @@ type NumberedRequest struct {
 
 func (x *NumberedRequest) Reset() {
 	*x = NumberedRequest{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[32]
+	mi := &file_lockkeeper__wire_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2654,7 +3014,7 @@ func (x *NumberedRequest) String() string {
 func (*NumberedRequest) ProtoMessage() {}
 
 func (x *NumberedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[32]
+	mi := &file_lockkeeper__wire_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2667,7 +3027,7 @@ func (x *NumberedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NumberedRequest.ProtoReflect.Descriptor instead.
 func (*NumberedRequest) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{32}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *NumberedRequest) GetSlot() uint32 {
@@ -2808,6 +3168,24 @@ func (x *NumberedRequest) GetResize() *ResizeRequest {
 	return nil
 }
 
+func (x *NumberedRequest) GetFinish() *FinishRequest {
+	if x != nil {
+		if x, ok := x.Operation.(*NumberedRequest_Finish); ok {
+			return x.Finish
+		}
+	}
+	return nil
+}
+
+func (x *NumberedRequest) GetSettle() *SettleRequest {
+	if x != nil {
+		if x, ok := x.Operation.(*NumberedRequest_Settle); ok {
+			return x.Settle
+		}
+	}
+	return nil
+}
+
 type isNumberedRequest_Operation interface {
 	isNumberedRequest_Operation()
 }
@@ -2864,6 +3242,14 @@ type NumberedRequest_Resize struct {
 	Resize *ResizeRequest `protobuf:"bytes,15,opt,name=resize,proto3,oneof"`
 }
 
+type NumberedRequest_Finish struct {
+	Finish *FinishRequest `protobuf:"bytes,16,opt,name=finish,proto3,oneof"`
+}
+
+type NumberedRequest_Settle struct {
+	Settle *SettleRequest `protobuf:"bytes,17,opt,name=settle,proto3,oneof"`
+}
+
 func (*NumberedRequest_Acquire) isNumberedRequest_Operation() {}
 
 func (*NumberedRequest_Release) isNumberedRequest_Operation() {}
@@ -2890,6 +3276,10 @@ func (*NumberedRequest_AcquireAny) isNumberedRequest_Operation() {}
 
 func (*NumberedRequest_Resize) isNumberedRequest_Operation() {}
 
+func (*NumberedRequest_Finish) isNumberedRequest_Operation() {}
+
+func (*NumberedRequest_Settle) isNumberedRequest_Operation() {}
+
 type AttachResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Welcome       *Welcome               `protobuf:"bytes,1,opt,name=welcome,proto3" json:"welcome,omitempty"`
@@ -2903,7 +3293,7 @@ type AttachResponse struct {
 
 func (x *AttachResponse) Reset() {
 	*x = AttachResponse{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[33]
+	mi := &file_lockkeeper__wire_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2915,7 +3305,7 @@ func (x *AttachResponse) String() string {
 func (*AttachResponse) ProtoMessage() {}
 
 func (x *AttachResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[33]
+	mi := &file_lockkeeper__wire_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2928,7 +3318,7 @@ func (x *AttachResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachResponse.ProtoReflect.Descriptor instead.
 func (*AttachResponse) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{33}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *AttachResponse) GetWelcome() *Welcome {
@@ -2979,7 +3369,7 @@ type Welcome struct {
 
 func (x *Welcome) Reset() {
 	*x = Welcome{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[34]
+	mi := &file_lockkeeper__wire_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2991,7 +3381,7 @@ func (x *Welcome) String() string {
 func (*Welcome) ProtoMessage() {}
 
 func (x *Welcome) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[34]
+	mi := &file_lockkeeper__wire_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3004,7 +3394,7 @@ func (x *Welcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Welcome.ProtoReflect.Descriptor instead.
 func (*Welcome) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{34}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Welcome) GetSession() *SessionCredentials {
@@ -3062,6 +3452,8 @@ type NumberedReply struct {
 	//	*NumberedReply_Resume
 	//	*NumberedReply_AcquireAny
 	//	*NumberedReply_Resize
+	//	*NumberedReply_Finish
+	//	*NumberedReply_Settle
 	Result        isNumberedReply_Result `protobuf_oneof:"result"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3069,7 +3461,7 @@ type NumberedReply struct {
 
 func (x *NumberedReply) Reset() {
 	*x = NumberedReply{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[35]
+	mi := &file_lockkeeper__wire_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3081,7 +3473,7 @@ func (x *NumberedReply) String() string {
 func (*NumberedReply) ProtoMessage() {}
 
 func (x *NumberedReply) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[35]
+	mi := &file_lockkeeper__wire_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3094,7 +3486,7 @@ func (x *NumberedReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NumberedReply.ProtoReflect.Descriptor instead.
 func (*NumberedReply) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{35}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *NumberedReply) GetSlot() uint32 {
@@ -3244,6 +3636,24 @@ func (x *NumberedReply) GetResize() *ResizeResponse {
 	return nil
 }
 
+func (x *NumberedReply) GetFinish() *FinishResponse {
+	if x != nil {
+		if x, ok := x.Result.(*NumberedReply_Finish); ok {
+			return x.Finish
+		}
+	}
+	return nil
+}
+
+func (x *NumberedReply) GetSettle() *SettleResponse {
+	if x != nil {
+		if x, ok := x.Result.(*NumberedReply_Settle); ok {
+			return x.Settle
+		}
+	}
+	return nil
+}
+
 type isNumberedReply_Result interface {
 	isNumberedReply_Result()
 }
@@ -3304,6 +3714,14 @@ type NumberedReply_Resize struct {
 	Resize *ResizeResponse `protobuf:"bytes,16,opt,name=resize,proto3,oneof"`
 }
 
+type NumberedReply_Finish struct {
+	Finish *FinishResponse `protobuf:"bytes,17,opt,name=finish,proto3,oneof"`
+}
+
+type NumberedReply_Settle struct {
+	Settle *SettleResponse `protobuf:"bytes,18,opt,name=settle,proto3,oneof"`
+}
+
 func (*NumberedReply_Refusal) isNumberedReply_Result() {}
 
 func (*NumberedReply_Acquire) isNumberedReply_Result() {}
@@ -3332,6 +3750,10 @@ func (*NumberedReply_AcquireAny) isNumberedReply_Result() {}
 
 func (*NumberedReply_Resize) isNumberedReply_Result() {}
 
+func (*NumberedReply_Finish) isNumberedReply_Result() {}
+
+func (*NumberedReply_Settle) isNumberedReply_Result() {}
+
 type SessionEnded struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Reason        SessionEndReason       `protobuf:"varint,1,opt,name=reason,proto3,enum=lockkeeper.wire.SessionEndReason" json:"reason,omitempty"`
@@ -3341,7 +3763,7 @@ type SessionEnded struct {
 
 func (x *SessionEnded) Reset() {
 	*x = SessionEnded{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[36]
+	mi := &file_lockkeeper__wire_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3353,7 +3775,7 @@ func (x *SessionEnded) String() string {
 func (*SessionEnded) ProtoMessage() {}
 
 func (x *SessionEnded) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[36]
+	mi := &file_lockkeeper__wire_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3366,7 +3788,7 @@ func (x *SessionEnded) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SessionEnded.ProtoReflect.Descriptor instead.
 func (*SessionEnded) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{36}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *SessionEnded) GetReason() SessionEndReason {
@@ -3383,13 +3805,14 @@ type Refusal struct {
 	LeaderAddress string                 `protobuf:"bytes,3,opt,name=leader_address,json=leaderAddress,proto3" json:"leader_address,omitempty"`
 	Limit         uint64                 `protobuf:"varint,4,opt,name=limit,proto3" json:"limit,omitempty"`
 	RetryAfterMs  uint64                 `protobuf:"varint,5,opt,name=retry_after_ms,json=retryAfterMs,proto3" json:"retry_after_ms,omitempty"`
+	OnEveryNode   *bool                  `protobuf:"varint,6,opt,name=on_every_node,json=onEveryNode,proto3,oneof" json:"on_every_node,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Refusal) Reset() {
 	*x = Refusal{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[37]
+	mi := &file_lockkeeper__wire_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3401,7 +3824,7 @@ func (x *Refusal) String() string {
 func (*Refusal) ProtoMessage() {}
 
 func (x *Refusal) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[37]
+	mi := &file_lockkeeper__wire_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3414,7 +3837,7 @@ func (x *Refusal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refusal.ProtoReflect.Descriptor instead.
 func (*Refusal) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{37}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Refusal) GetCode() RefusalCode {
@@ -3452,6 +3875,13 @@ func (x *Refusal) GetRetryAfterMs() uint64 {
 	return 0
 }
 
+func (x *Refusal) GetOnEveryNode() bool {
+	if x != nil && x.OnEveryNode != nil {
+		return *x.OnEveryNode
+	}
+	return false
+}
+
 type GetNameRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -3461,7 +3891,7 @@ type GetNameRequest struct {
 
 func (x *GetNameRequest) Reset() {
 	*x = GetNameRequest{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[38]
+	mi := &file_lockkeeper__wire_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3473,7 +3903,7 @@ func (x *GetNameRequest) String() string {
 func (*GetNameRequest) ProtoMessage() {}
 
 func (x *GetNameRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[38]
+	mi := &file_lockkeeper__wire_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3486,7 +3916,7 @@ func (x *GetNameRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetNameRequest.ProtoReflect.Descriptor instead.
 func (*GetNameRequest) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{38}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *GetNameRequest) GetName() string {
@@ -3505,7 +3935,7 @@ type GetNameResponse struct {
 
 func (x *GetNameResponse) Reset() {
 	*x = GetNameResponse{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[39]
+	mi := &file_lockkeeper__wire_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3517,7 +3947,7 @@ func (x *GetNameResponse) String() string {
 func (*GetNameResponse) ProtoMessage() {}
 
 func (x *GetNameResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[39]
+	mi := &file_lockkeeper__wire_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3530,7 +3960,7 @@ func (x *GetNameResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetNameResponse.ProtoReflect.Descriptor instead.
 func (*GetNameResponse) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{39}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *GetNameResponse) GetName() *NameState {
@@ -3552,7 +3982,7 @@ type ListClaimsRequest struct {
 
 func (x *ListClaimsRequest) Reset() {
 	*x = ListClaimsRequest{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[40]
+	mi := &file_lockkeeper__wire_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3564,7 +3994,7 @@ func (x *ListClaimsRequest) String() string {
 func (*ListClaimsRequest) ProtoMessage() {}
 
 func (x *ListClaimsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[40]
+	mi := &file_lockkeeper__wire_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3577,7 +4007,7 @@ func (x *ListClaimsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListClaimsRequest.ProtoReflect.Descriptor instead.
 func (*ListClaimsRequest) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{40}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *ListClaimsRequest) GetName() string {
@@ -3618,7 +4048,7 @@ type ListClaimsResponse struct {
 
 func (x *ListClaimsResponse) Reset() {
 	*x = ListClaimsResponse{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[41]
+	mi := &file_lockkeeper__wire_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3630,7 +4060,7 @@ func (x *ListClaimsResponse) String() string {
 func (*ListClaimsResponse) ProtoMessage() {}
 
 func (x *ListClaimsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[41]
+	mi := &file_lockkeeper__wire_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3643,7 +4073,7 @@ func (x *ListClaimsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListClaimsResponse.ProtoReflect.Descriptor instead.
 func (*ListClaimsResponse) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{41}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *ListClaimsResponse) GetClaims() []*ClaimState {
@@ -3671,7 +4101,7 @@ type ResultUsage struct {
 
 func (x *ResultUsage) Reset() {
 	*x = ResultUsage{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[42]
+	mi := &file_lockkeeper__wire_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3683,7 +4113,7 @@ func (x *ResultUsage) String() string {
 func (*ResultUsage) ProtoMessage() {}
 
 func (x *ResultUsage) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[42]
+	mi := &file_lockkeeper__wire_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3696,7 +4126,7 @@ func (x *ResultUsage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResultUsage.ProtoReflect.Descriptor instead.
 func (*ResultUsage) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{42}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *ResultUsage) GetCount() uint32 {
@@ -3737,13 +4167,14 @@ type NameState struct {
 	Usage              *NameUsage             `protobuf:"bytes,13,opt,name=usage,proto3" json:"usage,omitempty"`
 	Revision           uint64                 `protobuf:"varint,14,opt,name=revision,proto3" json:"revision,omitempty"`
 	Capacity           *uint32                `protobuf:"varint,15,opt,name=capacity,proto3,oneof" json:"capacity,omitempty"`
+	Description        *string                `protobuf:"bytes,16,opt,name=description,proto3,oneof" json:"description,omitempty"`
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
 }
 
 func (x *NameState) Reset() {
 	*x = NameState{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[43]
+	mi := &file_lockkeeper__wire_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3755,7 +4186,7 @@ func (x *NameState) String() string {
 func (*NameState) ProtoMessage() {}
 
 func (x *NameState) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[43]
+	mi := &file_lockkeeper__wire_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3768,7 +4199,7 @@ func (x *NameState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NameState.ProtoReflect.Descriptor instead.
 func (*NameState) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{43}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *NameState) GetName() string {
@@ -3876,6 +4307,13 @@ func (x *NameState) GetCapacity() uint32 {
 	return 0
 }
 
+func (x *NameState) GetDescription() string {
+	if x != nil && x.Description != nil {
+		return *x.Description
+	}
+	return ""
+}
+
 type ClaimState struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
@@ -3902,7 +4340,7 @@ type ClaimState struct {
 
 func (x *ClaimState) Reset() {
 	*x = ClaimState{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[44]
+	mi := &file_lockkeeper__wire_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3914,7 +4352,7 @@ func (x *ClaimState) String() string {
 func (*ClaimState) ProtoMessage() {}
 
 func (x *ClaimState) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[44]
+	mi := &file_lockkeeper__wire_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3927,7 +4365,7 @@ func (x *ClaimState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClaimState.ProtoReflect.Descriptor instead.
 func (*ClaimState) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{44}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *ClaimState) GetId() uint64 {
@@ -4066,7 +4504,7 @@ type NameSuspension struct {
 
 func (x *NameSuspension) Reset() {
 	*x = NameSuspension{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[45]
+	mi := &file_lockkeeper__wire_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4078,7 +4516,7 @@ func (x *NameSuspension) String() string {
 func (*NameSuspension) ProtoMessage() {}
 
 func (x *NameSuspension) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[45]
+	mi := &file_lockkeeper__wire_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4091,7 +4529,7 @@ func (x *NameSuspension) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NameSuspension.ProtoReflect.Descriptor instead.
 func (*NameSuspension) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{45}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *NameSuspension) GetLeftMs() uint64 {
@@ -4121,7 +4559,7 @@ type NameIntervention struct {
 
 func (x *NameIntervention) Reset() {
 	*x = NameIntervention{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[46]
+	mi := &file_lockkeeper__wire_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4133,7 +4571,7 @@ func (x *NameIntervention) String() string {
 func (*NameIntervention) ProtoMessage() {}
 
 func (x *NameIntervention) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[46]
+	mi := &file_lockkeeper__wire_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4146,7 +4584,7 @@ func (x *NameIntervention) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NameIntervention.ProtoReflect.Descriptor instead.
 func (*NameIntervention) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{46}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *NameIntervention) GetKind() InterventionKind {
@@ -4199,7 +4637,7 @@ type NameUsage struct {
 
 func (x *NameUsage) Reset() {
 	*x = NameUsage{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[47]
+	mi := &file_lockkeeper__wire_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4211,7 +4649,7 @@ func (x *NameUsage) String() string {
 func (*NameUsage) ProtoMessage() {}
 
 func (x *NameUsage) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[47]
+	mi := &file_lockkeeper__wire_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4224,7 +4662,7 @@ func (x *NameUsage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NameUsage.ProtoReflect.Descriptor instead.
 func (*NameUsage) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{47}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *NameUsage) GetGrants() uint64 {
@@ -4286,7 +4724,7 @@ type WatchRequest struct {
 
 func (x *WatchRequest) Reset() {
 	*x = WatchRequest{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[48]
+	mi := &file_lockkeeper__wire_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4298,7 +4736,7 @@ func (x *WatchRequest) String() string {
 func (*WatchRequest) ProtoMessage() {}
 
 func (x *WatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[48]
+	mi := &file_lockkeeper__wire_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4311,7 +4749,7 @@ func (x *WatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
 func (*WatchRequest) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{48}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *WatchRequest) GetName() string {
@@ -4339,7 +4777,7 @@ type WatchResponse struct {
 
 func (x *WatchResponse) Reset() {
 	*x = WatchResponse{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[49]
+	mi := &file_lockkeeper__wire_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4351,7 +4789,7 @@ func (x *WatchResponse) String() string {
 func (*WatchResponse) ProtoMessage() {}
 
 func (x *WatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[49]
+	mi := &file_lockkeeper__wire_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4364,7 +4802,7 @@ func (x *WatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchResponse.ProtoReflect.Descriptor instead.
 func (*WatchResponse) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{49}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *WatchResponse) GetState() *NameState {
@@ -4400,7 +4838,7 @@ type ClaimChange struct {
 
 func (x *ClaimChange) Reset() {
 	*x = ClaimChange{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[50]
+	mi := &file_lockkeeper__wire_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4412,7 +4850,7 @@ func (x *ClaimChange) String() string {
 func (*ClaimChange) ProtoMessage() {}
 
 func (x *ClaimChange) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[50]
+	mi := &file_lockkeeper__wire_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4425,7 +4863,7 @@ func (x *ClaimChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClaimChange.ProtoReflect.Descriptor instead.
 func (*ClaimChange) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{50}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *ClaimChange) GetRevision() uint64 {
@@ -4467,7 +4905,7 @@ type Topology struct {
 
 func (x *Topology) Reset() {
 	*x = Topology{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[51]
+	mi := &file_lockkeeper__wire_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4479,7 +4917,7 @@ func (x *Topology) String() string {
 func (*Topology) ProtoMessage() {}
 
 func (x *Topology) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[51]
+	mi := &file_lockkeeper__wire_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4492,7 +4930,7 @@ func (x *Topology) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Topology.ProtoReflect.Descriptor instead.
 func (*Topology) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{51}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *Topology) GetLeaderId() uint32 {
@@ -4528,7 +4966,7 @@ type TopologyMember struct {
 
 func (x *TopologyMember) Reset() {
 	*x = TopologyMember{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[52]
+	mi := &file_lockkeeper__wire_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4540,7 +4978,7 @@ func (x *TopologyMember) String() string {
 func (*TopologyMember) ProtoMessage() {}
 
 func (x *TopologyMember) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[52]
+	mi := &file_lockkeeper__wire_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4553,7 +4991,7 @@ func (x *TopologyMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TopologyMember.ProtoReflect.Descriptor instead.
 func (*TopologyMember) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{52}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *TopologyMember) GetId() uint32 {
@@ -4592,7 +5030,7 @@ type GetStatusRequest struct {
 
 func (x *GetStatusRequest) Reset() {
 	*x = GetStatusRequest{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[53]
+	mi := &file_lockkeeper__wire_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4604,7 +5042,7 @@ func (x *GetStatusRequest) String() string {
 func (*GetStatusRequest) ProtoMessage() {}
 
 func (x *GetStatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[53]
+	mi := &file_lockkeeper__wire_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4617,7 +5055,7 @@ func (x *GetStatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetStatusRequest.ProtoReflect.Descriptor instead.
 func (*GetStatusRequest) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{53}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{57}
 }
 
 type GetStatusResponse struct {
@@ -4650,7 +5088,7 @@ type GetStatusResponse struct {
 
 func (x *GetStatusResponse) Reset() {
 	*x = GetStatusResponse{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[54]
+	mi := &file_lockkeeper__wire_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4662,7 +5100,7 @@ func (x *GetStatusResponse) String() string {
 func (*GetStatusResponse) ProtoMessage() {}
 
 func (x *GetStatusResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[54]
+	mi := &file_lockkeeper__wire_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4675,7 +5113,7 @@ func (x *GetStatusResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetStatusResponse.ProtoReflect.Descriptor instead.
 func (*GetStatusResponse) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{54}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *GetStatusResponse) GetClusterId() string {
@@ -4843,7 +5281,7 @@ type ResourceReserve struct {
 
 func (x *ResourceReserve) Reset() {
 	*x = ResourceReserve{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[55]
+	mi := &file_lockkeeper__wire_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4855,7 +5293,7 @@ func (x *ResourceReserve) String() string {
 func (*ResourceReserve) ProtoMessage() {}
 
 func (x *ResourceReserve) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[55]
+	mi := &file_lockkeeper__wire_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4868,7 +5306,7 @@ func (x *ResourceReserve) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceReserve.ProtoReflect.Descriptor instead.
 func (*ResourceReserve) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{55}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *ResourceReserve) GetResource() ResourceKind {
@@ -4912,7 +5350,7 @@ type PortStatus struct {
 
 func (x *PortStatus) Reset() {
 	*x = PortStatus{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[56]
+	mi := &file_lockkeeper__wire_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4924,7 +5362,7 @@ func (x *PortStatus) String() string {
 func (*PortStatus) ProtoMessage() {}
 
 func (x *PortStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[56]
+	mi := &file_lockkeeper__wire_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4937,7 +5375,7 @@ func (x *PortStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PortStatus.ProtoReflect.Descriptor instead.
 func (*PortStatus) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{56}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *PortStatus) GetConnections() uint32 {
@@ -5036,7 +5474,7 @@ type CallStart struct {
 
 func (x *CallStart) Reset() {
 	*x = CallStart{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[57]
+	mi := &file_lockkeeper__wire_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5048,7 +5486,7 @@ func (x *CallStart) String() string {
 func (*CallStart) ProtoMessage() {}
 
 func (x *CallStart) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[57]
+	mi := &file_lockkeeper__wire_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5061,7 +5499,7 @@ func (x *CallStart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CallStart.ProtoReflect.Descriptor instead.
 func (*CallStart) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{57}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *CallStart) GetMethod() string {
@@ -5111,7 +5549,7 @@ const file_lockkeeper__wire_proto_rawDesc = "" +
 	"\vClaimNotice\x12/\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x1b.lockkeeper.wire.NoticeKindR\x04kind\x12\x14\n" +
 	"\x05token\x18\x02 \x01(\x04R\x05token\x12\x12\n" +
-	"\x04note\x18\x03 \x01(\tR\x04note\"\xeb\x04\n" +
+	"\x04note\x18\x03 \x01(\tR\x04note\"\x9c\x06\n" +
 	"\x0eAcquireRequest\x12=\n" +
 	"\asession\x18\x01 \x01(\v2#.lockkeeper.wire.SessionCredentialsR\asession\x12\x12\n" +
 	"\x04slot\x18\x02 \x01(\rR\x04slot\x12\x10\n" +
@@ -5133,11 +5571,24 @@ const file_lockkeeper__wire_proto_rawDesc = "" +
 	"\apermits\x18\x11 \x01(\rR\apermits\x12\x1a\n" +
 	"\bcapacity\x18\x12 \x01(\rR\bcapacity\x12 \n" +
 	"\vfingerprint\x18\x13 \x01(\tR\vfingerprint\x12!\n" +
-	"\ftrace_parent\x18\x14 \x01(\tR\vtraceParent\"\x92\x01\n" +
+	"\ftrace_parent\x18\x14 \x01(\tR\vtraceParent\x12\x15\n" +
+	"\x03run\x18\x15 \x01(\x04H\x00R\x03run\x88\x01\x01\x12\x1a\n" +
+	"\x06ttl_ms\x18\x16 \x01(\x04H\x01R\x05ttlMs\x88\x01\x01\x12%\n" +
+	"\vdescription\x18\x17 \x01(\tH\x02R\vdescription\x88\x01\x01\x12#\n" +
+	"\n" +
+	"repeatable\x18\x18 \x01(\bH\x03R\n" +
+	"repeatable\x88\x01\x01B\x06\n" +
+	"\x04_runB\t\n" +
+	"\a_ttl_msB\x0e\n" +
+	"\f_descriptionB\r\n" +
+	"\v_repeatable\"\xc2\x01\n" +
 	"\x0fAcquireResponse\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\x04R\x05token\x12%\n" +
 	"\x0epermit_numbers\x18\x02 \x03(\rR\rpermitNumbers\x12B\n" +
-	"\rstored_result\x18\x03 \x01(\v2\x1d.lockkeeper.wire.StoredResultR\fstoredResult\"\xb7\x02\n" +
+	"\rstored_result\x18\x03 \x01(\v2\x1d.lockkeeper.wire.StoredResultR\fstoredResult\x12 \n" +
+	"\task_again\x18\x04 \x01(\bH\x00R\baskAgain\x88\x01\x01B\f\n" +
+	"\n" +
+	"_ask_again\"\xb7\x02\n" +
 	"\x11AcquireAnyRequest\x12=\n" +
 	"\asession\x18\x01 \x01(\v2#.lockkeeper.wire.SessionCredentialsR\asession\x12\x12\n" +
 	"\x04slot\x18\x02 \x01(\rR\x04slot\x12\x10\n" +
@@ -5186,7 +5637,25 @@ const file_lockkeeper__wire_proto_rawDesc = "" +
 	"\x04slot\x18\x02 \x01(\rR\x04slot\x12\x10\n" +
 	"\x03seq\x18\x03 \x01(\x04R\x03seq\x12\x14\n" +
 	"\x05token\x18\x04 \x01(\x04R\x05token\"\x13\n" +
-	"\x11DowngradeResponse\"\xb8\x01\n" +
+	"\x11DowngradeResponse\"\xd9\x02\n" +
+	"\rFinishRequest\x12=\n" +
+	"\asession\x18\x01 \x01(\v2#.lockkeeper.wire.SessionCredentialsR\asession\x12\x12\n" +
+	"\x04slot\x18\x02 \x01(\rR\x04slot\x12\x10\n" +
+	"\x03seq\x18\x03 \x01(\x04R\x03seq\x12\x10\n" +
+	"\x03key\x18\x04 \x01(\tR\x03key\x12\x10\n" +
+	"\x03run\x18\x05 \x01(\x04R\x03run\x12\x1b\n" +
+	"\x06result\x18\x06 \x01(\tH\x00R\x06result\x88\x01\x01\x12\x19\n" +
+	"\bnot_done\x18\a \x01(\bR\anotDone\x12\x15\n" +
+	"\x06ttl_ms\x18\b \x01(\x04R\x05ttlMs\x12#\n" +
+	"\rafter_session\x18\t \x01(\x04R\fafterSession\x12\x1e\n" +
+	"\n" +
+	"repeatable\x18\n" +
+	" \x01(\bR\n" +
+	"repeatable\x12 \n" +
+	"\vfingerprint\x18\v \x01(\tR\vfingerprintB\t\n" +
+	"\a_result\",\n" +
+	"\x0eFinishResponse\x12\x1a\n" +
+	"\brecorded\x18\x01 \x01(\bR\brecorded\"\xb8\x01\n" +
 	"\x13ForceReleaseRequest\x12=\n" +
 	"\asession\x18\x01 \x01(\v2#.lockkeeper.wire.SessionCredentialsR\asession\x12\x12\n" +
 	"\x04slot\x18\x02 \x01(\rR\x04slot\x12\x10\n" +
@@ -5228,7 +5697,19 @@ const file_lockkeeper__wire_proto_rawDesc = "" +
 	"\x04name\x18\x04 \x01(\tR\x04name\x12\x1a\n" +
 	"\bcapacity\x18\x05 \x01(\rR\bcapacity\x12\x14\n" +
 	"\x05unset\x18\x06 \x01(\bR\x05unset\"\x10\n" +
-	"\x0eResizeResponse\"\x81\x01\n" +
+	"\x0eResizeResponse\"\x8a\x02\n" +
+	"\rSettleRequest\x12=\n" +
+	"\asession\x18\x01 \x01(\v2#.lockkeeper.wire.SessionCredentialsR\asession\x12\x12\n" +
+	"\x04slot\x18\x02 \x01(\rR\x04slot\x12\x10\n" +
+	"\x03seq\x18\x03 \x01(\x04R\x03seq\x12\x10\n" +
+	"\x03key\x18\x04 \x01(\tR\x03key\x12\x1b\n" +
+	"\x06result\x18\x05 \x01(\tH\x00R\x06result\x88\x01\x01\x12\x19\n" +
+	"\bnot_done\x18\x06 \x01(\bR\anotDone\x12\x12\n" +
+	"\x04note\x18\a \x01(\tR\x04note\x12\x14\n" +
+	"\x05token\x18\b \x01(\x04R\x05token\x12\x15\n" +
+	"\x06ttl_ms\x18\t \x01(\x04R\x05ttlMsB\t\n" +
+	"\a_result\"\x10\n" +
+	"\x0eSettleResponse\"\x81\x01\n" +
 	"\rAttachRequest\x122\n" +
 	"\x05hello\x18\x01 \x01(\v2\x1c.lockkeeper.wire.ClientHelloR\x05hello\x12<\n" +
 	"\brequests\x18\x02 \x03(\v2 .lockkeeper.wire.NumberedRequestR\brequests\"\xce\x01\n" +
@@ -5240,7 +5721,7 @@ const file_lockkeeper__wire_proto_rawDesc = "" +
 	"cluster_id\x18\x04 \x01(\tR\tclusterId\x12$\n" +
 	"\vfounding_id\x18\x05 \x01(\x04H\x00R\n" +
 	"foundingId\x88\x01\x01B\x0e\n" +
-	"\f_founding_id\"\x9e\a\n" +
+	"\f_founding_id\"\x92\b\n" +
 	"\x0fNumberedRequest\x12\x12\n" +
 	"\x04slot\x18\x01 \x01(\rR\x04slot\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12;\n" +
@@ -5259,7 +5740,9 @@ const file_lockkeeper__wire_proto_rawDesc = "" +
 	"\x06resume\x18\r \x01(\v2\x1e.lockkeeper.wire.ResumeRequestH\x00R\x06resume\x12E\n" +
 	"\vacquire_any\x18\x0e \x01(\v2\".lockkeeper.wire.AcquireAnyRequestH\x00R\n" +
 	"acquireAny\x128\n" +
-	"\x06resize\x18\x0f \x01(\v2\x1e.lockkeeper.wire.ResizeRequestH\x00R\x06resizeB\v\n" +
+	"\x06resize\x18\x0f \x01(\v2\x1e.lockkeeper.wire.ResizeRequestH\x00R\x06resize\x128\n" +
+	"\x06finish\x18\x10 \x01(\v2\x1e.lockkeeper.wire.FinishRequestH\x00R\x06finish\x128\n" +
+	"\x06settle\x18\x11 \x01(\v2\x1e.lockkeeper.wire.SettleRequestH\x00R\x06settleB\v\n" +
 	"\toperation\"\xb1\x02\n" +
 	"\x0eAttachResponse\x122\n" +
 	"\awelcome\x18\x01 \x01(\v2\x18.lockkeeper.wire.WelcomeR\awelcome\x128\n" +
@@ -5273,7 +5756,7 @@ const file_lockkeeper__wire_proto_rawDesc = "" +
 	"\n" +
 	"cluster_id\x18\x03 \x01(\tR\tclusterId\x12\x17\n" +
 	"\anode_id\x18\x04 \x01(\rR\x06nodeId\x125\n" +
-	"\btopology\x18\x05 \x01(\v2\x19.lockkeeper.wire.TopologyR\btopology\"\xdc\a\n" +
+	"\btopology\x18\x05 \x01(\v2\x19.lockkeeper.wire.TopologyR\btopology\"\xd2\b\n" +
 	"\rNumberedReply\x12\x12\n" +
 	"\x04slot\x18\x01 \x01(\rR\x04slot\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x124\n" +
@@ -5293,16 +5776,20 @@ const file_lockkeeper__wire_proto_rawDesc = "" +
 	"\x06resume\x18\x0e \x01(\v2\x1f.lockkeeper.wire.ResumeResponseH\x00R\x06resume\x12F\n" +
 	"\vacquire_any\x18\x0f \x01(\v2#.lockkeeper.wire.AcquireAnyResponseH\x00R\n" +
 	"acquireAny\x129\n" +
-	"\x06resize\x18\x10 \x01(\v2\x1f.lockkeeper.wire.ResizeResponseH\x00R\x06resizeB\b\n" +
+	"\x06resize\x18\x10 \x01(\v2\x1f.lockkeeper.wire.ResizeResponseH\x00R\x06resize\x129\n" +
+	"\x06finish\x18\x11 \x01(\v2\x1f.lockkeeper.wire.FinishResponseH\x00R\x06finish\x129\n" +
+	"\x06settle\x18\x12 \x01(\v2\x1f.lockkeeper.wire.SettleResponseH\x00R\x06settleB\b\n" +
 	"\x06result\"I\n" +
 	"\fSessionEnded\x129\n" +
-	"\x06reason\x18\x01 \x01(\x0e2!.lockkeeper.wire.SessionEndReasonR\x06reason\"\xb8\x01\n" +
+	"\x06reason\x18\x01 \x01(\x0e2!.lockkeeper.wire.SessionEndReasonR\x06reason\"\xf3\x01\n" +
 	"\aRefusal\x120\n" +
 	"\x04code\x18\x01 \x01(\x0e2\x1c.lockkeeper.wire.RefusalCodeR\x04code\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x12%\n" +
 	"\x0eleader_address\x18\x03 \x01(\tR\rleaderAddress\x12\x14\n" +
 	"\x05limit\x18\x04 \x01(\x04R\x05limit\x12$\n" +
-	"\x0eretry_after_ms\x18\x05 \x01(\x04R\fretryAfterMs\"$\n" +
+	"\x0eretry_after_ms\x18\x05 \x01(\x04R\fretryAfterMs\x12'\n" +
+	"\ron_every_node\x18\x06 \x01(\bH\x00R\vonEveryNode\x88\x01\x01B\x10\n" +
+	"\x0e_on_every_node\"$\n" +
 	"\x0eGetNameRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"A\n" +
 	"\x0fGetNameResponse\x12.\n" +
@@ -5320,7 +5807,7 @@ const file_lockkeeper__wire_proto_rawDesc = "" +
 	"\n" +
 	"used_bytes\x18\x02 \x01(\x04R\tusedBytes\x12\x1f\n" +
 	"\vquota_bytes\x18\x03 \x01(\x04R\n" +
-	"quotaBytes\"\xd4\x05\n" +
+	"quotaBytes\"\x8b\x06\n" +
 	"\tNameState\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x125\n" +
 	"\aholders\x18\x02 \x03(\v2\x1b.lockkeeper.wire.ClaimStateR\aholders\x12!\n" +
@@ -5339,8 +5826,10 @@ const file_lockkeeper__wire_proto_rawDesc = "" +
 	"\rinterventions\x18\f \x03(\v2!.lockkeeper.wire.NameInterventionR\rinterventions\x120\n" +
 	"\x05usage\x18\r \x01(\v2\x1a.lockkeeper.wire.NameUsageR\x05usage\x12\x1a\n" +
 	"\brevision\x18\x0e \x01(\x04R\brevision\x12\x1f\n" +
-	"\bcapacity\x18\x0f \x01(\rH\x00R\bcapacity\x88\x01\x01B\v\n" +
-	"\t_capacity\"\xb2\x04\n" +
+	"\bcapacity\x18\x0f \x01(\rH\x00R\bcapacity\x88\x01\x01\x12%\n" +
+	"\vdescription\x18\x10 \x01(\tH\x01R\vdescription\x88\x01\x01B\v\n" +
+	"\t_capacityB\x0e\n" +
+	"\f_description\"\xb2\x04\n" +
 	"\n" +
 	"ClaimState\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x1d\n" +
@@ -5469,14 +5958,15 @@ const file_lockkeeper__wire_proto_rawDesc = "" +
 	"NoticeKind\x12\x1b\n" +
 	"\x17NOTICE_KIND_UNSPECIFIED\x10\x00\x12\x14\n" +
 	"\x10NOTICE_KIND_LOST\x10\x01\x12!\n" +
-	"\x1dNOTICE_KIND_RELEASE_REQUESTED\x10\x02*\x9c\x01\n" +
+	"\x1dNOTICE_KIND_RELEASE_REQUESTED\x10\x02*\xb1\x01\n" +
 	"\tClaimMode\x12\x1a\n" +
 	"\x16CLAIM_MODE_UNSPECIFIED\x10\x00\x12\x18\n" +
 	"\x14CLAIM_MODE_EXCLUSIVE\x10\x01\x12\x15\n" +
 	"\x11CLAIM_MODE_SHARED\x10\x02\x12\x16\n" +
 	"\x12CLAIM_MODE_PERMITS\x10\x03\x12\x15\n" +
 	"\x11CLAIM_MODE_MEMBER\x10\x04\x12\x13\n" +
-	"\x0fCLAIM_MODE_ONCE\x10\x05*u\n" +
+	"\x0fCLAIM_MODE_ONCE\x10\x05\x12\x13\n" +
+	"\x0fCLAIM_MODE_WORK\x10\x06*u\n" +
 	"\x10SessionEndReason\x12\"\n" +
 	"\x1eSESSION_END_REASON_UNSPECIFIED\x10\x00\x12\x1e\n" +
 	"\x1aSESSION_END_REASON_EXPIRED\x10\x01\x12\x1d\n" +
@@ -5509,13 +5999,14 @@ const file_lockkeeper__wire_proto_rawDesc = "" +
 	"\x16CLAIM_ROLE_UNSPECIFIED\x10\x00\x12\x15\n" +
 	"\x11CLAIM_ROLE_HOLDER\x10\x01\x12\x15\n" +
 	"\x11CLAIM_ROLE_WAITER\x10\x02\x12\x15\n" +
-	"\x11CLAIM_ROLE_MEMBER\x10\x03*\xb4\x01\n" +
+	"\x11CLAIM_ROLE_MEMBER\x10\x03*\xd2\x01\n" +
 	"\x10InterventionKind\x12!\n" +
 	"\x1dINTERVENTION_KIND_UNSPECIFIED\x10\x00\x12\x1b\n" +
 	"\x17INTERVENTION_KIND_STEAL\x10\x01\x12#\n" +
 	"\x1fINTERVENTION_KIND_FORCE_RELEASE\x10\x02\x12\x1d\n" +
 	"\x19INTERVENTION_KIND_SUSPEND\x10\x03\x12\x1c\n" +
-	"\x18INTERVENTION_KIND_RESUME\x10\x04*\x89\x01\n" +
+	"\x18INTERVENTION_KIND_RESUME\x10\x04\x12\x1c\n" +
+	"\x18INTERVENTION_KIND_SETTLE\x10\x05*\x89\x01\n" +
 	"\n" +
 	"ChangeKind\x12\x1b\n" +
 	"\x17CHANGE_KIND_UNSPECIFIED\x10\x00\x12\x16\n" +
@@ -5557,7 +6048,7 @@ func file_lockkeeper__wire_proto_rawDescGZIP() []byte {
 }
 
 var file_lockkeeper__wire_proto_enumTypes = make([]protoimpl.EnumInfo, 10)
-var file_lockkeeper__wire_proto_msgTypes = make([]protoimpl.MessageInfo, 58)
+var file_lockkeeper__wire_proto_msgTypes = make([]protoimpl.MessageInfo, 62)
 var file_lockkeeper__wire_proto_goTypes = []any{
 	(NoticeKind)(0),                // 0: lockkeeper.wire.NoticeKind
 	(ClaimMode)(0),                 // 1: lockkeeper.wire.ClaimMode
@@ -5589,44 +6080,48 @@ var file_lockkeeper__wire_proto_goTypes = []any{
 	(*UpdateResponse)(nil),         // 27: lockkeeper.wire.UpdateResponse
 	(*DowngradeRequest)(nil),       // 28: lockkeeper.wire.DowngradeRequest
 	(*DowngradeResponse)(nil),      // 29: lockkeeper.wire.DowngradeResponse
-	(*ForceReleaseRequest)(nil),    // 30: lockkeeper.wire.ForceReleaseRequest
-	(*ForceReleaseResponse)(nil),   // 31: lockkeeper.wire.ForceReleaseResponse
-	(*RequestReleaseRequest)(nil),  // 32: lockkeeper.wire.RequestReleaseRequest
-	(*RequestReleaseResponse)(nil), // 33: lockkeeper.wire.RequestReleaseResponse
-	(*SuspendRequest)(nil),         // 34: lockkeeper.wire.SuspendRequest
-	(*SuspendResponse)(nil),        // 35: lockkeeper.wire.SuspendResponse
-	(*ResumeRequest)(nil),          // 36: lockkeeper.wire.ResumeRequest
-	(*ResumeResponse)(nil),         // 37: lockkeeper.wire.ResumeResponse
-	(*ResizeRequest)(nil),          // 38: lockkeeper.wire.ResizeRequest
-	(*ResizeResponse)(nil),         // 39: lockkeeper.wire.ResizeResponse
-	(*AttachRequest)(nil),          // 40: lockkeeper.wire.AttachRequest
-	(*ClientHello)(nil),            // 41: lockkeeper.wire.ClientHello
-	(*NumberedRequest)(nil),        // 42: lockkeeper.wire.NumberedRequest
-	(*AttachResponse)(nil),         // 43: lockkeeper.wire.AttachResponse
-	(*Welcome)(nil),                // 44: lockkeeper.wire.Welcome
-	(*NumberedReply)(nil),          // 45: lockkeeper.wire.NumberedReply
-	(*SessionEnded)(nil),           // 46: lockkeeper.wire.SessionEnded
-	(*Refusal)(nil),                // 47: lockkeeper.wire.Refusal
-	(*GetNameRequest)(nil),         // 48: lockkeeper.wire.GetNameRequest
-	(*GetNameResponse)(nil),        // 49: lockkeeper.wire.GetNameResponse
-	(*ListClaimsRequest)(nil),      // 50: lockkeeper.wire.ListClaimsRequest
-	(*ListClaimsResponse)(nil),     // 51: lockkeeper.wire.ListClaimsResponse
-	(*ResultUsage)(nil),            // 52: lockkeeper.wire.ResultUsage
-	(*NameState)(nil),              // 53: lockkeeper.wire.NameState
-	(*ClaimState)(nil),             // 54: lockkeeper.wire.ClaimState
-	(*NameSuspension)(nil),         // 55: lockkeeper.wire.NameSuspension
-	(*NameIntervention)(nil),       // 56: lockkeeper.wire.NameIntervention
-	(*NameUsage)(nil),              // 57: lockkeeper.wire.NameUsage
-	(*WatchRequest)(nil),           // 58: lockkeeper.wire.WatchRequest
-	(*WatchResponse)(nil),          // 59: lockkeeper.wire.WatchResponse
-	(*ClaimChange)(nil),            // 60: lockkeeper.wire.ClaimChange
-	(*Topology)(nil),               // 61: lockkeeper.wire.Topology
-	(*TopologyMember)(nil),         // 62: lockkeeper.wire.TopologyMember
-	(*GetStatusRequest)(nil),       // 63: lockkeeper.wire.GetStatusRequest
-	(*GetStatusResponse)(nil),      // 64: lockkeeper.wire.GetStatusResponse
-	(*ResourceReserve)(nil),        // 65: lockkeeper.wire.ResourceReserve
-	(*PortStatus)(nil),             // 66: lockkeeper.wire.PortStatus
-	(*CallStart)(nil),              // 67: lockkeeper.wire.CallStart
+	(*FinishRequest)(nil),          // 30: lockkeeper.wire.FinishRequest
+	(*FinishResponse)(nil),         // 31: lockkeeper.wire.FinishResponse
+	(*ForceReleaseRequest)(nil),    // 32: lockkeeper.wire.ForceReleaseRequest
+	(*ForceReleaseResponse)(nil),   // 33: lockkeeper.wire.ForceReleaseResponse
+	(*RequestReleaseRequest)(nil),  // 34: lockkeeper.wire.RequestReleaseRequest
+	(*RequestReleaseResponse)(nil), // 35: lockkeeper.wire.RequestReleaseResponse
+	(*SuspendRequest)(nil),         // 36: lockkeeper.wire.SuspendRequest
+	(*SuspendResponse)(nil),        // 37: lockkeeper.wire.SuspendResponse
+	(*ResumeRequest)(nil),          // 38: lockkeeper.wire.ResumeRequest
+	(*ResumeResponse)(nil),         // 39: lockkeeper.wire.ResumeResponse
+	(*ResizeRequest)(nil),          // 40: lockkeeper.wire.ResizeRequest
+	(*ResizeResponse)(nil),         // 41: lockkeeper.wire.ResizeResponse
+	(*SettleRequest)(nil),          // 42: lockkeeper.wire.SettleRequest
+	(*SettleResponse)(nil),         // 43: lockkeeper.wire.SettleResponse
+	(*AttachRequest)(nil),          // 44: lockkeeper.wire.AttachRequest
+	(*ClientHello)(nil),            // 45: lockkeeper.wire.ClientHello
+	(*NumberedRequest)(nil),        // 46: lockkeeper.wire.NumberedRequest
+	(*AttachResponse)(nil),         // 47: lockkeeper.wire.AttachResponse
+	(*Welcome)(nil),                // 48: lockkeeper.wire.Welcome
+	(*NumberedReply)(nil),          // 49: lockkeeper.wire.NumberedReply
+	(*SessionEnded)(nil),           // 50: lockkeeper.wire.SessionEnded
+	(*Refusal)(nil),                // 51: lockkeeper.wire.Refusal
+	(*GetNameRequest)(nil),         // 52: lockkeeper.wire.GetNameRequest
+	(*GetNameResponse)(nil),        // 53: lockkeeper.wire.GetNameResponse
+	(*ListClaimsRequest)(nil),      // 54: lockkeeper.wire.ListClaimsRequest
+	(*ListClaimsResponse)(nil),     // 55: lockkeeper.wire.ListClaimsResponse
+	(*ResultUsage)(nil),            // 56: lockkeeper.wire.ResultUsage
+	(*NameState)(nil),              // 57: lockkeeper.wire.NameState
+	(*ClaimState)(nil),             // 58: lockkeeper.wire.ClaimState
+	(*NameSuspension)(nil),         // 59: lockkeeper.wire.NameSuspension
+	(*NameIntervention)(nil),       // 60: lockkeeper.wire.NameIntervention
+	(*NameUsage)(nil),              // 61: lockkeeper.wire.NameUsage
+	(*WatchRequest)(nil),           // 62: lockkeeper.wire.WatchRequest
+	(*WatchResponse)(nil),          // 63: lockkeeper.wire.WatchResponse
+	(*ClaimChange)(nil),            // 64: lockkeeper.wire.ClaimChange
+	(*Topology)(nil),               // 65: lockkeeper.wire.Topology
+	(*TopologyMember)(nil),         // 66: lockkeeper.wire.TopologyMember
+	(*GetStatusRequest)(nil),       // 67: lockkeeper.wire.GetStatusRequest
+	(*GetStatusResponse)(nil),      // 68: lockkeeper.wire.GetStatusResponse
+	(*ResourceReserve)(nil),        // 69: lockkeeper.wire.ResourceReserve
+	(*PortStatus)(nil),             // 70: lockkeeper.wire.PortStatus
+	(*CallStart)(nil),              // 71: lockkeeper.wire.CallStart
 }
 var file_lockkeeper__wire_proto_depIdxs = []int32{
 	10, // 0: lockkeeper.wire.KeepAliveRequest.session:type_name -> lockkeeper.wire.SessionCredentials
@@ -5642,80 +6137,86 @@ var file_lockkeeper__wire_proto_depIdxs = []int32{
 	10, // 10: lockkeeper.wire.CancelRequest.session:type_name -> lockkeeper.wire.SessionCredentials
 	10, // 11: lockkeeper.wire.UpdateRequest.session:type_name -> lockkeeper.wire.SessionCredentials
 	10, // 12: lockkeeper.wire.DowngradeRequest.session:type_name -> lockkeeper.wire.SessionCredentials
-	10, // 13: lockkeeper.wire.ForceReleaseRequest.session:type_name -> lockkeeper.wire.SessionCredentials
-	10, // 14: lockkeeper.wire.RequestReleaseRequest.session:type_name -> lockkeeper.wire.SessionCredentials
-	10, // 15: lockkeeper.wire.SuspendRequest.session:type_name -> lockkeeper.wire.SessionCredentials
-	10, // 16: lockkeeper.wire.ResumeRequest.session:type_name -> lockkeeper.wire.SessionCredentials
-	10, // 17: lockkeeper.wire.ResizeRequest.session:type_name -> lockkeeper.wire.SessionCredentials
-	41, // 18: lockkeeper.wire.AttachRequest.hello:type_name -> lockkeeper.wire.ClientHello
-	42, // 19: lockkeeper.wire.AttachRequest.requests:type_name -> lockkeeper.wire.NumberedRequest
-	10, // 20: lockkeeper.wire.ClientHello.session:type_name -> lockkeeper.wire.SessionCredentials
-	16, // 21: lockkeeper.wire.NumberedRequest.acquire:type_name -> lockkeeper.wire.AcquireRequest
-	22, // 22: lockkeeper.wire.NumberedRequest.release:type_name -> lockkeeper.wire.ReleaseRequest
-	24, // 23: lockkeeper.wire.NumberedRequest.cancel:type_name -> lockkeeper.wire.CancelRequest
-	11, // 24: lockkeeper.wire.NumberedRequest.keep_alive:type_name -> lockkeeper.wire.KeepAliveRequest
-	13, // 25: lockkeeper.wire.NumberedRequest.close_session:type_name -> lockkeeper.wire.CloseSessionRequest
-	26, // 26: lockkeeper.wire.NumberedRequest.update:type_name -> lockkeeper.wire.UpdateRequest
-	28, // 27: lockkeeper.wire.NumberedRequest.downgrade:type_name -> lockkeeper.wire.DowngradeRequest
-	30, // 28: lockkeeper.wire.NumberedRequest.force_release:type_name -> lockkeeper.wire.ForceReleaseRequest
-	32, // 29: lockkeeper.wire.NumberedRequest.request_release:type_name -> lockkeeper.wire.RequestReleaseRequest
-	34, // 30: lockkeeper.wire.NumberedRequest.suspend:type_name -> lockkeeper.wire.SuspendRequest
-	36, // 31: lockkeeper.wire.NumberedRequest.resume:type_name -> lockkeeper.wire.ResumeRequest
-	18, // 32: lockkeeper.wire.NumberedRequest.acquire_any:type_name -> lockkeeper.wire.AcquireAnyRequest
-	38, // 33: lockkeeper.wire.NumberedRequest.resize:type_name -> lockkeeper.wire.ResizeRequest
-	44, // 34: lockkeeper.wire.AttachResponse.welcome:type_name -> lockkeeper.wire.Welcome
-	45, // 35: lockkeeper.wire.AttachResponse.replies:type_name -> lockkeeper.wire.NumberedReply
-	61, // 36: lockkeeper.wire.AttachResponse.topology:type_name -> lockkeeper.wire.Topology
-	46, // 37: lockkeeper.wire.AttachResponse.session_ended:type_name -> lockkeeper.wire.SessionEnded
-	15, // 38: lockkeeper.wire.AttachResponse.notices:type_name -> lockkeeper.wire.ClaimNotice
-	10, // 39: lockkeeper.wire.Welcome.session:type_name -> lockkeeper.wire.SessionCredentials
-	61, // 40: lockkeeper.wire.Welcome.topology:type_name -> lockkeeper.wire.Topology
-	47, // 41: lockkeeper.wire.NumberedReply.refusal:type_name -> lockkeeper.wire.Refusal
-	17, // 42: lockkeeper.wire.NumberedReply.acquire:type_name -> lockkeeper.wire.AcquireResponse
-	23, // 43: lockkeeper.wire.NumberedReply.release:type_name -> lockkeeper.wire.ReleaseResponse
-	25, // 44: lockkeeper.wire.NumberedReply.cancel:type_name -> lockkeeper.wire.CancelResponse
-	12, // 45: lockkeeper.wire.NumberedReply.keep_alive:type_name -> lockkeeper.wire.KeepAliveResponse
-	14, // 46: lockkeeper.wire.NumberedReply.close_session:type_name -> lockkeeper.wire.CloseSessionResponse
-	27, // 47: lockkeeper.wire.NumberedReply.update:type_name -> lockkeeper.wire.UpdateResponse
-	29, // 48: lockkeeper.wire.NumberedReply.downgrade:type_name -> lockkeeper.wire.DowngradeResponse
-	31, // 49: lockkeeper.wire.NumberedReply.force_release:type_name -> lockkeeper.wire.ForceReleaseResponse
-	33, // 50: lockkeeper.wire.NumberedReply.request_release:type_name -> lockkeeper.wire.RequestReleaseResponse
-	35, // 51: lockkeeper.wire.NumberedReply.suspend:type_name -> lockkeeper.wire.SuspendResponse
-	37, // 52: lockkeeper.wire.NumberedReply.resume:type_name -> lockkeeper.wire.ResumeResponse
-	19, // 53: lockkeeper.wire.NumberedReply.acquire_any:type_name -> lockkeeper.wire.AcquireAnyResponse
-	39, // 54: lockkeeper.wire.NumberedReply.resize:type_name -> lockkeeper.wire.ResizeResponse
-	2,  // 55: lockkeeper.wire.SessionEnded.reason:type_name -> lockkeeper.wire.SessionEndReason
-	3,  // 56: lockkeeper.wire.Refusal.code:type_name -> lockkeeper.wire.RefusalCode
-	53, // 57: lockkeeper.wire.GetNameResponse.name:type_name -> lockkeeper.wire.NameState
-	4,  // 58: lockkeeper.wire.ListClaimsRequest.role:type_name -> lockkeeper.wire.ClaimRole
-	54, // 59: lockkeeper.wire.ListClaimsResponse.claims:type_name -> lockkeeper.wire.ClaimState
-	54, // 60: lockkeeper.wire.NameState.holders:type_name -> lockkeeper.wire.ClaimState
-	54, // 61: lockkeeper.wire.NameState.waiters:type_name -> lockkeeper.wire.ClaimState
-	54, // 62: lockkeeper.wire.NameState.members:type_name -> lockkeeper.wire.ClaimState
-	55, // 63: lockkeeper.wire.NameState.suspension:type_name -> lockkeeper.wire.NameSuspension
-	21, // 64: lockkeeper.wire.NameState.stored_result:type_name -> lockkeeper.wire.StoredResult
-	56, // 65: lockkeeper.wire.NameState.interventions:type_name -> lockkeeper.wire.NameIntervention
-	57, // 66: lockkeeper.wire.NameState.usage:type_name -> lockkeeper.wire.NameUsage
-	1,  // 67: lockkeeper.wire.ClaimState.mode:type_name -> lockkeeper.wire.ClaimMode
-	5,  // 68: lockkeeper.wire.NameIntervention.kind:type_name -> lockkeeper.wire.InterventionKind
-	53, // 69: lockkeeper.wire.WatchResponse.state:type_name -> lockkeeper.wire.NameState
-	60, // 70: lockkeeper.wire.WatchResponse.changes:type_name -> lockkeeper.wire.ClaimChange
-	6,  // 71: lockkeeper.wire.ClaimChange.kind:type_name -> lockkeeper.wire.ChangeKind
-	54, // 72: lockkeeper.wire.ClaimChange.claim:type_name -> lockkeeper.wire.ClaimState
-	7,  // 73: lockkeeper.wire.ClaimChange.reason:type_name -> lockkeeper.wire.LeaveReason
-	62, // 74: lockkeeper.wire.Topology.members:type_name -> lockkeeper.wire.TopologyMember
-	8,  // 75: lockkeeper.wire.GetStatusResponse.role:type_name -> lockkeeper.wire.NodeRole
-	61, // 76: lockkeeper.wire.GetStatusResponse.topology:type_name -> lockkeeper.wire.Topology
-	65, // 77: lockkeeper.wire.GetStatusResponse.reserves:type_name -> lockkeeper.wire.ResourceReserve
-	66, // 78: lockkeeper.wire.GetStatusResponse.client_port:type_name -> lockkeeper.wire.PortStatus
-	66, // 79: lockkeeper.wire.GetStatusResponse.peer_port:type_name -> lockkeeper.wire.PortStatus
-	52, // 80: lockkeeper.wire.GetStatusResponse.results:type_name -> lockkeeper.wire.ResultUsage
-	9,  // 81: lockkeeper.wire.ResourceReserve.resource:type_name -> lockkeeper.wire.ResourceKind
-	82, // [82:82] is the sub-list for method output_type
-	82, // [82:82] is the sub-list for method input_type
-	82, // [82:82] is the sub-list for extension type_name
-	82, // [82:82] is the sub-list for extension extendee
-	0,  // [0:82] is the sub-list for field type_name
+	10, // 13: lockkeeper.wire.FinishRequest.session:type_name -> lockkeeper.wire.SessionCredentials
+	10, // 14: lockkeeper.wire.ForceReleaseRequest.session:type_name -> lockkeeper.wire.SessionCredentials
+	10, // 15: lockkeeper.wire.RequestReleaseRequest.session:type_name -> lockkeeper.wire.SessionCredentials
+	10, // 16: lockkeeper.wire.SuspendRequest.session:type_name -> lockkeeper.wire.SessionCredentials
+	10, // 17: lockkeeper.wire.ResumeRequest.session:type_name -> lockkeeper.wire.SessionCredentials
+	10, // 18: lockkeeper.wire.ResizeRequest.session:type_name -> lockkeeper.wire.SessionCredentials
+	10, // 19: lockkeeper.wire.SettleRequest.session:type_name -> lockkeeper.wire.SessionCredentials
+	45, // 20: lockkeeper.wire.AttachRequest.hello:type_name -> lockkeeper.wire.ClientHello
+	46, // 21: lockkeeper.wire.AttachRequest.requests:type_name -> lockkeeper.wire.NumberedRequest
+	10, // 22: lockkeeper.wire.ClientHello.session:type_name -> lockkeeper.wire.SessionCredentials
+	16, // 23: lockkeeper.wire.NumberedRequest.acquire:type_name -> lockkeeper.wire.AcquireRequest
+	22, // 24: lockkeeper.wire.NumberedRequest.release:type_name -> lockkeeper.wire.ReleaseRequest
+	24, // 25: lockkeeper.wire.NumberedRequest.cancel:type_name -> lockkeeper.wire.CancelRequest
+	11, // 26: lockkeeper.wire.NumberedRequest.keep_alive:type_name -> lockkeeper.wire.KeepAliveRequest
+	13, // 27: lockkeeper.wire.NumberedRequest.close_session:type_name -> lockkeeper.wire.CloseSessionRequest
+	26, // 28: lockkeeper.wire.NumberedRequest.update:type_name -> lockkeeper.wire.UpdateRequest
+	28, // 29: lockkeeper.wire.NumberedRequest.downgrade:type_name -> lockkeeper.wire.DowngradeRequest
+	32, // 30: lockkeeper.wire.NumberedRequest.force_release:type_name -> lockkeeper.wire.ForceReleaseRequest
+	34, // 31: lockkeeper.wire.NumberedRequest.request_release:type_name -> lockkeeper.wire.RequestReleaseRequest
+	36, // 32: lockkeeper.wire.NumberedRequest.suspend:type_name -> lockkeeper.wire.SuspendRequest
+	38, // 33: lockkeeper.wire.NumberedRequest.resume:type_name -> lockkeeper.wire.ResumeRequest
+	18, // 34: lockkeeper.wire.NumberedRequest.acquire_any:type_name -> lockkeeper.wire.AcquireAnyRequest
+	40, // 35: lockkeeper.wire.NumberedRequest.resize:type_name -> lockkeeper.wire.ResizeRequest
+	30, // 36: lockkeeper.wire.NumberedRequest.finish:type_name -> lockkeeper.wire.FinishRequest
+	42, // 37: lockkeeper.wire.NumberedRequest.settle:type_name -> lockkeeper.wire.SettleRequest
+	48, // 38: lockkeeper.wire.AttachResponse.welcome:type_name -> lockkeeper.wire.Welcome
+	49, // 39: lockkeeper.wire.AttachResponse.replies:type_name -> lockkeeper.wire.NumberedReply
+	65, // 40: lockkeeper.wire.AttachResponse.topology:type_name -> lockkeeper.wire.Topology
+	50, // 41: lockkeeper.wire.AttachResponse.session_ended:type_name -> lockkeeper.wire.SessionEnded
+	15, // 42: lockkeeper.wire.AttachResponse.notices:type_name -> lockkeeper.wire.ClaimNotice
+	10, // 43: lockkeeper.wire.Welcome.session:type_name -> lockkeeper.wire.SessionCredentials
+	65, // 44: lockkeeper.wire.Welcome.topology:type_name -> lockkeeper.wire.Topology
+	51, // 45: lockkeeper.wire.NumberedReply.refusal:type_name -> lockkeeper.wire.Refusal
+	17, // 46: lockkeeper.wire.NumberedReply.acquire:type_name -> lockkeeper.wire.AcquireResponse
+	23, // 47: lockkeeper.wire.NumberedReply.release:type_name -> lockkeeper.wire.ReleaseResponse
+	25, // 48: lockkeeper.wire.NumberedReply.cancel:type_name -> lockkeeper.wire.CancelResponse
+	12, // 49: lockkeeper.wire.NumberedReply.keep_alive:type_name -> lockkeeper.wire.KeepAliveResponse
+	14, // 50: lockkeeper.wire.NumberedReply.close_session:type_name -> lockkeeper.wire.CloseSessionResponse
+	27, // 51: lockkeeper.wire.NumberedReply.update:type_name -> lockkeeper.wire.UpdateResponse
+	29, // 52: lockkeeper.wire.NumberedReply.downgrade:type_name -> lockkeeper.wire.DowngradeResponse
+	33, // 53: lockkeeper.wire.NumberedReply.force_release:type_name -> lockkeeper.wire.ForceReleaseResponse
+	35, // 54: lockkeeper.wire.NumberedReply.request_release:type_name -> lockkeeper.wire.RequestReleaseResponse
+	37, // 55: lockkeeper.wire.NumberedReply.suspend:type_name -> lockkeeper.wire.SuspendResponse
+	39, // 56: lockkeeper.wire.NumberedReply.resume:type_name -> lockkeeper.wire.ResumeResponse
+	19, // 57: lockkeeper.wire.NumberedReply.acquire_any:type_name -> lockkeeper.wire.AcquireAnyResponse
+	41, // 58: lockkeeper.wire.NumberedReply.resize:type_name -> lockkeeper.wire.ResizeResponse
+	31, // 59: lockkeeper.wire.NumberedReply.finish:type_name -> lockkeeper.wire.FinishResponse
+	43, // 60: lockkeeper.wire.NumberedReply.settle:type_name -> lockkeeper.wire.SettleResponse
+	2,  // 61: lockkeeper.wire.SessionEnded.reason:type_name -> lockkeeper.wire.SessionEndReason
+	3,  // 62: lockkeeper.wire.Refusal.code:type_name -> lockkeeper.wire.RefusalCode
+	57, // 63: lockkeeper.wire.GetNameResponse.name:type_name -> lockkeeper.wire.NameState
+	4,  // 64: lockkeeper.wire.ListClaimsRequest.role:type_name -> lockkeeper.wire.ClaimRole
+	58, // 65: lockkeeper.wire.ListClaimsResponse.claims:type_name -> lockkeeper.wire.ClaimState
+	58, // 66: lockkeeper.wire.NameState.holders:type_name -> lockkeeper.wire.ClaimState
+	58, // 67: lockkeeper.wire.NameState.waiters:type_name -> lockkeeper.wire.ClaimState
+	58, // 68: lockkeeper.wire.NameState.members:type_name -> lockkeeper.wire.ClaimState
+	59, // 69: lockkeeper.wire.NameState.suspension:type_name -> lockkeeper.wire.NameSuspension
+	21, // 70: lockkeeper.wire.NameState.stored_result:type_name -> lockkeeper.wire.StoredResult
+	60, // 71: lockkeeper.wire.NameState.interventions:type_name -> lockkeeper.wire.NameIntervention
+	61, // 72: lockkeeper.wire.NameState.usage:type_name -> lockkeeper.wire.NameUsage
+	1,  // 73: lockkeeper.wire.ClaimState.mode:type_name -> lockkeeper.wire.ClaimMode
+	5,  // 74: lockkeeper.wire.NameIntervention.kind:type_name -> lockkeeper.wire.InterventionKind
+	57, // 75: lockkeeper.wire.WatchResponse.state:type_name -> lockkeeper.wire.NameState
+	64, // 76: lockkeeper.wire.WatchResponse.changes:type_name -> lockkeeper.wire.ClaimChange
+	6,  // 77: lockkeeper.wire.ClaimChange.kind:type_name -> lockkeeper.wire.ChangeKind
+	58, // 78: lockkeeper.wire.ClaimChange.claim:type_name -> lockkeeper.wire.ClaimState
+	7,  // 79: lockkeeper.wire.ClaimChange.reason:type_name -> lockkeeper.wire.LeaveReason
+	66, // 80: lockkeeper.wire.Topology.members:type_name -> lockkeeper.wire.TopologyMember
+	8,  // 81: lockkeeper.wire.GetStatusResponse.role:type_name -> lockkeeper.wire.NodeRole
+	65, // 82: lockkeeper.wire.GetStatusResponse.topology:type_name -> lockkeeper.wire.Topology
+	69, // 83: lockkeeper.wire.GetStatusResponse.reserves:type_name -> lockkeeper.wire.ResourceReserve
+	70, // 84: lockkeeper.wire.GetStatusResponse.client_port:type_name -> lockkeeper.wire.PortStatus
+	70, // 85: lockkeeper.wire.GetStatusResponse.peer_port:type_name -> lockkeeper.wire.PortStatus
+	56, // 86: lockkeeper.wire.GetStatusResponse.results:type_name -> lockkeeper.wire.ResultUsage
+	9,  // 87: lockkeeper.wire.ResourceReserve.resource:type_name -> lockkeeper.wire.ResourceKind
+	88, // [88:88] is the sub-list for method output_type
+	88, // [88:88] is the sub-list for method input_type
+	88, // [88:88] is the sub-list for extension type_name
+	88, // [88:88] is the sub-list for extension extendee
+	0,  // [0:88] is the sub-list for field type_name
 }
 
 func init() { file_lockkeeper__wire_proto_init() }
@@ -5723,8 +6224,12 @@ func file_lockkeeper__wire_proto_init() {
 	if File_lockkeeper__wire_proto != nil {
 		return
 	}
-	file_lockkeeper__wire_proto_msgTypes[31].OneofWrappers = []any{}
-	file_lockkeeper__wire_proto_msgTypes[32].OneofWrappers = []any{
+	file_lockkeeper__wire_proto_msgTypes[6].OneofWrappers = []any{}
+	file_lockkeeper__wire_proto_msgTypes[7].OneofWrappers = []any{}
+	file_lockkeeper__wire_proto_msgTypes[20].OneofWrappers = []any{}
+	file_lockkeeper__wire_proto_msgTypes[32].OneofWrappers = []any{}
+	file_lockkeeper__wire_proto_msgTypes[35].OneofWrappers = []any{}
+	file_lockkeeper__wire_proto_msgTypes[36].OneofWrappers = []any{
 		(*NumberedRequest_Acquire)(nil),
 		(*NumberedRequest_Release)(nil),
 		(*NumberedRequest_Cancel)(nil),
@@ -5738,8 +6243,10 @@ func file_lockkeeper__wire_proto_init() {
 		(*NumberedRequest_Resume)(nil),
 		(*NumberedRequest_AcquireAny)(nil),
 		(*NumberedRequest_Resize)(nil),
+		(*NumberedRequest_Finish)(nil),
+		(*NumberedRequest_Settle)(nil),
 	}
-	file_lockkeeper__wire_proto_msgTypes[35].OneofWrappers = []any{
+	file_lockkeeper__wire_proto_msgTypes[39].OneofWrappers = []any{
 		(*NumberedReply_Refusal)(nil),
 		(*NumberedReply_Acquire)(nil),
 		(*NumberedReply_Release)(nil),
@@ -5754,19 +6261,22 @@ func file_lockkeeper__wire_proto_init() {
 		(*NumberedReply_Resume)(nil),
 		(*NumberedReply_AcquireAny)(nil),
 		(*NumberedReply_Resize)(nil),
+		(*NumberedReply_Finish)(nil),
+		(*NumberedReply_Settle)(nil),
 	}
-	file_lockkeeper__wire_proto_msgTypes[43].OneofWrappers = []any{}
-	file_lockkeeper__wire_proto_msgTypes[44].OneofWrappers = []any{}
+	file_lockkeeper__wire_proto_msgTypes[41].OneofWrappers = []any{}
+	file_lockkeeper__wire_proto_msgTypes[47].OneofWrappers = []any{}
 	file_lockkeeper__wire_proto_msgTypes[48].OneofWrappers = []any{}
-	file_lockkeeper__wire_proto_msgTypes[51].OneofWrappers = []any{}
-	file_lockkeeper__wire_proto_msgTypes[54].OneofWrappers = []any{}
+	file_lockkeeper__wire_proto_msgTypes[52].OneofWrappers = []any{}
+	file_lockkeeper__wire_proto_msgTypes[55].OneofWrappers = []any{}
+	file_lockkeeper__wire_proto_msgTypes[58].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_lockkeeper__wire_proto_rawDesc), len(file_lockkeeper__wire_proto_rawDesc)),
 			NumEnums:      10,
-			NumMessages:   58,
+			NumMessages:   62,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -20,6 +20,7 @@ class ClaimMode(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     CLAIM_MODE_PERMITS: _ClassVar[ClaimMode]
     CLAIM_MODE_MEMBER: _ClassVar[ClaimMode]
     CLAIM_MODE_ONCE: _ClassVar[ClaimMode]
+    CLAIM_MODE_WORK: _ClassVar[ClaimMode]
 
 class SessionEndReason(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     __slots__ = ()
@@ -66,6 +67,7 @@ class InterventionKind(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     INTERVENTION_KIND_FORCE_RELEASE: _ClassVar[InterventionKind]
     INTERVENTION_KIND_SUSPEND: _ClassVar[InterventionKind]
     INTERVENTION_KIND_RESUME: _ClassVar[InterventionKind]
+    INTERVENTION_KIND_SETTLE: _ClassVar[InterventionKind]
 
 class ChangeKind(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     __slots__ = ()
@@ -109,6 +111,7 @@ CLAIM_MODE_SHARED: ClaimMode
 CLAIM_MODE_PERMITS: ClaimMode
 CLAIM_MODE_MEMBER: ClaimMode
 CLAIM_MODE_ONCE: ClaimMode
+CLAIM_MODE_WORK: ClaimMode
 SESSION_END_REASON_UNSPECIFIED: SessionEndReason
 SESSION_END_REASON_EXPIRED: SessionEndReason
 SESSION_END_REASON_CLOSED: SessionEndReason
@@ -143,6 +146,7 @@ INTERVENTION_KIND_STEAL: InterventionKind
 INTERVENTION_KIND_FORCE_RELEASE: InterventionKind
 INTERVENTION_KIND_SUSPEND: InterventionKind
 INTERVENTION_KIND_RESUME: InterventionKind
+INTERVENTION_KIND_SETTLE: InterventionKind
 CHANGE_KIND_UNSPECIFIED: ChangeKind
 CHANGE_KIND_QUEUED: ChangeKind
 CHANGE_KIND_GRANTED: ChangeKind
@@ -209,7 +213,7 @@ class ClaimNotice(_message.Message):
     def __init__(self, kind: _Optional[_Union[NoticeKind, str]] = ..., token: _Optional[int] = ..., note: _Optional[str] = ...) -> None: ...
 
 class AcquireRequest(_message.Message):
-    __slots__ = ("session", "slot", "seq", "names", "mode", "wait_ms", "if_available", "label", "data", "owner", "reentrant", "priority", "steal", "upgrade_token", "lock_delay_ms", "min_hold_ms", "permits", "capacity", "fingerprint", "trace_parent")
+    __slots__ = ("session", "slot", "seq", "names", "mode", "wait_ms", "if_available", "label", "data", "owner", "reentrant", "priority", "steal", "upgrade_token", "lock_delay_ms", "min_hold_ms", "permits", "capacity", "fingerprint", "trace_parent", "run", "ttl_ms", "description", "repeatable")
     SESSION_FIELD_NUMBER: _ClassVar[int]
     SLOT_FIELD_NUMBER: _ClassVar[int]
     SEQ_FIELD_NUMBER: _ClassVar[int]
@@ -230,6 +234,10 @@ class AcquireRequest(_message.Message):
     CAPACITY_FIELD_NUMBER: _ClassVar[int]
     FINGERPRINT_FIELD_NUMBER: _ClassVar[int]
     TRACE_PARENT_FIELD_NUMBER: _ClassVar[int]
+    RUN_FIELD_NUMBER: _ClassVar[int]
+    TTL_MS_FIELD_NUMBER: _ClassVar[int]
+    DESCRIPTION_FIELD_NUMBER: _ClassVar[int]
+    REPEATABLE_FIELD_NUMBER: _ClassVar[int]
     session: SessionCredentials
     slot: int
     seq: int
@@ -250,17 +258,23 @@ class AcquireRequest(_message.Message):
     capacity: int
     fingerprint: str
     trace_parent: str
-    def __init__(self, session: _Optional[_Union[SessionCredentials, _Mapping]] = ..., slot: _Optional[int] = ..., seq: _Optional[int] = ..., names: _Optional[_Iterable[str]] = ..., mode: _Optional[_Union[ClaimMode, str]] = ..., wait_ms: _Optional[int] = ..., if_available: bool = ..., label: _Optional[str] = ..., data: _Optional[str] = ..., owner: _Optional[str] = ..., reentrant: bool = ..., priority: _Optional[int] = ..., steal: bool = ..., upgrade_token: _Optional[int] = ..., lock_delay_ms: _Optional[int] = ..., min_hold_ms: _Optional[int] = ..., permits: _Optional[int] = ..., capacity: _Optional[int] = ..., fingerprint: _Optional[str] = ..., trace_parent: _Optional[str] = ...) -> None: ...
+    run: int
+    ttl_ms: int
+    description: str
+    repeatable: bool
+    def __init__(self, session: _Optional[_Union[SessionCredentials, _Mapping]] = ..., slot: _Optional[int] = ..., seq: _Optional[int] = ..., names: _Optional[_Iterable[str]] = ..., mode: _Optional[_Union[ClaimMode, str]] = ..., wait_ms: _Optional[int] = ..., if_available: bool = ..., label: _Optional[str] = ..., data: _Optional[str] = ..., owner: _Optional[str] = ..., reentrant: bool = ..., priority: _Optional[int] = ..., steal: bool = ..., upgrade_token: _Optional[int] = ..., lock_delay_ms: _Optional[int] = ..., min_hold_ms: _Optional[int] = ..., permits: _Optional[int] = ..., capacity: _Optional[int] = ..., fingerprint: _Optional[str] = ..., trace_parent: _Optional[str] = ..., run: _Optional[int] = ..., ttl_ms: _Optional[int] = ..., description: _Optional[str] = ..., repeatable: bool = ...) -> None: ...
 
 class AcquireResponse(_message.Message):
-    __slots__ = ("token", "permit_numbers", "stored_result")
+    __slots__ = ("token", "permit_numbers", "stored_result", "ask_again")
     TOKEN_FIELD_NUMBER: _ClassVar[int]
     PERMIT_NUMBERS_FIELD_NUMBER: _ClassVar[int]
     STORED_RESULT_FIELD_NUMBER: _ClassVar[int]
+    ASK_AGAIN_FIELD_NUMBER: _ClassVar[int]
     token: int
     permit_numbers: _containers.RepeatedScalarFieldContainer[int]
     stored_result: StoredResult
-    def __init__(self, token: _Optional[int] = ..., permit_numbers: _Optional[_Iterable[int]] = ..., stored_result: _Optional[_Union[StoredResult, _Mapping]] = ...) -> None: ...
+    ask_again: bool
+    def __init__(self, token: _Optional[int] = ..., permit_numbers: _Optional[_Iterable[int]] = ..., stored_result: _Optional[_Union[StoredResult, _Mapping]] = ..., ask_again: bool = ...) -> None: ...
 
 class AcquireAnyRequest(_message.Message):
     __slots__ = ("session", "slot", "seq", "names", "count", "label", "owner", "lock_delay_ms", "min_hold_ms", "trace_parent")
@@ -380,6 +394,38 @@ class DowngradeResponse(_message.Message):
     __slots__ = ()
     def __init__(self) -> None: ...
 
+class FinishRequest(_message.Message):
+    __slots__ = ("session", "slot", "seq", "key", "run", "result", "not_done", "ttl_ms", "after_session", "repeatable", "fingerprint")
+    SESSION_FIELD_NUMBER: _ClassVar[int]
+    SLOT_FIELD_NUMBER: _ClassVar[int]
+    SEQ_FIELD_NUMBER: _ClassVar[int]
+    KEY_FIELD_NUMBER: _ClassVar[int]
+    RUN_FIELD_NUMBER: _ClassVar[int]
+    RESULT_FIELD_NUMBER: _ClassVar[int]
+    NOT_DONE_FIELD_NUMBER: _ClassVar[int]
+    TTL_MS_FIELD_NUMBER: _ClassVar[int]
+    AFTER_SESSION_FIELD_NUMBER: _ClassVar[int]
+    REPEATABLE_FIELD_NUMBER: _ClassVar[int]
+    FINGERPRINT_FIELD_NUMBER: _ClassVar[int]
+    session: SessionCredentials
+    slot: int
+    seq: int
+    key: str
+    run: int
+    result: str
+    not_done: bool
+    ttl_ms: int
+    after_session: int
+    repeatable: bool
+    fingerprint: str
+    def __init__(self, session: _Optional[_Union[SessionCredentials, _Mapping]] = ..., slot: _Optional[int] = ..., seq: _Optional[int] = ..., key: _Optional[str] = ..., run: _Optional[int] = ..., result: _Optional[str] = ..., not_done: bool = ..., ttl_ms: _Optional[int] = ..., after_session: _Optional[int] = ..., repeatable: bool = ..., fingerprint: _Optional[str] = ...) -> None: ...
+
+class FinishResponse(_message.Message):
+    __slots__ = ("recorded",)
+    RECORDED_FIELD_NUMBER: _ClassVar[int]
+    recorded: bool
+    def __init__(self, recorded: bool = ...) -> None: ...
+
 class ForceReleaseRequest(_message.Message):
     __slots__ = ("session", "slot", "seq", "name", "token", "note")
     SESSION_FIELD_NUMBER: _ClassVar[int]
@@ -484,6 +530,32 @@ class ResizeResponse(_message.Message):
     __slots__ = ()
     def __init__(self) -> None: ...
 
+class SettleRequest(_message.Message):
+    __slots__ = ("session", "slot", "seq", "key", "result", "not_done", "note", "token", "ttl_ms")
+    SESSION_FIELD_NUMBER: _ClassVar[int]
+    SLOT_FIELD_NUMBER: _ClassVar[int]
+    SEQ_FIELD_NUMBER: _ClassVar[int]
+    KEY_FIELD_NUMBER: _ClassVar[int]
+    RESULT_FIELD_NUMBER: _ClassVar[int]
+    NOT_DONE_FIELD_NUMBER: _ClassVar[int]
+    NOTE_FIELD_NUMBER: _ClassVar[int]
+    TOKEN_FIELD_NUMBER: _ClassVar[int]
+    TTL_MS_FIELD_NUMBER: _ClassVar[int]
+    session: SessionCredentials
+    slot: int
+    seq: int
+    key: str
+    result: str
+    not_done: bool
+    note: str
+    token: int
+    ttl_ms: int
+    def __init__(self, session: _Optional[_Union[SessionCredentials, _Mapping]] = ..., slot: _Optional[int] = ..., seq: _Optional[int] = ..., key: _Optional[str] = ..., result: _Optional[str] = ..., not_done: bool = ..., note: _Optional[str] = ..., token: _Optional[int] = ..., ttl_ms: _Optional[int] = ...) -> None: ...
+
+class SettleResponse(_message.Message):
+    __slots__ = ()
+    def __init__(self) -> None: ...
+
 class AttachRequest(_message.Message):
     __slots__ = ("hello", "requests")
     HELLO_FIELD_NUMBER: _ClassVar[int]
@@ -507,7 +579,7 @@ class ClientHello(_message.Message):
     def __init__(self, session: _Optional[_Union[SessionCredentials, _Mapping]] = ..., ttl_ms: _Optional[int] = ..., label: _Optional[str] = ..., cluster_id: _Optional[str] = ..., founding_id: _Optional[int] = ...) -> None: ...
 
 class NumberedRequest(_message.Message):
-    __slots__ = ("slot", "seq", "acquire", "release", "cancel", "keep_alive", "close_session", "update", "downgrade", "force_release", "request_release", "suspend", "resume", "acquire_any", "resize")
+    __slots__ = ("slot", "seq", "acquire", "release", "cancel", "keep_alive", "close_session", "update", "downgrade", "force_release", "request_release", "suspend", "resume", "acquire_any", "resize", "finish", "settle")
     SLOT_FIELD_NUMBER: _ClassVar[int]
     SEQ_FIELD_NUMBER: _ClassVar[int]
     ACQUIRE_FIELD_NUMBER: _ClassVar[int]
@@ -523,6 +595,8 @@ class NumberedRequest(_message.Message):
     RESUME_FIELD_NUMBER: _ClassVar[int]
     ACQUIRE_ANY_FIELD_NUMBER: _ClassVar[int]
     RESIZE_FIELD_NUMBER: _ClassVar[int]
+    FINISH_FIELD_NUMBER: _ClassVar[int]
+    SETTLE_FIELD_NUMBER: _ClassVar[int]
     slot: int
     seq: int
     acquire: AcquireRequest
@@ -538,7 +612,9 @@ class NumberedRequest(_message.Message):
     resume: ResumeRequest
     acquire_any: AcquireAnyRequest
     resize: ResizeRequest
-    def __init__(self, slot: _Optional[int] = ..., seq: _Optional[int] = ..., acquire: _Optional[_Union[AcquireRequest, _Mapping]] = ..., release: _Optional[_Union[ReleaseRequest, _Mapping]] = ..., cancel: _Optional[_Union[CancelRequest, _Mapping]] = ..., keep_alive: _Optional[_Union[KeepAliveRequest, _Mapping]] = ..., close_session: _Optional[_Union[CloseSessionRequest, _Mapping]] = ..., update: _Optional[_Union[UpdateRequest, _Mapping]] = ..., downgrade: _Optional[_Union[DowngradeRequest, _Mapping]] = ..., force_release: _Optional[_Union[ForceReleaseRequest, _Mapping]] = ..., request_release: _Optional[_Union[RequestReleaseRequest, _Mapping]] = ..., suspend: _Optional[_Union[SuspendRequest, _Mapping]] = ..., resume: _Optional[_Union[ResumeRequest, _Mapping]] = ..., acquire_any: _Optional[_Union[AcquireAnyRequest, _Mapping]] = ..., resize: _Optional[_Union[ResizeRequest, _Mapping]] = ...) -> None: ...
+    finish: FinishRequest
+    settle: SettleRequest
+    def __init__(self, slot: _Optional[int] = ..., seq: _Optional[int] = ..., acquire: _Optional[_Union[AcquireRequest, _Mapping]] = ..., release: _Optional[_Union[ReleaseRequest, _Mapping]] = ..., cancel: _Optional[_Union[CancelRequest, _Mapping]] = ..., keep_alive: _Optional[_Union[KeepAliveRequest, _Mapping]] = ..., close_session: _Optional[_Union[CloseSessionRequest, _Mapping]] = ..., update: _Optional[_Union[UpdateRequest, _Mapping]] = ..., downgrade: _Optional[_Union[DowngradeRequest, _Mapping]] = ..., force_release: _Optional[_Union[ForceReleaseRequest, _Mapping]] = ..., request_release: _Optional[_Union[RequestReleaseRequest, _Mapping]] = ..., suspend: _Optional[_Union[SuspendRequest, _Mapping]] = ..., resume: _Optional[_Union[ResumeRequest, _Mapping]] = ..., acquire_any: _Optional[_Union[AcquireAnyRequest, _Mapping]] = ..., resize: _Optional[_Union[ResizeRequest, _Mapping]] = ..., finish: _Optional[_Union[FinishRequest, _Mapping]] = ..., settle: _Optional[_Union[SettleRequest, _Mapping]] = ...) -> None: ...
 
 class AttachResponse(_message.Message):
     __slots__ = ("welcome", "replies", "topology", "session_ended", "notices")
@@ -569,7 +645,7 @@ class Welcome(_message.Message):
     def __init__(self, session: _Optional[_Union[SessionCredentials, _Mapping]] = ..., ttl_ms: _Optional[int] = ..., cluster_id: _Optional[str] = ..., node_id: _Optional[int] = ..., topology: _Optional[_Union[Topology, _Mapping]] = ...) -> None: ...
 
 class NumberedReply(_message.Message):
-    __slots__ = ("slot", "seq", "refusal", "acquire", "release", "cancel", "keep_alive", "close_session", "update", "downgrade", "force_release", "request_release", "suspend", "resume", "acquire_any", "resize")
+    __slots__ = ("slot", "seq", "refusal", "acquire", "release", "cancel", "keep_alive", "close_session", "update", "downgrade", "force_release", "request_release", "suspend", "resume", "acquire_any", "resize", "finish", "settle")
     SLOT_FIELD_NUMBER: _ClassVar[int]
     SEQ_FIELD_NUMBER: _ClassVar[int]
     REFUSAL_FIELD_NUMBER: _ClassVar[int]
@@ -586,6 +662,8 @@ class NumberedReply(_message.Message):
     RESUME_FIELD_NUMBER: _ClassVar[int]
     ACQUIRE_ANY_FIELD_NUMBER: _ClassVar[int]
     RESIZE_FIELD_NUMBER: _ClassVar[int]
+    FINISH_FIELD_NUMBER: _ClassVar[int]
+    SETTLE_FIELD_NUMBER: _ClassVar[int]
     slot: int
     seq: int
     refusal: Refusal
@@ -602,7 +680,9 @@ class NumberedReply(_message.Message):
     resume: ResumeResponse
     acquire_any: AcquireAnyResponse
     resize: ResizeResponse
-    def __init__(self, slot: _Optional[int] = ..., seq: _Optional[int] = ..., refusal: _Optional[_Union[Refusal, _Mapping]] = ..., acquire: _Optional[_Union[AcquireResponse, _Mapping]] = ..., release: _Optional[_Union[ReleaseResponse, _Mapping]] = ..., cancel: _Optional[_Union[CancelResponse, _Mapping]] = ..., keep_alive: _Optional[_Union[KeepAliveResponse, _Mapping]] = ..., close_session: _Optional[_Union[CloseSessionResponse, _Mapping]] = ..., update: _Optional[_Union[UpdateResponse, _Mapping]] = ..., downgrade: _Optional[_Union[DowngradeResponse, _Mapping]] = ..., force_release: _Optional[_Union[ForceReleaseResponse, _Mapping]] = ..., request_release: _Optional[_Union[RequestReleaseResponse, _Mapping]] = ..., suspend: _Optional[_Union[SuspendResponse, _Mapping]] = ..., resume: _Optional[_Union[ResumeResponse, _Mapping]] = ..., acquire_any: _Optional[_Union[AcquireAnyResponse, _Mapping]] = ..., resize: _Optional[_Union[ResizeResponse, _Mapping]] = ...) -> None: ...
+    finish: FinishResponse
+    settle: SettleResponse
+    def __init__(self, slot: _Optional[int] = ..., seq: _Optional[int] = ..., refusal: _Optional[_Union[Refusal, _Mapping]] = ..., acquire: _Optional[_Union[AcquireResponse, _Mapping]] = ..., release: _Optional[_Union[ReleaseResponse, _Mapping]] = ..., cancel: _Optional[_Union[CancelResponse, _Mapping]] = ..., keep_alive: _Optional[_Union[KeepAliveResponse, _Mapping]] = ..., close_session: _Optional[_Union[CloseSessionResponse, _Mapping]] = ..., update: _Optional[_Union[UpdateResponse, _Mapping]] = ..., downgrade: _Optional[_Union[DowngradeResponse, _Mapping]] = ..., force_release: _Optional[_Union[ForceReleaseResponse, _Mapping]] = ..., request_release: _Optional[_Union[RequestReleaseResponse, _Mapping]] = ..., suspend: _Optional[_Union[SuspendResponse, _Mapping]] = ..., resume: _Optional[_Union[ResumeResponse, _Mapping]] = ..., acquire_any: _Optional[_Union[AcquireAnyResponse, _Mapping]] = ..., resize: _Optional[_Union[ResizeResponse, _Mapping]] = ..., finish: _Optional[_Union[FinishResponse, _Mapping]] = ..., settle: _Optional[_Union[SettleResponse, _Mapping]] = ...) -> None: ...
 
 class SessionEnded(_message.Message):
     __slots__ = ("reason",)
@@ -611,18 +691,20 @@ class SessionEnded(_message.Message):
     def __init__(self, reason: _Optional[_Union[SessionEndReason, str]] = ...) -> None: ...
 
 class Refusal(_message.Message):
-    __slots__ = ("code", "message", "leader_address", "limit", "retry_after_ms")
+    __slots__ = ("code", "message", "leader_address", "limit", "retry_after_ms", "on_every_node")
     CODE_FIELD_NUMBER: _ClassVar[int]
     MESSAGE_FIELD_NUMBER: _ClassVar[int]
     LEADER_ADDRESS_FIELD_NUMBER: _ClassVar[int]
     LIMIT_FIELD_NUMBER: _ClassVar[int]
     RETRY_AFTER_MS_FIELD_NUMBER: _ClassVar[int]
+    ON_EVERY_NODE_FIELD_NUMBER: _ClassVar[int]
     code: RefusalCode
     message: str
     leader_address: str
     limit: int
     retry_after_ms: int
-    def __init__(self, code: _Optional[_Union[RefusalCode, str]] = ..., message: _Optional[str] = ..., leader_address: _Optional[str] = ..., limit: _Optional[int] = ..., retry_after_ms: _Optional[int] = ...) -> None: ...
+    on_every_node: bool
+    def __init__(self, code: _Optional[_Union[RefusalCode, str]] = ..., message: _Optional[str] = ..., leader_address: _Optional[str] = ..., limit: _Optional[int] = ..., retry_after_ms: _Optional[int] = ..., on_every_node: bool = ...) -> None: ...
 
 class GetNameRequest(_message.Message):
     __slots__ = ("name",)
@@ -667,7 +749,7 @@ class ResultUsage(_message.Message):
     def __init__(self, count: _Optional[int] = ..., used_bytes: _Optional[int] = ..., quota_bytes: _Optional[int] = ...) -> None: ...
 
 class NameState(_message.Message):
-    __slots__ = ("name", "holders", "holder_count", "waiters", "waiter_count", "members", "member_count", "cooldown_left_ms", "suspension", "stored_result", "stored_result_left_ms", "interventions", "usage", "revision", "capacity")
+    __slots__ = ("name", "holders", "holder_count", "waiters", "waiter_count", "members", "member_count", "cooldown_left_ms", "suspension", "stored_result", "stored_result_left_ms", "interventions", "usage", "revision", "capacity", "description")
     NAME_FIELD_NUMBER: _ClassVar[int]
     HOLDERS_FIELD_NUMBER: _ClassVar[int]
     HOLDER_COUNT_FIELD_NUMBER: _ClassVar[int]
@@ -683,6 +765,7 @@ class NameState(_message.Message):
     USAGE_FIELD_NUMBER: _ClassVar[int]
     REVISION_FIELD_NUMBER: _ClassVar[int]
     CAPACITY_FIELD_NUMBER: _ClassVar[int]
+    DESCRIPTION_FIELD_NUMBER: _ClassVar[int]
     name: str
     holders: _containers.RepeatedCompositeFieldContainer[ClaimState]
     holder_count: int
@@ -698,7 +781,8 @@ class NameState(_message.Message):
     usage: NameUsage
     revision: int
     capacity: int
-    def __init__(self, name: _Optional[str] = ..., holders: _Optional[_Iterable[_Union[ClaimState, _Mapping]]] = ..., holder_count: _Optional[int] = ..., waiters: _Optional[_Iterable[_Union[ClaimState, _Mapping]]] = ..., waiter_count: _Optional[int] = ..., members: _Optional[_Iterable[_Union[ClaimState, _Mapping]]] = ..., member_count: _Optional[int] = ..., cooldown_left_ms: _Optional[int] = ..., suspension: _Optional[_Union[NameSuspension, _Mapping]] = ..., stored_result: _Optional[_Union[StoredResult, _Mapping]] = ..., stored_result_left_ms: _Optional[int] = ..., interventions: _Optional[_Iterable[_Union[NameIntervention, _Mapping]]] = ..., usage: _Optional[_Union[NameUsage, _Mapping]] = ..., revision: _Optional[int] = ..., capacity: _Optional[int] = ...) -> None: ...
+    description: str
+    def __init__(self, name: _Optional[str] = ..., holders: _Optional[_Iterable[_Union[ClaimState, _Mapping]]] = ..., holder_count: _Optional[int] = ..., waiters: _Optional[_Iterable[_Union[ClaimState, _Mapping]]] = ..., waiter_count: _Optional[int] = ..., members: _Optional[_Iterable[_Union[ClaimState, _Mapping]]] = ..., member_count: _Optional[int] = ..., cooldown_left_ms: _Optional[int] = ..., suspension: _Optional[_Union[NameSuspension, _Mapping]] = ..., stored_result: _Optional[_Union[StoredResult, _Mapping]] = ..., stored_result_left_ms: _Optional[int] = ..., interventions: _Optional[_Iterable[_Union[NameIntervention, _Mapping]]] = ..., usage: _Optional[_Union[NameUsage, _Mapping]] = ..., revision: _Optional[int] = ..., capacity: _Optional[int] = ..., description: _Optional[str] = ...) -> None: ...
 
 class ClaimState(_message.Message):
     __slots__ = ("id", "session_id", "session_label", "ttl_left_ms", "names", "mode", "token", "elapsed_ms", "label", "data", "owner", "priority", "permits", "capacity", "permit_numbers", "hold_count", "trace_parent", "never_expires")

@@ -3,7 +3,7 @@ import { formatDuration } from '../../printing/durations.js'
 import { conditionOf, conditionOfWait, kindOf, waitToneOf } from '../../printing/kinds.js'
 import { HOLDERS, INTERVENTIONS, MEMBERS, numbered, unavailability, WAITERS } from '../../printing/name.js'
 import { printable } from '../../printing/table.js'
-import { type ExaminedName, examined, hasUnknownMarker, unknownText } from '../../printing/unknown-keys.js'
+import { type ExaminedName, examinedKey, hasUnknownMarker, unknownText } from '../../printing/unknown-keys.js'
 import { queueLines } from '../../printing/why.js'
 import { CALLS } from '../calls.js'
 import { claimHistory } from '../claim-history.js'
@@ -30,7 +30,7 @@ export function Name({ nodes, name }: NameProps) {
     const names = await namesIn(nodes, '')
     // This is read last, so that the history has nothing newer.
     const read = async (name: string) => toNameInfo((await nodes.call(CALLS.getName, { name })).name!)
-    const state = await examined(
+    const state = await examinedKey(
       await read(name),
       (other) => read(other).catch(unlessUnreadable),
       (prefix) => namesIn(nodes, prefix).catch(unlessUnreadable),

@@ -10,12 +10,14 @@ import { NotDoneError } from '../../primitives/once/not-done.js'
 import type { OnceOptions } from '../../primitives/once/once.js'
 import { NoResultError } from '../../primitives/once/stored-result.js'
 import type { Duration } from '../../time/durations.js'
+import { digestOf } from '../fingerprints.js'
 import { type HandlerLimits, toHandlerLimits } from './handler-run.js'
 import { HttpHandler, rawOf } from './http-handler.js'
 import { keyOf } from './idempotency-key.js'
 import { LateReply } from './late-reply.js'
 import { type Middleware, type MiddlewareRequest, sendProblem } from './middleware.js'
 import { type RecordedResponse, record, replay } from './recorded-response.js'
+import { digestOfUploads } from './uploads.js'
 
 export interface IdempotencyOptions<Request> extends HandlerLimits {
   /**
@@ -25,7 +27,7 @@ export interface IdempotencyOptions<Request> extends HandlerLimits {
   readonly scope: (request: Request) => string
   /**
    * Tells operators what the request is about, such as `order 17`. `lockkeeper locks --unknown` shows it, and everybody who may read the
-   * scope can see it. It is cut to fit into a name: to about 420 bytes minus the length of the scope. If it fails, `onError` is called, and the handler runs
+   * scope can see it. It is cut to 512 bytes. If it fails, `onError` is called, and the handler runs
    * all the same. It has no effect with `atMostOnce: false`.
    */
   readonly describe?: (request: Request) => string
@@ -69,10 +71,10 @@ export function allowRetry(response: object): void {
  * Runs the handler at most once for each `Idempotency-Key`, across all servers. Concurrent requests with the key wait; they and later ones
  * get the same response, with `Idempotent-Replayed: true`. Once the handler has begun, its response is kept whatever its status, unless it
  * calls `allowRetry()`. Requests without a key, and GET, HEAD and OPTIONS, pass through. It must come after the body parser, because it
- * compares `request.body`.
+ * compares `request.body`, and the files in `request.file` and `request.files`.
  *
- * Replies 400 to a malformed or repeated key, 409 after `waitMs`, 410 if the response could not be stored (about 11 KiB can) or the
- * handler left none, 415 if the body was not parsed, and 422 if the key was used with another method, URL or body. Errors of the cluster
+ * Replies 400 to a key that is malformed, repeated or made of a missing id, 409 after `waitMs`, 410 if the response could not be stored (about 11 KiB can) or the
+ * handler left none, 415 if the body was not parsed, and 422 if the key was used with another method, URL, body or file. Errors of the cluster
  * go to `next`, and the handler does not run.
  */
 export function idempotencyMiddleware<Request extends MiddlewareRequest>(
@@ -95,30 +97,29 @@ export function idempotencyMiddleware<Request extends MiddlewareRequest>(
   ): Promise<void> {
     const handler = HttpHandler.of(response)
     let hasRun = false
-    const work = async (name: string): Promise<RecordedResponse> => {
+    const work = async (name: string, uploads: string): Promise<RecordedResponse> => {
       // A timeout has replied while the request was waiting.
       if (response.writableEnded) throw new NotDoneError('the request has a reply already')
       hasRun = true
       const recorded = await runHandler(response, next, abandonMs)
       // As a result, the missing response would count as done, and no operator could find or settle it.
       if (atMostOnce && recorded.status === undefined) throw new NoResultError(name, 'unknown')
-      return recorded
+      return { ...recorded, uploads }
     }
     const signal = closeSignal(response, () => !hasRun)
     try {
       const prefix = scope(request)
       const waiting = { ttl, waitMs, signal, fingerprint: fingerprintOf(request) }
+      const uploads = (await digestOfUploads(request)) ?? ''
       // Release 0.1.0 took the quotes for a part of the key.
       const earlier =
         spelling === key ? undefined : await findStored(keeper, nameOf(prefix, spelling), waiting)
       const name = nameOf(prefix, key)
-      const running = {
-        ...waiting,
-        strict: atMostOnce,
-        [DESCRIPTION]: descriptionOf(() => describe(request), onError),
-      }
-      const recorded = earlier ?? (await keeper.once(name, () => work(name), running))
+      const description = descriptionOf(() => describe(request), onError)
+      const running = { ...waiting, strict: atMostOnce, [DESCRIPTION]: description }
+      const recorded = earlier ?? (await keeper.once(name, () => work(name, uploads), running))
       if (hasRun) return
+      assertSameUploads(recorded, uploads)
       handler.skip()
       replay(response, recorded)
     } catch (error) {
@@ -188,7 +189,7 @@ async function findStored(
     return await keeper.once<RecordedResponse>(
       name,
       () => Promise.reject(new NotDoneError('nothing is stored')),
-      options,
+      { ...options, strict: false },
     )
   } catch (error) {
     // A stored response is found even if there is no room for another.
@@ -225,15 +226,7 @@ function hasUnparsedBody({ body, headers }: MiddlewareRequest): boolean {
 }
 
 function fingerprintOf({ method, url, originalUrl = url, body }: MiddlewareRequest): string {
-  const payload = body instanceof Uint8Array ? body : JSON.stringify(body ?? null, sortKeys)
-  return createHash('sha256').update(`${method} ${originalUrl}\n`).update(payload).digest('hex')
-}
-
-/** A client may serialize the same object in another order when it retries. */
-function sortKeys(_key: string, value: unknown): unknown {
-  if (typeof value !== 'object' || value === null) return value
-  if (Symbol.iterator in value) return [...(value as Iterable<unknown>)]
-  return Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1)))
+  return digestOf(`${method} ${originalUrl}`, body)
 }
 
 /** A client that disconnects leaves the queue. Once the handler has begun, only the cluster can say whether its response was stored. */
@@ -241,4 +234,10 @@ function closeSignal(response: ServerResponse, isWaiting: () => boolean): AbortS
   const aborter = new AbortController()
   response.once('close', () => isWaiting() && aborter.abort())
   return aborter.signal
+}
+
+/** A response that release 0.9.0 has stored has no digest. */
+function assertSameUploads(recorded: RecordedResponse, uploads: string): void {
+  if ((recorded.uploads ?? uploads) !== uploads)
+    throw new RefusedError('CONFLICT', 'other files were uploaded')
 }

@@ -8,6 +8,8 @@ export interface RecordedResponse {
   readonly status?: number
   /** Missing if it is too large to be stored. */
   readonly content?: RecordedContent
+  /** The digest of the uploaded files of the request; '' if it had none. Releases up to 0.9.0 have not stored it. */
+  readonly uploads?: string
 }
 
 interface RecordedContent {
@@ -17,7 +19,7 @@ interface RecordedContent {
   readonly trailers?: ResponseHeaders | undefined
 }
 
-/** The 16 KiB of a stored result, less room for the status. */
+/** The 16 KiB of a stored result, less room for the status and the digest of the uploads. */
 const CONTENT_BYTES_MAX = 16_000
 /** These belong to one connection or moment. Cookies are credentials, and others may read a stored result. */
 const NOT_REPLAYED = new Set([

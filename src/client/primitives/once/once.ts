@@ -1,5 +1,5 @@
 import { ClaimMode } from '../../../protocol/lockkeeper/v1/lockkeeper.js'
-import { LockLostError } from '../../errors.js'
+import { LockLostError, RefusedError } from '../../errors.js'
 import { assertKnown } from '../../known-options.js'
 import { assertFunction, toKeptMs } from '../../options.js'
 import type { ClientContext } from '../../session/context.js'
@@ -7,33 +7,34 @@ import type { Duration } from '../../time/durations.js'
 import { runInLockContext } from '../../work/lock-context.js'
 import { mayHaveTakenEffect, thrownByWork, withOutcome } from '../../work/outcome.js'
 import { type HoldOptions, toAcquireRequest } from '../claim-options.js'
-import type { Held } from '../held.js'
+import { type Held, releaseQuietly } from '../held.js'
 import { isClosed } from '../repeat.js'
 import type { WaitOptions } from '../wait-options.js'
-import { DESCRIPTION, type Described } from './description.js'
+import { DESCRIPTION, type Described, toDescription } from './description.js'
 import type { Jsonified } from './jsonified.js'
 import { acceptDeclaration } from './not-done.js'
+import { OnceRun } from './once-run.js'
 import { decodeResult, encodeResult, MARKERS } from './stored-result.js'
-import { OnceTurn } from './turn.js'
+import type { WorkClaim } from './work-claim.js'
 
 export interface OnceOptions extends Pick<WaitOptions, 'waitMs' | 'signal'>, HoldOptions {
   /** How long the result is stored for later callers; up to 31 days. */
   readonly ttl: Duration
   /**
    * Identifies the work, in at most 256 bytes: a digest of the request, for example. While the key is in use for other work, the call
-   * is refused with `CONFLICT`.
+   * is refused with `CONFLICT`. A call or a record without one matches any.
    */
   readonly fingerprint?: string
   /** Shown to operators: what the key is needed for. */
   readonly label?: string
   /**
-   * If the caller that runs the work is lost, nobody takes over for this long, in ms: time for a host that has finished to reconnect and
+   * If the caller that runs the work is lost, others wait for this long, in ms: time for a host that has finished to reconnect and
    * say so. By default the TTL of the session.
    */
   readonly lockDelayMs?: number
   /**
-   * Work that has begun runs again only if it has thrown a `NotDoneError`. If it fails otherwise, or its caller is lost or closed, others get a
-   * `NoResultError` whose outcome is `unknown`, until the key has a result, is settled or expires. This takes two more round trips.
+   * True by default: work that has begun runs again only if it has thrown a `NotDoneError`. With false, the next caller also repeats work
+   * that has failed or whose caller was lost.
    */
   readonly strict?: boolean
 }
@@ -48,20 +49,19 @@ export const ONCE_OPTIONS = {
   maxHoldMs: true,
 } as const
 
-/**
- * A caller waits a minute for its result to be stored, and the keeper keeps trying afterwards. The wait has steps, so that a freeze of the
- * process uses up only one of them.
- */
-const STORE_WAIT = { steps: 60, stepMs: 1_000 } as const
+/** A caller waits this long for its result to be stored, and the keeper keeps trying afterwards. */
+const STORE_WAIT_MS = 60_000
+/** The wait has steps, so that a freeze of the process uses up only one of them. */
+const WAIT_STEP_MS = 1_000
 
 /**
  * Idempotent execution: runs `work` unless it has been done. The first caller runs it; callers that come meanwhile wait for the result,
  * and later ones get it until `ttl` has passed. The result is stored as JSON, at most 16 KiB. Every caller gets it as it was stored, the
  * first one too: a `Date` is a string for all of them.
  *
- * Work that returns is done. If its result cannot be stored, a marker is, and later callers get a `NoResultError`. Work that throws is
- * run again by the next caller, unless the error says that a step may have taken effect. If the caller that runs it is lost, the next takes
- * over with a greater token: see `lockDelayMs` and `strict`.
+ * Work that returns is done. If its result cannot be stored, a marker is, and later callers get a `NoResultError`. If the work throws
+ * anything but a `NotDoneError`, or its caller is lost, others get a `NoResultError` whose outcome is `unknown`, until the key has a result,
+ * is settled or expires: see `strict`.
  *
  * Rejects with an error whose `outcome` is
  * - `notDone`: as `keeper.lock()` does, and with a `RefusedError` `LIMIT` if the cluster has no room to record the work;
@@ -72,36 +72,38 @@ const STORE_WAIT = { steps: 60, stepMs: 1_000 } as const
 export async function once<T>(
   context: ClientContext,
   key: string,
-  work: (claim: Held) => T | Promise<T>,
+  work: (claim: WorkClaim) => T | Promise<T>,
   options: OnceOptions,
   usualHoldMs?: number,
 ): Promise<Jsonified<T>> {
   assertKnown(options, { ...ONCE_OPTIONS, fingerprint: true })
   assertFunction('work', work, 'async (claim) => …')
-  // The cluster would refuse it only when the work has been done.
-  const ttlMs = toKeptMs('ttl', options.ttl)
-  const { fingerprint = '', lockDelayMs = context.ttlMs, signal, strict = false } = options
-  const request = toAcquireRequest(key, options, { mode: ClaimMode.ONCE, fingerprint, lockDelayMs })
+  const { fingerprint = '', lockDelayMs = context.ttlMs, signal, strict = true } = options
+  if (typeof strict !== 'boolean') throw new RefusedError('INVALID', 'strict must be true or false')
+  const request = toAcquireRequest(key, options, { mode: ClaimMode.WORK, fingerprint, lockDelayMs })
+  request.ttlMs = toKeptMs('ttl', options.ttl)
+  request.repeatable = !strict
+  request.description = toDescription((options as Described)[DESCRIPTION])
   if (usualHoldMs !== undefined) request.usualHoldMs = usualHoldMs
-  if (strict) request.purpose = 'strictKey'
-  const turn = new OnceTurn(context, request, ttlMs, (options as Described)[DESCRIPTION])
-  const held = await turn.take(strict, options)
+  const run = new OnceRun(context, request)
+  const held = await run.take(options)
   if (typeof held === 'string') return decodeResult<T>(key, held)
-  const store = (data: string): Promise<boolean> =>
-    waitForStore(context, turn.store(held, data), held, signal)
+  const store = (data: string | undefined, waitMs = STORE_WAIT_MS): Promise<boolean> =>
+    waitForStore(context, run.finish(held, data), waitMs, held, signal)
 
   let result: T
   try {
     result = await runInLockContext(held, work)
   } catch (error) {
-    if (strict) context.shutdown.onStrictWorkFailed()
     const hasEffect = mayHaveTakenEffect(error)
     const isDeclared = acceptDeclaration(error) && !hasEffect
-    if (hasEffect || (strict && !isDeclared)) {
-      const storing = store(MARKERS.unknown)
-      // After a loss, this can take as long as the outage or the lock delay. The running mark keeps others out meanwhile.
-      if (!strict || held.state !== 'lost') await storing
-    } else await turn.giveUp(held)
+    if (!held.isStrict) await (hasEffect ? store(MARKERS.unknown) : releaseQuietly(held))
+    else if (isDeclared) await store(undefined, context.connectTimeoutMs)
+    else {
+      context.shutdown.onStrictWorkFailed()
+      // The cluster makes the key of a lost claim unknown by itself.
+      if (held.state !== 'lost') await store(MARKERS.unknown, context.connectTimeoutMs)
+    }
     throw isDeclared ? Object.assign(error, { outcome: 'notDone' }) : thrownByWork(error)
   }
 
@@ -126,6 +128,7 @@ export async function once<T>(
 function waitForStore(
   { clock }: ClientContext,
   storing: Promise<boolean>,
+  waitMs: number,
   held: Held,
   signal: AbortSignal | undefined,
 ): Promise<boolean> {
@@ -140,12 +143,12 @@ function waitForStore(
       // A closing keeper ends `storing` itself, and may still store the result.
       if (signal?.aborted && held.signal.aborted && !isClosed(held.signal)) finish(false)
     }
-    let stepsLeft: number = STORE_WAIT.steps
+    let stepsLeft = Math.ceil(waitMs / WAIT_STEP_MS)
     const step = (): void => {
-      if (--stepsLeft === 0) finish(false)
-      else timer = clock.after(STORE_WAIT.stepMs, step)
+      if (--stepsLeft <= 0) finish(false)
+      else timer = clock.after(WAIT_STEP_MS, step)
     }
-    let timer = clock.after(STORE_WAIT.stepMs, step)
+    let timer = clock.after(WAIT_STEP_MS, step)
     for (const each of signals) each.addEventListener('abort', onAbort)
     onAbort()
     void storing.then(finish)

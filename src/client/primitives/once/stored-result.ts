@@ -1,5 +1,5 @@
 /** The text that the cluster stores for work that is done once: its result as JSON, or a marker in place of one. */
-import { MARKERS } from '../../../protocol/once-keys.js'
+import { MARKERS } from '../../../protocol/schema/work-keys.js'
 import { shareClass } from '../../copies.js'
 import { LockkeeperError, quote, RefusedError } from '../../errors.js'
 import { type Outcome, withOutcome } from '../../work/outcome.js'
@@ -9,16 +9,19 @@ export { MARKERS }
 
 export const RESULT_BYTES_MAX = 16 * 1024
 
+const WAYS_ON =
+  'Check whether it took effect, and then run "lockkeeper settle". To avoid this, throw a NotDoneError from work that has failed without an effect, or give strict: false to work that may repeat'
+
 /** An earlier call has run the work for this key, and there is no result to return. `outcome` is `done` or `unknown`. */
 export class NoResultError extends LockkeeperError {
   override readonly name = 'NoResultError'
   override readonly outcome: Outcome
 
-  constructor(key: string, outcome: keyof typeof MARKERS, problem = 'could not be stored') {
+  constructor(key: string, outcome: keyof typeof MARKERS, problem?: string) {
     const what =
       outcome === 'done'
-        ? `is done, but its result ${problem}; do not repeat it`
-        : 'was started, but its outcome is unknown; check whether it took effect, and then run "lockkeeper settle"'
+        ? `is done, but its result ${problem ?? 'could not be stored'}; do not repeat it`
+        : `was started, but its outcome is unknown. ${problem ?? WAYS_ON}`
     super('NO_RESULT', `the work for ${quote([key])} ${what}`)
     this.outcome = outcome
   }

@@ -1,14 +1,17 @@
 import { Cron } from 'croner'
 import { RefusedError } from '../../errors.js'
+import { assertUnambiguous } from './cron-spelling.js'
 
 /** The times that a cron expression names, in ms since 1970. It reads no clock and starts no timer. */
 export class CronTimes {
+  /** The same for two expressions that differ only in their spacing or case. */
+  readonly spelling: string
   readonly #cron: Cron
-  /** As hosts of version 0.1 read the expression: they run a list of times in both passes of the hour that is repeated. */
-  readonly #repeating: Cron
 
   /** @throws RefusedError `INVALID` for an invalid expression or time zone, or if no time after `wallMs` matches */
   constructor(expression: string, timeZone: string, wallMs: number) {
+    assertUnambiguous(String(expression), String(timeZone))
+    this.spelling = `${expression} ${timeZone}`.trim().replace(/\s+/g, ' ').toLowerCase()
     try {
       // As in Vixie cron, a list of times of day runs once each when daylight saving time begins or ends.
       this.#cron = new Cron(expression, {
@@ -16,7 +19,6 @@ export class CronTimes {
         mode: '5-or-6-parts',
         fixedTimeRule: 'no-wildcard',
       })
-      this.#repeating = new Cron(expression, { timezone: timeZone, mode: '5-or-6-parts' })
       if (this.#cron.getOnce() !== null || this.after(wallMs) === Number.POSITIVE_INFINITY)
         throw new Error('it names no recurring time')
     } catch (error) {
@@ -30,12 +32,8 @@ export class CronTimes {
     return this.#cron.nextRun(new Date(wallMs))?.getTime() ?? Number.POSITIVE_INFINITY
   }
 
-  /** The moments between this time and the next at which a host of version 0.1 would run the job again. */
-  *repeatsAfter(timeMs: number): Generator<number, void, undefined> {
-    const nextMs = this.after(timeMs)
-    let repeat = this.#repeating.nextRun(new Date(timeMs))
-    for (; repeat !== null && repeat.getTime() < nextMs; repeat = this.#repeating.nextRun(repeat))
-      yield repeat.getTime()
+  includes(timeMs: number): boolean {
+    return this.after(timeMs - 1) === timeMs
   }
 
   /** The last time after `fromMs` and up to `wallMs`, if there is one. It bisects with `after`, so that both agree on every time. */

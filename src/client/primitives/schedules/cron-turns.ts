@@ -1,19 +1,19 @@
 import { pause } from '../../../platform/pause.js'
 import { ScheduleMissedError } from '../../errors.js'
 import { outcomeOf } from '../../work/outcome.js'
-import type { HeldClaim } from '../held.js'
+import { releaseQuietly } from '../held.js'
+import { NotDoneError } from '../once/not-done.js'
 import { once } from '../once/once.js'
 import { NoResultError } from '../once/stored-result.js'
+import type { WorkClaim } from '../once/work-claim.js'
 import { isOutage } from '../repeat.js'
 import type { CronTimes } from './cron-times.js'
-import type { ScheduledJob } from './scheduled-job.js'
+import type { ScheduleNames } from './schedule-names.js'
+import type { RunClaim, ScheduledJob } from './scheduled-job.js'
 
 /** The wall clock may be set while a host waits for a time of day. */
 const CHECK_WALL_CLOCK_MS = 60_000
-/**
- * A run that could not start at its time starts up to this much later, unless the next one is due. It must not grow: hosts of version
- * 0.1 record their runs only for this long and `SKEW_MS_MAX`.
- */
+/** A run that could not start at its time starts up to this much later, unless the next one is due. */
 const LATE_MS_MAX = 60 * 60_000
 /** How much the wall clocks of the hosts may differ. */
 const SKEW_MS_MAX = 10 * 60_000
@@ -21,7 +21,7 @@ const SKEW_MS_MAX = 10 * 60_000
 const KEPT_MS_MAX = 15 * 24 * 60 * 60_000
 
 /** Frees the key of a time that is still to be run. It hides `problem` from `once`, which would take that for an error of the work. */
-class StillDue extends Error {
+class StillDue extends NotDoneError {
   readonly problem: unknown
 
   constructor(message: string, problem?: unknown) {
@@ -30,9 +30,16 @@ class StillDue extends Error {
   }
 }
 
+/** Leaves the key of a strict run unknown. */
+class CutShort extends Error {}
+
+const NOT_REPEATED =
+  'The run was interrupted, and no host repeats it; check what it has done, and start it yourself if need be. Give strict: false to a job that may repeat'
+
 /**
  * Runs a job at the times of a cron expression. Each time is work that is done once, with the key `name@time`: a host whose clock is
- * behind finds it done. All versions of the client share these keys.
+ * behind finds it done.
+ * The key is repeatable until its host has the lock of the job, so a host that dies while it waits leaves nothing.
  *
  * A host that waits for a time announces it, under `name@time#due`. A host that starts after a time makes up for it only if it was
  * announced. So a deployment loses no run, and a new or changed schedule does not repeat what another scheduler has done.
@@ -40,6 +47,7 @@ class StillDue extends Error {
 export class CronTurns {
   readonly #job: ScheduledJob
   readonly #times: CronTimes
+  readonly #names: ScheduleNames
   /** The last time before this host started, until it has checked whether that is still to be run. */
   #earlierMs: number | undefined
   #dueMs: number
@@ -47,10 +55,11 @@ export class CronTurns {
   /** When the newest run ended, by the clock of its host. */
   #busyUntilMs = Number.NEGATIVE_INFINITY
 
-  constructor(job: ScheduledJob, times: CronTimes) {
+  constructor(job: ScheduledJob, times: CronTimes, names: ScheduleNames) {
     const nowMs = job.context.wallMs()
     this.#job = job
     this.#times = times
+    this.#names = names
     this.#earlierMs = times.latest(nowMs - KEPT_MS_MAX, nowMs)
     this.#dueMs = times.after(nowMs)
   }
@@ -63,8 +72,6 @@ export class CronTurns {
     const nowMs = this.#job.context.wallMs()
     if (nowMs < this.#dueMs) return await this.#wait(this.#dueMs - nowMs)
     this.#dueMs = this.#times.latest(this.#dueMs, nowMs) ?? this.#dueMs
-    for (const repeatMs of this.#times.repeatsAfter(this.#dueMs))
-      await this.#mark(this.#keyOf(repeatMs), Math.max(0, repeatMs - nowMs) + LATE_MS_MAX + SKEW_MS_MAX)
     if (await this.#settle(this.#dueMs, nowMs)) this.#dueMs = this.#times.after(this.#dueMs)
   }
 
@@ -86,7 +93,7 @@ export class CronTurns {
   /** Resolves with the mark that the key has now. A refusal, as by a full quota, must not keep the job from running. */
   async #mark(key: string, ttlMs: number): Promise<'new' | 'earlier' | 'none'> {
     const { context, settings } = this.#job
-    const options = { ttl: Math.max(1, ttlMs), lockDelayMs: 0, signal: settings.over }
+    const options = { ttl: Math.max(1, ttlMs), lockDelayMs: 0, strict: false, signal: settings.over }
     // A host that marks a key does not wait for another one that is doing the same.
     const waiting = ttlMs > 0 ? { waitMs: 0 } : {}
     let mark: 'new' | 'earlier' = 'earlier'
@@ -106,37 +113,47 @@ export class CronTurns {
 
   /** Runs the job for this time or reports why not, unless another host has. Resolves with false if the time is still due. */
   async #settle(dueMs: number, nowMs: number): Promise<boolean> {
-    const { context, settings } = this.#job
+    const { context, name, settings } = this.#job
     const options = {
       ttl: this.#keptMs(dueMs) + SKEW_MS_MAX,
       label: settings.request.label,
+      strict: false,
       signal: settings.over,
+    }
+    const key = this.#keyOf(dueMs)
+    let isOurs = false
+    const work = (claim: WorkClaim): Promise<number> => {
+      isOurs = true
+      return this.#runOrSkip(claim, dueMs, nowMs)
     }
     let endedMs: unknown
     try {
-      endedMs = await once(
-        context,
-        this.#keyOf(dueMs),
-        () => this.#runOrSkip(dueMs, nowMs),
-        options,
-        this.#keptMs(dueMs),
-      )
+      endedMs = await once(context, key, work, options, this.#keptMs(dueMs))
     } catch (error) {
       if (error instanceof StillDue) {
         if (error.problem === undefined) return false
         throw error.problem
       }
       // If the result is done but not yet stored, the keeper goes on trying to store it.
-      if (!(error instanceof NoResultError) && outcomeOf(error) !== 'done') throw error
-      endedMs = (error as NoResultError).result
+      if (outcomeOf(error) === 'done') endedMs = (error as NoResultError).result
+      else if (error instanceof NoResultError)
+        settings.report(new NoResultError(key, 'unknown', NOT_REPEATED))
+      else if (!(error instanceof CutShort)) throw error
     }
-    // Hosts of version 0.1 store no time.
+    if (!isOurs && this.#names.isShared(name, dueMs))
+      settings.report(
+        new ScheduleMissedError(
+          name,
+          new Date(dueMs),
+          'another schedule of this name has the same time, and only one of them runs; give each a name of its own',
+        ),
+      )
     this.#busyUntilMs = typeof endedMs === 'number' ? endedMs : context.wallMs()
     return true
   }
 
   /** Resolves with the wall time at which the run ended; with 0 if it was skipped. */
-  async #runOrSkip(dueMs: number, nowMs: number): Promise<number> {
+  async #runOrSkip(key: WorkClaim, dueMs: number, nowMs: number): Promise<number> {
     const job = this.#job
     const turn =
       this.#reasonToSkip(dueMs, nowMs) ??
@@ -147,13 +164,18 @@ export class CronTurns {
       job.settings.report(new ScheduleMissedError(job.name, new Date(dueMs), turn))
       return 0
     }
+    if (job.settings.isStrict && !(await key.makeStrict())) {
+      await releaseQuietly(turn)
+      throw new StillDue('the key was lost before the run')
+    }
     let endedMs = 0
     const noteEnd = (): number => {
       endedMs = job.context.wallMs()
       return 0
     }
     const { end } = await job.run(turn, noteEnd, new Date(dueMs))
-    if (end === 'interrupted') throw new StillDue('the run was interrupted')
+    if (end === 'stillDue') throw new StillDue('the run was interrupted')
+    if (end === 'cutShort') throw new CutShort()
     return endedMs
   }
 
@@ -161,7 +183,7 @@ export class CronTurns {
    * The hold of `atLeast` skips the next time, but must only delay the repetition of an interrupted run. The first attempt at a time
    * therefore marks `name@time#begun`, and later attempts wait for the lock.
    */
-  async #lock(dueMs: number): Promise<HeldClaim | string> {
+  async #lock(dueMs: number): Promise<RunClaim | string> {
     const job = this.#job
     const waits =
       job.settings.whenLate === 'queue' ||

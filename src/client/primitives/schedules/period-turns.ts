@@ -31,7 +31,7 @@ export class PeriodTurns {
       untilMs = clock.nowMs() + cooldownMs
       return cooldownMs
     })
-    if (isCutShort && end !== 'interrupted') this.#owedUntilMs = untilMs
+    if (isCutShort && end !== 'stillDue') this.#owedUntilMs = untilMs
   }
 
   get #owedMs(): number {

@@ -10,6 +10,7 @@ import { repeat } from '../repeat.js'
 import { CronTimes } from './cron-times.js'
 import { CronTurns } from './cron-turns.js'
 import { PeriodTurns } from './period-turns.js'
+import type { ScheduleNames } from './schedule-names.js'
 import { ScheduledJob, type ScheduledRun } from './scheduled-job.js'
 
 export interface ScheduleOptions {
@@ -28,6 +29,11 @@ export interface ScheduleOptions {
   readonly atLeast?: Duration
   /** After a run that lasted beyond the time of the next one: `skip`, by default, waits for the time after that; `queue` runs at once. */
   readonly whenLate?: 'skip' | 'queue'
+  /**
+   * True by default: a run that a crash, a lost session or a shutdown interrupts is reported, and is repeated only if it throws a
+   * `NotDoneError`. With false, another host starts it again.
+   */
+  readonly strict?: boolean
   /** Shown to operators: which client this is. */
   readonly label?: string
   /** Shown to other clients, with the claim of this host. */
@@ -43,6 +49,7 @@ const SCHEDULE_OPTIONS = {
   atMost: true,
   atLeast: true,
   whenLate: true,
+  strict: true,
   label: true,
   data: true,
   onError: true,
@@ -57,21 +64,29 @@ export class Schedule implements AsyncDisposable {
   /** Starts at once. @throws RefusedError `INVALID` for invalid options */
   constructor(
     context: ClientContext,
+    names: ScheduleNames,
     name: string,
     options: ScheduleOptions,
     work: (run: ScheduledRun) => unknown,
   ) {
     assertKnown(options, SCHEDULE_OPTIONS)
-    const { atMost, atLeast = 0, label = '', data = '', whenLate = 'skip' } = options
+    const { atMost, atLeast = 0, label = '', data = '', whenLate = 'skip', strict = true } = options
     this.name = name
     const times = timesOf(options, context.wallMs())
     const atMostMs = atMost === undefined ? undefined : toKeptMs('atMost', atMost)
     if (whenLate !== 'skip' && whenLate !== 'queue')
       throw new RefusedError('INVALID', `whenLate is '${whenLate}'; give 'skip' or 'queue'`)
+    if (typeof strict !== 'boolean') throw new RefusedError('INVALID', 'strict must be true or false')
     if (typeof options.onError !== 'function')
       throw new RefusedError('INVALID', 'onError is missing; give a function that gets the errors of runs')
     const atLeastMs = toWholeMs('atLeast', atLeast)
-    const request = toAcquireRequest(name, { label, data }, { minHoldMs: atLeastMs, lockDelayMs: atLeastMs })
+    // A period has no record, so only the lock delay keeps another host from repeating a run whose host is lost.
+    const lockDelayMs = Math.max(atLeastMs, strict && typeof times === 'number' ? times : 0)
+    const request = toAcquireRequest(name, { label, data }, { minHoldMs: atLeastMs, lockDelayMs })
+    this.#stopping.signal.addEventListener(
+      'abort',
+      names.add(name, typeof times === 'number' ? undefined : times),
+    )
     const report = (error: unknown): void => callSafely(() => options.onError(error))
     const over = new AnySignal(this.#stopping.signal, context.shutdown.finishing)
     const job = new ScheduledJob(context, name, {
@@ -79,11 +94,12 @@ export class Schedule implements AsyncDisposable {
       atMostMs,
       periodMs: () => periodMsOf(times, context.wallMs()),
       whenLate,
+      isStrict: strict,
       work,
       report,
       over: over.signal,
     })
-    const turns = typeof times === 'number' ? new PeriodTurns(job, times) : new CronTurns(job, times)
+    const turns = typeof times === 'number' ? new PeriodTurns(job, times) : new CronTurns(job, times, names)
     // One run at a time here, even if the work ignores that its signal was aborted.
     const step = (): Promise<void> => turns.step().finally(() => job.working)
     this.#ended = repeat(context, over.signal, step, report).finally(() => over[Symbol.dispose]())

@@ -17,7 +17,9 @@ import { type CurrentLock, runInLockContext, toCurrentLock } from '../../work/lo
 import { thrownByWork, withOutcome } from '../../work/outcome.js'
 import { heldOf } from '../acquire.js'
 import { releaseWithCooldown } from '../cooldown.js'
+import type { CutOffCause } from '../handle-state.js'
 import { HeldClaim } from '../held.js'
+import { acceptDeclaration } from '../once/not-done.js'
 import { hasGivenUp, isAbort, isClosed } from '../repeat.js'
 
 /** One run. `signal` is aborted when the claim is lost, and when the run has taken too long. */
@@ -35,6 +37,7 @@ export interface JobSettings {
   /** The time from a run that starts now until the next one. */
   readonly periodMs: () => number
   readonly whenLate: 'skip' | 'queue'
+  readonly isStrict: boolean
   readonly work: (run: ScheduledRun) => unknown
   /** Never throws. */
   readonly report: (error: unknown) => void
@@ -42,8 +45,20 @@ export interface JobSettings {
   readonly over: AbortSignal
 }
 
-/** `interrupted`: the work gave up because its session was lost or its keeper is closing. That is not its failure, so the run is still to be done. */
-type RunEnd = 'returned' | 'failed' | 'interrupted'
+/** The work may give up because its session was lost or its keeper is closing. The run is then `stillDue` if it may be repeated, and otherwise `cutShort`. */
+type RunEnd = 'returned' | 'failed' | 'stillDue' | 'cutShort'
+
+/** The lock of a run. */
+export class RunClaim extends HeldClaim {
+  /** While a strict run is in progress, returns the cooldown that keeps other hosts from repeating it, in ms. */
+  owedCooldownMs: (() => number) | undefined
+
+  override beforeCutOff(cause: CutOffCause): void {
+    const cooldownMs = this.owedCooldownMs?.() ?? 0
+    if (cooldownMs > 0) void this.releaseLeaving(cooldownMs)
+    else super.beforeCutOff(cause)
+  }
+}
 
 /** A host that waits for its turn reads the state of the name after this long, and then once per period, within these bounds. */
 const LOOK_MS = { first: 1_000, min: 10_000, max: 60 * 60_000 } as const
@@ -63,7 +78,7 @@ export class ScheduledJob {
   }
 
   /** Waits in the queue of the name. Reports a suspension, and a cooldown that is too long to come from this schedule. */
-  async wait(periodMs: number): Promise<HeldClaim> {
+  async wait(periodMs: number): Promise<RunClaim> {
     const { over } = this.settings
     const usualHoldMs = Math.max(this.settings.periodMs(), this.settings.request.minHoldMs)
     const request = { ...this.settings.request, usualHoldMs }
@@ -71,17 +86,17 @@ export class ScheduledJob {
     using waiting = new AnySignal(over, decided.signal)
     void this.#reportObstacles(periodMs, waiting.signal)
     try {
-      return heldOf(await this.context.acquire(HeldClaim, request, { signal: over }))!
+      return heldOf(await this.context.acquire(RunClaim, request, { signal: over }))!
     } finally {
       decided.abort()
     }
   }
 
   /** Resolves with the lock if it is free, and otherwise with why it is not. */
-  async take(): Promise<HeldClaim | string> {
+  async take(): Promise<RunClaim | string> {
     const request = { ...this.settings.request, ifAvailable: true }
     const waiting = { signal: this.settings.over, ifAvailable: true }
-    const held = heldOf(await this.context.acquire(HeldClaim, request, waiting))
+    const held = heldOf(await this.context.acquire(RunClaim, request, waiting))
     if (held !== null) return held
     // A client may be allowed to acquire a name, but not to read it.
     const state = await this.context.get(this.name).catch(() => undefined)
@@ -93,19 +108,21 @@ export class ScheduledJob {
    * lost before the cluster confirmed the release, and so perhaps its cooldown.
    */
   async run(
-    held: HeldClaim,
+    held: RunClaim,
     cooldownMs: () => number,
     due?: Date,
   ): Promise<{ readonly end: RunEnd; readonly isCutShort: boolean }> {
     const overrun = new AbortController()
     // The release below ends it, also after an overrun.
     held.beginWork('context')
+    if (this.settings.isStrict) held.owedCooldownMs = cooldownMs
     const working = this.#work(held, AbortSignal.any([held.signal, overrun.signal]), due)
     this.working = working
     void this.#reportSkippedRuns(working, overrun.signal)
     const end = await this.#atMost(working, overrun)
+    held.owedCooldownMs = undefined
     const isLossReported = held.signal.aborted
-    if (await this.release(held, end === 'interrupted' ? 0 : cooldownMs())) return { end, isCutShort: false }
+    if (await this.release(held, end === 'stillDue' ? 0 : cooldownMs())) return { end, isCutShort: false }
     if (!isLossReported && !this.context.shutdown.closed.aborted && end === 'returned')
       this.settings.report(
         LockLostError.afterWork(held, 'before the end of its run was confirmed', undefined),
@@ -125,8 +142,11 @@ export class ScheduledJob {
 
   /** Reports what the work throws, and the loss of its claim. */
   async #work(held: HeldClaim, signal: AbortSignal, due: Date | undefined): Promise<RunEnd> {
-    const { work, report } = this.settings
-    const closing = `a run of ${quote([this.name])} was aborted, because its keeper is closing; if it gives up or is cut off, another host repeats it`
+    const { work, report, isStrict } = this.settings
+    const next = isStrict
+      ? 'another host repeats it only if it throws a NotDoneError'
+      : 'if it gives up or is cut off, another host repeats it'
+    const closing = `a run of ${quote([this.name])} was aborted, because its keeper is closing; ${next}`
     const onAbort = (): void =>
       report(withOutcome(isClosed(signal) ? new KeeperClosedError(closing) : signal.reason, 'unknown'))
     signal.addEventListener('abort', onAbort)
@@ -135,8 +155,9 @@ export class ScheduledJob {
       return 'returned'
     } catch (error) {
       const isInterrupted = hasGivenUp(error, signal) && (isClosed(signal) || hasLostSession(held))
+      const mayRepeat = !isStrict || acceptDeclaration(error)
       if (!isAbort(error, signal)) report(thrownByWork(error))
-      return isInterrupted ? 'interrupted' : 'failed'
+      return isInterrupted ? (mayRepeat ? 'stillDue' : 'cutShort') : 'failed'
     } finally {
       signal.removeEventListener('abort', onAbort)
     }

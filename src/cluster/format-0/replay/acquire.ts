@@ -52,6 +52,8 @@ function claimOf(
     token: undefined,
     permitNumbers: undefined,
     keyed: undefined,
+    work: undefined,
+    hasBegun: false,
   }
 }
 

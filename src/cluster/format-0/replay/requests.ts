@@ -78,7 +78,14 @@ function promote(state: OldState, successor: OldClaim | undefined, { names, mode
 function storeResult(lifecycle: OldLifecycle, claim: OldClaim, [data, ttlMs]: OldFields): void {
   const { state } = lifecycle
   const name = claim.names[0]!
-  const work = { token: claim.token!, fingerprint: claim.options.fingerprint!, data, user: '' }
+  const work = {
+    token: claim.token!,
+    fingerprint: claim.options.fingerprint!,
+    data,
+    user: '',
+    run: 0,
+    description: '',
+  }
   const untilAt = state.counters.at + ttlMs
   state.putAttribute({ kind: 'storedResult', id: state.counters.nextClaim++, name, untilAt, ...work })
   for (const waiter of [...state.queue(name).waiters]) lifecycle.endWait(waiter, FOUND)

@@ -40,8 +40,16 @@ export enum ClaimMode {
   PERMITS = 3,
   /** MEMBER - Granted at once, and blocks no other claim: a member of a group, which is ordered by token. One name only. */
   MEMBER = 4,
-  /** ONCE - One holder, who does the work and releases with a result. The others are given that result. One name only. */
+  /**
+   * ONCE - One holder, who does the work and releases with a result. The others are given that result. If the holder leaves none, the next
+   * one does the work. One name only. ClaimState shows claims of WORK in this mode too.
+   */
   ONCE = 5,
+  /**
+   * WORK - Like ONCE, but the cluster records that the work has begun. Unless its outcome is recorded with Finish, later callers get the
+   * stored result `(unknown)`. Needs feature level 7. A new key is refused with INVALID if it ends as if its id were missing.
+   */
+  WORK = 6,
 }
 
 export enum SessionEndReason {
@@ -117,6 +125,7 @@ export enum InterventionKind {
   FORCE_RELEASE = 2,
   SUSPEND = 3,
   RESUME = 4,
+  SETTLE = 5,
 }
 
 export enum ChangeKind {
@@ -211,7 +220,7 @@ export interface OpenSessionRequest {
   key: number;
   /**
    * Asks for a session that is opened even if the cluster is full. It has a TTL of 10 seconds, and serves only ForceRelease,
-   * RequestRelease, Suspend, Resume and Resize, in slot 0. A client that may do none of these gets an ordinary session, as do all
+   * RequestRelease, Suspend, Resume, Resize and Settle, in slot 0. A client that may do none of these gets an ordinary session, as do all
    * clients below feature level 5.
    */
   forInterventions?: boolean | undefined;
@@ -310,22 +319,46 @@ export interface AcquireRequest {
   permits: number;
   /** With PERMITS: how many the semaphore has, up to 65,536. All claims on the name must give the same number, unless it was resized. */
   capacity: number;
-  /** With ONCE: identifies the work. Refused with CONFLICT if the name has a stored result or a claim with another fingerprint. */
+  /**
+   * With WORK or ONCE: identifies the work. Refused with CONFLICT if the name has a stored result or a claim with another
+   * fingerprint. An empty one matches any.
+   */
   fingerprint: string;
   /** Shown to those who wait for the claim: the span that it belongs to, as `traceparent` of W3C Trace Context. */
   traceParent: string;
+  /** With WORK: a random number from 1 to 2^53 - 1, drawn for each call. Whoever knows it can record the outcome of the work. */
+  run?:
+    | number
+    | undefined;
+  /** With WORK: how long the outcome is kept, from 1 ms to 31 days. */
+  ttlMs?:
+    | number
+    | undefined;
+  /** With WORK: shown to operators if the outcome is unknown. Up to 512 bytes. It is dropped if the quota of results has no room for it. */
+  description?:
+    | string
+    | undefined;
+  /** With WORK: if this claim ends without Finish, the next caller runs the work. Otherwise its outcome is then unknown. */
+  repeatable?: boolean | undefined;
 }
 
 export interface AcquireResponse {
   /**
    * The fencing token: greater than every token granted before it in this cluster. Send it along with every write.
-   * 0 if there is a stored result.
+   * 0 if there is a stored result, and with `ask_again`.
    */
   token: number;
   /** With PERMITS: the numbers of these permits, from 0 to capacity - 1. No other holder has the same. */
   permitNumbers: number[];
-  /** With ONCE: the work has been done, and nothing was granted. */
-  storedResult: StoredResult | undefined;
+  /** With WORK or ONCE: the work has been done or its outcome is unknown, and nothing was granted. */
+  storedResult:
+    | StoredResult
+    | undefined;
+  /**
+   * With WORK, after a wait: the key is reserved for this run, and the work must not begin yet. Send the same request with the next
+   * seq. So a waiter that has died does not make the outcome unknown.
+   */
+  askAgain?: boolean | undefined;
 }
 
 export interface AcquireAnyRequest {
@@ -360,9 +393,12 @@ export interface NameGrant {
 
 /** The result of work that is done once. */
 export interface StoredResult {
-  /** Of the claim under which the work was done. */
+  /** Of the claim under which the work was done. 0 if that is not known. */
   token: number;
-  /** `(done)` if the result did not fit into the quota: see ResultUsage. The TypeScript client stores JSON, `(done)` or `(unknown)`. */
+  /**
+   * `(unknown)` if the work has begun and its outcome is not recorded. `(done)` if the result did not fit into the quota: see
+   * ResultUsage. Our clients store JSON.
+   */
   data: string;
 }
 
@@ -413,6 +449,37 @@ export interface DowngradeRequest {
 }
 
 export interface DowngradeResponse {
+}
+
+export interface FinishRequest {
+  session: SessionCredentials | undefined;
+  slot: number;
+  seq: number;
+  /** The name and the run of the Acquire. */
+  key: string;
+  run: number;
+  /** What later callers get: JSON, the empty text for no value, or `(unknown)` after a failure. Needs the permission `acquire`. */
+  result?:
+    | string
+    | undefined;
+  /** Instead of a result: the work has had no effect, so the next caller runs it. */
+  notDone: boolean;
+  /** How long the result is stored, up to 31 days. 0: as the Acquire has said. */
+  ttlMs: number;
+  /**
+   * The id of a lost session in which the Acquire has had no reply. Refused with BUSY while that session is open, because the
+   * Acquire could still arrive.
+   */
+  afterSession: number;
+  /** Stores the result also if the claim has ended and the key is free. Needs `ttl_ms`. */
+  repeatable: boolean;
+  /** With `repeatable`: that of the Acquire. */
+  fingerprint: string;
+}
+
+export interface FinishResponse {
+  /** False if the key has another holder or record by now, or none. Nothing was changed then. */
+  recorded: boolean;
 }
 
 export interface ForceReleaseRequest {
@@ -494,6 +561,32 @@ export interface ResizeResponse {
 }
 
 /**
+ * Refused with TIMEOUT while a caller holds the key, with CONFLICT if the work is recorded as done, and with NOT_HELD if the key has
+ * no record.
+ */
+export interface SettleRequest {
+  session: SessionCredentials | undefined;
+  slot: number;
+  seq: number;
+  key: string;
+  /** The work has taken effect. Callers get this until the key would have expired: JSON, or `(done)` for no result. */
+  result?:
+    | string
+    | undefined;
+  /** Instead of a result: the work has had no effect, so the next caller runs it. */
+  notDone: boolean;
+  /** Shown to operators: who does this, and why. */
+  note: string;
+  /** If set, it is refused with CONFLICT unless the stored result has this token. */
+  token: number;
+  /** If set, a key without a record gets the result for this long, up to 31 days. */
+  ttlMs: number;
+}
+
+export interface SettleResponse {
+}
+
+/**
  * A frame from the client. The first one has a hello and nothing else. Send requests when a frame with a welcome has come; the replies
  * come in any order. If the stream breaks, attach again, to any node, and repeat the requests that have no reply.
  */
@@ -536,6 +629,8 @@ export interface NumberedRequest {
     | { $case: "resume"; value: ResumeRequest }
     | { $case: "acquireAny"; value: AcquireAnyRequest }
     | { $case: "resize"; value: ResizeRequest }
+    | { $case: "finish"; value: FinishRequest }
+    | { $case: "settle"; value: SettleRequest }
     | undefined;
 }
 
@@ -581,6 +676,8 @@ export interface NumberedReply {
     | { $case: "resume"; value: ResumeResponse }
     | { $case: "acquireAny"; value: AcquireAnyResponse }
     | { $case: "resize"; value: ResizeResponse }
+    | { $case: "finish"; value: FinishResponse }
+    | { $case: "settle"; value: SettleResponse }
     | undefined;
 }
 
@@ -598,6 +695,8 @@ export interface Refusal {
   limit: number;
   /** How long to wait before the same request is sent again. 0: no wait is needed, or it can't be sent again. */
   retryAfterMs: number;
+  /** With BUSY: every node refuses this request for now, and this node serves others. So stay with it. */
+  onEveryNode?: boolean | undefined;
 }
 
 export interface GetNameRequest {
@@ -698,7 +797,7 @@ export interface NameState {
   suspension:
     | NameSuspension
     | undefined;
-  /** Set if work that is done once has been done. */
+  /** Set if work that is done once has been done, or its outcome is unknown. */
   storedResult: StoredResult | undefined;
   storedResultLeftMs: number;
   /** What was done about the name lately, the newest last. */
@@ -710,7 +809,11 @@ export interface NameState {
   /** To watch the name from here on: see WatchRequest. */
   revision: number;
   /** Set if the semaphore was resized. It replaces the capacity of its claims. */
-  capacity?: number | undefined;
+  capacity?:
+    | number
+    | undefined;
+  /** What the caller has said about work whose outcome is unknown. */
+  description?: string | undefined;
 }
 
 export interface ClaimState {
@@ -1768,6 +1871,10 @@ function createBaseAcquireRequest(): AcquireRequest {
     capacity: 0,
     fingerprint: "",
     traceParent: "",
+    run: undefined,
+    ttlMs: undefined,
+    description: undefined,
+    repeatable: undefined,
   };
 }
 
@@ -1832,6 +1939,18 @@ export const AcquireRequest: MessageFns<AcquireRequest> = {
     }
     if (message.traceParent !== "") {
       writer.uint32(162).string(message.traceParent);
+    }
+    if (message.run !== undefined) {
+      writer.uint32(168).uint64(message.run);
+    }
+    if (message.ttlMs !== undefined) {
+      writer.uint32(176).uint64(message.ttlMs);
+    }
+    if (message.description !== undefined) {
+      writer.uint32(186).string(message.description);
+    }
+    if (message.repeatable !== undefined) {
+      writer.uint32(192).bool(message.repeatable);
     }
     return writer;
   },
@@ -2009,6 +2128,38 @@ export const AcquireRequest: MessageFns<AcquireRequest> = {
             message.traceParent = reader.string();
             continue;
           }
+          case 21: {
+            if (tag !== 168) {
+              break;
+            }
+
+            message.run = longToNumber(reader.uint64());
+            continue;
+          }
+          case 22: {
+            if (tag !== 176) {
+              break;
+            }
+
+            message.ttlMs = longToNumber(reader.uint64());
+            continue;
+          }
+          case 23: {
+            if (tag !== 186) {
+              break;
+            }
+
+            message.description = reader.string();
+            continue;
+          }
+          case 24: {
+            if (tag !== 192) {
+              break;
+            }
+
+            message.repeatable = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2023,7 +2174,7 @@ export const AcquireRequest: MessageFns<AcquireRequest> = {
 };
 
 function createBaseAcquireResponse(): AcquireResponse {
-  return { token: 0, permitNumbers: [], storedResult: undefined };
+  return { token: 0, permitNumbers: [], storedResult: undefined, askAgain: undefined };
 }
 
 export const AcquireResponse: MessageFns<AcquireResponse> = {
@@ -2040,6 +2191,9 @@ export const AcquireResponse: MessageFns<AcquireResponse> = {
     }
     if (message.storedResult !== undefined) {
       StoredResult.encode(message.storedResult, writer.uint32(26).fork()).join();
+    }
+    if (message.askAgain !== undefined) {
+      writer.uint32(32).bool(message.askAgain);
     }
     return writer;
   },
@@ -2089,6 +2243,14 @@ export const AcquireResponse: MessageFns<AcquireResponse> = {
             }
 
             message.storedResult = StoredResult.decode(reader, reader.uint32());
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.askAgain = reader.bool();
             continue;
           }
         }
@@ -2920,6 +3082,220 @@ export const DowngradeResponse: MessageFns<DowngradeResponse> = {
   },
 };
 
+function createBaseFinishRequest(): FinishRequest {
+  return {
+    session: undefined,
+    slot: 0,
+    seq: 0,
+    key: "",
+    run: 0,
+    result: undefined,
+    notDone: false,
+    ttlMs: 0,
+    afterSession: 0,
+    repeatable: false,
+    fingerprint: "",
+  };
+}
+
+export const FinishRequest: MessageFns<FinishRequest> = {
+  encode(message: FinishRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.session !== undefined) {
+      SessionCredentials.encode(message.session, writer.uint32(10).fork()).join();
+    }
+    if (message.slot !== 0) {
+      writer.uint32(16).uint32(message.slot);
+    }
+    if (message.seq !== 0) {
+      writer.uint32(24).uint64(message.seq);
+    }
+    if (message.key !== "") {
+      writer.uint32(34).string(message.key);
+    }
+    if (message.run !== 0) {
+      writer.uint32(40).uint64(message.run);
+    }
+    if (message.result !== undefined) {
+      writer.uint32(50).string(message.result);
+    }
+    if (message.notDone !== false) {
+      writer.uint32(56).bool(message.notDone);
+    }
+    if (message.ttlMs !== 0) {
+      writer.uint32(64).uint64(message.ttlMs);
+    }
+    if (message.afterSession !== 0) {
+      writer.uint32(72).uint64(message.afterSession);
+    }
+    if (message.repeatable !== false) {
+      writer.uint32(80).bool(message.repeatable);
+    }
+    if (message.fingerprint !== "") {
+      writer.uint32(90).string(message.fingerprint);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): FinishRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseFinishRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.session = SessionCredentials.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.slot = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.seq = longToNumber(reader.uint64());
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.run = longToNumber(reader.uint64());
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.result = reader.string();
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.notDone = reader.bool();
+            continue;
+          }
+          case 8: {
+            if (tag !== 64) {
+              break;
+            }
+
+            message.ttlMs = longToNumber(reader.uint64());
+            continue;
+          }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.afterSession = longToNumber(reader.uint64());
+            continue;
+          }
+          case 10: {
+            if (tag !== 80) {
+              break;
+            }
+
+            message.repeatable = reader.bool();
+            continue;
+          }
+          case 11: {
+            if (tag !== 90) {
+              break;
+            }
+
+            message.fingerprint = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseFinishResponse(): FinishResponse {
+  return { recorded: false };
+}
+
+export const FinishResponse: MessageFns<FinishResponse> = {
+  encode(message: FinishResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.recorded !== false) {
+      writer.uint32(8).bool(message.recorded);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): FinishResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseFinishResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.recorded = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
 function createBaseForceReleaseRequest(): ForceReleaseRequest {
   return { session: undefined, slot: 0, seq: 0, name: "", token: 0, note: "" };
 }
@@ -3622,6 +3998,185 @@ export const ResizeResponse: MessageFns<ResizeResponse> = {
   },
 };
 
+function createBaseSettleRequest(): SettleRequest {
+  return {
+    session: undefined,
+    slot: 0,
+    seq: 0,
+    key: "",
+    result: undefined,
+    notDone: false,
+    note: "",
+    token: 0,
+    ttlMs: 0,
+  };
+}
+
+export const SettleRequest: MessageFns<SettleRequest> = {
+  encode(message: SettleRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.session !== undefined) {
+      SessionCredentials.encode(message.session, writer.uint32(10).fork()).join();
+    }
+    if (message.slot !== 0) {
+      writer.uint32(16).uint32(message.slot);
+    }
+    if (message.seq !== 0) {
+      writer.uint32(24).uint64(message.seq);
+    }
+    if (message.key !== "") {
+      writer.uint32(34).string(message.key);
+    }
+    if (message.result !== undefined) {
+      writer.uint32(42).string(message.result);
+    }
+    if (message.notDone !== false) {
+      writer.uint32(48).bool(message.notDone);
+    }
+    if (message.note !== "") {
+      writer.uint32(58).string(message.note);
+    }
+    if (message.token !== 0) {
+      writer.uint32(64).uint64(message.token);
+    }
+    if (message.ttlMs !== 0) {
+      writer.uint32(72).uint64(message.ttlMs);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SettleRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSettleRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.session = SessionCredentials.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.slot = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.seq = longToNumber(reader.uint64());
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.result = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.notDone = reader.bool();
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.note = reader.string();
+            continue;
+          }
+          case 8: {
+            if (tag !== 64) {
+              break;
+            }
+
+            message.token = longToNumber(reader.uint64());
+            continue;
+          }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.ttlMs = longToNumber(reader.uint64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseSettleResponse(): SettleResponse {
+  return {};
+}
+
+export const SettleResponse: MessageFns<SettleResponse> = {
+  encode(_: SettleResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SettleResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSettleResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
 function createBaseAttachRequest(): AttachRequest {
   return { hello: undefined, requests: [] };
 }
@@ -3821,6 +4376,12 @@ export const NumberedRequest: MessageFns<NumberedRequest> = {
       case "resize":
         ResizeRequest.encode(message.operation.value, writer.uint32(122).fork()).join();
         break;
+      case "finish":
+        FinishRequest.encode(message.operation.value, writer.uint32(130).fork()).join();
+        break;
+      case "settle":
+        SettleRequest.encode(message.operation.value, writer.uint32(138).fork()).join();
+        break;
     }
     return writer;
   },
@@ -3959,6 +4520,22 @@ export const NumberedRequest: MessageFns<NumberedRequest> = {
             }
 
             message.operation = { $case: "resize", value: ResizeRequest.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 16: {
+            if (tag !== 130) {
+              break;
+            }
+
+            message.operation = { $case: "finish", value: FinishRequest.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 17: {
+            if (tag !== 138) {
+              break;
+            }
+
+            message.operation = { $case: "settle", value: SettleRequest.decode(reader, reader.uint32()) };
             continue;
           }
         }
@@ -4209,6 +4786,12 @@ export const NumberedReply: MessageFns<NumberedReply> = {
       case "resize":
         ResizeResponse.encode(message.result.value, writer.uint32(130).fork()).join();
         break;
+      case "finish":
+        FinishResponse.encode(message.result.value, writer.uint32(138).fork()).join();
+        break;
+      case "settle":
+        SettleResponse.encode(message.result.value, writer.uint32(146).fork()).join();
+        break;
     }
     return writer;
   },
@@ -4354,6 +4937,22 @@ export const NumberedReply: MessageFns<NumberedReply> = {
             message.result = { $case: "resize", value: ResizeResponse.decode(reader, reader.uint32()) };
             continue;
           }
+          case 17: {
+            if (tag !== 138) {
+              break;
+            }
+
+            message.result = { $case: "finish", value: FinishResponse.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 18: {
+            if (tag !== 146) {
+              break;
+            }
+
+            message.result = { $case: "settle", value: SettleResponse.decode(reader, reader.uint32()) };
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4414,7 +5013,7 @@ export const SessionEnded: MessageFns<SessionEnded> = {
 };
 
 function createBaseRefusal(): Refusal {
-  return { code: 0, message: "", leaderAddress: "", limit: 0, retryAfterMs: 0 };
+  return { code: 0, message: "", leaderAddress: "", limit: 0, retryAfterMs: 0, onEveryNode: undefined };
 }
 
 export const Refusal: MessageFns<Refusal> = {
@@ -4433,6 +5032,9 @@ export const Refusal: MessageFns<Refusal> = {
     }
     if (message.retryAfterMs !== 0) {
       writer.uint32(40).uint64(message.retryAfterMs);
+    }
+    if (message.onEveryNode !== undefined) {
+      writer.uint32(48).bool(message.onEveryNode);
     }
     return writer;
   },
@@ -4488,6 +5090,14 @@ export const Refusal: MessageFns<Refusal> = {
             }
 
             message.retryAfterMs = longToNumber(reader.uint64());
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.onEveryNode = reader.bool();
             continue;
           }
         }
@@ -5239,6 +5849,7 @@ function createBaseNameState(): NameState {
     usage: undefined,
     revision: 0,
     capacity: undefined,
+    description: undefined,
   };
 }
 
@@ -5288,6 +5899,9 @@ export const NameState: MessageFns<NameState> = {
     }
     if (message.capacity !== undefined) {
       writer.uint32(120).uint32(message.capacity);
+    }
+    if (message.description !== undefined) {
+      writer.uint32(130).string(message.description);
     }
     return writer;
   },
@@ -5423,6 +6037,14 @@ export const NameState: MessageFns<NameState> = {
             }
 
             message.capacity = reader.uint32();
+            continue;
+          }
+          case 16: {
+            if (tag !== 130) {
+              break;
+            }
+
+            message.description = reader.string();
             continue;
           }
         }
@@ -9263,6 +9885,16 @@ export const LockkeeperService = {
     responseSerialize: (value: DowngradeResponse): Buffer => Buffer.from(DowngradeResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): DowngradeResponse => DowngradeResponse.decode(value),
   },
+  /** Records how work has ended that an Acquire in the mode WORK has begun. It may be sent in any session. Needs feature level 7. */
+  finish: {
+    path: "/lockkeeper.v1.Lockkeeper/Finish" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: FinishRequest): Buffer => Buffer.from(FinishRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): FinishRequest => FinishRequest.decode(value),
+    responseSerialize: (value: FinishResponse): Buffer => Buffer.from(FinishResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): FinishResponse => FinishResponse.decode(value),
+  },
   /** Ends claims that are held. The next in the queue follows. */
   forceRelease: {
     path: "/lockkeeper.v1.Lockkeeper/ForceRelease" as const,
@@ -9318,6 +9950,19 @@ export const LockkeeperService = {
     requestDeserialize: (value: Buffer): ResizeRequest => ResizeRequest.decode(value),
     responseSerialize: (value: ResizeResponse): Buffer => Buffer.from(ResizeResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ResizeResponse => ResizeResponse.decode(value),
+  },
+  /**
+   * Records what an operator has found out about work whose outcome is unknown. Needs the permissions `acquire` and `force`, and
+   * feature level 7.
+   */
+  settle: {
+    path: "/lockkeeper.v1.Lockkeeper/Settle" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: SettleRequest): Buffer => Buffer.from(SettleRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): SettleRequest => SettleRequest.decode(value),
+    responseSerialize: (value: SettleResponse): Buffer => Buffer.from(SettleResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): SettleResponse => SettleResponse.decode(value),
   },
   /** Lets the session of another client expire now, with all its claims. Needs the permission `admin`. NameState does not list this. */
   endSession: {
@@ -9599,6 +10244,8 @@ export interface LockkeeperServer extends UntypedServiceImplementation {
   update: handleUnaryCall<UpdateRequest, UpdateResponse>;
   /** Turns an exclusive claim into a shared one, with the same token. */
   downgrade: handleUnaryCall<DowngradeRequest, DowngradeResponse>;
+  /** Records how work has ended that an Acquire in the mode WORK has begun. It may be sent in any session. Needs feature level 7. */
+  finish: handleUnaryCall<FinishRequest, FinishResponse>;
   /** Ends claims that are held. The next in the queue follows. */
   forceRelease: handleUnaryCall<ForceReleaseRequest, ForceReleaseResponse>;
   /** Asks holders to release. */
@@ -9612,6 +10259,11 @@ export interface LockkeeperServer extends UntypedServiceImplementation {
    * `force`, and feature level 4.
    */
   resize: handleUnaryCall<ResizeRequest, ResizeResponse>;
+  /**
+   * Records what an operator has found out about work whose outcome is unknown. Needs the permissions `acquire` and `force`, and
+   * feature level 7.
+   */
+  settle: handleUnaryCall<SettleRequest, SettleResponse>;
   /** Lets the session of another client expire now, with all its claims. Needs the permission `admin`. NameState does not list this. */
   endSession: handleUnaryCall<EndSessionRequest, EndSessionResponse>;
   /** Sets the quota of stored results: see ResultUsage. Needs the permission `admin`, and feature level 2. */

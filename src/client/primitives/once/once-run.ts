@@ -1,0 +1,130 @@
+import { backoffMs } from '../../../platform/backoff.js'
+import { pause } from '../../../platform/pause.js'
+import { randomKey } from '../../../platform/random.js'
+import type { FinishRequest } from '../../../protocol/lockkeeper/v1/lockkeeper.js'
+import { KeeperClosedError, LockkeeperError, RefusedError } from '../../errors.js'
+import type { ClientContext } from '../../session/context.js'
+import { UNNUMBERED } from '../../session/requests.js'
+import { currentOrigin } from '../../work/lock-context.js'
+import { abortErrorOf } from '../../work/outcome.js'
+import type { ScopedRequest } from '../claim-options.js'
+import { releaseQuietly } from '../held.js'
+import type { WaitOptions } from '../wait-options.js'
+import { WorkClaim } from './work-claim.js'
+
+const RETRY_FIRST_MS = 100
+const RETRY_MAX_MS = 5_000
+
+/** One call's use of a key: `take` it, and then `finish`. The cluster knows the call by a random number, its run. */
+export class OnceRun {
+  readonly #context: ClientContext
+  readonly #request: ScopedRequest
+
+  /** @param request has the mode `WORK`, and all its fields but the run */
+  constructor(context: ClientContext, request: ScopedRequest) {
+    this.#context = context
+    this.#request = request
+    request.run = randomKey(context.secret)
+    request.purpose = request.repeatable ? 'key' : 'strictKey'
+    request.withdraw = (afterSession, answered) => void this.#record(undefined, afterSession, answered)
+  }
+
+  /** Resolves with the claim under which the work may begin at once, or with the stored text. Rejects as `keeper.lock()` does. */
+  async take({ signal }: Pick<WaitOptions, 'signal'>): Promise<WorkClaim | string> {
+    const held = await this.#acquire(signal)
+    if (typeof held === 'string') return held
+    try {
+      held.assertHeld()
+      if (signal?.aborted) throw abortErrorOf(signal)
+      // A closing keeper may have stopped admitting strict work since the grant.
+      if (held.isStrict && !this.#context.shutdown.admits({ purpose: 'strictKey', origin: currentOrigin() }))
+        throw new KeeperClosedError()
+    } catch (error) {
+      void this.finish(held, undefined)
+      throw error
+    }
+    held.hasBegun = held.isStrict
+    return held
+  }
+
+  /**
+   * Records the result, or without one that the work has done nothing, and so frees the key. It keeps trying through outages and refusals,
+   * until the keeper is closed or the record would have expired. Resolves with false then, or if the key has another holder or record by now.
+   */
+  async finish(held: WorkClaim, result: string | undefined): Promise<boolean> {
+    const afterSession = held.isInDoubt ? held.sessionId : 0
+    const isUsable = held.handleState === 'kept' || (held.handleState === 'live' && held.state !== 'lost')
+    const outcome = isUsable && held.releaseWith({ finish: this.#toFinish(result, 0) }).catch(() => 'refused')
+    if ((await outcome) === 'released' || (await this.#record(result, afterSession))) return true
+    await releaseQuietly(held)
+    return false
+  }
+
+  async #acquire(signal: AbortSignal | undefined): Promise<WorkClaim | string> {
+    const context = this.#context
+    for (let failures = 0; ; failures++) {
+      try {
+        const outcome = await context.acquire(WorkClaim, this.#request, signal ? { signal } : {})
+        if (outcome.kind === 'held') return outcome.held
+        if (outcome.kind === 'storedResult') return outcome.result.data
+        throw new RefusedError('INTERNAL', 'refused as unavailable, although it was to wait')
+      } catch (error) {
+        if (hasCode(error, 'UNSUPPORTED')) throw oldNodesError(error)
+        // There was a stored result, the reply got lost, and the result's TTL passed before the request was repeated.
+        if (!hasCode(error, 'STALE_REQUEST')) throw error
+        const pauseMs = backoffMs(failures, RETRY_FIRST_MS, RETRY_MAX_MS, context.random)
+        if (failures > 0) await pause(context.clock, pauseMs, signal ?? context.shutdown.closed)
+      }
+    }
+  }
+
+  /** Its first request is made before it returns, so that a closing keeper still sends it. Never rejects. */
+  async #record(
+    result: string | undefined,
+    afterSession: number,
+    after?: Promise<unknown>,
+  ): Promise<boolean> {
+    const { clock, random, shutdown } = this.#context
+    const untilMs = clock.nowMs() + this.#request.ttlMs! + this.#request.lockDelayMs
+    let failures = 0
+    do {
+      const beganMs = clock.nowMs()
+      try {
+        return await this.#context.finish(this.#toFinish(result, afterSession), after)
+      } catch (error) {
+        if (hasCode(error, 'UNSUPPORTED') || hasCode(error, 'INVALID')) break
+        // A failed connection has taken its time. Without a pause, this request is the first one of the next session.
+        const isOutage = hasCode(error, 'NOT_CONNECTED') || hasCode(error, 'SESSION_LOST')
+        if (isOutage && clock.nowMs() - beganMs >= RETRY_FIRST_MS) continue
+        await pause(clock, backoffMs(failures++, RETRY_FIRST_MS, RETRY_MAX_MS, random), shutdown.closed)
+      }
+    } while (!shutdown.closed.aborted && clock.nowMs() < untilMs)
+    return false
+  }
+
+  #toFinish(result: string | undefined, afterSession: number): FinishRequest {
+    const { names, run, ttlMs, repeatable = false, fingerprint } = this.#request
+    return {
+      ...UNNUMBERED,
+      key: names[0]!,
+      run: run!,
+      result,
+      notDone: result === undefined,
+      ttlMs: ttlMs!,
+      afterSession,
+      repeatable,
+      fingerprint: repeatable ? fingerprint : '',
+    }
+  }
+}
+
+function oldNodesError({ message }: LockkeeperError): RefusedError {
+  return new RefusedError(
+    'UNSUPPORTED',
+    `the work was not started, because once needs nodes of 0.10.0 or later; upgrade the nodes first (${message})`,
+  )
+}
+
+function hasCode(error: unknown, code: LockkeeperError['code']): error is LockkeeperError {
+  return error instanceof LockkeeperError && error.code === code
+}

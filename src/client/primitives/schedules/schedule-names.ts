@@ -1,0 +1,38 @@
+/** Schedules with one name take turns, because each takes the other for the same job on another host. So a keeper has one for each name. */
+import { quote, RefusedError } from '../../errors.js'
+import type { CronTimes } from './cron-times.js'
+
+/** The times of one schedule; undefined with `every`. */
+interface NamedSchedule {
+  readonly times: CronTimes | undefined
+}
+
+export class ScheduleNames {
+  readonly #byName = new Map<string, readonly NamedSchedule[]>()
+
+  /**
+   * Returns the function that frees the name. One job may have several cron expressions.
+   *
+   * @throws RefusedError `INVALID` if the name is in use otherwise
+   */
+  add(name: string, times: CronTimes | undefined): () => void {
+    const others = this.#byName.get(name) ?? []
+    if (others.some((other) => !times || !other.times || other.times.spelling === times.spelling))
+      throw new RefusedError(
+        'INVALID',
+        `this keeper has a schedule named ${quote([name])} already, and the two would take turns; use another name, or stop that one first`,
+      )
+    const added = { times }
+    this.#byName.set(name, [...others, added])
+    return () => {
+      const left = this.#byName.get(name)?.filter((other) => other !== added) ?? []
+      if (left.length === 0) this.#byName.delete(name)
+      else this.#byName.set(name, left)
+    }
+  }
+
+  /** True if several schedules of the name have this time. */
+  isShared(name: string, timeMs: number): boolean {
+    return (this.#byName.get(name) ?? []).filter(({ times }) => times?.includes(timeMs)).length > 1
+  }
+}

@@ -1,0 +1,31 @@
+import { SIGNALS } from './exit-watch.js'
+
+/**
+ * Calls `onSignal` at a signal that asks the process to end, before the listeners of the program. It listens only next to another listener,
+ * so it never changes whether the process ends. Returns a function that stops it.
+ */
+export function watchSignals(onSignal: () => void): () => void {
+  const notice = (): void => {
+    stop()
+    onSignal()
+  }
+  const follow = (): void => {
+    for (const signal of SIGNALS) {
+      const isListening = process.listenerCount(signal, notice) > 0
+      const hasOthers = process.listenerCount(signal) > Number(isListening)
+      if (hasOthers && !isListening) process.prependListener(signal, notice)
+      if (isListening && !hasOthers) process.off(signal, notice)
+    }
+  }
+  let isOver = false
+  // A new listener is announced before it is added.
+  const followSoon = (): void => queueMicrotask(() => isOver || follow())
+  const stop = (): void => {
+    isOver = true
+    process.off('newListener', followSoon).off('removeListener', follow)
+    for (const signal of SIGNALS) process.off(signal, notice)
+  }
+  follow()
+  process.on('newListener', followSoon).on('removeListener', follow)
+  return stop
+}

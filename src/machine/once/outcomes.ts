@@ -1,0 +1,153 @@
+/** How the outcome of work is recorded: by its host with `finish`, or by an operator with `settle`. */
+import { MARKERS } from '../../protocol/schema/work-keys.js'
+import { clearNames } from '../backlog/leftovers.js'
+import type { ClaimLifecycle } from '../claims/claim-lifecycle.js'
+import { useOf } from '../claims/grant-rule.js'
+import type { CommandReply, Finish, Refused, Settle } from '../commands/command.js'
+import * as refusals from '../commands/refusals.js'
+import { heapBytesOf, quotaBytesOf } from '../held-bytes.js'
+import type { Queue } from '../names/queues.js'
+import { isOver, type Session } from '../sessions/sessions.js'
+import { keepResult, type NewRecord, store } from './records.js'
+import { dropExcusedMarker, markOf, recordOf } from './released-keys.js'
+
+const RECORDED: CommandReply = { kind: 'done', count: 1 }
+const NOT_RECORDED: CommandReply = { kind: 'done', count: 0 }
+const OF_NO_CLAIM = { token: 0, fingerprint: '', run: 0, description: '' } as const
+
+export function finish(lifecycle: ClaimLifecycle, session: Session, command: Finish): CommandReply {
+  const { name, run, result, ttlMs } = command
+  const earlier = lifecycle.sessions.get(command.afterSession)
+  if (earlier !== undefined && !isOver(earlier, lifecycle.at)) return refusals.EARLIER_SESSION_IS_OPEN
+  const holder = cleared(lifecycle, name)?.granted.first?.claim
+  if (holder === undefined)
+    return result === undefined
+      ? finishAsNotDone(lifecycle, command)
+      : finishLate(lifecycle, session, command, result)
+  if (holder.work?.run !== run) return NOT_RECORDED
+  if (result === undefined) lifecycle.claims.setBegun(holder, false)
+  else keepResult(lifecycle, holder, result, ttlMs || holder.work.ttlMs)
+  lifecycle.leave(holder, 'released')
+  return RECORDED
+}
+
+function finishAsNotDone(lifecycle: ClaimLifecycle, { name, run }: Finish): CommandReply {
+  const own = lifecycle.claims.queues.get(name)?.storedResult
+  if (own === undefined) return RECORDED
+  if (own.run !== run || own.data !== MARKERS.unknown) return NOT_RECORDED
+  replaceUnknown(lifecycle, name, undefined)
+  return RECORDED
+}
+
+/** The claim of the run has ended. A strict host that finds no record is too late: an operator may have let the work run again. */
+function finishLate(
+  lifecycle: ClaimLifecycle,
+  session: Session,
+  command: Finish,
+  result: string,
+): CommandReply {
+  const { name, run, ttlMs, fingerprint } = command
+  const record = recordOf(lifecycle, name)
+  const queue = lifecycle.claims.queues.get(name)
+  const { resultQuota, at } = lifecycle
+  if (record === undefined) {
+    if (!command.repeatable || checkWaiters(queue) !== undefined) return NOT_RECORDED
+    const noRoom = checkRoom(lifecycle, session, '')
+    if (noRoom !== undefined) return noRoom
+    const data = resultQuota.hasRoomFor(quotaBytesOf(heapBytesOf(result))) ? result : MARKERS.done
+    store(lifecycle, {
+      ...OF_NO_CLAIM,
+      name,
+      untilAt: at + ttlMs,
+      data,
+      user: session.principal.name,
+      run,
+      fingerprint,
+    })
+    lifecycle.entryEvents.noteAttribute(name)
+    return RECORDED
+  }
+  if (record.run !== run) return NOT_RECORDED
+  if (record.data !== MARKERS.unknown) return RECORDED
+  const own = queue!.storedResult!
+  replaceUnknown(lifecycle, name, {
+    ...own,
+    data: resultQuota.fit(result),
+    untilAt: ttlMs > 0 ? at + ttlMs : own.untilAt,
+  })
+  return RECORDED
+}
+
+export function settle(lifecycle: ClaimLifecycle, session: Session, command: Settle): CommandReply {
+  const { name, result, note } = command
+  const markName = markOf(lifecycle, name)?.name
+  if (markName !== undefined) cleared(lifecycle, markName)
+  const queue = cleared(lifecycle, name)
+  const mark = markOf(lifecycle, name)
+  const record = recordOf(lifecycle, name)
+  if (record !== undefined && record.data !== MARKERS.unknown) return refusals.KEY_IS_DONE
+  const refusal =
+    checkWaiters(queue) ?? ((queue?.granted.first ?? mark?.granted.first) && refusals.KEY_IS_HELD)
+  if (refusal !== undefined) return refusal
+  const token = record?.token ?? 0
+  if (command.token !== 0 && command.token !== token) return refusals.KEY_HAS_OTHER_TOKEN
+  if (record === undefined && (result === undefined || command.ttlMs === 0)) return refusals.KEY_HAS_NO_RECORD
+  const own = queue?.storedResult
+  const noRoom = result === undefined ? undefined : checkRoom(lifecycle, record ? undefined : session, result)
+  if (noRoom !== undefined) return noRoom
+  const untilAt = record
+    ? Math.max(own?.untilAt ?? 0, mark?.cooldown?.untilAt ?? 0)
+    : lifecycle.at + command.ttlMs
+  const user = (own ?? mark?.cooldown)?.user ?? session.principal.name
+  const known = { ...OF_NO_CLAIM, name, untilAt, token, fingerprint: own?.fingerprint ?? '', user }
+  if (mark?.cooldown !== undefined) lifecycle.endAttribute(mark.cooldown)
+  replaceUnknown(lifecycle, name, result === undefined ? undefined : { ...known, data: result })
+  lifecycle.interventions.add({ kind: 'settle', name, token, session: session.id, note, at: lifecycle.at })
+  return RECORDED
+}
+
+/** Removes what has ended in the name. Its waiters are examined after the command, so that they get its outcome. */
+function cleared(lifecycle: ClaimLifecycle, name: string): Queue | undefined {
+  const { queues } = lifecycle.claims
+  clearNames(lifecycle, [name])
+  lifecycle.removeIfEnded(queues.get(name)?.granted.first?.claim)
+  dropExcusedMarker(lifecycle, name)
+  return queues.get(name)
+}
+
+/** Without a record, the key is free. Nobody waits for the host any more, so the cooldown ends. */
+function replaceUnknown(lifecycle: ClaimLifecycle, name: string, record: NewRecord | undefined): void {
+  const { storedResult, cooldown } = lifecycle.claims.queues.get(name) ?? {}
+  if (record !== undefined) store(lifecycle, record)
+  else if (storedResult !== undefined) lifecycle.endAttribute(storedResult)
+  if (cooldown !== undefined) lifecycle.endAttribute(cooldown)
+  lifecycle.entryEvents.noteAttribute(name)
+}
+
+/** A name that is in use as a lock or a semaphore gets no result. */
+function checkWaiters(queue: Queue | undefined): Refused | undefined {
+  const first = (queue?.granted.first ?? queue?.waiting.first)?.claim
+  if (first === undefined || first.options.fingerprint !== undefined) return undefined
+  return refusals.otherUse(queue!.name, useOf(first, queue))
+}
+
+/** @param session given for a new record, which takes a name of its user. Any other has the room for a marker already. */
+function checkRoom(
+  { resultQuota, access, sessions }: ClaimLifecycle,
+  session: Session | undefined,
+  result: string,
+): Refused | undefined {
+  const fits = session
+    ? resultQuota.hasRoomFor(quotaBytesOf(heapBytesOf(result)))
+    : resultQuota.fit(result) === result
+  if (!fits)
+    return refusals.limitReached(
+      'bytes of stored results',
+      resultQuota.quotaBytes,
+      'raise the quota with "lockkeeper results --set-quota"',
+    )
+  if (session === undefined) return undefined
+  const { names: max } = access.rules.quotaOf(session.principal)
+  const used = sessions.usages.get(session.principal.name)?.names ?? 0
+  return max > 0 && used >= max ? refusals.tooManyNames(max) : undefined
+}

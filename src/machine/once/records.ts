@@ -1,0 +1,97 @@
+/**
+ * The record of a key. While the work runs, it is the key's claim. Afterwards it is the key's stored result, whose text is `(unknown)` if
+ * strict work has begun and its outcome is not recorded. A key never has both a holder and a stored result.
+ */
+import { MARKERS } from '../../protocol/schema/work-keys.js'
+import { isSameWork, useOf } from '../claims/grant-rule.js'
+import type { Acquire, Refused, StoredResultReply } from '../commands/command.js'
+import { otherUse } from '../commands/refusals.js'
+import type { NameAttributes } from '../names/name-attributes.js'
+import type { Claim } from '../names/queues.js'
+import type { ResultQuota } from '../names/result-quota.js'
+import type { StoredResultRecord } from '../records/generated.js'
+import type { Rules } from '../rules.js'
+import { type KeyState, recordOf } from './released-keys.js'
+
+/** What these functions need of `ClaimLifecycle`. */
+interface RecordState extends KeyState {
+  readonly rules: Rules
+  readonly nameAttributes: NameAttributes
+  readonly resultQuota: ResultQuota
+  userOf(claim: Claim): string
+}
+
+/** What the stored results of its names make of a claim. Returns undefined if it may hold them, or must wait. It changes nothing. */
+export function storedAnswer(
+  lifecycle: RecordState,
+  { names, mode, options }: Pick<Acquire, 'names' | 'mode' | 'options'>,
+): StoredResultReply | Refused | undefined {
+  if (mode.kind === 'member') return undefined
+  const { claims, rules } = lifecycle
+  for (const name of names) {
+    const fingerprint = claims.queues.get(name)?.storedResult?.fingerprint
+    if (fingerprint !== undefined && !isSameWork(fingerprint, options.fingerprint, rules))
+      return otherUse(name, useOf({ mode: { kind: 'exclusive' }, options: { ...options, fingerprint } }))
+  }
+  if (options.fingerprint === undefined) return undefined
+  const record = recordOf(lifecycle, names[0]!, options.priority)
+  if (record === undefined) return undefined
+  // The cooldown is the time in which a lost host can still record its result, so callers wait for that.
+  const isWithheld = record.awaitsHost && claims.queues.get(names[0]!)?.cooldown !== undefined
+  return isWithheld ? undefined : { kind: 'storedResult', token: record.token, data: record.data }
+}
+
+/** Stores the result of a holder, which must leave next. It takes over the room that the claim has reserved. */
+export function keepResult(lifecycle: RecordState, claim: Claim, result: string, ttlMs: number): void {
+  if (claim.hasBegun) lifecycle.claims.setBegun(claim, false)
+  const data = lifecycle.rules.resultRoom.fit(lifecycle.resultQuota, result)
+  store(lifecycle, recordOfClaim(claim, data, lifecycle.at + ttlMs, lifecycle.userOf(claim)))
+}
+
+/** The claim has left, and has started its cooldown. */
+export function keepUnknown(lifecycle: RecordState, claim: Claim, user: string): void {
+  const from = lifecycle.claims.queues.get(claim.names[0]!)?.cooldown?.untilAt ?? 0
+  const untilAt = Math.max(from, lifecycle.at) + claim.work!.ttlMs
+  store(lifecycle, recordOfClaim(claim, MARKERS.unknown, untilAt, user))
+}
+
+export type NewRecord = Omit<StoredResultRecord, 'kind' | 'id'>
+
+/** Replaces the stored result of the key, and lets its waiters have the new one. */
+export function store({ nameAttributes, claims }: RecordState, record: NewRecord): void {
+  const { name, untilAt, token, fingerprint, data, user, run } = record
+  const description = data === MARKERS.unknown ? record.description : ''
+  const id = claims.nextId++
+  claims.reconsider(
+    nameAttributes.set({
+      kind: 'storedResult',
+      id,
+      name,
+      untilAt,
+      token,
+      fingerprint,
+      data,
+      user,
+      run,
+      description,
+    }),
+  )
+}
+
+function recordOfClaim(
+  { names, token, options, work }: Claim,
+  data: string,
+  untilAt: number,
+  user: string,
+): NewRecord {
+  return {
+    name: names[0]!,
+    untilAt,
+    token: token!,
+    fingerprint: options.fingerprint!,
+    data,
+    user,
+    run: work?.run ?? 0,
+    description: work?.description ?? '',
+  }
+}

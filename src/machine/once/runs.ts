@@ -1,0 +1,50 @@
+/** How a run gets its key, and begins. */
+import { lacksId } from '../../protocol/schema/work-keys.js'
+import type { ClaimLifecycle } from '../claims/claim-lifecycle.js'
+import { grantOf } from '../claims/claims.js'
+import type { Acquire, CommandReply, WorkRun } from '../commands/command.js'
+import * as refusals from '../commands/refusals.js'
+import { reservationOf } from '../held-bytes.js'
+import type { Claim } from '../names/queues.js'
+import type { Session } from '../sessions/sessions.js'
+import { storedAnswer } from './records.js'
+import { dropExcusedMarker, isLateMark, RETAKE_PRIORITY } from './released-keys.js'
+
+/** The reply to an acquire that needs no room, because the record of a key decides it. */
+export function replyByRecord(
+  lifecycle: ClaimLifecycle,
+  session: Session,
+  command: Acquire,
+): CommandReply | undefined {
+  const { names, options, waitMs, work } = command
+  if (waitMs === 0 && isLateMark(lifecycle, session.id, command)) return refusals.NOT_FREE
+  if (options.fingerprint === undefined) return storedAnswer(lifecycle, command)
+  const key = names[0]!
+  const holder = work && holderOfRun(lifecycle, key, work.run)
+  if (holder?.session === session.id) {
+    begin(lifecycle, holder, work!)
+    return grantOf(holder)
+  }
+  dropExcusedMarker(lifecycle, key)
+  const isRefused = options.priority !== RETAKE_PRIORITY && lacksId(key)
+  return storedAnswer(lifecycle, command) ?? (isRefused ? refusals.missingId(key) : undefined)
+}
+
+/** The client gets the token with the reply to this acquire, so strict work may take effect from now on. */
+export function begin({ claims }: ClaimLifecycle, claim: Claim, { repeatable }: WorkRun): void {
+  if (!repeatable) claims.setBegun(claim, true)
+}
+
+/** The work matters more than its description. */
+export function withFittingDescription({ resultQuota }: ClaimLifecycle, command: Acquire): Acquire {
+  if (resultQuota.hasRoomFor(reservationOf(command))) return command
+  return { ...command, work: { ...command.work!, description: '' } }
+}
+
+/** A holder that has ended is removed first, whatever is left of the budget. */
+function holderOfRun(lifecycle: ClaimLifecycle, key: string, run: number): Claim | undefined {
+  const holder = lifecycle.claims.queues.get(key)?.granted.first?.claim
+  if (holder?.work?.run !== run) return undefined
+  lifecycle.removeIfEnded(holder)
+  return holder.isGone ? undefined : holder
+}

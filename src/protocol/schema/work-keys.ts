@@ -1,0 +1,22 @@
+/** What nodes, clients and operators agree on about the keys of work that is done once. */
+
+/** Markers are not JSON, so that no client mistakes one for a result. The cluster stores `done` itself if a result exceeds its quota. */
+export const MARKERS = { done: '(done)', unknown: '(unknown)' } as const
+
+const MISSING_ID = /(?:[/:]|(?:^|[/:_.#@=| -])(?:undefined|null|None|NaN|<nil>|\[object Object\]))$/
+
+/** True if the key ends with nothing, or with what a language prints for a missing id. The result of applying a log depends on it. */
+export function lacksId(key: string): boolean {
+  return MISSING_ID.test(key)
+}
+
+/**
+ * Up to release 0.9.0, clients kept the record of a key in names with these suffixes: see `src/machine/once/released-keys.ts`. A token
+ * follows `notDone`. A token, a dash and a description follow `about`.
+ */
+export const KEY_SUFFIXES = {
+  running: '#running',
+  settled: '#settled',
+  notDone: '#not-done-',
+  about: '#about-',
+} as const
