@@ -26,7 +26,8 @@ type command struct {
 	Also, Names                                             []string
 	TTLMs, ConnectTimeoutMs, WaitMs, MinHoldMs, LockDelayMs int
 	Token                                                   uint64
-	Shared, Try, Pauses, Fails, Strict, AfterDone           bool
+	Shared, Try, Pauses, Fails, AfterDone                   bool
+	Strict                                                  *bool
 	Owner                                                   string
 	MaxHoldMs, Priority                                     int
 	Lazy, Reports, Reentrant                                bool
@@ -302,7 +303,7 @@ func valuesOf(members []lockkeeper.Holder) []string {
 }
 
 func (c command) once(ctx context.Context) (any, error) {
-	options := lockkeeper.OnceOptions{TTL: time.Hour, Fingerprint: c.Fingerprint, Strict: c.Strict, LockDelay: ms(c.LockDelayMs), MaxHold: ms(c.MaxHoldMs)}
+	options := lockkeeper.OnceOptions{TTL: time.Hour, Fingerprint: c.Fingerprint, Repeatable: c.Strict != nil && !*c.Strict, LockDelay: ms(c.LockDelayMs), MaxHold: ms(c.MaxHoldMs)}
 	return lockkeeper.Once(ctx, keeper, c.Name, options, func(ctx context.Context, lock *lockkeeper.Lock) (any, error) {
 		keep(lock, nil)
 		if c.URL != "" {

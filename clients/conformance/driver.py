@@ -115,7 +115,8 @@ class Driver:
                 await self.keeper.election(name).lead(lambda term: self.serve(c, term), c["value"], **limits(c))
             case "once":
                 options = {"fingerprint": c.get("fingerprint", "")}
-                options |= {"strict": c.get("strict"), "lock_delay": c.get("lockDelayMs", 0) / 1000 or None}
+                options |= {"strict": c["strict"]} if "strict" in c else {}
+                options["lock_delay"] = c.get("lockDelayMs", 0) / 1000 or None
                 options["max_hold"] = limits(c)["max_hold"]
                 result = await self.keeper.once(name, lambda lock: self.work_once(c, lock), ttl=3600, **options)
                 return json.dumps(result) if "json" in c else result

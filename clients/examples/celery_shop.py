@@ -28,7 +28,7 @@ def charge(order: int, provider_seconds: float) -> str:
         return Decimal("19.90")
 
     codec = lockkeeper.Codec(str, Decimal)
-    amount = keeper.once(f"charges/{order}", call_provider, ttl=timedelta(days=1), strict=True, codec=codec)
+    amount = keeper.once(f"charges/{order}", call_provider, ttl=timedelta(days=1), codec=codec)
     return f"charged {amount:.2f}"
 
 

@@ -84,15 +84,15 @@ func (k *Keeper) perform(ctx context.Context, message *wire.NumberedRequest, t t
 	r.values, r.terms = ctx, t
 	k.mu.Unlock()
 
+	var got result
 	select {
-	case got := <-r.done:
-		return got
+	case got = <-r.done:
 	case <-ctx.Done():
-		k.mu.Lock()
-		defer k.mu.Unlock()
-		s.withdraw(r, s.gaveUp(ctx))
-		return <-r.done // If the grant came first, the caller gets it.
+		s.locked(func() { s.withdraw(r, s.gaveUp(ctx)) })
+		got = <-r.done // If the grant came first, the caller gets it.
 	}
+	got.session = s
+	return got
 }
 
 // limit bounds a call that waits in no queue.

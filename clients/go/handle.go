@@ -32,14 +32,14 @@ type handle struct {
 	hasLentContext atomic.Bool
 
 	// session.mu guards these.
-	hold            *hold
-	older           *handle // is the next handle of a reentrant lock
-	maxHold         time.Duration
-	progressAt      time.Duration
-	final           State
-	cause           error
-	cooldownOnClose time.Duration
-	releaseRequest  *wire.ClaimNotice
+	hold           *hold
+	older          *handle // is the next handle of a reentrant lock
+	maxHold        time.Duration
+	progressAt     time.Duration
+	final          State
+	cause          error
+	hasBegun       bool // is true once the client has called work
+	releaseRequest *wire.ClaimNotice
 }
 
 func (s *session) newHandle(r *request, g grant) *handle {

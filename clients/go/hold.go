@@ -17,8 +17,6 @@ type hold struct {
 	names     []string
 	owner     string
 	lockDelay time.Duration
-	// mark is the second lock of a strict [Once], which ends with this one at the limit.
-	mark *handle
 	// unanswered counts the requests in progress that change how often the claim is held.
 	unanswered int
 	// overdue is the cause of the loss once a limit has passed. From then on, owed counts the releases that are
@@ -100,9 +98,6 @@ func (s *session) endOverdue(h *hold, reason error) {
 				s.withdraw(r, h.overdue)
 			}
 		}
-	}
-	if h.mark != nil && h.mark.final == "" {
-		s.endOverdue(s.holdOf(h.mark), reason)
 	}
 	s.advance(h)
 }

@@ -95,10 +95,10 @@ func TestCloseEndsAllCallsAndGoroutines(t *testing.T) {
 	}
 }
 
-func TestWorkThatPanicsIsRepeatedUnlessItIsStrict(t *testing.T) {
+func TestWorkThatPanicsIsRepeatedOnlyIfItIsRepeatable(t *testing.T) {
 	for strict, want := range map[bool]error{false: nil, true: lockkeeper.ErrNoResult} {
 		ctx, keeper, name := start(t)
-		options := lockkeeper.OnceOptions{TTL: time.Hour, Strict: strict}
+		options := lockkeeper.OnceOptions{TTL: time.Hour, Repeatable: !strict}
 		func() {
 			defer func() { _ = recover() }()
 			lockkeeper.Once(ctx, keeper, name, options, func(context.Context, *lockkeeper.Lock) (int, error) { panic("bug") })

@@ -30,26 +30,26 @@ type OnceOptions struct {
 	// LockDelay is how long nobody takes over if the caller that runs the work is lost. That gives it time
 	// to reconnect and store its result. The default is the TTL of the session.
 	LockDelay time.Duration
-	// Strict lets work that has begun run again only if it has returned [DidNothing]. If it fails otherwise, panics
-	// or dies, others get [ErrNoResult] with the outcome [Unknown].
-	Strict bool
-	// MaxHold limits the work as the option [MaxHold] limits a lock. At the limit, a strict key becomes unknown, and
-	// any other may be run by the next caller. Work that returns later still stores its result, as after any loss.
+	// Repeatable lets the next caller repeat work whose caller was lost or that has failed, unless its error
+	// contains an [Error] whose outcome is [Done] or [Unknown].
+	Repeatable bool
+	// MaxHold limits the work as the option [MaxHold] limits a lock. At the limit the key becomes unknown, unless
+	// the work is repeatable. Work that returns later still stores its result, as after any loss.
 	MaxHold time.Duration
 }
 
 // Once runs work unless it has been done for this key. The first caller runs it, callers that come meanwhile
 // wait, and all get the result as it was stored: JSON of at most 16 KiB, which clients in other languages share.
 //
-// Work that returns an error is run again by the next caller, unless that error contains an [Error] whose
-// outcome is [Done] or [Unknown]. If Once returns an error with the outcome Done, do not repeat the work.
-// If this call ran it, the result is returned along with that error.
+// Work that has begun runs again only if it has returned [DidNothing]. If it fails otherwise, panics or dies, others
+// get [ErrNoResult] with the outcome [Unknown]. If Once returns an error with the outcome [Done], do not repeat the
+// work. If this call ran it, the result is returned along with that error.
 //
 // The context limits both the wait and the work.
 func Once[T any](ctx context.Context, k *Keeper, key string, options OnceOptions, work func(context.Context, *Lock) (T, error)) (T, error) {
 	var none T
 	options.LockDelay = cmp.Or(options.LockDelay, k.config.TTL)
-	t := &turn{keeper: k, key: key, OnceOptions: options}
+	t := &turn{keeper: k, key: key, run: randomKey(), OnceOptions: options}
 	stored, err := t.take(ctx)
 	if err != nil {
 		return none, err
@@ -61,7 +61,7 @@ func Once[T any](ctx context.Context, k *Keeper, key string, options OnceOptions
 	hasReturned := false
 	defer func() {
 		if !hasReturned {
-			t.fail(ctx, options.Strict)
+			t.fail(ctx, !options.Repeatable)
 		}
 	}()
 	working, end := t.lock.bind(ctx)
@@ -77,14 +77,18 @@ func Once[T any](ctx context.Context, k *Keeper, key string, options OnceOptions
 	}
 
 	data, err := encodeResult(value)
-	isStored := t.finish(ctx, data)
+	isStored := t.finish(ctx, &data, storeTimeout)
+	var risk string
+	if options.Repeatable {
+		risk = ", so another caller may run it too"
+	}
 	switch {
 	case err != nil:
 		return value, failure(Done, "the work for %q is done, but its result can't be stored: %w", key, withMaxHold(err, loss))
 	case errors.Is(loss, ErrMaxHold):
-		return value, failure(Done, "the work for %q is done, but %w, so another caller may run it too", key, errors.Unwrap(loss))
+		return value, failure(Done, "the work for %q is done, but %w%s", key, errors.Unwrap(loss), risk)
 	case errors.Is(loss, ErrLost) || !isStored:
-		return value, failure(Done, "the work for %q is done, but %w, so another caller may run it too", key, ErrLost)
+		return value, failure(Done, "the work for %q is done, but %w%s", key, ErrLost, risk)
 	}
 	if value, err := decodeResult[T](key, data); err == nil {
 		return value, nil
@@ -149,5 +153,7 @@ func isRounded(literal string) bool {
 }
 
 func unknownResult(key string) error {
-	return failure(Unknown, "%w: the work for %q was started; check whether it took effect, and then run \"lockkeeper settle\"", ErrNoResult, key)
+	const waysOn = `check whether it took effect, and then run "lockkeeper settle". ` +
+		"To avoid this, return DidNothing from work that has failed without an effect, or set Repeatable if it may repeat"
+	return failure(Unknown, "%w: the work for %q was started; %s", ErrNoResult, key, waysOn)
 }

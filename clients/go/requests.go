@@ -9,8 +9,12 @@ import (
 	"lockkeeper/internal/wire"
 )
 
-// acquiresMax leaves some of a session's 65,536 slots for releases.
-const acquiresMax = 64_512
+const (
+	// acquiresMax leaves some of a session's 65,536 slots for releases.
+	acquiresMax = 64_512
+	// probesMax is how many of the requests that wait for room are repeated at a time.
+	probesMax = 32
+)
 
 // request is sent again with the same slot and seq until it is answered. The cluster performs it once.
 type request struct {
@@ -26,15 +30,19 @@ type request struct {
 	queued      *handle         // is set for a release that no caller waits for
 	order       uint64
 	isPostponed bool
+	needsRoom   bool
 	isResolved  bool
 	done        chan result
 }
 
 type result struct {
-	lock   *Lock
-	locks  []*Lock
-	stored *wire.StoredResult
-	err    error
+	lock       *Lock
+	locks      []*Lock
+	stored     *wire.StoredResult
+	err        error
+	session    *session // has got the request, if any has
+	asksAgain  bool
+	isRecorded bool
 }
 
 func (r *request) acquires() bool {
@@ -85,6 +93,10 @@ func releaseOf(release *wire.ReleaseRequest) *wire.NumberedRequest {
 	return &wire.NumberedRequest{Operation: &wire.NumberedRequest_Release{Release: release}}
 }
 
+func finishOf(finish *wire.FinishRequest) *wire.NumberedRequest {
+	return &wire.NumberedRequest{Operation: &wire.NumberedRequest_Finish{Finish: finish}}
+}
+
 // submit returns a request that gets exactly one result, at the latest when the session ends.
 func (s *session) submit(message *wire.NumberedRequest) *request {
 	r := &request{message: message, claim: message.GetAcquire(), since: now(), done: make(chan result, 1)}
@@ -123,7 +135,7 @@ func (s *session) send(r *request) {
 	if s.link.silentSince == 0 {
 		s.link.silentSince = now()
 	}
-	r.isPostponed = false
+	r.isPostponed, r.needsRoom = false, false
 	s.link.send(frameMessage, r.encoded)
 }
 
@@ -141,6 +153,16 @@ func (s *session) resend(isDue func(*request) bool) {
 	}
 }
 
+// probe repeats some of the requests that wait for room.
+func (s *session) probe(count int) {
+	for ; count > 0 && len(s.needRoom) > 0; s.needRoom = s.needRoom[1:] {
+		if r := s.needRoom[0]; r.needsRoom {
+			s.send(r)
+			count--
+		}
+	}
+}
+
 func (s *session) settle(reply *wire.NumberedReply, refusal error) {
 	if h := s.holds[reply.GetAcquire().GetToken()]; h != nil {
 		s.checkLimit(h) // It withdraws a reentrant acquire whose grant comes too late.
@@ -151,6 +173,9 @@ func (s *session) settle(reply *wire.NumberedReply, refusal error) {
 		return
 	case refusal != nil && codeOf(refusal).isTransient():
 		r.isPostponed, r.refusal, r.refusedAt = true, refusal, now()
+		if reply.GetRefusal().GetOnEveryNode() && !r.needsRoom {
+			r.needsRoom, s.needRoom = true, append(s.needRoom, r)
+		}
 		return
 	case r.message.GetCancel() != nil && reply.GetCancel() == nil: // It answers the withdrawn acquire.
 		return
@@ -159,9 +184,12 @@ func (s *session) settle(reply *wire.NumberedReply, refusal error) {
 	case reply.GetAcquireAny() != nil:
 		r.resolve(result{locks: s.grantedAny(r, reply.GetAcquireAny())})
 	default:
-		r.resolve(result{err: refusal})
+		r.resolve(result{err: refusal, isRecorded: reply.GetFinish().GetRecorded()})
 	}
-	s.slots.give(reply.Slot) // Until here, the end of the session would resolve the request.
+	s.slots.give(reply.Slot)                   // Until here, the end of the session would resolve the request.
+	if r.needsRoom = false; r.refusal != nil { // There may be room for more, so the number of probes doubles.
+		s.probe(2)
+	}
 	if r.hold != nil {
 		s.answered(r.hold, r, refusal)
 	}
@@ -179,8 +207,8 @@ func (s *session) grantedAny(r *request, reply *wire.AcquireAnyResponse) (locks 
 }
 
 func (s *session) granted(r *request, names []string, reply *wire.AcquireResponse) result {
-	if reply.StoredResult != nil {
-		return result{stored: reply.StoredResult}
+	if reply.StoredResult != nil || reply.GetAskAgain() {
+		return result{stored: reply.StoredResult, asksAgain: reply.GetAskAgain()}
 	}
 	l := s.newHandle(r, grant{names, reply.Token, reply.PermitNumbers})
 	for _, notice := range s.notices {

@@ -42,6 +42,7 @@ type session struct {
 	linkChanged     chan struct{}
 	search          *search
 	slots           slots
+	needRoom        []*request         // were refused by every node; the one that was refused longest ago is first
 	ownSeq          uint64             // numbers the requests of slot 0: renewals and the closing
 	locks           map[uint64]*handle // has the newest handle of each token
 	holds           map[uint64]*hold
@@ -55,14 +56,19 @@ type session struct {
 	isClosing       bool
 }
 
-func startSession(k *Keeper) *session {
+// randomKey returns a number from 1 to 2^53 - 1.
+func randomKey() uint64 {
 	var random [8]byte
 	if _, err := rand.Read(random[:]); err != nil {
 		panic(err)
 	}
+	return max(1, binary.BigEndian.Uint64(random[:])>>11)
+}
+
+func startSession(k *Keeper) *session {
 	s := &session{
 		keeper: k, config: &k.config, mu: &k.mu, route: &k.route,
-		key:          max(1, binary.BigEndian.Uint64(random[:])>>11),
+		key:          randomKey(),
 		checkLink:    newWakeup(),
 		checkTime:    newWakeup(),
 		linkChanged:  make(chan struct{}),
@@ -135,7 +141,8 @@ func (s *session) tick() {
 	if s.link.renewalAt == 0 && (isSilent || now() >= s.lease.renewAt()) {
 		s.sendOwn(&wire.NumberedRequest{Operation: &wire.NumberedRequest_KeepAlive{}})
 	}
-	s.resend(func(r *request) bool { return r.isPostponed })
+	s.resend(func(r *request) bool { return r.isPostponed && !r.needsRoom })
+	s.probe(probesMax)
 	if s.needsNode() {
 		s.checkLink.notify()
 	}
@@ -194,7 +201,8 @@ func (s *session) handleReply(reply *wire.NumberedReply) {
 		err = refused(refusal)
 		code = codeOf(err)
 	}
-	if s.link.isRefusing = code.isTransient() || (reply.Slot == 0 && err != nil); s.link.isRefusing {
+	isOfNode := code.isTransient() && !reply.GetRefusal().GetOnEveryNode()
+	if s.link.isRefusing = isOfNode || (reply.Slot == 0 && err != nil); s.link.isRefusing {
 		s.route.problems[s.link.address] = err
 	}
 	switch {
@@ -297,8 +305,8 @@ func (s *session) close() {
 	for token := range s.locks {
 		for lock := range s.handlesOf(token) {
 			lock.end(Released, closed)
-			if lock.cooldownOnClose > 0 {
-				s.submit(releaseOf(&wire.ReleaseRequest{Token: token, CooldownMs: milliseconds(lock.cooldownOnClose)}))
+			if lock.claim.GetRun() != 0 && !lock.hasBegun { // The end of the session would make the key of Once unknown.
+				s.submit(finishOf(&wire.FinishRequest{Key: lock.names[0], Run: lock.claim.GetRun(), NotDone: true}))
 			}
 		}
 	}

@@ -167,7 +167,7 @@ func TestProgressOfAnyHandleRestartsTheTimer(t *testing.T) {
 func TestOnceStoresAResultAfterItsLimit(t *testing.T) {
 	for _, strict := range []bool{false, true} {
 		f := setUp(t, Config{TTL: 10 * time.Second})
-		options := OnceOptions{TTL: time.Hour, LockDelay: time.Millisecond, Strict: strict, MaxHold: time.Hour}
+		options := OnceOptions{TTL: time.Hour, LockDelay: time.Millisecond, Repeatable: !strict, MaxHold: time.Hour}
 		value, err := Once(f.ctx, f.Keeper, f.name, options, func(_ context.Context, l *Lock) (int, error) {
 			f.current.locked(func() { age(l) })
 			return 1, nil
@@ -304,8 +304,8 @@ func TestAPanicInAGoroutineOfTheClientEndsItsLocksAndWaits(t *testing.T) {
 		"the writer":          func(f *fixture, _ *session) { breakStream(f, false) },
 		"the report of waits": func(f *fixture, s *session) { f.spawn(func() { s.reportWaits(map[string]*longWait{"": nil}) }) },
 		"the storing of a result": func(f *fixture, s *session) {
-			broken := &turn{keeper: f.Keeper, lock: &Lock{handle: &handle{session: s}}}
-			go broken.finish(f.ctx, "1")
+			lock := &Lock{handle: &handle{session: s, cancel: func(error) {}}}
+			go (&turn{keeper: f.Keeper, session: &session{id: 1}, lock: lock}).record(nil)
 		},
 		"a goroutine that exits": func(_ *fixture, s *session) {
 			s.keeper.spawn(runtime.Goexit)
@@ -374,7 +374,7 @@ func TestOnceMatchesErrMaxHoldHoweverItsWorkEnds(t *testing.T) {
 		{make(chan int), nil, Done},
 	} {
 		f := setUp(t, Config{})
-		options := OnceOptions{TTL: time.Hour, Strict: true, MaxHold: time.Hour, LockDelay: time.Millisecond}
+		options := OnceOptions{TTL: time.Hour, MaxHold: time.Hour, LockDelay: time.Millisecond}
 		_, err := Once(f.ctx, f.Keeper, f.name, options, func(ctx context.Context, l *Lock) (any, error) {
 			l.session.locked(func() { age(l) })
 			<-ctx.Done()

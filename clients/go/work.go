@@ -31,7 +31,7 @@ func (k *Keeper) WithLock(ctx context.Context, name string, work func(context.Co
 // serve calls work under the lock, and releases it.
 func serve(ctx context.Context, lock *Lock, work func(context.Context, *Lock) error) error {
 	defer lock.Release()
-	if err := lock.begin(ctx, nil); err != nil {
+	if err := lock.begin(ctx); err != nil {
 		return err
 	}
 	working, end := lock.bind(ctx)
@@ -42,9 +42,8 @@ func serve(ctx context.Context, lock *Lock, work func(context.Context, *Lock) er
 	return nil
 }
 
-// begin is called just before work, because a grant can race the end of ctx. The mark of a strict [Once] shares
-// the fate of the lock only from then on.
-func (l *Lock) begin(ctx context.Context, mark *Lock) error {
+// begin is called just before work, because a grant can race the end of ctx.
+func (l *Lock) begin(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return ended(ctx)
 	}
@@ -54,9 +53,7 @@ func (l *Lock) begin(ctx context.Context, mark *Lock) error {
 		return l.cause
 	}
 	l.isWorking.Store(true)
-	if l.hold != nil && mark != nil {
-		l.hold.mark = mark.handle
-	}
+	l.hasBegun = true
 	return nil
 }
 
@@ -69,7 +66,7 @@ func workFailure(ctx context.Context, err error) error {
 }
 
 // DidNothing wraps an error of the work of [Once]. It declares that the work has had no effect, so that the
-// next caller may run it even with Strict.
+// next caller may run it.
 func DidNothing(err error) error {
 	return &Error{Outcome: NotDone, Err: cmp.Or(err, errors.New("the work has done nothing")), isDeclared: true}
 }

@@ -46,7 +46,7 @@ func TestWorkThatReturnsTheErrorOfAnotherCallDoesNotReportItAsItsOwn(t *testing.
 	ctx, keeper, name := start(t)
 	done := &lockkeeper.Error{Outcome: lockkeeper.Done, Err: lockkeeper.ErrNoResult}
 	for isStrict, other := range map[bool]error{false: done, true: lockkeeper.DidNothing(lockkeeper.ErrNoResult)} {
-		key, options := fmt.Sprint(name, isStrict), lockkeeper.OnceOptions{TTL: time.Hour, Strict: isStrict}
+		key, options := fmt.Sprint(name, isStrict), lockkeeper.OnceOptions{TTL: time.Hour, Repeatable: !isStrict}
 		group, cancel := context.WithCancelCause(ctx)
 		work := func(ctx context.Context, _ *lockkeeper.Lock) (int, error) {
 			cancel(other)
@@ -60,7 +60,7 @@ func TestWorkThatReturnsTheErrorOfAnotherCallDoesNotReportItAsItsOwn(t *testing.
 			t.Fatal(both)
 		}
 		if _, err := lockkeeper.Once(ctx, keeper, key, options, work); (err != nil) != isStrict {
-			t.Fatalf("with Strict %v, the next caller got %v", isStrict, err)
+			t.Fatalf("with Repeatable %v, the next caller got %v", !isStrict, err)
 		}
 	}
 }

@@ -43,13 +43,11 @@ describe('a call that is interrupted at any step', { skip: NO_TOOLS || NO_PGBOUN
   const counters = new CounterDatabase({ hasPooler: true })
 
   const once = (work: object) => async (client: ClientDriver, name: string, interrupted: Interrupted) => {
-    const outcome = await outcomeOf(
-      interrupted(client.call('once', { name, strict: true, result: 'first', ...work })),
-    )
+    const outcome = await outcomeOf(interrupted(client.call('once', { name, result: 'first', ...work })))
     const isDone = client.events.includes('working') && !('ends' in work)
     assert.notEqual(outcome, isDone ? 'not done' : 'done')
     // The process may exit or be frozen as soon as the call has returned.
-    if (outcome === 'done') assert.equal((await node.other.get(`${name}#running`)).holderCount, 0)
+    if (outcome === 'done') assert.equal((await node.other.get(name)).holderCount, 0)
     await assertFree(name)
     assert.equal(await node.other.once(name, () => 'second', { ttl: '1h' }), isDone ? 'first' : 'second')
   }
@@ -77,13 +75,13 @@ describe('a call that is interrupted at any step', { skip: NO_TOOLS || NO_PGBOUN
     },
   }
 
-  /** A claim that is left would stay for as long as the driver runs, and a mark for an hour. */
+  /** A claim that is left would stay for as long as the driver runs. */
   async function assertFree(name: string): Promise<void> {
-    for (const each of [name, `${name}#running`]) assert.equal((await node.has(each, 0, 0)).cooldownLeftMs, 0)
+    assert.equal((await node.has(name, 0, 0)).cooldownLeftMs, 0)
   }
 
   for (const [title, run] of Object.entries(CALLS))
-    scenario(`leaves no claim or mark: ${title}`, async (language, prefix) => {
+    scenario(`leaves no claim or unknown key: ${title}`, async (language, prefix) => {
       using relay = await Relay.to(`tcp://${node.address}`)
       await using client = await ClientDriver.connect(language, new URL(relay.url).host)
       await sweep(relay, async (interrupted, id) => {

@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
+import { NotDoneError } from '../../src/client/index.js'
 import { type ClientDriver, connectAll, LANGUAGES, scenario } from './driver.js'
 import { ProxiedNode } from './proxied-node.js'
 import { NO_TOOLS, pathWithCommand, shell } from './tools.js'
 
 const UNKNOWN = { outcome: 'unknown' }
-const BLOCKED = { kind: 'no result', ...UNKNOWN }
+const BLOCKED = { kind: 'no result', ...UNKNOWN, message: /lockkeeper settle.*To avoid this/ }
 
 describe('work that is done once', { skip: NO_TOOLS }, () => {
   const node = new ProxiedNode()
@@ -20,38 +21,62 @@ describe('work that is done once', { skip: NO_TOOLS }, () => {
   }
 
   async function assertBlocked(name: string): Promise<void> {
-    for (const client of clients) await assert.rejects(client.call('once', { name, strict: true }), BLOCKED)
+    for (const client of clients)
+      for (const strict of [true, false]) await assert.rejects(client.call('once', { name, strict }), BLOCKED)
   }
 
   for (const end of ['forced', 'cancelled'])
-    inEach(`strictly, is not repeated after it was ${end}`, async (client, name) => {
+    inEach(`is not repeated after it was ${end}`, async (client, name) => {
       client.events.length = 0
-      const running = client.call('once', { name, strict: true, lockDelayMs: 1, ends: 'when stopped' })
+      const running = client.call('once', { name, lockDelayMs: 1, ends: 'when stopped' })
       await client.event(/working/)
       await (end === 'forced' ? node.other.forceRelease(name) : running.cancel())
       await assert.rejects(running, UNKNOWN)
       await assertBlocked(name)
     })
 
-  inEach('strictly, is not repeated after a timeout', async (client, name) => {
-    await assert.rejects(client.call('once', { name, strict: true, ends: 'timed out' }), UNKNOWN)
+  inEach('is not repeated after a timeout', async (client, name) => {
+    await assert.rejects(client.call('once', { name, ends: 'timed out' }), UNKNOWN)
     await assertBlocked(name)
   })
 
-  inEach('strictly, is repeated only if it declares that it has done nothing', async (client, name) => {
-    await assert.rejects(client.call('once', { name, strict: true, ends: 'not done' }), {
+  inEach('is repeated only if it declares that it has done nothing', async (client, name) => {
+    await assert.rejects(client.call('once', { name, ends: 'not done' }), {
       outcome: 'not done',
     })
-    await assert.rejects(client.call('once', { name, strict: true, fails: true }), {
+    await assert.rejects(client.call('once', { name, fails: true }), {
       kind: 'other',
       ...UNKNOWN,
     })
     await assertBlocked(name)
   })
 
-  inEach('strictly, does not take the declaration of nested work for its own', async (client, name) => {
-    await assert.rejects(client.call('once', { name, strict: true, ends: 'nested not done' }), UNKNOWN)
+  inEach('does not take the declaration of nested work for its own', async (client, name) => {
+    await assert.rejects(client.call('once', { name, ends: 'nested not done' }), UNKNOWN)
     await assertBlocked(name)
+  })
+
+  inEach('runs in a waiter when the first caller has done nothing', async (client, name) => {
+    let decline = (_: Error): void => undefined
+    const declined = new Promise((_, reject) => {
+      decline = reject
+    })
+    const failed = assert.rejects(node.other.once(name, () => declined, { ttl: '1h' }))
+    await node.has(name, 1, 0)
+    const waiting = client.call('once', { name, result: 'second' })
+    await node.has(name, 1, 1)
+    decline(new NotDoneError('declined'))
+    await failed
+    assert.equal(await waiting, 'second')
+    assert.equal(await node.other.once(name, () => 'third', { ttl: '1h' }), 'second')
+  })
+
+  inEach('is refused for a key whose id is missing', async (client, name) => {
+    for (const id of ['', 'undefined', 'None', '<nil>', 'null'])
+      await assert.rejects(client.call('once', { name: `${name}/${id}` }), {
+        kind: 'INVALID',
+        outcome: 'not done',
+      })
   })
 
   inEach('does not report the error of another call that has cancelled its wait', async (client, name) => {
@@ -74,9 +99,9 @@ describe('work that is done once', { skip: NO_TOOLS }, () => {
     await first
   })
 
-  it('strictly, by the command line, is repeated only if it did not start or has done nothing', async () => {
+  it('by the command line is repeated only if it did not start or has done nothing', async () => {
     const script = `once() { lockkeeper once strict --fingerprint same "$@" || echo $?; }
-      once --strict -- ./missing
+      once -- ./missing
       once --not-done-code 3 -- sh -c 'exit 3'
       once --not-done-code 3 -- sh -c 'exit 1'
       once --strict -- echo again`
@@ -93,11 +118,11 @@ describe('work that is done once', { skip: NO_TOOLS }, () => {
       await client.call('once', { name: stored, result: 7 })
       client.events.length = 0
       const result = 'x'.repeat(10_000)
-      const working = client.call('once', { name: running, strict: true, pauses: true, result })
+      const working = client.call('once', { name: running, pauses: true, result })
       await client.event(/working/)
       await node.other.setResultQuota(1)
       await using _ = { [Symbol.asyncDispose]: () => node.other.setResultQuota(quotaBytes) }
-      await assert.rejects(client.call('once', { name: refused, strict: true }), {
+      await assert.rejects(client.call('once', { name: refused }), {
         kind: 'LIMIT',
         outcome: 'not done',
       })
@@ -106,7 +131,7 @@ describe('work that is done once', { skip: NO_TOOLS }, () => {
       assert.equal(await working, result)
       await assert.rejects(client.call('once', { name: running }), { kind: 'no result', outcome: 'done' })
       assert.deepEqual(client.events, ['working'])
-      for (const name of [refused, `${refused}#running`, `${running}#running`]) await node.has(name, 0, 0)
+      for (const name of [refused, running]) await node.has(name, 0, 0)
     }
   })
 

@@ -144,7 +144,7 @@ const commands: {
   },
   lead: ({ name, pauses = false, ...options }, signal) =>
     keeper.election(name).lead((term) => serve(term, pauses), { ...options, signal }),
-  once({ result, fingerprint = '', strict = false, lockDelayMs, maxHoldMs, ...c }, signal) {
+  once({ result, fingerprint = '', strict, lockDelayMs, maxHoldMs, ...c }, signal) {
     const run = async (held: Held) => {
       keep(held)
       await (c.url === undefined ? work(c) : increment(c, held))
@@ -154,7 +154,7 @@ const commands: {
     return keeper.once(c.name, run, {
       ttl: '1h',
       fingerprint,
-      strict,
+      ...(strict !== undefined && { strict }),
       signal,
       ...(lockDelayMs && { lockDelayMs }),
       ...(maxHoldMs && { maxHoldMs }),

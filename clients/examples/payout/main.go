@@ -108,7 +108,7 @@ func (j job) runOnce(ctx context.Context, keeper *lockkeeper.Keeper) {
 	}
 
 	// In an outage, the call fails on every host. So each repeats it, as long as it has not begun the work.
-	options, until := lockkeeper.OnceOptions{TTL: remembered, Strict: j.strict}, lastAttemptTime(j.schedule, due)
+	options, until := lockkeeper.OnceOptions{TTL: remembered, Repeatable: !j.strict}, lastAttemptTime(j.schedule, due)
 	result, err := lockkeeper.Once(ctx, keeper, key, options, run)
 	for !hasBegun && lockkeeper.OutcomeOf(err) == lockkeeper.NotDone {
 		log.Printf("%s has not begun: %v", key, err)

@@ -92,7 +92,7 @@ def test_cancelled_strict_work_is_not_repeated(name):
         await asyncio.Future()
 
     async def test(own):
-        await asyncio.wait([asyncio.create_task(own.once(name, work, ttl=600, strict=True))])
+        await asyncio.wait([asyncio.create_task(own.once(name, work, ttl=600))])
         with pytest.raises(lockkeeper.NoResultError, match="was started"):
             await own.once(name, work, ttl=600)
 

@@ -21,7 +21,7 @@ async def lead(keeper, name, work):
 
 
 async def once(keeper, name, work):
-    await keeper.once(name, work, ttl=600, strict=True)
+    await keeper.once(name, work, ttl=600)
 
 
 @pytest.mark.parametrize("again", [False, True])
@@ -47,7 +47,7 @@ def test_a_cancelled_call_leaves_no_claim_and_a_marker_only_for_unfinished_work(
                 assert keeper.once(key, lambda _: "free", ttl=600, timeout=30) == expected
         except lockkeeper.NoResultError as error:
             assert error.outcome == expected == "unknown"
-        keeper.lock(f"{key}#running" if call is once else key, timeout=30)
+        keeper.lock(key, timeout=30)
 
     async def sweep():
         async with aio.connect(ttl=60, connect_timeout=30) as client:

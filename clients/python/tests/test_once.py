@@ -32,7 +32,7 @@ def wrap_timeout(_):
 def test_strict_work_is_not_repeated_after_an_interruption(keeper, name, work):
     for error in (RuntimeError, lockkeeper.NoResultError):
         with pytest.raises(error):
-            keeper.once(name, work, ttl=600, strict=True)
+            keeper.once(name, work, ttl=600)
 
 
 def test_an_exception_that_the_caller_is_handling_says_nothing_about_the_work(keeper, name):

@@ -41,13 +41,12 @@ describe('with a maximum hold, every client', { skip: NO_TOOLS }, () => {
 
       void client.call('once', {
         name: `${name}/key`,
-        strict: true,
         pauses: true,
         maxHoldMs: 3_000,
-        lockDelayMs: 1,
+        lockDelayMs: DELAY_MS,
       })
       await client.event(/^working$/)
-      await assertCoolsDown(`${name}/key#running`, DELAY_MS)
+      await assertCoolsDown(`${name}/key`, DELAY_MS)
     },
   )
 
@@ -58,14 +57,13 @@ describe('with a maximum hold, every client', { skip: NO_TOOLS }, () => {
       const token = await client.call('lock', { name, maxHoldMs: 3_000 })
       void client.call('once', {
         name: `${name}/key`,
-        strict: true,
         pauses: true,
         maxHoldMs: 3_000,
         lockDelayMs: 1,
       })
       await client.event(/^working$/)
       let isOver = false
-      const next = node.other.once(`${name}/key`, assert.fail, { ttl: '1h', strict: true })
+      const next = node.other.once(`${name}/key`, assert.fail, { ttl: '1h' })
       const refused = assert.rejects(next, { outcome: 'unknown' }).finally(() => {
         isOver = true
       })
@@ -79,10 +77,10 @@ describe('with a maximum hold, every client', { skip: NO_TOOLS }, () => {
 
   fullScenario('stores the result of work that succeeds after its limit', async (language, name) => {
     await using client = await ClientDriver.connect(language, node.address, { ttlMs: 20_000 })
-    const options = { strict: true, pauses: true, maxHoldMs: 3_000, lockDelayMs: 1 }
+    const options = { pauses: true, maxHoldMs: 3_000, lockDelayMs: 1 }
     const running = client.call('once', { name, result: 'charged', ...options })
     await client.event(/^working$/)
-    const next = () => node.other.once(name, () => 'charged twice', { ttl: '1h', strict: true })
+    const next = () => node.other.once(name, () => 'charged twice', { ttl: '1h' })
     await assert.rejects(next(), { outcome: 'unknown' })
     await client.call('proceed', {})
     await assert.rejects(running, { kind: 'lost', outcome: 'done', message: /its maximum hold of/ })

@@ -144,8 +144,8 @@ describe('an operator', () => {
     assert.equal(status, 0, `${stdout}${stderr}`)
   })
 
-  it('finds every key that needs settling, also after a restart, and is told of a cooldown', async () => {
-    const options = { ttl: '1h', strict: true, lockDelayMs: 0 } as const
+  it('finds every key that needs settling, also after a restart', async () => {
+    const options = { ttl: '1h', lockDelayMs: 0 } as const
     await operator.once('key/done', () => 1, options)
     await assert.rejects(operator.once('key/failed', () => assert.fail(), options))
     const closing = await open('closing')
@@ -153,7 +153,7 @@ describe('an operator', () => {
     await closing.close()
     await cluster.node(1).stop()
     await cluster.node(1).start()
-    assert.equal((await raised(['unknown', 'cooldown'])).get(GAUGES.unknown), 2)
+    assert.equal((await raised(['unknown'])).get(GAUGES.unknown), 2)
     const outputs = await Promise.all([
       cli('locks', '--unknown'),
       cli('locks', 'key/'),
@@ -165,13 +165,10 @@ describe('an operator', () => {
     const [unknown, locks, top, why, show, showLost] = outputs.map(({ stdout }) => stdout)
     assert.deepEqual(unknown!.match(/^(key|row)\S*/gm), ['key/failed', 'key/lost'])
     for (const table of [locks!, top!])
-      assert.deepEqual(table.match(/^key\S*(?=.*unknown$)/gm), ['key/failed', 'key/lost#running'])
+      assert.deepEqual(table.match(/^key\S*(?=.*unknown$)/gm), ['key/failed', 'key/lost'])
     for (const text of [why!, show!, showLost!]) assert.match(text, /The outcome of "key\/\w+" is unknown/)
 
-    const { code, stderr } = await cli('force-release', 'key/lost#running')
-    assert.equal(code, 75)
-    assert.match(stderr, /in cooldown for .* run "lockkeeper settle"/)
-    assert.doesNotMatch(stderr, /--steal/)
+    assert.match(showLost!, /lockkeeper settle 'key\/lost' --done/)
     await cli('settle', 'key/failed', '--done', '--note', 'a')
     await cli('settle', 'key/lost', '--not-done', '--note', 'a')
     await raised([])

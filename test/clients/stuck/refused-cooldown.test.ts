@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { describe, it } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
-import { connect, type Keeper, reportProgress } from '../../../src/client/index.js'
+import { connect } from '../../../src/client/index.js'
 import { type ClientDriver, connectAll, LANGUAGES, STEP_MS_MAX } from '../driver.js'
 import { NO_TOOLS, pathWithCommand, shell } from '../tools.js'
 
@@ -18,15 +18,6 @@ async function work(client: ClientDriver, name: string, signal: AbortSignal) {
   for (const claim of [{ name, ...LIMITED }, nested, nested]) tokens.push(await client.call('lock', claim))
   const progress = () => Promise.all(tokens.map((token) => client.call('progress', { token })))
   return { names: [name, nested.name], stalled: repeatUntil(signal, progress) }
-}
-
-/** Does the same with the mark of strict work. The drivers can't, because they keep a mark for an hour. */
-function workOnce(keeper: Keeper, signal: AbortSignal): ReturnType<typeof work> {
-  return new Promise((resolve, reject) => {
-    const hang = () =>
-      new Promise(() => resolve({ names: ['key#running'], stalled: repeatUntil(signal, reportProgress) }))
-    keeper.once('key', hang, { ...LIMITED, ttl: LIMITED.lockDelayMs, strict: true }).catch(reject)
-  })
 }
 
 /** Resolves with the time at which the last step began. */
@@ -52,11 +43,6 @@ describe('if the cluster refuses the cooldown after a maximum hold', { skip: NO_
     )
     await using next = await connect(addresses, { tls, ttlMs: STEP_MS_MAX, connectTimeoutMs: STEP_MS_MAX })
     const worker = join(directory, 'certs/clients/worker')
-    await using strict = await connect(addresses, {
-      tls: worker,
-      ttlMs: TTL_MS,
-      connectTimeoutMs: STEP_MS_MAX,
-    })
     await using clients = await connectAll(addresses, {
       ttlMs: TTL_MS,
       env: { LOCKKEEPER_TLS: worker },
@@ -66,7 +52,6 @@ describe('if the cluster refuses the cooldown after a maximum hold', { skip: NO_
     )
     const denied = new AbortController()
     const holders = await Promise.all(clients.map((client, k) => work(client, LANGUAGES[k]!, denied.signal)))
-    holders.push(await workOnce(strict, denied.signal))
     await shell('lockkeeper role set work --allow acquire:kept', env).finally(() => denied.abort())
 
     const takeOver = async (name: string, stalled: Promise<number>): Promise<void> => {

@@ -59,10 +59,6 @@ async function queued(keeper: Keeper, name: string, count = 1): Promise<void> {
   for await (const _ of keeper.watch(name)) if ((await keeper.get(name)).waiterCount >= count) return
 }
 
-async function granted(keeper: Keeper, name: string): Promise<void> {
-  for await (const _ of keeper.watch(name)) if ((await keeper.get(name)).holderCount > 0) return
-}
-
 const HELD = /still waiting for .* after .*: held by other \(session \d+\) for /
 const BLOCKED = { gauges: ['wait', 'hold'], alerts: ['LongWait', 'LongHold'] } as const
 const QUIET = { gauges: [], alerts: [] } as const
@@ -209,8 +205,8 @@ export const ROWS: readonly StuckRow[] = [
   {
     title: 'the work of once hangs in another program',
     async arrange({ name, other, client }) {
-      await hung((work) => other.once(name, work, { ttl: '1h', strict: true }))
-      void client.call('once', { name, strict: true })
+      await hung((work) => other.once(name, work, { ttl: '1h' }))
+      void client.call('once', { name })
     },
     report: HELD,
     why: /is held by other for /,
@@ -219,8 +215,7 @@ export const ROWS: readonly StuckRow[] = [
   {
     title: 'the work of once outlives its claim',
     async arrange({ name, other, client }) {
-      void client.call('once', { name, strict: true, pauses: true })
-      await granted(other, `${name}#running`)
+      void client.call('once', { name, pauses: true })
       await client.event(/^working$/)
       await other.forceRelease(name)
     },
@@ -286,8 +281,8 @@ export const ROWS: readonly StuckRow[] = [
   {
     title: 'the outcome of once is unknown',
     async arrange({ name, other, client }) {
-      await assert.rejects(other.once(name, () => assert.fail(), { ttl: '1h', strict: true }))
-      await assert.rejects(client.call('once', { name, strict: true }), {
+      await assert.rejects(other.once(name, () => assert.fail(), { ttl: '1h' }))
+      await assert.rejects(client.call('once', { name }), {
         outcome: 'unknown',
         message: /settle/,
       })

@@ -238,22 +238,22 @@ class Keeper:
         fingerprint: str = "",
         timeout: Duration | None = None,
         lock_delay: Duration | None = None,
-        strict: bool = False,
+        strict: bool = True,
         codec: Codec | None = None,
         max_hold: Duration | None = None,
     ) -> Any:
         """Runs `work` unless it has been done for this key. All callers get its result, through JSON of at most 16 KiB.
 
-        Work that raises is run again by the next caller, unless its exception is or wraps a `LockkeeperError`
-        whose outcome is "done" or "unknown".
+        Work that has begun runs again only if it has raised `NotDoneError`. If it fails otherwise, or this caller is
+        lost or closed, others get `NoResultError`.
 
         Args:
             ttl: How long the result is stored, up to 31 days.
             fingerprint: Identifies the work. While the key is in use with another one, the call is refused.
             timeout: How long to wait for another caller that runs the work.
             lock_delay: How long nobody takes over if this caller is lost. The default is the TTL of the session.
-            strict: Work that has begun runs again only if it has raised `NotDoneError`. If it fails otherwise, or
-                this caller is lost or closed, others get `NoResultError`.
+            strict: With False, the next caller repeats work whose caller was lost or that has failed, unless its
+                exception is or wraps a `LockkeeperError` whose outcome is "done" or "unknown".
             codec: Converts a result that JSON does not have, such as a `Decimal`.
             max_hold: Limits the work as it limits a lock. At the limit, a strict key becomes unknown, and any other
                 may be run by the next caller. Work that returns later still stores its result, as after any loss.

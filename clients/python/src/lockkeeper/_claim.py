@@ -64,7 +64,8 @@ class Claim:
         self.is_working = False
         """True while the work of `once` runs."""
         self.release: Request | None = None
-        self.cooldown_on_close_ms = 0
+        self.withdrawal: wire.FinishRequest | None = None
+        """Set until strict work begins. Without it, closing the session would make the key unknown."""
         self.release_note: str | None = None
         self.is_in_block = False
         self.listening: object = None
@@ -177,7 +178,7 @@ class Claim:
         if self.lock is None or self.lock() is not None:
             return
         self.lock = None
-        if not (self._ends or self.wakeups or self.kind[0] in (wire.CLAIM_MODE_MEMBER, wire.CLAIM_MODE_ONCE)):
+        if not (self._ends or self.wakeups or self.kind[0] in (wire.CLAIM_MODE_MEMBER, wire.CLAIM_MODE_WORK)):
             dropped = f"the handle of {quoted(*self.names)} was dropped while it was held"
             report_leak(f"{dropped}; the lock stays held until the keeper is closed")
 
@@ -240,8 +241,6 @@ class Hold:
         self.owner, self.lock_delay_ms = first.owner, first.lock_delay_ms
         self.claims: tuple[Claim, ...] = ()
         """Those that the background thread has not released."""
-        self.mark: Claim | None = None
-        """The second lock of a strict `once`, which ends with this one at the limit."""
         self.overdue = ""
         """The reason for the loss, once a limit has passed."""
         self.was_idle = False

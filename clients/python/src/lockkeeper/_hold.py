@@ -98,10 +98,6 @@ class Claims:
             claim.end_overdue()
         hold.claims = ()
         self.freeing[hold] = spawn(self._free(hold))
-        if (mark := hold.mark) and self._plain.pop(mark.token, None):
-            marked = self._hold_of(mark)
-            marked.claims, marked.overdue = (mark,), hold.overdue
-            self._end(marked)
 
     async def _free(self, hold: Hold) -> None:
         """Only the last release of a claim starts a cooldown, so these wait for each request that could pass them."""

@@ -2,6 +2,7 @@ from __future__ import annotations
 
 import asyncio
 import copy
+import itertools
 from collections.abc import Callable
 from dataclasses import dataclass, field
 
@@ -11,6 +12,8 @@ from ._lease import now
 
 # This leaves some of a session's 65,536 slots for releases.
 _ACQUIRES_MAX = 64_512
+# While the cluster has no room, only this many of the requests that wait for it are repeated at a time.
+_PROBES_MAX = 32
 
 
 @dataclass(eq=False)
@@ -50,6 +53,7 @@ class Requests:
         self._release = release
         self._free: list[tuple[int, int]] = []
         self._end: LockkeeperError | None = None
+        self._need_room: dict[int, Request] = {}
         self.pending: dict[int, Request] = {}
         """By slot, in the order of sending, which is the order in the queues."""
 
@@ -71,6 +75,8 @@ class Requests:
             request.resolve(cause)
             request.message.cancel.SetInParent()
             self._send(request.message)
+        elif request.message.acquire.run and not request.message.acquire.repeatable:
+            return  # A release would make the key of strict work unknown, so its caller withdraws it.
         elif isinstance(reply := request.outcome.result(), wire.NumberedReply):
             for token in filter(None, [reply.acquire.token, *(grant.token for grant in reply.acquire_any.grants)]):
                 self._release(token)
@@ -79,18 +85,36 @@ class Requests:
         request = self.pending.get(reply.slot)
         if request is None or request.message.seq != reply.seq:
             return
+        self._need_room.pop(reply.slot, None)
         if refusal and refusal.code in TRANSIENT:
             request.is_postponed, request.refusal, request.refused_at = True, str(refusal), now()
+            if reply.refusal.on_every_node:
+                self._need_room[reply.slot] = request
         elif request.message.HasField("cancel") == reply.HasField("cancel"):  # Ignore replies to a withdrawn acquire.
             request.resolve(refusal or reply)
             del self.pending[reply.slot]
             self._free.append((reply.slot, reply.seq + 1))
+            if request.refusal:  # There may be room for more, so the number of probes doubles.
+                self._probe(2)
 
-    def resend(self, *, only_postponed: bool = False) -> None:
+    def resend(self) -> None:
+        self._need_room.clear()
         for request in self.pending.values():
-            if request.is_postponed or not only_postponed:
-                request.is_postponed = False
-                self._send(request.message)
+            self._repeat(request)
+
+    def resend_postponed(self) -> None:
+        for slot, request in self.pending.items():
+            if request.is_postponed and slot not in self._need_room:
+                self._repeat(request)
+        self._probe(_PROBES_MAX)
+
+    def _probe(self, count: int) -> None:
+        for slot in list(itertools.islice(self._need_room, count)):
+            self._repeat(self._need_room.pop(slot))
+
+    def _repeat(self, request: Request) -> None:
+        request.is_postponed = False
+        self._send(request.message)
 
     def finish(self, cause: LockkeeperError) -> None:
         self._end = cause

@@ -53,4 +53,5 @@ def decode(key: str, data: str, codec: Codec | None) -> Any:
 
 def unknown(key: str) -> NoResultError:
     remedy = 'check whether it took effect, and then run "lockkeeper settle"'
-    return NoResultError(f"the work for {key!r} was started; {remedy}", outcome="unknown")
+    avoid = "raise NotDoneError from work that has failed without an effect, or give strict=False if it may repeat"
+    return NoResultError(f"the work for {key!r} was started; {remedy}. To avoid this, {avoid}", outcome="unknown")

@@ -70,8 +70,8 @@ class Session:
 
     async def acquire(
         self, wanted: wire.AcquireRequest, max_hold: float = 0, *, is_candidate: bool = False
-    ) -> Claim | wire.StoredResult:
-        """After an error or a cancellation, nothing is held and nothing waits."""
+    ) -> Claim | wire.StoredResult | None:
+        """After an error or a cancellation, nothing is held and nothing waits. None tells `once` to ask again."""
         limit = wanted.wait_ms / 1000 + _TIMEOUT_GRACE if wanted.wait_ms else None
         if wanted.if_available:
             limit = self.settings.connect_timeout
@@ -84,6 +84,8 @@ class Session:
             raise LockTimeoutError(late, code=error.code) from None
         if grant.HasField("stored_result"):
             return grant.stored_result
+        if grant.ask_again:
+            return None
         claim = self._granted(Claim(self, wanted.names, grant, wanted, max_hold))
         claim.kind = (wanted.mode, wanted.capacity)
         claim.assert_held()
@@ -267,7 +269,8 @@ class Session:
 
     def _handle_reply(self, link: Link, reply: wire.NumberedReply) -> None:
         refusal = refused(reply.refusal) if reply.HasField("refusal") else None
-        link.is_refusing = refusal is not None and (refusal.code in TRANSIENT or reply.slot == 0)
+        is_transient = refusal is not None and refusal.code in TRANSIENT and not reply.refusal.on_every_node
+        link.is_refusing = is_transient or (refusal is not None and reply.slot == 0)
         if link.is_refusing:
             self.route.problems[link.address] = str(refusal)
         if (refusal and refusal.code in SESSION_OVER) or reply.HasField("close_session"):
@@ -307,7 +310,7 @@ class Session:
         is_silent = link.silent_since is not None and now() - link.silent_since > _SILENCE_MAX
         if link.renewal_at is None and (is_silent or now() >= self.lease.renew_at):
             self._send_own(link, wire.NumberedRequest(keep_alive=wire.KeepAliveRequest()))
-        self.requests.resend(only_postponed=True)
+        self.requests.resend_postponed()
         if self.needs_node():
             self.check_link.set()
 
@@ -345,8 +348,8 @@ class Session:
                 claim.end("released", str(closed))
             self.claims.check_limits()
             for claim in self.claims.all():
-                if claim.cooldown_on_close_ms:
-                    claim.release_with(wire.ReleaseRequest(cooldown_ms=claim.cooldown_on_close_ms))
+                if withdrawal := claim.withdrawal:
+                    self.requests.submit(wire.NumberedRequest(finish=withdrawal))
             self.claims.clear()
             for request in list(self.requests.pending.values()):
                 if request.acquires:

@@ -219,7 +219,7 @@ class Keeper:
         fingerprint: str = "",
         timeout: Duration | None = None,
         lock_delay: Duration | None = None,
-        strict: bool = False,
+        strict: bool = True,
         codec: Codec | None = None,
         max_hold: Duration | None = None,
     ) -> Any:

@@ -10,6 +10,7 @@ import lockkeeper.internal.Reports;
 import lockkeeper.v1.AcquireRequest;
 import lockkeeper.v1.AcquireResponse;
 import lockkeeper.v1.ClaimMode;
+import lockkeeper.v1.FinishRequest;
 import lockkeeper.v1.NumberedReply;
 import lockkeeper.v1.NumberedRequest;
 import lockkeeper.v1.ReleaseRequest;
@@ -33,9 +34,6 @@ final class Grant {
 
   /** The grants of one token share this. It is set before the handle exists. */
   Hold hold;
-
-  /** The mark of {@link Once} ends with the maximum hold of its key. */
-  Grant mark;
 
   /** These two count for the whole claim, also if only another of its grants has given them. */
   long lockDelayMs;
@@ -64,6 +62,7 @@ final class Grant {
 
   private volatile boolean hasEnded;
   private boolean isWorkWatched;
+  private boolean hasBegun;
 
   /** A weak reference has a cost, so it replaces the strong one only after a while. */
   private Held handle;
@@ -113,10 +112,34 @@ final class Grant {
     return isLost || !hasEnded;
   }
 
+  /** Throws unless the work of {@link Once} may begin. */
+  void begin() {
+    synchronized (session) {
+      if (!isHeld()) throw error(Outcome.NOT_DONE);
+      hasBegun = true;
+    }
+  }
+
+  /** A release or the end of its session would make such a key unknown. */
+  boolean isUnusedKey() {
+    return request.hasRun() && !hasBegun;
+  }
+
+  /** Returns false if the handle has ended before. Otherwise the caller must free the claim. */
+  boolean end() {
+    synchronized (session) {
+      if (!isHeld()) return false;
+      hasEnded = true;
+      session.grants.forget(this);
+      return true;
+    }
+  }
+
   /** Returns the reply to the release, which may have been sent before. */
   CompletableFuture<NumberedReply> release(long cooldownMs) {
     synchronized (session) {
       try {
+        if (isUnusedKey() && end()) released = withdraw();
         if (isHeld()) return sendRelease(ReleaseRequest.newBuilder().setCooldownMs(cooldownMs));
       } catch (Error error) {
         // Nobody would release the claim.
@@ -124,6 +147,11 @@ final class Grant {
       }
       return released != null ? released : CompletableFuture.completedFuture(null);
     }
+  }
+
+  private CompletableFuture<NumberedReply> withdraw() {
+    var finish = FinishRequest.newBuilder().setKey(request.getNames(0)).setRun(request.getRun());
+    return session.submit(NumberedRequest.newBuilder().setFinish(finish.setNotDone(true)));
   }
 
   /**
@@ -134,8 +162,7 @@ final class Grant {
       if (!isHeld()) return CompletableFuture.failedFuture(error(Outcome.NOT_DONE));
       try {
         hasEnded = true;
-        boolean mayFallBack =
-            release.getResultTtlMs() > 0 || (release.getCooldownMs() == 0 && cooldownMs > 0);
+        boolean mayFallBack = release.getCooldownMs() == 0 && cooldownMs > 0;
         // The cluster ignores the cooldown of each release but the last.
         release.setCooldownMs(Math.max(release.getCooldownMs(), cooldownMs));
         cooldownMs = release.getCooldownMs();

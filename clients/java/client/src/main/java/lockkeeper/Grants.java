@@ -22,7 +22,10 @@ final class Grants {
   /** The other half of a session's slots is left to releases. */
   private static final int ACQUIRES_MAX = 32_768;
 
-  /** At most one of the two is present. Both are null if the name was not granted in time. */
+  /**
+   * At most one of the two is present. Both are null if the name was not granted in time, or if
+   * {@link Once} must ask again.
+   */
   record Reply(Held held, StoredResult stored) {}
 
   private final Session session;
@@ -110,6 +113,7 @@ final class Grants {
   private Reply onAcquired(AcquireRequest wanted, LocalOptions options, AcquireResponse response) {
     try {
       if (response.hasStoredResult()) return new Reply(null, response.getStoredResult());
+      if (response.getAskAgain()) return new Reply(null, null);
       var grant = new Grant(session, wanted, response, options.maxHoldMs());
       grant.older = byToken.put(grant.token(), grant);
       grant.hold = grant.older == null ? Holds.create(session, grant.token()) : grant.older.hold;
@@ -211,7 +215,7 @@ final class Grants {
         for (var grant : grants)
           cooldownMs = Math.max(cooldownMs, Math.max(grant.cooldownMs, grant.cooldownAtCloseMs));
         for (var grant : grants) {
-          if (cooldownMs > 0) {
+          if (cooldownMs > 0 || grant.isUnusedKey()) {
             var unused = grant.release(cooldownMs);
           }
           grant.revoke("its keeper was closed");

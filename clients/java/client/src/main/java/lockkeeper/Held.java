@@ -123,7 +123,9 @@ public final class Held implements AutoCloseable {
   public State release() {
     isEndReported = true;
     Holds.onReleasing(this);
-    return releaseWithCooldown(0);
+    var reply = grant.release(0);
+    Waits.isDoneDespiteInterrupts(session.wakeups.of(reply), session.settings.ttlMs());
+    return state();
   }
 
   /**
@@ -192,12 +194,6 @@ public final class Held implements AutoCloseable {
   @Override
   public String toString() {
     return grant.toString();
-  }
-
-  State releaseWithCooldown(long cooldownMs) {
-    var reply = grant.release(cooldownMs);
-    Waits.isDoneDespiteInterrupts(session.wakeups.of(reply), session.settings.ttlMs());
-    return state();
   }
 
   private static long cooldownMs(Duration cooldown) {

@@ -278,16 +278,8 @@ public final class Keeper implements AutoCloseable {
   }
 
   Grants.Reply send(AcquireRequest request, LocalOptions options) throws InterruptedException {
-    while (true) {
-      if (Thread.interrupted()) throw new InterruptedException();
-      try {
-        return session().grants.acquire(request, options, limitMs(request));
-      } catch (LockkeeperException error) {
-        // The stored result that was the reply has expired.
-        if (request.getMode() != ClaimMode.CLAIM_MODE_ONCE
-            || !error.is(RefusalCode.REFUSAL_CODE_STALE_REQUEST)) throw error;
-      }
-    }
+    if (Thread.interrupted()) throw new InterruptedException();
+    return session().grants.acquire(request, options, limitMs(request));
   }
 
   Session session() {

@@ -110,6 +110,10 @@ public final class LockkeeperException extends RuntimeException {
     return refusal == wanted;
   }
 
+  boolean isRefusal() {
+    return !is(RefusalCode.REFUSAL_CODE_UNSPECIFIED);
+  }
+
   boolean isDenial() {
     return code == ErrorCode.UNAUTHENTICATED || code == ErrorCode.PERMISSION_DENIED;
   }

@@ -58,7 +58,6 @@ final class MaxHolds {
           if (nowMs < deadlineOf(each)) continue;
           var reason =
               "it was held for longer than its maximum hold of " + Reports.duration(each.maxHoldMs);
-          if (each.mark != null) expire(each.mark, reason);
           expire(each, reason);
           session.threads.reporter.execute(
               () -> Reports.inform(each.quotedNames() + " was lost: " + reason));

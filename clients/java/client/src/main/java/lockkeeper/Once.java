@@ -1,11 +1,8 @@
 package lockkeeper;
 
 import java.time.Duration;
-import java.util.Optional;
 import java.util.function.Function;
-import lockkeeper.v1.AcquireRequest;
 import lockkeeper.v1.ClaimMode;
-import lockkeeper.v1.StoredResult;
 
 /**
  * Runs work at most once for a key, and gives its result to all callers in every language. Work
@@ -15,9 +12,6 @@ import lockkeeper.v1.StoredResult;
 public final class Once {
   static final String UNKNOWN = "(unknown)";
   static final String DONE = "(done)";
-  private static final String MARK = "#running";
-  private static final String SETTLED = "#settled";
-  private static final String SETTLEMENT = "(settlement)";
 
   /** The work for a key. It runs in the caller's thread. */
   @FunctionalInterface
@@ -42,8 +36,7 @@ public final class Once {
       LocalOptions options) {
     this.options = options;
     this.keeper = keeper;
-    this.key =
-        Arguments.name(Arguments.line("the key", key, Arguments.NAME_BYTES_MAX - MARK.length()));
+    this.key = Arguments.name(Arguments.line("the key", key, Arguments.NAME_BYTES_MAX));
     this.keepMs = keepMs;
     this.fingerprint = Arguments.line("the fingerprint", fingerprint, Arguments.LABEL_BYTES_MAX);
     this.lockDelayMs = lockDelayMs;
@@ -97,82 +90,10 @@ public final class Once {
 
   private String perform(Work work, Function<String, String> toJson) throws InterruptedException {
     Arguments.present("the work", work);
-    var request = requestFor(key, fingerprint);
-    var reply = take(request);
-    long markerToken = 0;
-    if (reply.stored() != null && reply.stored().getData().equals(UNKNOWN)) {
-      markerToken = reply.stored().getToken();
-      if (lookUp(key + "#not-done-" + markerToken, SETTLEMENT).isEmpty()) return settledResult();
-      request = requestFor(key + SETTLED, SETTLEMENT);
-      reply = take(request);
-    }
-    if (reply.stored() != null) return resultOf(reply.stored().getData());
-    var mark = begin(reply.held(), markerToken);
-    if (mark.isEmpty()) return settledResult();
-    var again = request.toBuilder().setLockDelayMs(lockDelayMs).build();
-    return new Turn(keeper, again, reply.held(), mark.get(), keepMs, markerToken != 0)
-        .run(work, toJson);
-  }
-
-  private Grants.Reply take(AcquireRequest request) throws InterruptedException {
-    try {
-      return keeper.send(
-          request.toBuilder().setData("(running)").setLockDelayMs(lockDelayMs).build(), options);
-    } catch (LockkeeperException error) {
-      if (error.code() != ErrorCode.LIMIT) throw error;
-      // A full cluster still has the results of earlier work.
-      var reply = keeper.send(request);
-      if (reply.stored() != null) return reply;
-      reply.held().release();
-      throw error;
-    }
-  }
-
-  /**
-   * Takes the mark, which outlives a caller that is lost. Unless it returns that, it releases
-   * everything.
-   */
-  private Optional<Held> begin(Held held, long markerToken) throws InterruptedException {
-    Optional<Held> mark = Optional.empty();
-    boolean begins = false;
-    try {
-      var claim = Claim.exclusive(key + MARK).withLockDelay(Duration.ofMillis(keepMs));
-      mark = Optional.ofNullable(keeper.send(Keeper.limited(claim, Duration.ZERO)).held());
-      if (mark.isEmpty()) return mark;
-      if (markerToken != 0
-          && lookUp(key, fingerprint)
-              .filter(marker -> marker.getToken() == markerToken)
-              .isEmpty()) {
-        return Optional.empty();
-      }
-      if (Thread.interrupted()) throw new InterruptedException();
-      synchronized (held.grant.session) {
-        held.assertHeld();
-        mark.get().coolDownAtClose(Duration.ofMillis(keepMs));
-        held.grant.mark = mark.get().grant;
-      }
-      begins = true;
-      return mark;
-    } finally {
-      if (!begins) {
-        mark.ifPresent(Held::release);
-        held.release();
-      }
-    }
-  }
-
-  private String settledResult() throws InterruptedException {
-    return resultOf(lookUp(key + SETTLED, SETTLEMENT).map(StoredResult::getData).orElse(UNKNOWN));
-  }
-
-  private Optional<StoredResult> lookUp(String name, String wanted) throws InterruptedException {
-    try {
-      var reply = keeper.send(requestFor(name, wanted).toBuilder().setIfAvailable(true).build());
-      if (reply.held() != null) reply.held().release();
-      return Optional.ofNullable(reply.stored());
-    } catch (LockkeeperException notFound) {
-      return Optional.empty();
-    }
+    var request = Claim.requestFor(ClaimMode.CLAIM_MODE_WORK, key).setFingerprint(fingerprint);
+    var turn = new Turn(keeper, request.setTtlMs(keepMs).setLockDelayMs(lockDelayMs));
+    var stored = turn.take(options);
+    return stored == null ? turn.run(work, toJson) : resultOf(stored.getData());
   }
 
   private String resultOf(String stored) {
@@ -181,16 +102,13 @@ public final class Once {
           "the work for "
               + key
               + " has begun before, and its outcome is unknown; check it, and run \"lockkeeper"
-              + " settle\"";
+              + " settle\". To avoid this, throw a NotDoneException from work that has failed"
+              + " without an effect";
       throw new LockkeeperException(ErrorCode.NO_RESULT, Outcome.UNKNOWN, message, null);
     }
     if (stored.isEmpty()) return null;
     if (!Json.isPlausible(stored))
       throw LockkeeperException.afterWork(ErrorCode.NO_RESULT, "its result was not stored", null);
     return stored;
-  }
-
-  private static AcquireRequest requestFor(String name, String fingerprint) {
-    return Claim.requestFor(ClaimMode.CLAIM_MODE_ONCE, name).setFingerprint(fingerprint).build();
   }
 }

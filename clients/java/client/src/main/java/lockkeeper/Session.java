@@ -322,7 +322,7 @@ final class Session {
     var refusal = reply.hasRefusal() ? LockkeeperException.of(reply.getRefusal()) : null;
     if (refusal != null && refusal.endsSession())
       end(LockkeeperException.unavailable(refusal.getMessage()));
-    if (refusal != null && Requests.isPassing(refusal)) {
+    if (refusal != null && Requests.isPassing(refusal) && !reply.getRefusal().getOnEveryNode()) {
       route.onFailed(from.connection.address, refusal.getMessage());
       from.onRefused();
     } else {

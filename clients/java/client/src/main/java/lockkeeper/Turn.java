@@ -2,21 +2,76 @@ package lockkeeper;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import java.util.HashSet;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import lockkeeper.v1.AcquireRequest;
+import lockkeeper.v1.FinishRequest;
+import lockkeeper.v1.NumberedRequest;
+import lockkeeper.v1.RefusalCode;
 import lockkeeper.v1.ReleaseRequest;
+import lockkeeper.v1.StoredResult;
 
-/**
- * One run of the work of {@link Once}, and the recording of how it has ended. A repeat is a run
- * that an operator has allowed.
- */
-record Turn(
-    Keeper keeper, AcquireRequest request, Held held, Held mark, long keepMs, boolean isRepeat) {
+/** One caller's claim on a key of {@link Once}, and the recording of how its work has ended. */
+final class Turn {
   private static final long CALLER_WAITS_MS = 60_000;
+
+  private final Keeper keeper;
+  private final AcquireRequest request;
+
+  /** The key was last asked for in this session. */
+  private Session session;
+
+  private Held held;
+
+  Turn(Keeper keeper, AcquireRequest.Builder request) {
+    this.keeper = keeper;
+    this.request = request.setRun(SessionKeys.draw()).build();
+  }
+
+  /**
+   * Returns the stored result, or null if the work may begin. A grant records that the work has
+   * begun, so one that may not reach its caller is withdrawn.
+   */
+  StoredResult take(LocalOptions options) throws InterruptedException {
+    for (boolean isReserved = false; ; ) {
+      try {
+        if (Thread.interrupted()) throw new InterruptedException();
+        session = keeper.session();
+        var reply = session.grants.acquire(request, options, Waits.FOREVER_MS);
+        if (reply.stored() != null) return reply.stored();
+        held = reply.held();
+        if (held != null) {
+          if (Thread.interrupted()) throw new InterruptedException();
+          held.grant.begin();
+          return null;
+        }
+        isReserved = true;
+      } catch (InterruptedException interrupt) {
+        withdraw();
+        throw interrupt;
+      } catch (LockkeeperException error) {
+        // The stored result that was the reply has expired.
+        if (error.is(RefusalCode.REFUSAL_CODE_STALE_REQUEST)) continue;
+        if (error.is(RefusalCode.REFUSAL_CODE_UNSUPPORTED)) throw oldNodes(error);
+        if (isReserved || !error.isRefusal()) withdraw();
+        throw error;
+      }
+    }
+  }
+
+  private void withdraw() {
+    if (held != null) finish(null, keeper.settings.connectTimeoutMs());
+    else if (session != null && session.isOpen()) finish(null, 0);
+  }
+
+  private static LockkeeperException oldNodes(LockkeeperException refusal) {
+    var message =
+        "the work was not started, because once needs nodes of 0.10.0 or later; upgrade the nodes"
+            + " first: "
+            + refusal.getMessage();
+    return new LockkeeperException(ErrorCode.REFUSED, Outcome.NOT_DONE, message, refusal);
+  }
 
   /** Returns the result as JSON. */
   String run(Once.Work work, Function<String, String> toJson) {
@@ -48,7 +103,7 @@ record Turn(
     boolean fits =
         json.getBytes(UTF_8).length <= Arguments.DATA_BYTES_MAX
             && (json.isEmpty() || Json.isValid(json));
-    boolean isStored = finish(fits ? json : Once.DONE);
+    boolean isStored = finish(fits ? json : Once.DONE, CALLER_WAITS_MS);
     if (!wasHeld)
       throw LockkeeperException.afterWork(
               ErrorCode.LOCK_LOST, "its key was lost meanwhile" + causeOfLoss(), result)
@@ -73,12 +128,7 @@ record Turn(
   private LockkeeperException failed(Throwable error) {
     if (error instanceof InterruptedException) Thread.currentThread().interrupt();
     boolean isNotDone = error instanceof NotDoneException && !Outcome.reportsEffect(error);
-    if (isNotDone || isRepeat) {
-      mark.releaseWithCooldown(isNotDone ? 0 : keepMs);
-      held.release();
-    } else {
-      finish(Once.UNKNOWN);
-    }
+    finish(isNotDone ? null : Once.UNKNOWN, keeper.settings.connectTimeoutMs());
     if (error instanceof Error fatal) throw fatal;
     var message =
         (isNotDone
@@ -90,29 +140,29 @@ record Turn(
         .withMaxHoldExceeded(held.grant.hasExceededMaxHold);
   }
 
-  /** Returns whether the text is stored. In an outage, storing goes on without the caller. */
-  private boolean finish(String text) {
+  /**
+   * Records the text, or without one that the work has done nothing. Returns whether that has
+   * succeeded in time. In an outage, it goes on without the caller.
+   */
+  private boolean finish(String text, long waitMs) {
     var finished = new CompletableFuture<Boolean>();
     keeper.threads.startVital(
         "store",
         () -> {
-          boolean isStored = false;
           try {
-            if (isRepeat) mark.releaseWithCooldown(keepMs);
-            isStored = store(text);
+            finished.complete(record(text));
           } catch (InterruptedException interrupt) {
             Thread.currentThread().interrupt();
           } finally {
-            mark.releaseWithCooldown(isStored ? 0 : keepMs);
-            finished.complete(isStored);
+            finished.complete(false);
           }
         },
         error -> {
-          held.grant.session.fail(error);
+          session.fail(error);
           finished.complete(false);
         });
     try {
-      Waits.isDone(finished, CALLER_WAITS_MS);
+      if (waitMs > 0) Waits.isDone(finished, waitMs);
     } catch (InterruptedException interrupt) {
       Thread.currentThread().interrupt();
       Waits.isDoneDespiteInterrupts(finished, keeper.settings.connectTimeoutMs());
@@ -120,30 +170,31 @@ record Turn(
     return finished.getNow(false);
   }
 
-  /** If the key is lost, this takes it again, ahead of the callers that wait. */
-  private boolean store(String text) throws InterruptedException {
-    long endMs = BootClock.nowMs() + keepMs + request.getLockDelayMs();
-    Set<Long> tokens = new HashSet<>();
-    var failures =
-        new Failures("storing the result of", request.getNames(0), keeper.settings.ttlMs());
-    for (boolean isFirst = true; BootClock.nowMs() < endMs; isFirst = false) {
+  /** Keeps trying until the keeper is closed or the record would have expired. */
+  private boolean record(String text) throws InterruptedException {
+    long endMs = BootClock.nowMs() + request.getTtlMs() + request.getLockDelayMs();
+    var finish = FinishRequest.newBuilder().setKey(request.getNames(0)).setRun(request.getRun());
+    if (text == null) finish.setNotDone(true);
+    else finish.setResult(text).setTtlMs(request.getTtlMs());
+    var failures = new Failures("storing the result of", finish.getKey(), keeper.settings.ttlMs());
+    boolean wasHeld = held != null && held.grant.end();
+    do {
       try {
-        var reply =
-            isFirst
-                ? new Grants.Reply(held, null)
-                : keeper.send(request.toBuilder().setPriority(255).build());
-        if (reply.stored() != null) return tokens.contains(reply.stored().getToken());
-        tokens.add(reply.held().token());
-        var grant = reply.held().grant;
-        var stored =
-            grant.sendRelease(ReleaseRequest.newBuilder().setResult(text).setResultTtlMs(keepMs));
-        grant.session.await(stored, Waits.FOREVER_MS);
-        Waits.resultNow(stored);
-        return true;
+        var current = session.isOver() ? keeper.session() : session;
+        // The acquire may still arrive.
+        if (!current.equals(session) && held == null) finish.setAfterSession(session.id());
+        var reply = current.submit(NumberedRequest.newBuilder().setFinish(finish));
+        current.await(reply, Waits.FOREVER_MS);
+        return Waits.resultNow(reply).getFinish().getRecorded();
       } catch (LockkeeperException error) {
-        if (error.code() == ErrorCode.CONFLICT || error.code() == ErrorCode.CLOSED) return false;
-        if (!isFirst) failures.pauseAfter(error);
+        if (error.code() == ErrorCode.CLOSED
+            || error.code() == ErrorCode.INVALID
+            || error.is(RefusalCode.REFUSAL_CODE_UNSUPPORTED)) break;
+        failures.pauseAfter(error);
       }
+    } while (BootClock.nowMs() < endMs);
+    if (wasHeld) {
+      var unused = held.grant.submit(ReleaseRequest.newBuilder());
     }
     return false;
   }
