@@ -6,7 +6,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.atomic.AtomicBoolean;
 import lockkeeper.Claim;
 import lockkeeper.ErrorCode;
 import lockkeeper.Held;
@@ -22,17 +21,15 @@ import net.javacrumbs.shedlock.support.LockException;
 
 /**
  * Gives ShedLock its locks. A job does not stop when its host is cut off, so the lock of a lost
- * host is granted to nobody for {@code lockAtMostFor}.
+ * host is granted to nobody for {@code lockAtMostFor}. Other hosts skip a job for 5 s after a run
+ * has begun, so one that fires late does not repeat the run.
  */
 public final class KeeperLockProvider implements ExtensibleLockProvider, AutoCloseable {
-  /** A request may take this long during a failover. */
-  private static final Duration FAILOVER = Duration.ofSeconds(5);
-
   private final Keeper keeper;
   private final String prefix;
   private final Map<String, JobRun> runs = new ConcurrentHashMap<>();
   private final RunningJobs running = new RunningJobs();
-  private final AtomicBoolean hasWarned = new AtomicBoolean();
+  private final Turns turns;
   private final Duration minAtLeast;
   private final Duration shutdownTimeout;
 
@@ -52,6 +49,7 @@ public final class KeeperLockProvider implements ExtensibleLockProvider, AutoClo
     this.shutdownTimeout = Errors.duration("the shutdown timeout", shutdownTimeout);
     this.keeper = Errors.present("the keeper", keeper);
     this.prefix = Errors.present("the prefix", prefix);
+    turns = new Turns(keeper, prefix);
   }
 
   /**
@@ -100,8 +98,9 @@ public final class KeeperLockProvider implements ExtensibleLockProvider, AutoClo
       throw new LockException("the job " + job.getName() + " was not run: the provider is closed");
     boolean hasBegun = false;
     Optional<Held> held = Optional.empty();
-    try {
-      var minHold = minHoldOf(job);
+    var minHold = minHoldOf(job);
+    try (var turn = turns.take(job, minHold)) {
+      if (turn == null) return Optional.empty();
       var claim =
           Claim.exclusive(prefix + job.getName())
               .withSkipReports()
@@ -112,6 +111,7 @@ public final class KeeperLockProvider implements ExtensibleLockProvider, AutoClo
       if (held.isEmpty() || !extension.admits()) return Optional.empty();
       var lock = start(new JobRun(held.get(), extension, job, minHold, running::leave), job);
       hasBegun = true;
+      turn.begin();
       return Optional.of(lock);
     } catch (InterruptedException | LockkeeperException error) {
       if (error instanceof InterruptedException) Thread.currentThread().interrupt();
@@ -144,16 +144,7 @@ public final class KeeperLockProvider implements ExtensibleLockProvider, AutoClo
 
   private Duration minHoldOf(LockConfiguration job) {
     var raised = Collections.min(List.of(minAtLeast, job.getLockAtMostFor()));
-    var minHold = Collections.max(List.of(raised, job.getLockAtLeastFor()));
-    if (minHold.compareTo(FAILOVER) < 0 && !hasWarned.getAndSet(true)) {
-      Reports.warn(
-          "lockAtLeastFor of the job \""
-              + job.getName()
-              + "\" is below 5 s, so a host that is delayed by a failover may repeat a run; raise"
-              + " it, or set a minimum for all jobs with withMinLockAtLeastFor()"
-              + " (lockkeeper.shedlock.min-lock-at-least-for)");
-    }
-    return minHold;
+    return Collections.max(List.of(raised, job.getLockAtLeastFor()));
   }
 
   private SimpleLock start(JobRun run, LockConfiguration job) {
