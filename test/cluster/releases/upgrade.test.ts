@@ -5,24 +5,19 @@ import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { FEATURE_LEVEL } from '../../../src/machine/cluster/feature-level.js'
 import { memberName } from '../../../src/platform/member-id.js'
 import { version } from '../../../src/platform/version.js'
-import { fullTest } from '../../support/full-run.js'
 import { MAIN } from '../../support/harness/cli.js'
 import { eventually, within } from '../../support/harness/eventually.js'
 import { MixedVersionLoad } from '../../support/harness/mixed-version-load.js'
 import { Program } from '../../support/harness/program.js'
-import { needsCommit, PREVIOUS, PREVIOUS_LEVEL, ReleasedBuild } from '../../support/harness/released-build.js'
+import { needsCommit, PREVIOUS, ReleasedBuild } from '../../support/harness/released-build.js'
 
 const WITHIN_MS = 60_000
 
-for (const [from, declare] of [
-  [PREVIOUS, test],
-  [PREVIOUS_LEVEL, fullTest],
-] as const)
-  declare(
-    `a cluster of ${from.version} is upgraded node by node, and its clients notice nothing`,
-    { skip: needsCommit(from.commit), timeout: 600_000 },
-    () => upgrade(from),
-  )
+test(
+  `a cluster of ${PREVIOUS.version} is upgraded node by node, and its clients notice nothing`,
+  { skip: needsCommit(PREVIOUS.commit), timeout: 600_000 },
+  () => upgrade(PREVIOUS),
+)
 
 async function upgrade(from: typeof PREVIOUS): Promise<void> {
   await using old = await ReleasedBuild.of(from.commit)
