@@ -8,6 +8,7 @@ import { countOption, parseCount } from './count-option.js'
 import { FENCE_TIMES, measureFences } from './fences.js'
 import { measureFullLoad } from './full-load.js'
 import { measureLargeState } from './large-state.js'
+import { measureOnce, ONCE_TIMES } from './once.js'
 import { THIS_CHECKOUT } from './other-build.js'
 import { measurePages } from './pages/measurements.js'
 import { compare, SERVICES } from './peers/compare.js'
@@ -27,6 +28,7 @@ interface BenchOptions {
   readonly command?: boolean
   readonly pages?: boolean
   readonly fences?: boolean
+  readonly once?: boolean
   readonly rounds: number
   readonly chart?: string
   readonly workers: number
@@ -93,6 +95,16 @@ const program = new Command('npm run bench --')
       '--fences',
       'measure a transaction in PostgreSQL without a fence, with the procedure, the guard or an advisory lock, and write that table of the page on performance',
     ).conflicts([...LOAD_OPTIONS, 'calls', 'command', 'against', 'pages']),
+  )
+  .addOption(
+    new Option('--once', 'measure strict calls of once with new keys, in turns with locks').conflicts([
+      ...LOAD_OPTIONS,
+      'calls',
+      'command',
+      'against',
+      'pages',
+      'fences',
+    ]),
   )
   .option('--stalls', "also show the longest turn of each node's event loop, and count elections")
   .option('--secure', 'with TLS')
@@ -175,6 +187,7 @@ async function bench(options: BenchOptions): Promise<void> {
 function measure(options: BenchOptions & BenchTimes): Promise<unknown> {
   if (options.pages) return benchPages()
   if (options.fences) return benchFences()
+  if (options.once) return benchOnce()
   if (options.command) return benchCommand(options.against)
   if (options.calls) return benchCalls(options.against ?? THIS_CHECKOUT)
   return options.peers ? benchPeers(options, options.peers) : benchAlone(options)
@@ -191,6 +204,12 @@ async function benchFences(): Promise<unknown> {
   const { writeFences } = await import('./pages/write.js')
   const figures = await measureFences(FENCE_TIMES)
   writeFences(figures)
+  return figures
+}
+
+async function benchOnce(): Promise<unknown> {
+  const figures = await measureOnce(ONCE_TIMES)
+  console.table(figures)
   return figures
 }
 

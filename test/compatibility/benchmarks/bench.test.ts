@@ -10,6 +10,7 @@ import { FENCE_WAYS, measureFences } from '../../../scripts/measure/bench/fences
 import { measureFullLoad } from '../../../scripts/measure/bench/full-load.js'
 import { measureLargeState } from '../../../scripts/measure/bench/large-state.js'
 import { withKeepers } from '../../../scripts/measure/bench/load.js'
+import { measureOnce } from '../../../scripts/measure/bench/once.js'
 import { sweepChart } from '../../../scripts/measure/bench/peers/chart.js'
 import { compare, isWithinCapacity, SERVICES } from '../../../scripts/measure/bench/peers/compare.js'
 import { Contestant } from '../../../scripts/measure/bench/peers/contestant.js'
@@ -280,4 +281,15 @@ test('each way of fencing a transaction has a rate with 1 and 32 workers', {
     [1, 32],
   )
   for (const { rounds } of loads) for (const way of FENCE_WAYS) assert.ok(rounds[0]![way] > 0, way)
+})
+
+test('once has a rate next to that of a lock, with 1 and 32 workers', async () => {
+  const figures = await measureOnce({ rounds: 1, measuredMs: 1_000, warmUpMs: 500 })
+  assert.deepEqual(
+    figures.map(({ workers, ratio }) => [workers, ratio > 0]),
+    [
+      [1, true],
+      [32, true],
+    ],
+  )
 })
