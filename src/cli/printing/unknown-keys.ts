@@ -9,8 +9,8 @@ export interface ExaminedName extends NameInfo {
   readonly unknownKey?: string
 }
 
-type Get = (name: string) => Promise<NameInfo | undefined>
-type List = (prefix: string) => Promise<readonly NameInfo[] | undefined>
+type GetName = (name: string) => Promise<NameInfo | undefined>
+type ListNames = (prefix: string) => Promise<readonly NameInfo[] | undefined>
 
 /** Marks the names that show an unknown outcome. `all` must include the names that belong to the same keys. */
 export function withUnknownKeys(names: readonly NameInfo[], all = names): ExaminedName[] {
@@ -41,7 +41,7 @@ export function isShown({ name }: NameInfo): boolean {
 }
 
 /** Does the same for one name, and reads what belongs to it only if it may be unknown. */
-export async function examined(state: NameInfo, get: Get, list: List): Promise<ExaminedName> {
+export async function examined(state: NameInfo, get: GetName, list: ListNames): Promise<ExaminedName> {
   if (!maybeUnknown(state)) return state
   const key = hasUnknownMarker(state) ? state.name : onceKeysOf(state.name).at(-1)!
   const { running, settled, notDone, about } = KEY_SUFFIXES
@@ -59,7 +59,7 @@ export async function examined(state: NameInfo, get: Get, list: List): Promise<E
 }
 
 /** Also finds an unknown outcome that only the mark shows, as after a caller of release 0.9.0 was killed. */
-export async function examinedKey(state: NameInfo, get: Get, list: List): Promise<ExaminedName> {
+export async function examinedKey(state: NameInfo, get: GetName, list: ListNames): Promise<ExaminedName> {
   if (state.storedResult !== undefined || maybeUnknown(state)) return await examined(state, get, list)
   const mark = await get(state.name + KEY_SUFFIXES.running)
   if (mark === undefined || !maybeUnknown(mark)) return state

@@ -45,7 +45,7 @@ export interface StoredResultReply {
 }
 
 /** A waiter for strict work holds the key now. The work begins with its next acquire. */
-export interface AskAgainReply {
+interface AskAgainReply {
   readonly kind: 'askAgain'
   readonly claim: ClaimId
 }

@@ -11,10 +11,10 @@ import type { Claim } from '../names/queues.js'
 import type { ResultQuota } from '../names/result-quota.js'
 import type { StoredResultRecord } from '../records/generated.js'
 import type { Rules } from '../rules.js'
-import { type KeyState, recordOf } from './released-keys.js'
+import { type KeyLifecycle, recordOf } from './released-keys.js'
 
 /** What these functions need of `ClaimLifecycle`. */
-interface RecordState extends KeyState {
+interface RecordState extends KeyLifecycle {
   readonly rules: Rules
   readonly nameAttributes: NameAttributes
   readonly resultQuota: ResultQuota

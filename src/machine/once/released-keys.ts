@@ -20,7 +20,7 @@ const SETTLEMENT_FINGERPRINT = '(settlement)'
 export const RETAKE_PRIORITY = 255
 
 /** What these functions need of `ClaimLifecycle`. */
-export interface KeyState {
+export interface KeyLifecycle {
   readonly at: number
   readonly rules: WorkRules
   readonly claims: Claims
@@ -39,7 +39,7 @@ export interface KeyRecord {
 const MARKED: KeyRecord = { token: 0, data: MARKERS.unknown, run: 0, awaitsHost: true }
 
 /** Returns undefined if the key is free or held. */
-export function recordOf(lifecycle: KeyState, key: string, priority = 0): KeyRecord | undefined {
+export function recordOf(lifecycle: KeyLifecycle, key: string, priority = 0): KeyRecord | undefined {
   const queue = lifecycle.claims.queues.get(key)
   const own = queue?.storedResult
   const isDecided = queue?.granted.first !== undefined || (own !== undefined && own.data !== MARKERS.unknown)
@@ -51,20 +51,24 @@ export function recordOf(lifecycle: KeyState, key: string, priority = 0): KeyRec
 }
 
 /** Deletes an `(unknown)` that was settled as not done. It must precede whatever may grant the key or store a result for it. */
-export function dropExcusedMarker(lifecycle: KeyState, key: string): void {
+export function dropExcusedMarker(lifecycle: KeyLifecycle, key: string): void {
   const own = lifecycle.claims.queues.get(key)?.storedResult
   if (own !== undefined && recordOf(lifecycle, key) === undefined) lifecycle.endAttribute(own)
 }
 
 /** Returns the queue of the key's mark, if that is held or in cooldown. */
-export function markOf({ claims, at }: KeyState, key: string): Queue | undefined {
+export function markOf({ claims, at }: KeyLifecycle, key: string): Queue | undefined {
   const mark = claims.queues.get(key + KEY_SUFFIXES.running)
   const isInCooldown = mark?.cooldown !== undefined && !isDue(mark.cooldown, at)
   return isInCooldown || mark?.granted.first !== undefined ? mark : undefined
 }
 
 /** True if a client tries to take the mark of a key that it has lost. It may not know that yet, and would begin the work. */
-export function isLateMark({ claims }: KeyState, session: SessionId, { names, options }: Acquire): boolean {
+export function isLateMark(
+  { claims }: KeyLifecycle,
+  session: SessionId,
+  { names, options }: Acquire,
+): boolean {
   const mark = names[0]!
   if (options.fingerprint !== undefined || !mark.endsWith(KEY_SUFFIXES.running)) return false
   const key = claims.queues.get(mark.slice(0, -KEY_SUFFIXES.running.length))
@@ -73,12 +77,12 @@ export function isLateMark({ claims }: KeyState, session: SessionId, { names, op
   return holder.options.fingerprint !== undefined && holder.session !== session
 }
 
-function isExcused(lifecycle: KeyState, { name, token }: StoredResultRecord): boolean {
+function isExcused(lifecycle: KeyLifecycle, { name, token }: StoredResultRecord): boolean {
   const isSettled = settlementIn(lifecycle, name + KEY_SUFFIXES.notDone + token) !== undefined
   return isSettled && markOf(lifecycle, name) === undefined
 }
 
-function settlementIn({ claims, at }: KeyState, name: string): StoredResultRecord | undefined {
+function settlementIn({ claims, at }: KeyLifecycle, name: string): StoredResultRecord | undefined {
   const result = claims.queues.get(name)?.storedResult
   return result?.fingerprint === SETTLEMENT_FINGERPRINT && !isDue(result, at) ? result : undefined
 }

@@ -6,6 +6,7 @@ import {
   type Mode,
   type Policy,
   type Principal,
+  type WorkRun,
   DEFAULT_ACQUIRE_OPTIONS,
   DEFAULT_MODE,
   readMode,
@@ -14,6 +15,9 @@ import {
   writePolicy,
   textSizeOfPolicy,
   DEFAULT_PRINCIPAL,
+  readWorkRun,
+  writeWorkRun,
+  textSizeOfWorkRun,
 } from '../commands/generated.js'
 import { isNumbers, isTexts, readList } from '../../protocol/schema/readers.js'
 
@@ -48,18 +52,6 @@ export interface KeyFields {
   /** Counts the puts. */
   readonly version: number
   readonly isBinary: boolean
-}
-
-/** One attempt at work that is done once. */
-export interface WorkRun {
-  /** Drawn at random by the client. No view shows it. */
-  readonly run: number
-  /** How long its outcome is kept. */
-  readonly ttlMs: number
-  /** For operators, if its outcome is unknown. */
-  readonly description: string
-  /** If its claim ends without an outcome, the key is free instead of unknown. */
-  readonly repeatable: boolean
 }
 
 /** Where a member is reached. */
@@ -350,10 +342,6 @@ function writeRefusedReply(value: Extract<CommandReply, { kind: 'refused' }>): u
 
 export function writeKeyFields(value: KeyFields): unknown[] {
   return [value.key, value.createRevision, value.modRevision, value.version, value.isBinary]
-}
-
-export function writeWorkRun(value: WorkRun): unknown[] {
-  return [value.run, value.ttlMs, value.description, value.repeatable]
 }
 
 export function writeMemberAddresses(value: MemberAddresses): unknown[] {
@@ -933,23 +921,6 @@ export function readKeyFields(tuple: unknown): KeyFields | undefined {
   )
     return undefined
   return { key, createRevision, modRevision, version, isBinary }
-}
-
-export function readWorkRun(tuple: unknown): WorkRun | undefined {
-  if (!Array.isArray(tuple)) return undefined
-  const run = tuple[0]
-  const ttlMs = tuple[1]
-  const description = tuple[2]
-  const repeatable = tuple[3]
-  if (
-    tuple.length !== 4 ||
-    typeof run !== 'number' ||
-    typeof ttlMs !== 'number' ||
-    typeof description !== 'string' ||
-    typeof repeatable !== 'boolean'
-  )
-    return undefined
-  return { run, ttlMs, description, repeatable }
 }
 
 export function readMemberAddresses(tuple: unknown): MemberAddresses | undefined {
@@ -1665,13 +1636,6 @@ export function textSizeOfRefusedReply(
 
 export function textSizeOfKeyFields(value: Pick<KeyFields, 'key'>, sizeOf: (text: string) => number): number {
   return sizeOf(value.key)
-}
-
-export function textSizeOfWorkRun(
-  value: Pick<WorkRun, 'description'>,
-  sizeOf: (text: string) => number,
-): number {
-  return sizeOf(value.description)
 }
 
 export function textSizeOfMemberAddresses(

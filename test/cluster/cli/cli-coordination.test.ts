@@ -150,8 +150,16 @@ describe('the command line', { timeout: 120_000 }, () => {
     assert.match(other.stderr, /"invoice-1" is in use for a different command.*--fingerprint/)
   })
 
-  it('once returns the exit code of a command that fails, and runs it again for the next caller', async () => {
-    const failed = await run('once', 'shaky', '--fingerprint', 'v1', ...SH, 'echo halfway; exit 9')
+  it('once --no-strict returns the exit code of a command that fails, and runs it again for the next caller', async () => {
+    const failed = await run(
+      'once',
+      'shaky',
+      '--no-strict',
+      '--fingerprint',
+      'v1',
+      ...SH,
+      'echo halfway; exit 9',
+    )
     assert.deepEqual([failed.code, failed.stdout], [9, 'halfway\n'])
     const again = await run('once', 'shaky', '--fingerprint', 'v1', ...SH, 'echo whole')
     assert.deepEqual([again.code, again.stdout], [0, 'whole\n'])

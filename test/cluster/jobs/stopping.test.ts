@@ -8,7 +8,6 @@ import { fileURLToPath } from 'node:url'
 import { processStat } from '../../../src/cli/jobs/process-table.js'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect, type Keeper } from '../../../src/client/index.js'
-import { runningName } from '../../../src/client/primitives/once/turn.js'
 import { fullTest } from '../../support/full-run.js'
 import { runCli } from '../../support/harness/cli.js'
 import { eventually } from '../../support/harness/eventually.js'
@@ -197,13 +196,9 @@ describe('a job', { skip: needsLinux('/proc') || needs('script', 'pgrep'), concu
     const folder = copyOfProduct()
     const supervisor = join(folder, relative('.', fileURLToPath(import.meta.resolve('#supervisor'))))
     writeFileSync(supervisor, 'process.stdin.resume()')
-    const args = ['once', 'unstarted', '--strict', '--', 'echo', 'ran']
+    const args = ['once', 'unstarted', '--', 'echo', 'ran']
     await using cli = new Program(process.execPath, [join(folder, 'dist/src/cli/main.js'), ...args])
-    await eventually(
-      'it has its turn',
-      30_000,
-      async () => (await keeper.get(runningName('unstarted'))).holders[0],
-    )
+    await eventually('it has its turn', 30_000, async () => (await keeper.get('unstarted')).holders[0])
     cli.signal('SIGTERM')
     const { code, stdout, stderr } = await cli.ended()
     assert.deepEqual([code, stdout], [143, ''], stderr)

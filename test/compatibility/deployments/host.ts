@@ -68,7 +68,7 @@ const KINDS = {
   },
   'strict once'() {
     const pay = (claim) => work(claim, (cause) => new NotDoneError('nothing was sent', { cause }))
-    void report(keeper.once(name, pay, { ttl: '1h', strict: true }))
+    void report(keeper.once(name, pay, { ttl: '1h' }))
   },
   async 'idempotent request'() {
     const idempotent = idempotencyMiddleware(keeper, { scope: () => name, waitMs: 60_000 })
@@ -84,7 +84,10 @@ const KINDS = {
     void report(replied.then((response) => (response.status === 410 ? 'unknown' : response.text())))
     return () => once(server.close(), 'close')
   },
-  schedule: () => void keeper.schedule(name, { every: '1h', onError: console.log }, (run) => work(run)),
+  schedule: () =>
+    void keeper.schedule(name, { every: '1h', strict: false, onError: console.log }, (run) => work(run)),
+  'strict schedule': () =>
+    void keeper.schedule(name, { every: '1h', onError: console.log }, (run) => work(run)),
   async 'queue job'() {
     const { Worker } = await import('bullmq')
     const processor = bullmqProcessor(keeper, { name: () => name, delayMs: 100 }, (job, lock) => {

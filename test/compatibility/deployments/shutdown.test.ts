@@ -38,6 +38,7 @@ const KINDS = {
   'strict once': ['process.exit()', 'a forced release'],
   'idempotent request': ['gives up'],
   schedule: ['a second signal'],
+  'strict schedule': ['a second signal'],
   'queue job': ['gives up'],
   leader: ['a lost session'],
 }
@@ -109,9 +110,13 @@ describe('work on a host that is deployed', { skip: NO_POSTGRES || NO_REDIS, con
     assert.equal(stderr.includes('LOCKKEEPER_WORK_STILL_RUNS'), ending === 'ignores its signal', stderr)
 
     const isStrict = kind === 'strict once' || kind === 'idempotent request'
-    const runsAgain = isStrict ? ending === 'gives up' : ({ schedule, 'queue job': job }[kind] ?? true)
+    const runsAgain = isStrict
+      ? ending === 'gives up'
+      : ({ schedule, 'strict schedule': false, 'queue job': job }[kind] ?? true)
     if (runsAgain) await happens('next ends')
     else if (kind === 'schedule') assert.ok((await operator.get(name)).cooldownLeftMs > 0)
+    else if (kind === 'strict schedule')
+      await until(async () => (await operator.get(name)).cooldownLeftMs > 60_000, 60_000)
     else if (kind === 'queue job') await happens('old has completed the job')
     if (isStrict || kind === 'guarded transaction') await happens('next gets')
 

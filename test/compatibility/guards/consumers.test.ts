@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { type Job, type Processor, Queue, Worker } from 'bullmq'
 import { bullmqProcessor, consumeOnce } from '../../../src/client/guards/index.js'
-import { RefusedError } from '../../../src/client/index.js'
+import { NotDoneError, RefusedError } from '../../../src/client/index.js'
 import { testCluster } from '../../../src/testing/index.js'
 import { Served, until } from '../../unit/client/served.js'
 import { DatabaseServer, NO_REDIS } from './database-server.js'
@@ -30,11 +30,11 @@ async function startQueue(processor: Processor) {
 describe('consumers', { timeout: 120_000 }, () => {
   const served = new Served()
 
-  it('handles a message again after a failure, and gives duplicates the first result', async () => {
+  it('handles a message again after a failure without an effect, and gives duplicates the first result', async () => {
     let runs = 0
     const options = { key: (id: number) => `messages/${id}`, ttl: '1h' } as const
     const consume = consumeOnce(await served.connect(), options, () =>
-      ++runs === 1 ? assert.fail('declined') : runs,
+      ++runs === 1 ? Promise.reject(new NotDoneError('declined')) : runs,
     )
     await assert.rejects(consume(1), /declined/)
     assert.deepEqual(await Promise.all([consume(1), consume(1)]), [2, 2])
@@ -52,7 +52,8 @@ describe('consumers', { timeout: 120_000 }, () => {
 
   for (const [name, wrap] of Object.entries({
     bullmqProcessor: (keeper, work) => bullmqProcessor(keeper, { name: ({ id }) => id }, work),
-    consumeOnce: (keeper, work) => consumeOnce(keeper, { key: ({ id }) => id, ttl: '1h' }, work),
+    consumeOnce: (keeper, work) =>
+      consumeOnce(keeper, { key: ({ id }) => id, ttl: '1h', strict: false }, work),
   }))
     it(`${name} delays a job that cannot start without the cluster, and no other`, async (t) => {
       await using cluster = await testCluster({ nodes: 1 })

@@ -3,7 +3,6 @@ import { randomUUID } from 'node:crypto'
 import { beforeEach, describe, it } from 'node:test'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { examine, withReaders } from '../../../src/cli/reader.js'
-import { KeySettlement } from '../../../src/cli/settlement.js'
 import {
   type IdempotencyOptions,
   idempotencyMiddleware,
@@ -66,11 +65,10 @@ describe('the description of a request', { timeout: 120_000 }, () => {
     })
   const unknown = async () => (await listed()).filter(({ unknownKey }) => unknownKey !== undefined)
   const descriptions = async () => (await unknown()).map(({ description }) => description)
-  const isStored = async () => (await listed()).some(({ name }) => name.includes('#about-'))
 
-  async function settle(result?: string): Promise<void> {
-    await using settlement = new KeySettlement([served.address], (await unknown())[0]!.unknownKey!)
-    await settlement.settle(result, 'checked')
+  async function settle(): Promise<void> {
+    const key = (await unknown())[0]!.unknownKey!
+    assert.equal((await runCli(['settle', key, '--not-done', '--connect', served.address])).code, 0)
   }
 
   /** Leaves the key unknown, because the client disconnects and the handler never replies. */
@@ -107,46 +105,35 @@ describe('the description of a request', { timeout: 120_000 }, () => {
     const { unknownKey, description } = JSON.parse(json)
     assert.equal(description, 'order\n/17')
     assert.match(await cli('locks', '--unknown'), /DESCRIPTION\npay\/\w{64} .* order\\u\{a\}\/17\n$/)
-    assert.doesNotMatch(await cli('locks'), /#about/)
     assert.match(await cli('why', unknownKey), /\(order.*17\) is unknown/s)
     assert.match(await cli('settle', unknownKey, '--done'), /^Settled/)
-    assert.doesNotMatch(await cli('locks', '--json'), /#about|unknownKey/)
+    assert.doesNotMatch(await cli('locks', '--json'), /description|unknownKey/)
     await using keeper = await connect(addresses)
     await keeper.lock('page#about-1-us')
     assert.match(await cli('locks'), /page#about-1-us/)
   })
 
-  it('needs only the role for the scope, and is left out if the quota has no room for it', async () => {
+  it('needs only the role for the scope, and no name of its own', async () => {
     const cluster = await LocalCluster.start({ nodes: 1, isSecure: true })
     await using _ = { [Symbol.asyncDispose]: () => cluster.stop() }
     const { addresses, tls } = cluster
     const cli = async (...args: string[]) =>
       (await runCli(['--connect', addresses, '--tls', tls, ...args])).stdout
-    await cli('role', 'set', 'shop', '--allow', `acquire,read:${scope}/`, '--limit', 'names=3')
+    await cli('role', 'set', 'shop', '--allow', `acquire,read:${scope}/`, '--limit', 'names=1')
     await cli('user', 'set', 'shop', '--role', 'shop')
     const token = (await cli('token', 'create', 'shop')).trim()
     await cli('auth', 'enable')
     await using keeper = await connect(addresses, { tls, token })
     const idempotent = idempotencyMiddleware(keeper, { scope: () => scope, describe: () => 'order 17' })
-    using server = await WEB_SERVERS.Express!(idempotent, async () => [201, await cli('locks', '--json')])
-    const namesDuring = async (key: string) => (await post(server.url, { 'idempotency-key': key })).text()
-    assert.match(await namesDuring('first'), /#about-\d+-order 17/)
-    // The response is sent before the mark is released. Then only the stored response counts as a name.
-    await eventually(
-      'the mark is released',
-      10_000,
-      async () => !(await cli('locks')).includes('#running') || undefined,
-    )
-    const names = await namesDuring('second')
-    assert.match(names, /#running/)
-    assert.doesNotMatch(names, /#about/)
+    using server = await WEB_SERVERS.Express!(idempotent, async () => [201, 'paid'])
+    assert.equal((await post(server.url, KEY)).status, 201)
   })
 
   it('is gone after a response', async () => {
     using server = await start({})
     await post(server.url, KEY)
-    await until(async () => (await listed()).length === 1)
-    assert.equal(await isStored(), false)
+    await until(async () => (await listed())[0]?.storedResult !== undefined)
+    assert.equal((await listed())[0].description, undefined)
   })
 
   it('is shown for an abandoned handler, which runs again each time that it is settled as not done', async () => {
@@ -154,7 +141,7 @@ describe('the description of a request', { timeout: 120_000 }, () => {
       await abandon({ describe: () => text })
       assert.deepEqual(await descriptions(), [text])
       await settle()
-      assert.equal(await isStored(), false)
+      assert.deepEqual(await listed(), [])
     }
     using server = await start({})
     assert.deepEqual([(await post(server.url, KEY)).status, runs, await unknown()], [201, 3, []])
@@ -171,25 +158,13 @@ describe('the description of a request', { timeout: 120_000 }, () => {
     assert.deepEqual(await descriptions(), ['order 17'])
   })
 
-  it('does not keep the handler from running again if an older command has settled the key and left it', async () => {
-    await abandon({ describe: () => 'first' })
-    const old = (await listed()).find(({ name }) => name.includes('#about-'))!
-    await settle()
-    await (await (await served.connect()).lock(old.name)).release({ cooldownMs: 60_000 })
-    await abandon({ describe: () => 'first' })
-    await settle()
-    await abandon({ describe: () => 'second' })
-    assert.deepEqual([runs, await descriptions()], [3, ['second']])
-  })
-
   it('stays text, and is cut to fit', async () => {
     const texts = ['100%25 a/../b#about-9-c#running', '\0\u001b[2J\t\u0085\u2028 注文 🛒 \ufffd']
     const cases = [
-      ...texts.map((text) => [36, text, text] as const),
-      [36, 'half \ud83d', 'half \ufffd'],
+      ...texts.map((text) => [36, text, text.replace('\ufffd', '?')] as const),
+      [36, 'half \ud83d', 'half ?'],
       [36, '🛒'.repeat(100_000), /^(🛒){90,}…$/u],
-      [400, '#'.repeat(99), /^#{7,}…$/],
-      [439, 'no room', undefined],
+      [439, 'a long key', 'a long key'],
     ] as const
     for (const [scopeBytes, text, expected] of cases) {
       scope = randomUUID().padEnd(scopeBytes, 's')

@@ -170,11 +170,11 @@ const WRAPPERS = {
 
   once: throughOnce({}),
 
-  'once with strict': throughOnce({ strict: true }),
+  'repeatable once': throughOnce({ strict: false }),
 
-  'consumeOnce with strict': (merchant, account) =>
+  consumeOnce: (merchant, account) =>
     twice(merchant, account, (host) => {
-      const options = { key: () => `pay/${account}`, strict: true, onError: ignore, ...DAY }
+      const options = { key: () => `pay/${account}`, onError: ignore, ...DAY }
       return consumeOnce(host, options, () => merchant.pay(host, account))({}).then(
         () => 'paid',
         () => 'again',
@@ -231,7 +231,7 @@ const WRAPPERS = {
 
   'a schedule with a period': throughSchedule(() => ({ every: '24h' })),
 }
-const TAKE_OVER = ['once', 'a cron schedule', 'a schedule with a period']
+const TAKE_OVER = ['repeatable once', 'a schedule with a period']
 
 async function play(name: string, seed: number) {
   const random = new Random(seed)

@@ -61,7 +61,7 @@ describe('a module that closes its keeper', () => {
     withLock: (keeper) => keeper.withLock('new', { retries: 3 }, refuse),
     permits: (keeper) => keeper.semaphore('new', { capacity: 1 }).acquire(),
     join: (keeper) => keeper.group('new').join(''),
-    once: (keeper) => keeper.once('new', refuse, { ttl: '1h' }),
+    once: (keeper) => keeper.once('new', refuse, { ttl: '1h', strict: false }),
     'strict once': (keeper) => keeper.once('new', refuse, STRICT),
   }
   for (const signal of [undefined, 'SIGTERM'])
@@ -99,6 +99,20 @@ describe('a module that closes its keeper', () => {
       for (let n = 1; n < 5; n++) assert.equal(await t.other.once(`invoices/${n}`, () => n, STRICT), n)
     })
 
+  it('refuses further strict work from the signal on, before any hook of the module has run', async () => {
+    await using t = await start()
+    const shutdownHook = (): void => undefined
+    process.on('SIGTERM', shutdownHook)
+    using _ = { [Symbol.dispose]: () => void process.off('SIGTERM', shutdownHook) }
+    await t.advance('1ms')
+    const pay = (key: string) =>
+      t.keeper.once(key, () => Promise.reject(new Error('no pool')), STRICT).catch(outcomeOf)
+    assert.deepEqual([await pay('a'), await pay('b')], ['unknown', 'unknown'])
+    process.emit('SIGTERM', 'SIGTERM')
+    assert.deepEqual([await pay('c'), await pay('d')], ['unknown', 'notDone'])
+    await t.advanceUntil(t.app.close('SIGTERM'))
+  })
+
   it('lets a batch inside @Lock go on while it succeeds, and other work after it has failed', async () => {
     await using t = await start()
     await assert.rejects(t.keeper.once('earlier', refuse, STRICT))
@@ -108,7 +122,7 @@ describe('a module that closes its keeper', () => {
       const paid = await t.keeper.once('a', () => 'paid', STRICT)
       await assert.rejects(t.keeper.once('b', () => Promise.reject(new NotDoneError('declined')), STRICT))
       await assert.rejects(t.keeper.once('c', refuse, { ttl: '1h', strict: true }), REFUSED)
-      const mailed = await t.keeper.once('d', () => 'mailed', { ttl: '1h' })
+      const mailed = await t.keeper.once('d', () => 'mailed', { ttl: '1h', strict: false })
       return [paid, mailed, await t.keeper.withLock('e', () => 'locked')]
     })
     const finish = await t.beginClose()
@@ -152,7 +166,7 @@ describe('a module that closes its keeper', () => {
     await finish()
   })
 
-  it('lets finished work take its key again, also after strict work has failed', async () => {
+  it('lets finished work store its result, also after strict work has failed', async () => {
     await using t = await start()
     const [paying, failing] = [pending(), pending()]
     const paid = t.keeper.once('key', paying, STRICT).catch(outcomeOf)
