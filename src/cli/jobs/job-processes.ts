@@ -1,5 +1,12 @@
 import { randomBytes } from 'node:crypto'
-import { environmentOfProcess, type ListedProcess, listProcesses } from './process-table.js'
+import { constants } from 'node:os'
+import {
+  environmentOfProcess,
+  type ListedProcess,
+  listProcesses,
+  type ProcessStat,
+  processStat,
+} from './process-table.js'
 import type { JobLeader, JobPlan, JobProcess, SignalOrder } from './state.js'
 
 /** A supervisor has this value in the mark that it shares with its jobs. */
@@ -33,16 +40,21 @@ export class JobProcesses {
 
   /** An order for a group means its members as they were last listed, so it also reaches one that has left since, as by `setsid`. */
   signal(orders: readonly SignalOrder[]): void {
-    for (const [pid, signal] of orders) sendSignal(pid, signal)
     for (const [pid, signal] of orders)
-      if (pid < 0) for (const left of this.#leaversOf(-pid)) sendSignal(left, signal)
+      if (pid < 0) this.#signalGroup(-pid, signal)
+      else sendSignal(pid, signal)
   }
 
-  #leaversOf(group: number): number[] {
-    const members = new Set(this.#listed.filter((each) => each.group === group).map(({ id }) => id))
-    return listProcesses(this.platform)
-      .filter((each) => each.group !== group && members.has(idOf(each)))
-      .map(({ pid }) => pid)
+  /** A member that handles the signal may leave the group in response, as with `exec timeout`. It must not get a second one. */
+  #signalGroup(group: number, signal: NodeJS.Signals): void {
+    const members = this.#listed.filter((each) => each.group === group)
+    const before = members.flatMap((each) => presentStateOf(each) ?? [])
+    sendSignal(-group, signal)
+    for (const member of before) {
+      const isHandled = member.handledMask & (1 << (constants.signals[signal] - 1))
+      const state = isHandled ? member : presentStateOf({ id: idOf(member), pid: member.pid })
+      if (state !== undefined && state.group !== group) sendSignal(state.pid, signal)
+    }
   }
 
   #search(leader: JobLeader | undefined): JobProcess[] {
@@ -88,6 +100,12 @@ export class JobProcesses {
 
 function idOf({ pid, startedAt }: ListedProcess): string {
   return `${pid}@${startedAt}`
+}
+
+/** Undefined if it is gone, or the system has no /proc. */
+function presentStateOf({ id, pid }: Pick<JobProcess, 'id' | 'pid'>): ProcessStat | undefined {
+  const state = processStat(pid)
+  return state !== undefined && idOf(state) === id ? state : undefined
 }
 
 function toJobProcess(listed: ListedProcess, isNested: boolean, leader: JobLeader | undefined): JobProcess {

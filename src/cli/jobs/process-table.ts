@@ -18,11 +18,13 @@ export interface ListedProcess {
 }
 
 /** What Linux says about a process in /proc/PID/stat: see proc(5). */
-interface ProcessStat extends ListedProcess {
+export interface ProcessStat extends ListedProcess {
   /** Whether it has a controlling terminal. */
   readonly hasTerminal: boolean
   /** Whether its group is the one that may read from that terminal. */
   readonly isInForeground: boolean
+  /** The signals that it catches or blocks, so that it may react to them in its own way. */
+  readonly handledMask: number
 }
 
 /** Undefined if the process is gone, or the system has no /proc. */
@@ -44,7 +46,9 @@ export function processStat(pid: number | 'self'): ProcessStat | undefined {
     5: foregroundGroup,
     17: threads,
     19: startedAt,
+    29: blockedMask,
     30: ignoredMask,
+    31: caughtMask,
   } = fields
   return {
     pid: Number.parseInt(line, 10),
@@ -60,6 +64,7 @@ export function processStat(pid: number | 'self'): ProcessStat | undefined {
     ),
     hasTerminal: terminal !== '0',
     isInForeground: group === foregroundGroup,
+    handledMask: Number(blockedMask) | Number(caughtMask),
   }
 }
 
