@@ -1,6 +1,5 @@
 /** Without `--`, the options of a job look like ours: `lockkeeper lock backup dump -h db1`. */
 import type { Command } from 'commander'
-import { printError } from './printing/print.js'
 
 const HELP_FLAGS = ['-h', '--help']
 /** As for commander, a negative number is not an option. */
@@ -31,7 +30,6 @@ export function guardJobOptions(parent: Command): void {
   for (const command of parent.commands) guardJobOptions(command)
 }
 
-/** Scripts rely on our options at the very end, as in `lock backup ./job --wait 0`, so those only cause a warning. */
 function check(command: Command, words: readonly string[]): void {
   const { options, jobLength } = scan(command, words)
   for (const { flag, position } of options) {
@@ -43,16 +41,10 @@ function check(command: Command, words: readonly string[]): void {
   // A misspelt option of ours may have a value, so the start of the job is unknown. Commander reports that option.
   const isMisspelt = options.some(({ isOurs, position }) => !isOurs && position <= 0)
   const late = isMisspelt ? [] : options.filter(({ position }) => position > 0)
-  const refused =
-    late.find(({ isOurs, position }) => !isOurs || position < jobLength) ??
-    options.find(({ flag }) => HELP_FLAGS.includes(flag))
+  const refused = late[0] ?? options.find(({ flag }) => HELP_FLAGS.includes(flag))
   if (refused !== undefined)
     command.error(
       `error: '${refused.flag}' may be an option of the command to run, so nothing was started; ${remedy}`,
-    )
-  for (const { flag } of late)
-    printError(
-      `warning: lockkeeper takes '${flag}' for itself, and does not pass it to the command; ${remedy}`,
     )
 }
 

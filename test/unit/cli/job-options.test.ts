@@ -33,6 +33,7 @@ for (const start of ['lock a', 'once a', 'elect a me', 'group join a', '--connec
         'dump -psecret',
         'dump --label x shop',
         'dump --ttl=5s shop',
+        'dump shop --ttl 5s',
         'dump -h -- shop',
         '-h -- dump',
         '--ttl 5s dump -h',
@@ -42,12 +43,6 @@ for (const start of ['lock a', 'once a', 'elect a me', 'group join a', '--connec
         assert.match(stderr, /nothing was started.*"--"/)
         assert.doesNotMatch(stderr, /secret/)
       }
-    })
-
-    it('takes its own options after the job, with a warning', async (t) => {
-      const { job, stderr } = await parse(t, `${start} dump shop --ttl 5s`)
-      assert.equal(job, 'dump shop')
-      assert.match(stderr, /warning.*'--ttl'.*"--"/)
     })
 
     it('accepts what is unambiguous', async (t) => {
