@@ -61,3 +61,15 @@ def test_an_error_survives_pickling_and_being_rebuilt_from_its_args(kind):
     error.outcome, error.code = "done", "LIMIT"
     for copy in (pickle.loads(pickle.dumps(error)), kind(*json.loads(json.dumps(error.args)))):
         assert (type(copy), str(copy), copy.outcome, copy.code) == (kind, "text", "done", "LIMIT")
+
+
+def test_a_generator_does_not_count_as_work_that_is_done(keeper, name):
+    def rows(_):
+        yield "row"
+
+    with pytest.raises(lockkeeper.InvalidError, match="generator") as refused:
+        keeper.once(name, rows, ttl=600)
+    assert refused.value.outcome == "not done"
+    with pytest.raises(lockkeeper.InvalidError, match="generator") as late:
+        keeper.once(name, lambda lock: rows(lock), ttl=600)
+    assert late.value.outcome == "unknown"

@@ -3,6 +3,7 @@ import { shareValue } from '../copies.js'
 import { LockkeeperError, quote } from '../errors.js'
 import type { LockOrigin } from '../primitives/claim-purpose.js'
 import { type Held, HeldClaim, REPORT_PROGRESS } from '../primitives/held.js'
+import { assertNotLazy } from './lazy-results.js'
 
 /** What work needs of the lock that protects it. Every handle has this. */
 export type CurrentLock = Pick<Held, 'name' | 'names' | 'token' | 'signal' | 'assertHeld'>
@@ -39,7 +40,9 @@ export async function runInLockContext<L extends CurrentLock, T>(
   const outer = storage.getStore()?.filter(({ isOver }) => !isOver) ?? []
   const endWork = lock instanceof HeldClaim ? lock.beginWork('context') : undefined
   try {
-    return await storage.run([scope, ...outer], work, lock)
+    const result = await storage.run([scope, ...outer], work, lock)
+    assertNotLazy(result)
+    return result
   } finally {
     scope.isOver = true
     endWork?.()

@@ -24,6 +24,7 @@ from ._input import (
     permits_request,
     resize_request,
 )
+from ._lazy import assert_no_generator, eager
 from ._listeners import Listener, listen_in_thread
 from ._lock import BaseLock
 from ._once import Turn
@@ -260,6 +261,7 @@ class Keeper:
         """
         if inspect.iscoroutinefunction(work):
             raise InvalidError(_NEEDS_AIO)
+        assert_no_generator(work)
         turn = Turn(self._core, key, ttl, fingerprint, timeout, lock_delay, strict, codec, max_hold)
         claim = turn.take().block()
         if not isinstance(claim, Claim):
@@ -399,4 +401,4 @@ def _run(work: Callable[[Lock], T], lock: Lock) -> T:
     if inspect.iscoroutine(result):
         result.close()
         raise InvalidError(_NEEDS_AIO)
-    return result
+    return eager(result)

@@ -31,6 +31,7 @@ from ._input import (
     permits_request,
     resize_request,
 )
+from ._lazy import assert_no_generator, eager
 from ._listeners import Listener, listen_in_loop
 from ._lock import BaseLock
 from ._once import Turn
@@ -224,6 +225,7 @@ class Keeper:
         max_hold: Duration | None = None,
     ) -> Any:
         """See `lockkeeper.Keeper.once`. A loss does not cancel the work, so that its result can still be stored."""
+        assert_no_generator(work)
         turn = Turn(self._core, key, ttl, fingerprint, timeout, lock_delay, strict, codec, max_hold)
         claim = await turn.take().wait()
         if not isinstance(claim, Claim):
@@ -232,7 +234,7 @@ class Keeper:
         try:
             started = work(Lock(claim))
             # A plain function has done its work by now, which a TypeError would let the next caller repeat.
-            result = await started if inspect.isawaitable(started) else started
+            result = eager(await started if inspect.isawaitable(started) else started)
         except BaseException as error:
             await turn.fail(claim, error).clean_up(error)
             raise
@@ -329,7 +331,7 @@ async def _serve(leadership: Lock, work: Callable[[Lock], Awaitable[T]]) -> asyn
 
     async def run() -> T:
         async with leadership:
-            return await work(leadership)
+            return eager(await work(leadership))
 
     term = asyncio.create_task(run())
     term.add_done_callback(lambda _: leadership._release().detach())  # It may be cancelled before it begins.
