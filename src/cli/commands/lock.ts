@@ -64,10 +64,11 @@ Work that the command hands to Docker, systemd or ssh cannot be stopped. Run
 lockkeeper inside the container, in the unit or on the other host, stop the work
 in --on-lost, or pass the token on. See docs/use/scripts.md.
 
-When the command ends by itself, what it has left in its process group gets two
-more seconds under the lock, and is then ended and named. Daemons that have left
-the group go on, and with --leave-running everything does. After the exit codes
-137 and 143, only processes that have made a new session go on.
+When the command exits with 0, what it has left in its process group keeps the
+lock for up to a minute. If it is then ended, the exit code is 70. After other
+exit codes it gets two seconds. Daemons that have left the group go on, and with
+--leave-running everything does. After the exit codes 137 and 143, only
+processes that have made a new session go on.
 
 On Linux, the command gets the terminal, so sudo and ssh can ask for a password,
 unless stdin or stderr is redirected or stdout is a pipe. If all output is
@@ -157,6 +158,7 @@ async function lockAndRun(name: string, command: string[], options: LockFlags, s
     command,
     waitMs: options.wait,
     target,
+    awaitsBackground: true,
   }
   process.exitCode = await withSession(request, async (session) => {
     const take = options.or === undefined ? acquireLock : acquireFree

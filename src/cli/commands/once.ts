@@ -105,7 +105,14 @@ export function addOnce(program: Command): void {
     .addHelpText('after', HELP)
     .action(async (key: string, command: string[], options: OnceFlags, self: Command) => {
       const { wait: waitMs } = options
-      const request = { ...options, addresses: addressesOf(self), command, waitMs, target: `"${key}"` }
+      const request = {
+        ...options,
+        addresses: addressesOf(self),
+        command,
+        waitMs,
+        target: `"${key}"`,
+        awaitsBackground: true,
+      }
       const output = new OutputCopy(OUTPUT_BYTES_MAX)
       // The outcome is recorded first, whatever happens to our own output.
       const running = withSession(request, (session) => runOnce(session, key, command, options, output))
@@ -204,8 +211,9 @@ async function resultOf(
   session: CliSession,
   controls: { readonly limit: JobLimit; readonly output: OutputCopy },
 ): Promise<StoredOutput> {
-  const { code, how } = await runWhileHeld(held, command, session, controls)
-  if (code !== 0) throw new CommandFailed(code, isLoss(how) || session.signals.hasReceived, isLoss(how))
+  const { code, how, isIncomplete = false } = await runWhileHeld(held, command, session, controls)
+  if (code !== 0)
+    throw new CommandFailed(code, isLoss(how) || isIncomplete || session.signals.hasReceived, isLoss(how))
   return toStored(controls.output.kept)
 }
 

@@ -28,7 +28,9 @@ export function driveJob(initial: JobState, onStep: (state: JobState) => void): 
     processes.signal(next.signals)
     state = next.state
     const heldMs = state.how === 'lost' ? Infinity : state.lostAtMs - hostMs(systemClock)
-    tickAfter(event.type === 'tick' ? Math.min(heldMs, SLOW_POLL_MS[state.phase] ?? POLL_MS) : 0)
+    const isAwaiting = state.phase === 'lingering' && state.awaited !== undefined
+    const pollMs = SLOW_POLL_MS[isAwaiting ? 'draining' : state.phase] ?? POLL_MS
+    tickAfter(event.type === 'tick' ? Math.min(heldMs, pollMs) : 0)
     onStep(state)
   }
 

@@ -1,7 +1,7 @@
 /**
  * Decides which process of a job gets which signal, and when the job is over. It has no clock and touches no process.
  *
- *     running ── the main process ends by itself ───▶ lingering ── two seconds ──▶ terminating
+ *     running ── the main process ends by itself ───▶ lingering ── two seconds, or a minute ──▶ terminating
  *     running ── it ends after a request to stop ───▶ draining ── a further signal, or the user's limit ──▶ killing
  *     running or draining ── the maximum hold ──────▶ terminating
  *     any phase ── the lock is lost ────────────────▶ terminating ── the grace period ──▶ killing
@@ -14,6 +14,8 @@ import type { JobEvent, JobProcess, JobState, SignalOrder } from './state.js'
 
 /** How long work in the background may go on after its command has ended by itself. */
 export const LINGER_MS = 2_000
+/** The same after a success of `lock` or `once`. Without a limit, a forgotten tunnel would block every later run. */
+export const BACKGROUND_MS = 60_000
 /** Servers reload on SIGHUP, and prompts survive Ctrl-C. A command that exits within this time was stopped by the signal. */
 const REACTION_MS = 10_000
 /** `timeout` signals both its child and its group, so one request can arrive twice within this time. */
@@ -113,7 +115,10 @@ class JobStep {
       state.stop = state.lastSignal
       delete state.missed
     }
-    if (phase === 'lingering') this.#drain()
+    if (phase !== 'lingering') return
+    if (state.backgroundUntilMs !== undefined && this.#group.length > 0) state.isIncomplete = true
+    delete state.awaited
+    this.#drain()
   }
 
   /** A shell makes its background processes ignore SIGINT, so they get SIGTERM, unless the command itself has chosen to ignore it. */
@@ -179,6 +184,7 @@ class JobStep {
     } else if (state.leavesRunning) state.phase = 'ended'
     else {
       if (STEP_KILLED_CODES.includes(code)) state.how = 'stepKilled'
+      if (code === 0 && state.awaitsBackground) state.backgroundUntilMs = this.nowMs + BACKGROUND_MS
       this.#enter('lingering', LINGER_MS)
     }
   }
@@ -186,7 +192,10 @@ class JobStep {
   #onTick(): void {
     const { state, nowMs } = this
     if (nowMs >= state.lostAtMs) this.#lose()
-    const isAtWork = state.phase === 'running' || state.phase === 'draining'
+    const isAtWork =
+      state.phase === 'running' ||
+      state.phase === 'draining' ||
+      (state.phase === 'lingering' && state.awaited !== undefined)
     if (isAtWork && state.leader !== undefined && nowMs >= (state.overdueAtMs ?? Infinity)) {
       state.how = 'overdue'
       this.#terminate(state.graceMs)
@@ -219,10 +228,22 @@ class JobStep {
 
   #onPhaseTimeout(): void {
     const { state } = this
-    if (state.phase === 'lingering') this.#endLeftovers()
+    if (state.phase === 'lingering') this.#onLingered()
     else if (state.phase === 'draining') state.awaited ??= labelsOf(this.#remaining)
     else if (state.phase === 'terminating') this.#enter('killing', KILL_MS)
     else this.#end()
+  }
+
+  #onLingered(): void {
+    const { state, nowMs } = this
+    const { backgroundUntilMs } = state
+    if (backgroundUntilMs !== undefined && nowMs < backgroundUntilMs) {
+      state.awaited = labelsOf(this.#remaining)
+      state.untilMs = backgroundUntilMs
+      return
+    }
+    if (backgroundUntilMs !== undefined) state.isIncomplete = true
+    this.#endLeftovers()
   }
 
   #drain(): void {

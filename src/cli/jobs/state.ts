@@ -10,6 +10,8 @@ export interface JobPlan {
   readonly graceMs: number
   /** After a normal end, work in the background is left alone. */
   readonly leavesRunning: boolean
+  /** After the exit code 0, work in the background counts as a part of the job's result. */
+  readonly awaitsBackground: boolean
   /** The user's limit for the time from a request to stop to SIGKILL. */
   readonly killAfterMs: number | undefined
   /** The first request to stop goes to every process, not only to the main group. */
@@ -87,6 +89,10 @@ export interface JobState extends JobPlan {
   how: 'exited' | 'stepKilled' | 'stopped' | 'killed' | 'overdue' | 'lost'
   leader?: JobLeader
   hasExited?: true
+  /** The command has succeeded, and its work in the background may go on until this time. */
+  backgroundUntilMs?: number
+  /** That work was ended, so the job has not succeeded. */
+  isIncomplete?: true
   isAbandoned?: true
   /** The first request to stop. */
   stop?: TimedSignal

@@ -216,6 +216,42 @@ describe('a job', { skip: needsLinux('/proc') || needs('script', 'pgrep'), concu
     assert.equal(code, 143, stderr)
   })
 
+  it('does not signal a worker again that has left its group in order to clean up', async () => {
+    const cleaner = `trap 'exec timeout 60 sh -c "sleep 1; echo cleaned"' TERM; sleep 100 & echo ready; wait`
+    writeFileSync(join(cluster.directory, 'cleaner'), `#!/bin/sh\n${cleaner}`, { mode: 0o755 })
+    const script = 'trap "wait; exit 0" TERM; for i in $(seq 10); do cleaner & done; echo works; wait'
+    await using job = await start(`sh -c '${script}'`)
+    const ready = () => job.cli.lines.filter(({ text }) => text === 'ready').length === 10 || undefined
+    await eventually('all workers have their trap', 30_000, ready)
+    job.cli.signal('SIGTERM')
+    assert.equal((await job.cli.ended()).stdout.match(/cleaned/g)?.length, 10)
+  })
+
+  it('keeps its lock for the work in the background of a success, and fails if that is stopped', async () => {
+    const slow = ['--', 'sh', '-c', '(sleep 3; echo uploaded) &']
+    const [lock, once] = await Promise.all(
+      ['lock', 'once'].map((name) => runCli([name, `${name}/slow`, ...slow])),
+    )
+    for (const { code, stdout } of [lock, once]) assert.deepEqual([code, stdout], [0, 'uploaded\n'])
+    const args = ['once', 'stopped', '--', 'sh', '-c', 'sleep 100 &']
+    await using cli = new Program('lk', args)
+    await eventually('it is named', 30_000, () => /waiting for sleep/.exec(cli.stderr) ?? undefined)
+    cli.signal('SIGTERM')
+    assert.deepEqual([(await cli.ended()).code, (await runCli(args)).code], [70, 73])
+  })
+
+  it('has a supervisor without a JIT compiler if its wrapper has none', async () => {
+    const script = 'grep -q rwxp /proc/$(pgrep -P $PPID job-supervisor)/maps; echo $?'
+    const found = []
+    for (const NODE_OPTIONS of ['', '--jitless']) {
+      await using cli = new Program('lk', ['lock', 'jit', '--', 'sh', '-c', script], {
+        env: { NODE_OPTIONS },
+      })
+      found.push((await cli.ended()).stdout)
+    }
+    assert.deepEqual(found, ['0\n', '1\n'])
+  })
+
   it('is killed and named after --kill-after', async () => {
     await using job = await start('worker', '--kill-after 100ms')
     job.cli.signal('SIGTERM')

@@ -108,6 +108,24 @@ const STORIES: Record<
     '1 exit 0',
     '3 SIGTERM group, 5 SIGKILL group, 6 exited',
   ],
+  'waits for the work in the background of a success': [
+    'worker',
+    '1 exit 0, 30 ends worker',
+    '30 exited',
+    { awaitsBackground: true },
+  ],
+  'ends that work after a minute': [
+    'worker',
+    '1 renewed 99, 1 exit 0',
+    '61 SIGTERM group, 63 SIGKILL group, 64 exited incomplete',
+    { awaitsBackground: true },
+  ],
+  'gives that of a failure two seconds': [
+    'worker',
+    '1 exit 1',
+    '3 SIGTERM group, 5 SIGKILL group, 6 exited',
+    { awaitsBackground: true },
+  ],
   'leaves everything with --leave-running': ['worker', '1 exit 0', '1 exited', { leavesRunning: true }],
   'leaves other groups to a command that takes its time': [
     'daemon',
@@ -234,6 +252,7 @@ function play(names: string, events: string, plan: Partial<JobPlan> = {}): strin
     startedAt: 0,
     graceMs: 2_000,
     leavesRunning: false,
+    awaitsBackground: false,
     killAfterMs: undefined,
     signalsAll: false,
   }
@@ -266,7 +285,12 @@ function play(names: string, events: string, plan: Partial<JobPlan> = {}): strin
   const named = (['missed', 'spared'] as const).flatMap((key) =>
     state[key]?.length ? [key, ...state[key]] : [],
   )
-  return [...log, [second, state.how, ...state.survivors, ...named].join(' ')].join(', ')
+  return [
+    ...log,
+    [second, state.how, ...state.survivors, ...named, ...(state.isIncomplete ? ['incomplete'] : [])].join(
+      ' ',
+    ),
+  ].join(', ')
 }
 
 describe('the lifecycle of a job', () => {

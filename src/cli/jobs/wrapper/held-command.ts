@@ -9,7 +9,7 @@ import { formatDuration } from '../../printing/durations.js'
 import { printError } from '../../printing/print.js'
 import type { CliSession } from '../../running/session.js'
 import { onTerminalStop } from '../../running/signals.js'
-import { LINGER_MS } from '../lifecycle.js'
+import { BACKGROUND_MS, LINGER_MS } from '../lifecycle.js'
 import { isLoss, type JobState } from '../state.js'
 import type { Demoter } from './demoter.js'
 import { environmentOfJob } from './environment.js'
@@ -74,7 +74,7 @@ export async function runWhileHeld(
   printReleaseRequests(held)
   let hasNamedWorkers = false
   let hasNamedMissed = false
-  const onState = ({ how, awaited, missed = [] }: JobState): void => {
+  const onState = ({ phase, how, awaited, missed = [] }: JobState): void => {
     if (isLoss(how)) onLoss?.(how)
     if (missed.length > 0 && !hasNamedMissed) {
       hasNamedMissed = true
@@ -84,8 +84,12 @@ export async function runWhileHeld(
     }
     if (awaited === undefined || hasNamedWorkers) return
     hasNamedWorkers = true
+    const remedy =
+      phase === 'lingering'
+        ? `That is ended after ${formatDuration(BACKGROUND_MS)}`
+        : 'Another signal kills what is left'
     printInBackground(
-      `the command has ended; keeping the lock while waiting for ${awaited.join(', ')}. Another signal kills what is left`,
+      `the command has ended; keeping the lock while waiting for ${awaited.join(', ')}. ${remedy}`,
     )
   }
   try {
@@ -104,7 +108,7 @@ export async function runWhileHeld(
 }
 
 function report(
-  { how, code, signal, cutOff, survivors, spared = [] }: JobEnding,
+  { how, code, signal, cutOff, survivors, spared = [], isIncomplete }: JobEnding,
   held: JobLocks,
   limit: JobLimit,
 ): void {
@@ -116,12 +120,13 @@ function report(
   const messages = {
     lost: lossText(held, 'lost', limit) + stopped,
     overdue: lossText(held, 'overdue', limit) + stopped,
-    exited: `ended what still ran ${formatDuration(LINGER_MS)} after the command: ${ended}. Wait for it in the command, or add --leave-running`,
+    exited: `ended what still ran ${formatDuration(isIncomplete ? BACKGROUND_MS : LINGER_MS)} after the command: ${ended}. Wait for it in the command, or add --leave-running`,
     stepKilled: `the exit code ${code} stands for a signal, so the rest of the job was ended: ${ended}`,
     stopped: `killed what had not stopped yet: ${ended}`,
     killed: `the command was killed, so the rest of the job was ended: ${ended}`,
   }
   if (isLoss(how) || ended !== '') printError(messages[how])
+  else if (isIncomplete) printError('the command has ended, but its work in the background was stopped')
   if (survivors.length > 0)
     printError(`could not stop ${survivors.join(', ')}. That goes on without the lock, so stop it yourself`)
   if (spared.length > 0)

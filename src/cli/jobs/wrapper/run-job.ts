@@ -19,7 +19,7 @@ const EXIT_MS = 1_000
 const OTHER_SIGNALS = ['SIGUSR1', 'SIGUSR2', 'SIGALRM', 'SIGWINCH'] as const
 
 export interface JobEnding
-  extends Pick<JobState, 'how' | 'cutOff' | 'survivors' | 'spared' | 'wasSignalled'> {
+  extends Pick<JobState, 'how' | 'cutOff' | 'survivors' | 'spared' | 'wasSignalled' | 'isIncomplete'> {
   readonly code: number
   /** The signal that has ended the main process. */
   readonly signal: NodeJS.Signals | null
@@ -89,10 +89,11 @@ export async function runJob(
     // Until it has exited, the command may have the terminal.
     const exiting = state.survivors.length === 0 ? exited : Promise.race([exited, setTimeout(EXIT_MS)])
     const [exit] = await Promise.all([exiting, output?.close()])
+    const code = state.isIncomplete ? undefined : exit?.code
     return {
       ...state,
       signal: exit?.signal ?? null,
-      code: isLoss(state.how) ? EXIT.lost : (exit?.code ?? EXIT.fatal),
+      code: isLoss(state.how) ? EXIT.lost : (code ?? EXIT.fatal),
     }
   } finally {
     renewals.cancel()

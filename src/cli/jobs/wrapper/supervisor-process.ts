@@ -60,11 +60,15 @@ export class SupervisorProcess {
   #run(runsHooks: boolean): Promise<never> {
     return new Promise((_, reject) => {
       const variables = Object.entries(process.env).filter(([name]) => !name.startsWith('NODE_'))
-      const child = spawn(process.execPath, [PROGRAM, ...(runsHooks ? [WITH_OUTPUT] : [])], {
-        detached: true,
-        stdio: ['pipe', 'pipe', 'ignore', ...(runsHooks ? [1, 2] : [])],
-        env: { ...Object.fromEntries(variables), [this.mark]: SUPERVISOR },
-      })
+      const child = spawn(
+        process.execPath,
+        [...engineFlags(), PROGRAM, ...(runsHooks ? [WITH_OUTPUT] : [])],
+        {
+          detached: true,
+          stdio: ['pipe', 'pipe', 'ignore', ...(runsHooks ? [1, 2] : [])],
+          env: { ...Object.fromEntries(variables), [this.mark]: SUPERVISOR },
+        },
+      )
       child
         .on('error', reject)
         .on('close', (code, signal) =>
@@ -89,4 +93,10 @@ export class SupervisorProcess {
     for (const { resolve } of this.#pending) resolve()
     for (const listener of this.listeners) listener.onEnded(this.#pending.map(({ order }) => order))
   }
+}
+
+/** Where memory must not be both written and executed, Node.js starts only with this flag. Others, such as `--require`, must not reach the supervisor. */
+function engineFlags(): string[] {
+  const flags = [...process.execArgv, ...(process.env.NODE_OPTIONS ?? '').split(/\s+/)]
+  return flags.includes('--jitless') ? ['--jitless'] : []
 }

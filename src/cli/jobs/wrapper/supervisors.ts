@@ -10,6 +10,7 @@ import { SupervisorProcess } from './supervisor-process.js'
 export interface JobFlags {
   readonly ttl: number
   readonly leaveRunning?: boolean
+  readonly awaitsBackground?: boolean
   readonly killAfter?: number
   readonly signalAll?: boolean
   readonly onLost?: string
@@ -46,12 +47,13 @@ export class Supervisors implements AsyncDisposable {
     await Promise.race([process.settled, untilAborted(signal)])
     signal.throwIfAborted()
     if (process.failure !== undefined) throw new NoSupervisorError(process.failure)
-    const { ttl, leaveRunning = false, killAfter, signalAll = false } = this.#flags
+    const { ttl, leaveRunning = false, awaitsBackground = false, killAfter, signalAll = false } = this.#flags
     return new RemoteJob(process, {
       mark: newMark(),
       startedAt: processStat('self')?.startedAt ?? 0,
       graceMs: graceMs(ttl),
       leavesRunning: leaveRunning,
+      awaitsBackground,
       killAfterMs: killAfter,
       signalsAll: signalAll,
     })
