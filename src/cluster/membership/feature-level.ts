@@ -62,7 +62,11 @@ export class FeatureLevel {
     const { self, replica, levels } = this.#parts
     const known = levels()
     const ids = membersOf(replica.status.config)
-    const ofPeers = ids.filter((id) => id !== self).map((id) => known.get(id) ?? LEVEL_OF_ABSENT_MEMBER)
-    return Math.min(replica.machine.levelMax, ...ofPeers)
+    const { founding, claims, levelMax } = replica.machine
+    // No member of a new or restored cluster has served it with an older version. A migrated one has no founding id either.
+    const isBeginning = founding.id === 0 && (founding.isAwaited || claims.nextToken === 1)
+    const ofAbsent = isBeginning ? levelMax : LEVEL_OF_ABSENT_MEMBER
+    const ofPeers = ids.filter((id) => id !== self).map((id) => known.get(id) ?? ofAbsent)
+    return Math.min(levelMax, ...ofPeers)
   }
 }

@@ -98,6 +98,20 @@ test(
   },
 )
 
+test('a new cluster runs work once before its third node has started', LONG, async () => {
+  await using site = await Site.create()
+  await Promise.all([1, 2].map((id) => site.serve(id, { init: true })))
+  assert.equal(await charge(site, 'first'), 'first')
+})
+
+fullTest('so does a cluster that is restored from a lower feature level', LONG, async () => {
+  await using site = await Site.create()
+  const file = await oldBackup(site)
+  for (const id of [1, 2]) assert.equal((await onNode(site, id, 'restore', file)).code, 0)
+  await Promise.all([1, 2].map((id) => site.serve(id)))
+  assert.equal(await charge(site, 'first'), 'first')
+})
+
 fullTest('nodes whose volumes are all missing wait, and create no cluster', LONG, async () => {
   await using site = await Site.create()
   await Promise.all(ALL.map((id) => site.serve(id, { init: true })))
