@@ -4,10 +4,12 @@
 export const MARKERS = { done: '(done)', unknown: '(unknown)' } as const
 
 const MISSING_ID = /(?:[/:]|(?:^|[/:_.#@=| -])(?:undefined|null|None|NaN|<nil>|\[object Object\]))$/
+/** A random id may end in `-` or `_` too, so only plain words count, as in `invoice-`. */
+const BARE_PREFIX = /(?:^|[/:])(?:[a-z]+[-_])+$/
 
 /** True if the key ends with nothing, or with what a language prints for a missing id. The result of applying a log depends on it. */
 export function lacksId(key: string): boolean {
-  return MISSING_ID.test(key)
+  return MISSING_ID.test(key) || BARE_PREFIX.test(key)
 }
 
 /**

@@ -138,6 +138,7 @@ describe('the names that release 0.9.0 has stored', () => {
 
 it('a key lacks its id only if it ends with what a language prints for none', () => {
   const missing = ['a/', 'a:', 'undefined', 'a/null', 'a-None', 'a_NaN', 'a/<nil>', 'a [object Object]']
+  missing.push('invoice-', 'a/send_invoice_')
   const present = ['a/annull', 'a/undefined-1', 'null/17', 'a/V1StGXR8_Z5jdHi6B-my-', 'a/none', 'a/0']
   assert.deepEqual([...missing, ...present].filter(lacksId), missing)
 })
