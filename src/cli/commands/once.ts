@@ -158,16 +158,13 @@ async function runOnce(
     try {
       return await resultOf(held, command, session, { limit, output })
     } catch (error) {
-      // Closing releases the key, and waits less for an unavailable cluster. With `strict` it would leave the outcome unknown.
-      if (!strict) {
-        // The lock delay of `once` is the TTL.
-        if (error instanceof CommandFailed && error.wasLost)
-          await releaseAfterLoss(held, session, session.ttlMs)
-        else await session.keeper.close()
-      }
-      throw didNothing(error, notDoneCode)
-        ? new NotDoneError('the command did nothing', { cause: error })
-        : error
+      const isNotDone = didNothing(error, notDoneCode)
+      // The lock delay of `once` is the TTL.
+      if (!strict && error instanceof CommandFailed && error.wasLost)
+        await releaseAfterLoss(held, session, session.ttlMs)
+      // Closing frees the key, or leaves a strict one unknown. It waits less for an unavailable cluster than a record would.
+      else if (!strict || !isNotDone) await session.keeper.close()
+      throw isNotDone ? new NotDoneError('the command did nothing', { cause: error }) : error
     }
   }
   try {

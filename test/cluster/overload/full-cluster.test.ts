@@ -17,7 +17,7 @@ test('a new cluster with an absent member lets an operator without a credential 
   }
   await using keeper = await connect(address, { ttlMs: 60_000 })
   const lock = await keeper.lock('stuck/1')
-  assert.equal((await cluster.status(1))?.featureLevel, 6)
+  assert.equal((await cluster.status(1))?.featureLevel, 7)
 
   const connector = createConnector()
   t.after(() => connector.close())

@@ -8,6 +8,7 @@ import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect } from '../../../src/client/index.js'
 import { migrateDirectory } from '../../../src/cluster/format-0/migrate.js'
 import { verifyDisk } from '../../../src/cluster/recovery/verify-disk.js'
+import { FEATURE_LEVEL } from '../../../src/machine/cluster/feature-level.js'
 import { openReadOnlyCopy } from '../../../src/storage/node-disk/index.js'
 import { assertAcknowledged, readFixture, writeFiles } from '../../releases/format-0/fixtures.js'
 import { fullTest } from '../../support/full-run.js'
@@ -53,7 +54,7 @@ describe('a cluster of format 0 whose three nodes were killed with different log
     await cluster.leader()
     await using keeper = await connect(cluster.addresses, { ttlMs: 60_000, connectTimeoutMs: 30_000 })
     assert.ok((await keeper.lock('first')).token > acknowledged.token)
-    assert.equal(await keeper.once('late/charge', assert.fail, { ttl: '1h' }), 7)
+    assert.equal((await keeper.get('late/charge')).storedResult?.data, '7')
     await eventually('the node has rejoined', 60_000, async () => {
       const { nodeId = 0, nameCount = 0 } = (await cluster.status(emptied.id)) ?? {}
       return (nodeId !== emptied.id && nameCount > acknowledged.names.length) || undefined
@@ -72,18 +73,19 @@ describe('a cluster of format 0 whose three nodes were killed with different log
       const keeper = await connect(cluster.addresses, { ttlMs: 60_000 })
       const { token } = await keeper.lock('first')
       assert.ok(token > acknowledged.token)
-      assert.deepEqual(await keeper.once('a/charge', assert.fail, { ttl: '1h', fingerprint: 'card' }), {
-        charged: 42,
-      })
-      assert.equal(await keeper.once('b/mail', assert.fail, { ttl: '1h' }), undefined)
-      assert.equal(await keeper.once('late/charge', assert.fail, { ttl: '1h' }), 7)
       await assertAcknowledged(keeper, acknowledged)
       assert.equal((await keeper.get('unacknowledged/first/0')).holderCount, 0)
       assert.equal((await keeper.get('unacknowledged/second/0')).holderCount, late === 'leader' ? 0 : 1)
 
       await cluster.node(roles[late]).start()
       // The feature level rises when the last node connects. The end of this session is the entry after that.
-      await cluster.settled()
+      const hasRisen = async () => (await keeper.status()).featureLevel === FEATURE_LEVEL || undefined
+      await eventually('the feature level rises', 60_000, hasRisen)
+      assert.deepEqual(await keeper.once('a/charge', assert.fail, { ttl: '1h', fingerprint: 'card' }), {
+        charged: 42,
+      })
+      assert.equal(await keeper.once('b/mail', assert.fail, { ttl: '1h' }), undefined)
+      assert.equal(await keeper.once('late/charge', assert.fail, { ttl: '1h' }), 7)
       await keeper.close()
       await cluster.settled()
       await Promise.all(cluster.nodes.map((node) => node.kill('SIGTERM')))
