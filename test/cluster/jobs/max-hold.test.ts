@@ -59,7 +59,7 @@ describe('a job with a maximum hold or a hook', { skip: needsLinux('/proc'), con
     ['a', 'lock a --lock-delay 1h', it],
     ['b', 'lock c --or b --count 2 --lock-delay 1h', fullTest],
     ['d', 'elect d me --lock-delay 1h', fullTest],
-    ['e', 'once e --ttl 1h', fullTest],
+    ['e', 'once e --no-strict --ttl 1h', fullTest],
   ] as const)
     test(`leaves its lock delay as a cooldown: ${wrapper}`, async () => {
       assert.equal((await runCli(job(`${wrapper} --max-hold 500ms`, 'sleep 100'))).code, 74)
@@ -73,7 +73,7 @@ describe('a job with a maximum hold or a hook', { skip: needsLinux('/proc'), con
         `data:text/javascript,${encodeURIComponent(REFUSES_COOLDOWNS)}`,
         'dist/src/cli/start/once.js',
       ],
-      ...job('once refused --ttl 1h --max-hold 500ms', 'sleep 100'),
+      ...job('once refused --no-strict --ttl 1h --max-hold 500ms', 'sleep 100'),
     ])
     const { code, stderr } = await cli.ended()
     assert.deepEqual([code, (await keeper.get('refused')).holders.length], [74, 1], stderr)
@@ -81,7 +81,7 @@ describe('a job with a maximum hold or a hook', { skip: needsLinux('/proc'), con
   })
 
   it('leaves strict work unknown', async () => {
-    const args = job('once charge --strict --max-hold 500ms', 'sleep 100')
+    const args = job('once charge --max-hold 500ms', 'sleep 100')
     assert.deepEqual([(await runCli(args)).code, (await runCli(args)).code], [74, 73])
   })
 
