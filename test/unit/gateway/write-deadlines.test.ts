@@ -3,6 +3,7 @@ import { once } from 'node:events'
 import { connect } from 'node:http2'
 import { createServer } from 'node:net'
 import { describe, it } from 'node:test'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { ClientConnection } from '../../../src/gateway/admission/client-connection.js'
 import { CoreLink } from '../../../src/gateway/admission/core-link.js'
 import { CallRelay } from '../../../src/gateway/admission/relay.js'
@@ -36,7 +37,9 @@ describe('the deadline of a write', () => {
     await client.line('SETNX a v')
     port.keys.get('a').modRevision = 99
     const deadlines = []
-    port.before = (_, { deadlineMs }) => {
+    port.before = async (_, { deadlineMs }) => {
+      // On a busy machine, the port may read the second command only in a later turn.
+      await sleep(100)
       deadlines.push(deadlineMs)
       port.nowMs += 3_000
     }

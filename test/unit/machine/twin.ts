@@ -50,7 +50,8 @@ export class Twin extends TwinOnce {
 
   /** One command, after all that is due by now. */
   perform(command: Command): string {
-    return this.withBudget(() => this.obey(command))
+    // What no node can read is refused before any work.
+    return command.op === 'unknown' ? 'UNSUPPORTED' : this.withBudget(() => this.obey(command))
   }
 
   /** Overridden by the simulation. */
@@ -58,10 +59,8 @@ export class Twin extends TwinOnce {
     throw new Error(`${promise}: ${JSON.stringify(facts)}`)
   }
 
-  obey(command: Command): string {
+  obey(command: Exclude<Command, { op: 'unknown' }>): string {
     switch (command.op) {
-      case 'unknown':
-        return 'UNSUPPORTED'
       case 'openSession':
         return this.open(command)
       case 'openAdapter':

@@ -18,11 +18,14 @@ const REQUESTS = {
   requestRelease: wire.RequestReleaseRequest,
   suspend: wire.SuspendRequest,
   resume: wire.ResumeRequest,
+  finish: wire.FinishRequest,
+  settle: wire.SettleRequest,
 } as const
 
 /** An exclusive claim that waits as long as the session is open. */
 export const PLAIN_CLAIM = wire.AcquireRequest.decode(NOTHING)
 export const PLAIN_RELEASE = wire.ReleaseRequest.decode(NOTHING)
+export const PLAIN_FINISH = wire.FinishRequest.decode(NOTHING)
 /** A claim that waits. */
 export const PLAIN_CLAIM_STATE = wire.ClaimState.decode(NOTHING)
 /** A name that nobody uses. */
@@ -40,5 +43,3 @@ export function operation<N extends Operation['$case']>(
 export function waiting(waitMs: number | undefined): Pick<wire.AcquireRequest, 'waitMs' | 'ifAvailable'> {
   return { waitMs: waitMs ?? 0, ifAvailable: waitMs === 0 }
 }
-
-export const PLAIN_FINISH = { notDone: false, ttlMs: 0, afterSession: 0, repeatable: false, fingerprint: '' }
