@@ -184,7 +184,7 @@ func TestOnceStoresAResultAfterItsLimit(t *testing.T) {
 
 func TestOnceStoresTheMarkerForAnEffectAfterItsLimit(t *testing.T) {
 	f := setUp(t, Config{TTL: 10 * time.Second})
-	options := OnceOptions{TTL: time.Hour, LockDelay: time.Millisecond, MaxHold: time.Hour}
+	options := OnceOptions{TTL: time.Hour, LockDelay: time.Millisecond, MaxHold: time.Hour, Repeatable: true}
 	effect := failure(Done, "a step is done")
 	_, err := Once(f.ctx, f.Keeper, f.name, options, func(_ context.Context, l *Lock) (int, error) {
 		f.current.locked(func() { age(l) })

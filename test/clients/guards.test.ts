@@ -81,10 +81,16 @@ describe('the SQL guard of every client', { skip: NO_TOOLS || NO_POSTGRES }, () 
     for (const [k, first] of clients.entries()) {
       const row = await counters.create(`unknown/${k}`)
       if (first.isFull)
-        await assert.rejects(first.call('once', { ...row, sql: 'select 1 / 0' }), /division by zero/)
-      await assert.rejects(first.call('once', { ...row, sql: 'insert into fatal default values' }), {
-        outcome: 'unknown',
-      })
+        await assert.rejects(
+          first.call('once', { ...row, strict: false, sql: 'select 1 / 0' }),
+          /division by zero/,
+        )
+      await assert.rejects(
+        first.call('once', { ...row, strict: false, sql: 'insert into fatal default values' }),
+        {
+          outcome: 'unknown',
+        },
+      )
       assert.deepEqual(first.events, first.isFull ? ['working', 'working'] : ['working'])
       for (const client of clients)
         await assert.rejects(client.call('once', row), { kind: 'no result', outcome: 'unknown' })

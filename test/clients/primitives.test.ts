@@ -174,16 +174,16 @@ describe('every client', { skip: NO_TOOLS }, () => {
     for (const [k, first] of clients.entries()) {
       const name = `once/${k}`
       if (first.isFull)
-        await assert.rejects(first.call('once', { name, fails: true }), { outcome: 'unknown' })
+        await assert.rejects(first.call('once', { name, strict: false, fails: true }), { outcome: 'unknown' })
       else await assert.rejects(first.call('once', { name, ends: 'not done' }), { outcome: 'not done' })
-      const running = first.call('once', { name, result, pauses: true })
+      const running = first.call('once', { name, result, pauses: true, fingerprint: 'first' })
       await first.event(/working/, 2)
       const waiting = clients.map((client) => client.call('once', { name, result: 'again' }))
       await node.has(name, 1, clients.length)
       await first.call('proceed', {})
       for (const call of [running, ...waiting]) assert.deepEqual(await call, result)
 
-      await first.call('once', { name: `${name}/empty`, strict: true })
+      await first.call('once', { name: `${name}/empty` })
       await assert.rejects(first.call('once', { name: `${name}/large`, result: 'x'.repeat(20_000) }), {
         outcome: 'done',
       })

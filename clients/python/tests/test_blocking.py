@@ -100,7 +100,7 @@ def test_once_repeats_only_work_that_has_not_taken_effect(keeper, name):
     with pytest.raises(lockkeeper.InvalidError, match="aio"):
         keeper.once(name, never_runs, ttl=600)
     with pytest.raises(lockkeeper.InvalidError) as caught:
-        keeper.once(name, lambda _: keeper.lock(""), ttl=600)
+        keeper.once(name, lambda _: keeper.lock(""), ttl=600, strict=False)
     assert caught.value.outcome == "unknown"
     with pytest.raises(lockkeeper.NoResultError) as caught:
         keeper.once(name, lambda _: {"not JSON"}, ttl=600)

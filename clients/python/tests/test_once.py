@@ -40,7 +40,7 @@ def test_an_exception_that_the_caller_is_handling_says_nothing_about_the_work(ke
         raise lockkeeper.NoResultError("of another key", outcome="unknown")
     except lockkeeper.NoResultError:
         with pytest.raises(ZeroDivisionError):
-            keeper.once(name, lambda _: 1 / 0, ttl=600)
+            keeper.once(name, lambda _: 1 / 0, ttl=600, strict=False)
     assert keeper.once(name, lambda _: "again", ttl=600) == "again"
 
 

@@ -110,7 +110,7 @@ def test_once_stores_the_marker_for_an_effect_after_its_limit(keeper, name) -> N
         raise lockkeeper.LockLostError("a step is done", outcome="done")
 
     with pytest.raises(lockkeeper.LockLostError, match="a step is done"):
-        keeper.once(name, work, ttl=HOUR, lock_delay=0, max_hold=HOUR)
+        keeper.once(name, work, ttl=HOUR, lock_delay=0, max_hold=HOUR, strict=False)
     with pytest.raises(lockkeeper.NoResultError):
         keeper.once(name, lambda _: 2, ttl=HOUR)
 

@@ -98,6 +98,19 @@ class ShedLockTest extends AbstractExtensibleLockProviderIntegrationTest {
   }
 
   @Test
+  void runsAFrequentJobEachTimeAndLetsNoLateHostRepeatIt() throws InterruptedException {
+    try (var other = KeeperTest.connect()) {
+      var late = new KeeperLockProvider(other, prefix);
+      for (int run = 0; run < 3; run++) {
+        provider.lock(lockConfig("job")).orElseThrow().unlock();
+        assertEquals(Optional.empty(), late.lock(lockConfig("job")));
+      }
+      other.lock(prefix + "job#turn").release();
+      assertTrue(late.lock(lockConfig("job")).isPresent());
+    }
+  }
+
+  @Test
   void keepsOthersOutWhileAJobOutlivesItsKeeper() throws InterruptedException {
     try (var closing = KeeperTest.connect()) {
       var own = new KeeperLockProvider(closing, prefix);

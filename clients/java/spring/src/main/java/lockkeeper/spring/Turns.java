@@ -23,11 +23,13 @@ final class Turns {
   /** A request may take this long during a failover. */
   private static final Duration LATENESS = Duration.ofSeconds(5);
 
+  /** All providers of a keeper are one host. The monitor of this map guards the turns too. */
+  private static final Map<Key, Turn> HELD = new HashMap<>();
+
+  private record Key(Keeper keeper, String name) {}
+
   private final Keeper keeper;
   private final String prefix;
-
-  /** Its monitor guards the turns too. */
-  private final Map<String, Turn> held = new HashMap<>();
 
   Turns(Keeper keeper, String prefix) {
     this.keeper = keeper;
@@ -41,30 +43,30 @@ final class Turns {
   Attempt take(LockConfiguration job, Duration minHold) throws InterruptedException {
     var time = Collections.min(List.of(LATENESS, job.getLockAtMostFor()));
     if (minHold.compareTo(time) >= 0) return new Attempt(null, time);
-    var name = prefix + job.getName() + "#turn";
-    synchronized (held) {
-      var turn = held.get(name);
+    var key = new Key(keeper, prefix + job.getName() + "#turn");
+    synchronized (HELD) {
+      var turn = HELD.get(key);
       if (turn != null && turn.lock.isHeld()) return new Attempt(turn.use(), time);
     }
-    var lock = keeper.tryAcquire(Claim.exclusive(name)).orElse(null);
+    var lock = keeper.tryAcquire(Claim.exclusive(key.name())).orElse(null);
     if (lock == null) return null;
     Hold.of(lock).ignore();
-    var turn = new Turn(name, lock);
-    synchronized (held) {
-      held.put(name, turn);
+    var turn = new Turn(key, lock);
+    synchronized (HELD) {
+      HELD.put(key, turn);
       return new Attempt(turn.use(), time);
     }
   }
 
   /** It is released when no attempt and no recent run uses it. */
-  private final class Turn {
-    private final String name;
+  private static final class Turn {
+    private final Key key;
     private final Held lock;
     private int users;
     private Long beganAt;
 
-    Turn(String name, Held lock) {
-      this.name = name;
+    Turn(Key key, Held lock) {
+      this.key = key;
       this.lock = lock;
     }
 
@@ -74,16 +76,16 @@ final class Turns {
     }
 
     void leave() {
-      synchronized (held) {
+      synchronized (HELD) {
         if (--users > 0) return;
-        held.remove(name, this);
+        HELD.remove(key, this);
         var unused = lock.releaseAsync();
       }
     }
 
     /** If this host stops, the others take over a frequent job in time for its next runs. */
     void keepFor(Duration time) {
-      synchronized (held) {
+      synchronized (HELD) {
         use();
         CompletableFuture.delayedExecutor(time.toNanos(), NANOSECONDS).execute(this::leave);
         long now = System.nanoTime();
