@@ -305,6 +305,7 @@ func TestAPanicInAGoroutineOfTheClientEndsItsLocksAndWaits(t *testing.T) {
 		"the report of waits": func(f *fixture, s *session) { f.spawn(func() { s.reportWaits(map[string]*longWait{"": nil}) }) },
 		"the storing of a result": func(f *fixture, s *session) {
 			lock := &Lock{handle: &handle{session: s, cancel: func(error) {}}}
+			s.locks[lock.token] = lock.handle
 			go (&turn{keeper: f.Keeper, session: &session{id: 1}, lock: lock}).record(nil)
 		},
 		"a goroutine that exits": func(_ *fixture, s *session) {

@@ -45,9 +45,10 @@ def test_a_cancelled_call_leaves_no_claim_and_a_marker_only_for_unfinished_work(
         try:
             if call is once:
                 assert keeper.once(key, lambda _: "free", ttl=600, timeout=30) == expected
+            else:
+                keeper.lock(key, timeout=30)
         except lockkeeper.NoResultError as error:
             assert error.outcome == expected == "unknown"
-        keeper.lock(key, timeout=30)
 
     async def sweep():
         async with aio.connect(ttl=60, connect_timeout=30) as client:
