@@ -305,7 +305,7 @@ class KeeperTest {
               "a name has half", () -> keeper.lock("a\ud800"),
               "the wait is", () -> keeper.tryLock("a", Duration.ofSeconds(Long.MAX_VALUE)),
               "the minimum hold is", () -> Claim.exclusive("a").withMinHold(Duration.ofMillis(-1)),
-              "the key has", () -> keeper.once("x".repeat(510), MINUTE),
+              "the key has", () -> keeper.once("x".repeat(513), MINUTE),
               "the time to keep", () -> keeper.once("a", Duration.ofDays(32)));
       calls.forEach(
           (cause, call) -> {
