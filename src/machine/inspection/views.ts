@@ -46,7 +46,7 @@ export interface NameView {
   /** `until` is undefined if it lasts until the name is resumed. */
   readonly suspension: { readonly until: number | undefined; readonly note: string } | undefined
   readonly storedResult: { readonly token: Token; readonly data: string; readonly until: number } | undefined
-  /** Set if the outcome of described work is unknown. */
+  /** Set while described work runs, or its outcome is unknown. */
   readonly description?: string
   /** Set if the semaphore was resized. */
   readonly capacity?: number
@@ -79,6 +79,7 @@ export function viewName(queue: Queue, state: State): NameView {
   const { name, granted, waiting, members } = queue
   const [cooldown, suspension, storedResult] = attributesOf(queue, state)
   const view = viewIn(state.sessions)
+  const description = (storedResult ?? granted.first?.claim.work)?.description
   return {
     name,
     holders: firstOf(live(granted, state), view),
@@ -94,7 +95,7 @@ export function viewName(queue: Queue, state: State): NameView {
       data: storedResult.data,
       until: storedResult.untilAt,
     },
-    ...(storedResult?.description && { description: storedResult.description }),
+    ...(description && { description }),
     ...(queue.capacity && { capacity: queue.capacity.permits }),
   }
 }

@@ -812,7 +812,7 @@ export interface NameState {
   capacity?:
     | number
     | undefined;
-  /** What the caller has said about work whose outcome is unknown. */
+  /** What the caller has said about work that runs, or whose outcome is unknown. */
   description?: string | undefined;
 }
 
