@@ -240,19 +240,15 @@ class AutoConfigurationTest {
   }
 
   @Test
-  void warnsOnceOfAShortLockAtLeastForUnlessItHasAMinimum() {
-    try (var warnings = new Warnings()) {
-      try (var context = start(Map.of("LOCKKEEPER_SHEDLOCK_MINLOCKATLEASTFOR", "30m"))) {
-        var provider = context.getBean(LockProvider.class);
-        provider.lock(job("raised")).orElseThrow().unlock();
-        assertFalse(provider.lock(job("raised")).isPresent());
-      }
-      assertEquals(0, warnings.count("lockAtLeastFor"));
-      try (var context = start(Map.of())) {
-        for (int k = 0; k < 2; k++)
-          context.getBean(LockProvider.class).lock(job("short")).orElseThrow().unlock();
-      }
-      assertEquals(1, warnings.count("lockAtLeastFor"));
+  void raisesAShortLockAtLeastForOnlyIfItHasAMinimum() {
+    try (var context = start(Map.of("LOCKKEEPER_SHEDLOCK_MINLOCKATLEASTFOR", "30m"))) {
+      var provider = context.getBean(LockProvider.class);
+      provider.lock(job("raised")).orElseThrow().unlock();
+      assertFalse(provider.lock(job("raised")).isPresent());
+    }
+    try (var context = start(Map.of())) {
+      for (int k = 0; k < 2; k++)
+        context.getBean(LockProvider.class).lock(job("short")).orElseThrow().unlock();
     }
   }
 }

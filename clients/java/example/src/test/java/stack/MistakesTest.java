@@ -60,6 +60,8 @@ class MistakesTest {
       assertEquals(1, warnings.count(text));
     }
     keeper = bean(Keeper.class);
+    // The closed keeper may have left the turn of a job in cooldown.
+    keeper.lock(name + "#turn").release();
     for (int k = 0; k < 2; k++) {
       var error = assertThrows(LockkeeperException.class, step::run);
       assertEquals(ErrorCode.INVALID, error.code());
