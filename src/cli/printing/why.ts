@@ -29,6 +29,7 @@ export function whyText(name: string, names: readonly NameInfo[]): string {
     ...unknown,
     ...queueLines(state),
     ...(unknown.length > 0 ? [] : useLines(state)),
+    ...forcedLines(state),
     ...linesOf(name, waitChain(state, names), 0),
     ...obstacleLines(state, names),
   ]
@@ -38,7 +39,6 @@ export function whyText(name: string, names: readonly NameInfo[]): string {
 /** What the name is used for, where that explains a wait or its absence. */
 function useLines(state: NameInfo): string[] {
   const { storedResult, storedResultLeftMs, memberCount, cooldownLeftMs } = state
-  const forced = state.interventions.filter(({ kind }) => kind === 'forceRelease' || kind === 'steal').at(-1)
   return [
     cooldownLeftMs > 0 && `${cooldownRemedy(state)}.`,
     conditionOf(state).text === 'elected' &&
@@ -48,9 +48,17 @@ function useLines(state: NameInfo): string[] {
       `Its work is ${hasUnknownMarker(state) ? 'settled' : 'done'}, which is stored for ${formatDuration(storedResultLeftMs)}.`,
     memberCount > 0 &&
       `It has ${formatCount(memberCount, 'member')}. Only its clients know how many a barrier needs.`,
-    forced &&
-      `It was taken by force ${formatDuration(forced.agoMs)} ago, so an earlier holder may still be at work.`,
   ].filter((line) => typeof line === 'string')
+}
+
+function forcedLines({ interventions }: NameInfo): string[] {
+  return interventions
+    .filter(({ kind }) => kind === 'forceRelease' || kind === 'steal')
+    .slice(-1)
+    .map(
+      ({ agoMs }) =>
+        `It was taken by force ${formatDuration(agoMs)} ago, so an earlier holder may still be at work.`,
+    )
 }
 
 /** What keeps the first waiter out, other than the holders of this name. */

@@ -73,9 +73,8 @@ describe('an operator', () => {
   async function repair(): Promise<void> {
     for (const { name, suspension, cooldownLeftMs, storedResult } of await names()) {
       if (suspension !== undefined) await operator.resume(name)
-      if (cooldownLeftMs > 0) await (await operator.lock(name, { steal: true })).release()
-      if (storedResult !== undefined && (await scrape()).get(GAUGES.unknown))
-        await cli('settle', name, '--not-done', '--note', 'a')
+      if (storedResult?.data === '(unknown)') await cli('settle', name, '--not-done', '--note', 'a')
+      else if (cooldownLeftMs > 0) await (await operator.lock(name, { steal: true })).release()
     }
     await raised([])
   }

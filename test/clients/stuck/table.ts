@@ -222,8 +222,8 @@ export const ROWS: readonly StuckRow[] = [
     report: /the work for .* still runs .* after .*force/,
     isAlwaysPrinted: true,
     why: /an earlier holder may still be at work/,
-    gauges: ['cooldown'],
-    alerts: [],
+    gauges: ['cooldown', 'unknown'],
+    alerts: ['UnknownOutcome'],
   },
   {
     title: 'a deposed leader works on',
