@@ -171,6 +171,6 @@ describe('an operator', () => {
     await cli('settle', 'key/failed', '--done', '--note', 'a')
     await cli('settle', 'key/lost', '--not-done', '--note', 'a')
     await raised([])
-    assert.match((await cli('locks', 'key/failed')).stdout, /^key\/failed .*settled$/m)
+    assert.match((await cli('locks', 'key/failed')).stdout, /^key\/failed .*result stored$/m)
   })
 })
