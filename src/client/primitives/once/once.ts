@@ -98,13 +98,11 @@ export async function once<T>(
     const hasEffect = mayHaveTakenEffect(error)
     const isDeclared = acceptDeclaration(error) && !hasEffect
     const briefMs = Math.min(context.connectTimeoutMs, STORE_WAIT_MS)
+    if (held.isStrict) context.shutdown.onStrictWorkFailed()
     if (!held.isStrict) await (hasEffect ? store(MARKERS.unknown) : releaseQuietly(held))
     else if (isDeclared) await store(undefined, briefMs)
-    else {
-      context.shutdown.onStrictWorkFailed()
-      // The cluster makes the key of a lost claim unknown by itself.
-      if (held.state !== 'lost') await store(MARKERS.unknown, briefMs)
-    }
+    // The cluster makes the key of a lost claim unknown by itself.
+    else if (held.state !== 'lost') await store(MARKERS.unknown, briefMs)
     throw isDeclared ? Object.assign(error, { outcome: 'notDone' }) : thrownByWork(error)
   }
 
