@@ -82,12 +82,12 @@ describe('a command under a lock', {
     assert.doesNotMatch(stderr, /was stopped/)
   })
 
-  it('may finish brief work in the background, and longer work is ended by name', async () => {
+  it('after a failure, may finish brief work in the background, and longer work is ended by name', async () => {
     const { code, stdout, stderr } = await runCli(
-      job('lock brief', 'sleep 100 & echo $!; (sleep 0.1; echo flushed) &'),
+      job('lock brief', 'sleep 100 & echo $!; (sleep 0.1; echo flushed) & exit 3'),
     )
     const [pid, line] = stdout.split('\n')
-    assert.deepEqual([code, line, runs(pid!)], [0, 'flushed', false])
+    assert.deepEqual([code, line, runs(pid!)], [3, 'flushed', false])
     assert.match(stderr, new RegExp(`ended .*sleep \\(pid ${pid}\\).*--leave-running`))
   })
 
