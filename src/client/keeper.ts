@@ -412,8 +412,10 @@ export class Keeper implements AsyncDisposable {
 
   #currentSession(): ClientSession {
     if (!this.#shutdown.takesCalls) throw new KeeperClosedError()
-    if (this.#session === undefined || this.#session.isOver) this.#session = this.#openSession()
-    return this.#session
+    const known = this.#session
+    // The question may end that session, and a withdrawal of its requests then opens the next one.
+    if (known === undefined || (known.isOver && this.#session === known)) this.#session = this.#openSession()
+    return this.#session!
   }
 
   async #finish(request: FinishRequest, after: Promise<unknown> | undefined): Promise<boolean> {

@@ -37,6 +37,24 @@ describe('the clock of a client', { skip: process.platform !== 'linux' && 'needs
     assert.equal((await holder.ended()).stdout, 'granted\nLOCK_LOST\n')
   })
 
+  it('leaves no second session if a new call finds the loss while strict work waits', async () => {
+    const other = await served.connect({ ttlMs: 60_000 })
+    await new Promise((begun) => other.once('busy', () => new Promise(begun), { ttl: '1h' }))
+    await using waiter = script(
+      served.address,
+      `import { connect } from 'lockkeeper'
+      const keeper = await connect(addresses, { ttlMs: 3_000, connectTimeoutMs: 30_000 })
+      const waiting = keeper.once('busy', () => 'twice', { ttl: '1h' }).catch(({ outcome }) => outcome)
+      await keeper.lock('sent')
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 3_000)
+      await keeper.lock('next')
+      await keeper.close()
+      console.log(await waiting)`,
+    )
+    // A session that the keeper has forgotten would keep the process running.
+    assert.equal((await waiter.ended()).stdout, 'notDone\n')
+  })
+
   it('does not move when the wall clock is set', async (t) => {
     const lock = await (await served.connect({ ttlMs: 60_000 })).lock('stepped')
     for (const stepMs of [3_600_000, -3_600_000]) {
