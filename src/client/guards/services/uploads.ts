@@ -24,7 +24,7 @@ function* uploadsIn(value: unknown, field: string): Generator<[string, Upload], 
   else for (const [name, each] of Object.entries(value)) yield* uploadsIn(each, name)
 }
 
-/** Of a file that went straight to a store such as S3, only the size is known. */
+/** Only the size is known of a file that went straight to a store such as S3. */
 async function digestOfContent(upload: Upload): Promise<unknown> {
   const bytes = [upload.buffer, upload.data].find((each) => each instanceof Uint8Array && each.length > 0)
   if (bytes !== undefined) return digestOf('content', bytes)
