@@ -444,14 +444,11 @@ export class Replica {
   }
 
   /**
-   * Proposes the waiting batches once the disk is free: the slower a write, the larger the next entry. If the disk is slow, the
-   * commits set the pace instead, so that a request waits for at most two writes of the fastest majority. A change of the
-   * voters commits two entries in a row, and renewals cannot wait for both.
+   * Proposes the waiting batches once the disk is free: the slower a write, the larger the next entry. A slow disk is not waited
+   * for. Each node then takes a request into its next write, so that it waits for at most two writes of the fastest majority.
    */
   #propose(): void {
-    const { transferring, commitIndex, lastIndex, configCommitted } = this.#status
-    const isTurn = this.#disk.isSlow ? commitIndex === lastIndex || !configCommitted : !this.#disk.busy
-    const mayPropose = isTurn && !transferring
+    const mayPropose = (this.#disk.isSlow || !this.#disk.busy) && !this.#status.transferring
     const proposals = this.#proposer.next(mayPropose, this.#applier.isBehind)
     // Before the other inputs of this turn: a transfer of leadership among them would have the proposals ignored each time.
     if (proposals.length > 0) this.#inputs.unshift(...proposals)

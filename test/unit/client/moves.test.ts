@@ -179,6 +179,21 @@ describe('preferring the leader (fault 52)', () => {
     assert.equal(keeper.session.nodeId, 1)
   })
 
+  it('stays if its node replies a moment after the slow welcome of another', async () => {
+    const world = new World()
+    const keeper = await world.connect()
+    const [old] = world.links
+    const promise = keeper.lock('a')
+    await world.clock.pass(2_000)
+    world.link.welcome(led(1))
+    await world.clock.pass(5)
+    old.grant(old.last('acquire'), 5)
+    old.renewed()
+    assert.equal(old.closed, false)
+    assert.equal((await promise).token, 5)
+    assert.deepEqual([keeper.session.nodeId, world.link.closed], [1, true])
+  })
+
   it('moves to the leader that was named last when its own node dies', async () => {
     const world = new World()
     await world.connect()

@@ -17,7 +17,7 @@ import { addressesToAsk, findRival, foundingOf } from './rival-check.js'
  * | `queued`   | waits for its turn in the `HelloQueue` of its address               | `greeting`                   |
  * | `greeting` | has sent its hello                                                  | `late`, `checking`, `attached` |
  * | `late`     | has counted as failed, but its welcome is still accepted            | `checking`, `attached`       |
- * | `checking` | has a reply, and asks whether that came from the session's cluster  | `attached`                   |
+ * | `checking` | has a reply, but asks whose it is, or waits for the attached node   | `attached`                   |
  * | `attached` | carries the session's stream                                        |                              |
  *
  * Each may also become `over`.
@@ -49,6 +49,11 @@ export interface EndedTurn {
   readonly wasCrowded: boolean
   readonly channel: RenewalChannel | undefined
 }
+
+/** A welcome that has taken this long has waited for slow disks. */
+const SLOW_WELCOME_MS = 1_000
+/** The replies of two nodes to one commit are less than this far apart. */
+const MOMENT_MS = 50
 
 /** One attempt to attach at one address. It owns its link and its timer, and stays as the connection if it succeeds. */
 export class SessionDial implements HelloTurn {
@@ -166,6 +171,7 @@ export class SessionDial implements HelloTurn {
     const stranger = otherCluster(route.expectedAt(this.address), identityOf(welcome))
     if (stranger !== undefined) return this.fail(stranger)
     if (this.#state === 'late') this.#owner.onReturned(this)
+    else if (this.reason === 'silence') return this.#attachUnlessAnswered(frame, welcome)
     const others = this.isOpening ? addressesToAsk(welcome, this.address, route) : []
     if (others.length === 0) return this.#attach(welcome, [frame])
     const frames = this.#beginCheck([frame])
@@ -174,6 +180,17 @@ export class SessionDial implements HelloTurn {
       if (problem === undefined) this.#attach(welcome, frames)
       else this.fail(problem)
     })
+  }
+
+  /**
+   * On slow disks, the commit that brings this welcome also brings the replies of the attached node. They get a moment to arrive, and
+   * end this dial, because after a move its requests would wait for two more writes.
+   */
+  #attachUnlessAnswered(frame: AttachResponse, welcome: Welcome): void {
+    const { clock } = this.#owner.ports
+    if (clock.nowMs() - this.helloSentMs < SLOW_WELCOME_MS) return this.#attach(welcome, [frame])
+    const frames = this.#beginCheck([frame])
+    this.#timer = clock.after(MOMENT_MS, () => this.#attach(welcome, frames))
   }
 
   /** Another cluster does not know the session, and has its own limits. So a final refusal at a learned address counts only after a check. */
