@@ -57,12 +57,10 @@ spec:
             - $(POD_NAME)
             - --forever
             - --resign-on-request
-            - --lock-delay=5s
             - --http=0.0.0.0:8008
             - --check=http://127.0.0.1:8080/
             - --on-elected=node /app/cluster-configs/sidecar/label-pod.mjs leader
             - --on-lost=node /app/cluster-configs/sidecar/label-pod.mjs standby
-            - --on-lost-at-start
           env:
             - { name: LOCKKEEPER_ADDRESSES, value: "lockkeeper:7101" }
             - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }

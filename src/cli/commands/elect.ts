@@ -15,7 +15,13 @@ import { exitCodesOfRunning } from '../printing/help.js'
 import { printEscaped } from '../printing/print.js'
 import { acquire } from '../running/acquire.js'
 import { withSession } from '../running/session.js'
-import { addSidecarOptions, assertEffective, type ElectFlags, isSidecar } from '../sidecar/options.js'
+import {
+  addSidecarOptions,
+  assertEffective,
+  type ElectFlags,
+  isSidecar,
+  withDefaultsForHooks,
+} from '../sidecar/options.js'
 
 const HELP = `
 Examples:
@@ -32,7 +38,8 @@ forwarded: see "lockkeeper help lock".
 As a sidecar, it elects a leader for a program that knows nothing of it. /leader
 answers 200 only while this candidate leads, and otherwise 503. Hooks run one at
 a time, with LOCKKEEPER_NAME, LOCKKEEPER_VALUE and LOCKKEEPER_TOKEN. --on-lost
-also gets LOCKKEEPER_REASON. See docs/use/sidecar.md.
+also gets LOCKKEEPER_REASON. With both hooks, it also runs at the start. See
+docs/use/sidecar.md.
 
 ${exitCodesOfRunning({
   74: 'leadership was lost, or ended by a failed check or --on-elected',
@@ -53,7 +60,7 @@ export function addElect(program: Command): void {
     .addOption(waitOption())
     .addOption(quietOption())
     .addOption(priorityOption())
-    .addOption(lockDelayOption())
+    .addOption(lockDelayOption().default(0, '0s, or --hook-timeout with both hooks'))
     .addOption(maxHoldOption())
   addJobOptions(elect)
   addSidecarOptions(elect)
@@ -64,10 +71,11 @@ async function electAndRun(
   name: string,
   value: string,
   command: string[],
-  options: ElectFlags,
+  flags: ElectFlags,
   self: Command,
 ): Promise<void> {
   assertEffective(self)
+  const options = withDefaultsForHooks(flags, self)
   const {
     wait: waitMs,
     priority,

@@ -24,6 +24,8 @@ export interface CandidacyRules {
   readonly cleansAtStart: boolean
   readonly repeatsDemotion: boolean
   readonly lockDelayMs: number
+  /** The lock delay only waits for `--on-lost`, so a release after its success leaves none. */
+  readonly isDelayForDemotion: boolean
 }
 
 /** `--on-lost` gets this in LOCKKEEPER_REASON. */
@@ -258,8 +260,8 @@ export class Candidacy {
   }
 
   #leave({ sinceMs, hooks, end, isLost, jobCode = 0 }: TermState, nowMs: number): void {
-    const { isForever, lockDelayMs } = this.rules
-    const cooldownMs = isLost || hooks === 'demotionFailed' ? lockDelayMs : 0
+    const { isForever, lockDelayMs, isDelayForDemotion } = this.rules
+    const cooldownMs = (isLost && !isDelayForDemotion) || hooks === 'demotionFailed' ? lockDelayMs : 0
     this.#term = undefined
     this.#effects.push({ type: 'release', ms: cooldownMs })
     const isDeposed = isLost || end === 'unhealthy' || end === 'failed'

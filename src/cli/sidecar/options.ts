@@ -18,6 +18,8 @@ export interface ElectFlags extends HoldFlags {
   readonly onElected?: string
   readonly onLostOnce?: boolean
   readonly onLostAtStart?: boolean
+  /** The lock delay was not given, and only waits for `--on-lost`. */
+  readonly isDelayForDemotion?: boolean
   readonly hookTimeout: number
   readonly resignOnRequest?: boolean
 }
@@ -47,7 +49,7 @@ export function addSidecarOptions(command: Command): void {
     .option('--check-failures <n>', 'resign after this many failed checks in a row', wholeNumber(1, 1_000), 3)
     .option('--on-elected <line>', 'shell line to run when a term begins', shellLine)
     .option('--on-lost <line>', 'shell line to run when a term ends, for any reason', shellLine)
-    .option('--on-lost-at-start', 'also run --on-lost at the start, to clean up this host')
+    .option('--on-lost-at-start', 'run --on-lost at the start, even without --on-elected')
     .option('--on-lost-once', 'with --forever: do not repeat an --on-lost that has failed')
     .addOption(hookTimeoutOption())
     .option('--resign-on-request', 'resign after "lockkeeper request-release"')
@@ -62,6 +64,14 @@ export function assertEffective(command: Command): void {
   for (const [flag, others] of Object.entries(NEEDS))
     if (isGiven(flag) && !others.some(isGiven))
       throw new CliError(EXIT.usage, `${flag} needs ${others.join(' or ')}`)
+}
+
+/** A host that hooks promote is demoted at the start, and nobody else leads while a demotion may still run. */
+export function withDefaultsForHooks(flags: ElectFlags, command: Command): ElectFlags {
+  if (flags.onElected === undefined || flags.onLost === undefined) return flags
+  const isDelayForDemotion = command.getOptionValueSource('lockDelay') === 'default'
+  const lockDelay = isDelayForDemotion ? flags.hookTimeout : flags.lockDelay
+  return { ...flags, onLostAtStart: true, lockDelay, isDelayForDemotion }
 }
 
 export function isSidecar(flags: ElectFlags): boolean {

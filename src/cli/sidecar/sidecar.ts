@@ -78,6 +78,7 @@ class Sidecar {
       cleansAtStart: request.onLostAtStart === true,
       repeatsDemotion: request.forever === true && !request.onLostOnce,
       lockDelayMs: request.lockDelay,
+      isDelayForDemotion: request.isDelayForDemotion === true,
     })
   }
 

@@ -206,7 +206,7 @@ describe('a host that was promoted', { skip: needsLinux('/proc'), concurrency: 2
     await host.logs(/promoted/)
     sidecar.signal('SIGTERM')
     assert.match((await sidecar.ended()).stdout, /^late$/m)
-    assert.equal(host.log, 'promoting promoted ran')
+    assert.equal(host.log, 'ran promoting promoted ran')
   })
 
   it('has stayed a standby through a reload', async () => {

@@ -8,14 +8,15 @@ import { SOON_MS } from './sidecar-process.js'
 const PROMOTE = `touch primary; echo promoting >>log
 while [ -e slow-promotion ]; do sleep 0.1; done
 touch primary; echo promoted >>log`
-const DEMOTE = `echo "demoting $LOCKKEEPER_VALUE $LOCKKEEPER_TOKEN" >&2 || exit; echo "$LOCKKEEPER_REASON" >>log
+const DEMOTE = `[ "$LOCKKEEPER_REASON" != start ] || exec rm -f primary
+echo "demoting $LOCKKEEPER_VALUE $LOCKKEEPER_TOKEN" >&2 || exit; echo "$LOCKKEEPER_REASON" >>log
 while [ -e slow-demotion ]; do sleep 0.1; done
 if [ -e broken ]; then echo broken >>log; exit 1; fi
 rm -f primary; echo demoted >>log`
 
 type HostCondition = 'slow-promotion' | 'slow-demotion' | 'broken'
 
-/** A folder that stands for a host. Its hooks keep a log, and files make them wait or fail. */
+/** A folder that stands for a host. Its hooks keep a log, and files make them wait or fail, except in the demotion at the start. */
 export class HookedHost implements AsyncDisposable {
   readonly folder: string
   /** The name of its election or lock. */
@@ -44,6 +45,7 @@ export class HookedHost implements AsyncDisposable {
       this.name,
       'me',
       '--forever',
+      '--lock-delay=0s',
       '--on-elected',
       PROMOTE,
       '--on-lost',

@@ -33,7 +33,7 @@ describe('a sidecar', { skip: needsLinux('/proc'), concurrency: 2 }, () => {
     const log = join(cluster.directory, 'hooks')
     const note = (text: string) => `echo "$LOCKKEEPER_VALUE ${text}" >>${log}`
     const args = [
-      ...['--forever', '--resign-on-request', '--on-lost-at-start', '--on-elected', note('up')],
+      ...['--forever', '--resign-on-request', '--on-elected', note('up')],
       ...['--on-lost', `sleep 0.3; ${note('$LOCKKEEPER_REASON')}`],
       ...['--', 'sh', '-c', `trap 'echo ended >>${log}; exit' TERM; echo works; sleep 100 & wait`],
     ]
@@ -64,6 +64,16 @@ describe('a sidecar', { skip: needsLinux('/proc'), concurrency: 2 }, () => {
       '',
     ]
     assert.deepEqual(readFileSync(log, 'utf8').split('\n'), expected)
+  })
+
+  it('has a lock delay as long as a hook may run, unless another is given', async () => {
+    const hooks = ['--on-elected', 'false', '--on-lost', 'false', '--hook-timeout', '1h']
+    const minutesAfter = async (name: string, ...more: string[]) => {
+      assert.equal((await runCli(['elect', name, 'me', ...hooks, ...more])).code, 74)
+      return Math.ceil((await keeper.get(name)).cooldownLeftMs / 600_000) * 10
+    }
+    const delays = await Promise.all([minutesAfter('default'), minutesAfter('given', '--lock-delay', '0s')])
+    assert.deepEqual(delays, [60, 0])
   })
 
   it('fails before any campaign if its port is in use or its hook is missing', async () => {

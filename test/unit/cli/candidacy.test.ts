@@ -43,6 +43,10 @@ const STORIES: Record<string, [story: string, rules?: Partial<CandidacyRules>]> 
     'start: campaign; elected: onElected; failed: onLost failed; ok: release 0, pause 1000',
     COMMAND,
   ],
+  'leaves no default lock delay when --on-lost has succeeded after a loss': [
+    'start: campaign; elected: onElected; ok: 200; overdue: onLost overdue, 503; ok: release 0, pause 1000',
+    { isDelayForDemotion: true },
+  ],
   'applies the lock delay if --on-lost fails, and stands only after it': [
     `${LEADS}; requested: onLost requested, 503; failed: repeatAfter 1000, release 5000, pause 6000`,
   ],
