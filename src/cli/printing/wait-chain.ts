@@ -13,34 +13,71 @@ const CIRCLE = {
   text: 'These clients wait for each other: none continues before one of them gives up.',
   isCircle: true,
 }
+/** Each step is indented further, so the text of a chain grows with the square of its length. */
+const DEPTH_MAX = 50
 
-interface Wait {
+/** The requests of one session for one name. */
+interface QueuedRequests {
+  /** This is the first of them in the queue. */
   readonly waiter: ClaimInfo
   readonly state: NameInfo
-  readonly holders: readonly WaitingHolder[]
+  count: number
 }
 
-/** The holders of a name, what they wait for, who holds that, and so on. `names`: all that are in use, with all waiters. */
+interface Wait extends QueuedRequests {
+  readonly holders: readonly WaitingHolder[]
+  /** Why `holders` is empty although the name is held. */
+  readonly omission?: string
+}
+
+/**
+ * The holders of a name, what they wait for, who holds that, and so on. `names`: all that are in use, with all waiters.
+ * It has the waits of each session once, and the holders of a name once if there are several.
+ */
 export function waitChain(state: NameInfo, names: readonly NameInfo[]): WaitingHolder[] {
-  const waitsOf = new Map<number, Omit<Wait, 'holders'>[]>()
-  for (const other of names)
-    for (const waiter of other.waiters) {
-      const waits = waitsOf.get(waiter.sessionId) ?? []
-      waits.push({ state: other, waiter })
-      waitsOf.set(waiter.sessionId, waits)
+  const requestsOf = requestsBySession(names)
+  const shownSessions = new Set<number>()
+  /** For each name that is shown, these are its holders by session. */
+  const shownNames = new Map<string, ReadonlyMap<number, ClaimInfo>>()
+
+  const follow = (holder: ClaimInfo, name: string, above: readonly number[]): WaitingHolder => {
+    const { sessionId } = holder
+    const requests = requestsOf.get(sessionId) ?? new Map<string, QueuedRequests>()
+    // Other tasks of the same client may wait for what it holds.
+    if (requests.size > Number(requests.has(name)) && shownSessions.has(sessionId))
+      return { holder, waits: [], repeated: above.includes(sessionId) ? CIRCLE : SHOWN }
+    shownSessions.add(sessionId)
+    const others = [...requests.values()].filter((each) => each.state.name !== name)
+    const waits = others.map((each) => ({ ...each, ...holdersOf(each.state, [...above, sessionId]) }))
+    return { holder, waits, repeated: undefined }
+  }
+
+  const holdersOf = (
+    { name, holders }: NameInfo,
+    above: readonly number[],
+  ): Pick<Wait, 'holders' | 'omission'> => {
+    if (holders.length > 0 && above.length >= DEPTH_MAX)
+      return { holders: [], omission: 'The chain goes on at this name.' }
+    const shown = shownNames.get(name)
+    if (shown === undefined) shownNames.set(name, new Map(holders.map((each) => [each.sessionId, each])))
+    if (shown === undefined || holders.length < 2)
+      return { holders: holders.map((holder) => follow(holder, name, above)) }
+    const closing = above.find((sessionId) => shown.has(sessionId))
+    if (closing !== undefined) return { holders: [follow(shown.get(closing)!, name, above)] }
+    return { holders: [], omission: 'Its holders are shown where this name first appears.' }
+  }
+
+  return [...holdersOf(state, []).holders]
+}
+
+function requestsBySession(names: readonly NameInfo[]): Map<number, Map<string, QueuedRequests>> {
+  const bySession = new Map<number, Map<string, QueuedRequests>>()
+  for (const state of names)
+    for (const waiter of state.waiters) {
+      const byName = bySession.get(waiter.sessionId) ?? new Map<string, QueuedRequests>()
+      const requests = byName.get(state.name) ?? { waiter, state, count: 0 }
+      requests.count++
+      bySession.set(waiter.sessionId, byName.set(state.name, requests))
     }
-  const shown = new Set<number>()
-  const holdersOf = (name: NameInfo, above: readonly number[]): WaitingHolder[] =>
-    name.holders.map((holder) => {
-      const { sessionId } = holder
-      // Other tasks of the same client may wait for what it holds.
-      const waits = (waitsOf.get(sessionId) ?? []).filter((wait) => wait.state.name !== name.name)
-      if (waits.length > 0 && shown.has(sessionId))
-        return { holder, waits: [], repeated: above.includes(sessionId) ? CIRCLE : SHOWN }
-      shown.add(sessionId)
-      const path = [...above, sessionId]
-      const followed = waits.map((wait) => ({ ...wait, holders: holdersOf(wait.state, path) }))
-      return { holder, repeated: undefined, waits: followed }
-    })
-  return holdersOf(state, [])
+  return bySession
 }

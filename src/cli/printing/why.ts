@@ -95,8 +95,9 @@ function linesOf(name: string, holders: readonly WaitingHolder[], depth: number)
   return holders.flatMap(({ holder, waits, repeated }) => [
     `${indent}"${name}" is held by ${ownerText(holder)} for ${formatDuration(holder.elapsedMs)}, token ${holder.token}.`,
     ...(repeated === undefined ? [] : [`${indent}  ${repeated.text}`]),
-    ...waits.flatMap(({ state, waiter, holders: next }) => [
-      `${indent}  It has waited for "${state.name}" for ${formatDuration(waiter.elapsedMs)}:`,
+    ...waits.flatMap(({ state, waiter, count, holders: next, omission }) => [
+      `${indent}  It has waited for "${state.name}" for ${formatDuration(waiter.elapsedMs)}${count > 1 ? `, with ${formatCount(count, 'request')}` : ''}:`,
+      ...(omission === undefined ? [] : [`${indent}    ${omission}`]),
       ...linesOf(state.name, next, depth + 2),
     ]),
   ])

@@ -13,7 +13,7 @@ function name(text: string, holder: number, ...waiters: readonly number[]): Name
     ...PLAIN_CLAIM_STATE,
     mode: ClaimMode.EXCLUSIVE,
     sessionId: session,
-    sessionLabel: CLIENTS[session]!,
+    sessionLabel: CLIENTS[session] ?? 'somebody',
     token: session,
     elapsedMs: session * 1_000,
   })
@@ -52,6 +52,28 @@ describe('lockkeeper why', () => {
   it('ends when two sessions wait for each other', () => {
     const text = whyText('a', [name('a', 1, 2), name('b', 2, 1)])
     assert.match(text, /"a" is held by ada .*\n +These clients wait for each other: none continues/)
+  })
+
+  it('shows the holders of a name once, however many wait for it', () => {
+    const shared = (state: NameInfo, ...sessions: number[]) => ({
+      ...state,
+      holders: sessions.flatMap((session) => name('', session).holders),
+    })
+    const lines = whyText('a', [shared(name('a', 1), 1, 2), shared(name('b', 3, 1, 1, 2), 3, 3)]).split('\n')
+    assert.deepEqual(lines.slice(2), [
+      '  It has waited for "b" for 1.0s, with 2 requests:',
+      '    "b" is held by cleo for 3.0s, token 3.',
+      '    "b" is held by cleo for 3.0s, token 3.',
+      '"a" is held by ben for 2.0s, token 2.',
+      '  It has waited for "b" for 2.0s:',
+      '    Its holders are shown where this name first appears.',
+    ])
+    assert.match(whyText('a', [shared(name('a', 1, 2), 3, 1), name('b', 2, 1)]), /wait for each other/)
+  })
+
+  it('follows a long chain for only 50 names', () => {
+    const chain = Array.from({ length: 5_000 }, (_, k) => name(`n${k}`, k + 1, k))
+    assert.match(whyText('n0', chain), /"n50" for 50.0s:\n +The chain goes on at this name.$/)
   })
 
   it('leaves out that a client waits for what it holds itself', () => {

@@ -115,8 +115,9 @@ function nameStep(
 }
 
 function holderStep({ holder, waits, repeated }: WaitingHolder): ChainStep {
-  const next = waits.slice(0, BRANCHES_MAX).map(({ state, holders, waiter }): ChainStep => {
+  const next = waits.slice(0, BRANCHES_MAX).map(({ state, holders, waiter, omission }): ChainStep => {
     const step = nameStep(state, holders, waiter)
+    if (omission !== undefined) return { ...step, cause: step.cause ?? { text: omission, tone: 'busy' } }
     const circle = holders.length === 1 && holders[0]!.repeated?.isCircle ? holders[0]!.repeated : undefined
     // A circle closes at the name, whose holder is drawn already.
     return circle ? { ...step, next: [], cause: { text: circle.text, tone: 'bad' } } : step
