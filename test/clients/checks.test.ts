@@ -7,7 +7,7 @@ const CHECKS = [
   'cmp ../LICENSE python/LICENSE',
   `ruff check --config ruff.toml . ${BENCH}`,
   `ruff format --diff --config ruff.toml . ${BENCH}`,
-  `mypy --config-file python/pyproject.toml python/src ${BENCH}/python.py`,
+  `mypy --config-file python/pyproject.toml python/src ${BENCH}/*.py`,
   `diff /dev/null <(gofmt -d . ${BENCH} 2>&1)`,
   'cd conformance; go vet . lockkeeper/...',
   'MYPYPATH=python/src PYTHONPATH= mypy --config-file examples/mypy.ini examples',

@@ -54,6 +54,6 @@ export async function measureCommandStart(runs: number, against?: string): Promi
   return entries.map(({ command, runtime, times }) => ({ command, runtime, ms: Math.round(median(times)) }))
 }
 
-function mainOf(checkout: string): string {
+export function mainOf(checkout: string): string {
   return resolve(checkout, 'dist/src/cli/main.js')
 }

@@ -7,8 +7,9 @@ import { COMMAND_RUNS, measureCommandStart } from './command-start.js'
 import { countOption, parseCount } from './count-option.js'
 import { FENCE_TIMES, measureFences } from './fences.js'
 import { measureFullLoad } from './full-load.js'
+import { INTERFACE_TIMES, measureInterfaces } from './interfaces/measure.js'
+import { interfacesReport } from './interfaces/report.js'
 import { measureLargeState } from './large-state.js'
-import { measureOnce, ONCE_TIMES } from './once.js'
 import { THIS_CHECKOUT } from './other-build.js'
 import { measurePages } from './pages/measurements.js'
 import { compare, SERVICES } from './peers/compare.js'
@@ -28,7 +29,7 @@ interface BenchOptions {
   readonly command?: boolean
   readonly pages?: boolean
   readonly fences?: boolean
-  readonly once?: boolean
+  readonly interfaces?: boolean
   readonly rounds: number
   readonly chart?: string
   readonly workers: number
@@ -97,14 +98,10 @@ const program = new Command('npm run bench --')
     ).conflicts([...LOAD_OPTIONS, 'calls', 'command', 'against', 'pages']),
   )
   .addOption(
-    new Option('--once', 'measure strict calls of once with new keys, in turns with locks').conflicts([
-      ...LOAD_OPTIONS,
-      'calls',
-      'command',
-      'against',
-      'pages',
-      'fences',
-    ]),
+    new Option(
+      '--interfaces',
+      'time each feature through each interface, compare the slowest paths with their targets, and write those tables of the page on performance',
+    ).conflicts([...LOAD_OPTIONS, 'calls', 'command', 'against', 'pages', 'fences']),
   )
   .option('--stalls', "also show the longest turn of each node's event loop, and count elections")
   .option('--secure', 'with TLS')
@@ -187,7 +184,7 @@ async function bench(options: BenchOptions): Promise<void> {
 function measure(options: BenchOptions & BenchTimes): Promise<unknown> {
   if (options.pages) return benchPages()
   if (options.fences) return benchFences()
-  if (options.once) return benchOnce()
+  if (options.interfaces) return benchInterfaces()
   if (options.command) return benchCommand(options.against)
   if (options.calls) return benchCalls(options.against ?? THIS_CHECKOUT)
   return options.peers ? benchPeers(options, options.peers) : benchAlone(options)
@@ -207,9 +204,12 @@ async function benchFences(): Promise<unknown> {
   return figures
 }
 
-async function benchOnce(): Promise<unknown> {
-  const figures = await measureOnce(ONCE_TIMES)
-  console.table(figures)
+async function benchInterfaces(): Promise<unknown> {
+  const { writeInterfaces } = await import('./pages/write.js')
+  const figures = await measureInterfaces(INTERFACE_TIMES, console.error)
+  console.log(interfacesReport(figures))
+  if (figures.failures.length > 0) process.exitCode = 1
+  else writeInterfaces(figures)
   return figures
 }
 
@@ -228,7 +228,7 @@ async function benchCalls(checkout: string): Promise<unknown> {
 async function benchPeers(options: BenchOptions & BenchTimes, peers: readonly string[]) {
   const { workloads = Object.keys(WORKLOADS), chart } = options
   // The ratios are those of the first service.
-  const services = [...new Set([peers.includes('lockkeeper-go') ? 'lockkeeper-go' : 'lockkeeper', ...peers])]
+  const services = [...new Set(['lockkeeper', ...peers])]
   const rows = await compare({
     ...options,
     services,

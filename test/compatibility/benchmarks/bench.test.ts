@@ -8,15 +8,19 @@ import { test } from 'node:test'
 import { measureCommandStart } from '../../../scripts/measure/bench/command-start.js'
 import { FENCE_WAYS, measureFences } from '../../../scripts/measure/bench/fences.js'
 import { measureFullLoad } from '../../../scripts/measure/bench/full-load.js'
+import { INTERFACES } from '../../../scripts/measure/bench/interfaces/interfaces.js'
+import { measureInterfaces } from '../../../scripts/measure/bench/interfaces/measure.js'
+import { interfacesReport } from '../../../scripts/measure/bench/interfaces/report.js'
 import { measureLargeState } from '../../../scripts/measure/bench/large-state.js'
 import { withKeepers } from '../../../scripts/measure/bench/load.js'
-import { measureOnce } from '../../../scripts/measure/bench/once.js'
+import { INTERFACE_TABLES } from '../../../scripts/measure/bench/pages/interface-tables.js'
 import { sweepChart } from '../../../scripts/measure/bench/peers/chart.js'
 import { compare, isWithinCapacity, SERVICES } from '../../../scripts/measure/bench/peers/compare.js'
 import { Contestant } from '../../../scripts/measure/bench/peers/contestant.js'
 import { type CycleTimes, isSustained, summarize } from '../../../scripts/measure/bench/peers/figures.js'
 import { RunningDriver } from '../../../scripts/measure/bench/peers/measure.js'
 import { comparisonReport, median } from '../../../scripts/measure/bench/peers/report.js'
+import { segmentShareBytes } from '../../../scripts/measure/bench/peers/segment-writes.js'
 import { PINNED_PEERS } from '../../../scripts/measure/bench/peers/systems/pinned.js'
 import { WORKLOADS } from '../../../scripts/measure/bench/peers/workloads.js'
 import { measureTwoBuilds } from '../../../scripts/measure/bench/two-builds.js'
@@ -70,13 +74,28 @@ fullTest('aged nodes have 3,000 cycles in a round', async () => {
   }
 })
 
-test('the clients for Go and Java are compared', { skip: NO_PEERS }, async () => {
-  const chosen = { services: ['lockkeeper-go', 'lockkeeper-java'], workloads: ['256'] }
-  const rows = await compare({ ...ONE_ROUND, ...TIMES, ...chosen, warmUpCycles: 1 })
-  assert.deepEqual(
-    rows.map(({ service, failure, rounds }) => [service, failure, rounds[0]?.failed]),
-    chosen.services.map((service) => [service, undefined, 0]),
-  )
+test('each feature has a rate through each interface that offers it', { skip: NO_PEERS }, async () => {
+  const times = { firstWarmUpMs: 0, warmUpMs: 0, measuredMs: 100, rounds: 1, commandRuns: 1 }
+  const interfaces = await measureInterfaces(times, () => undefined)
+  assert.deepEqual(interfaces.failures, [])
+  for (const [name, { features }] of Object.entries(INTERFACES)) {
+    const rows = interfaces.rows.filter(({ service, rounds }) => service === name && rounds.length === 1)
+    assert.deepEqual([...new Set(rows.map(({ workload }) => workload.cycle))], features, name)
+  }
+  assert.match(interfacesReport(interfaces), /rate of etcd 3.*rate of ZooKeeper 3.*time of etcdctl/s)
+  assert.match(INTERFACE_TABLES.interfaces!({ interfaces }), /^\| TypeScript +\| [\d,.]+ \/ [\d,.]+ /m)
+})
+
+test('an idle round counts the zeros and the packed copy of the blocks that it has used', () => {
+  const segment = (...recordBytes: number[]) => {
+    const content = Buffer.alloc(4 * 4_096)
+    for (const [k, bytes] of recordBytes.entries()) content.fill(1, k * 4_096, k * 4_096 + bytes)
+    return content
+  }
+  const before = new Map([['1', segment(50)]])
+  assert.equal(segmentShareBytes(before, new Map([['1', segment(50, 60, 70)]])), 2 * 4_096 + 130)
+  assert.equal(segmentShareBytes(before, new Map([...before, ['2', segment()]])), Number.NaN)
+  assert.equal(segmentShareBytes(before, new Map([['1', Buffer.alloc(50, 1)]])), Number.NaN)
 })
 
 test('the sweep takes the pinned services to the first rate that overloads them', {
@@ -120,12 +139,12 @@ test('new nodes are compared with those of another build, and with queued releas
   )
 })
 
-test('the comparison reports handovers, churn, unary calls, sessions and a failover', async () => {
-  const workloads = ['hot', 'churn', 'unary-1', 'idle', 'sessions', 'failover']
+test('the comparison reports handovers, churn, sessions and a failover', async () => {
+  const workloads = ['hot', 'churn', 'idle', 'sessions', 'failover']
   const rows = await compare({ ...ONE_ROUND, services: ['lockkeeper'], workloads })
   assert.deepEqual(
     rows.map(({ failure, rounds }) => [failure, rounds[0]?.failed, rounds[0]?.liveSessions]),
-    [0, 0, 0, 50, 100, 0].map((live) => [undefined, 0, live]),
+    [0, 0, 50, 100, 0].map((live) => [undefined, 0, live]),
   )
   assert.match(comparisonReport(rows), /next holder.*100 sessions.*leader killed.*Capacity of lockkeeper/s)
 })
@@ -281,15 +300,4 @@ test('each way of fencing a transaction has a rate with 1 and 32 workers', {
     [1, 32],
   )
   for (const { rounds } of loads) for (const way of FENCE_WAYS) assert.ok(rounds[0]![way] > 0, way)
-})
-
-test('once has a rate next to that of a lock, with 1 and 32 workers', async () => {
-  const figures = await measureOnce({ rounds: 1, measuredMs: 1_000, warmUpMs: 500 })
-  assert.deepEqual(
-    figures.map(({ workers, ratio }) => [workers, ratio > 0]),
-    [
-      [1, true],
-      [32, true],
-    ],
-  )
 })

@@ -5,8 +5,8 @@ import { availableParallelism, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
-import { COMMAND_RUNS, type CommandTime, measureCommandStart } from '../command-start.js'
 import { FENCE_TIMES, type FenceFigures, measureFences } from '../fences.js'
+import { INTERFACE_TIMES, type InterfaceFigures, measureInterfaces } from '../interfaces/measure.js'
 import { type ComparisonOptions, type ComparisonRow, compare } from '../peers/compare.js'
 
 const PROGRAM_MS_MAX = 600_000
@@ -26,7 +26,6 @@ const COMPARISONS = {
   speed: { services: [...WITH_ETCD, 'zookeeper'], workloads: ['1', 'hot', '256', '256x256', 'sweep'] },
   aged: { services: WITH_ETCD, workloads: ['aged', 'aged-idle-1000', 'aged-256x256'] },
   queued: { services: ['lockkeeper-queued', 'lockkeeper'], workloads: ['1'] },
-  etcdClient: { services: ['lockkeeper-etcd', 'etcd'], workloads: ['256'] },
   redisClient: { services: ['lockkeeper-redis', 'redis'], workloads: ['256'] },
   distance: { services: WITH_ETCD, workloads: ['1-data-centres'] },
   failover: { services: [...WITH_ETCD, 'lockkeeper-etcd'], workloads: ['failover'], warmUpCycles: 1_000 },
@@ -39,7 +38,7 @@ type ComparisonName = keyof typeof COMPARISONS
 
 export interface PageFigures {
   readonly cores: number
-  readonly commands: readonly CommandTime[]
+  readonly interfaces: InterfaceFigures
   readonly comparisons: Readonly<Record<ComparisonName, readonly ComparisonRow[]>>
   readonly fences: FenceFigures
   readonly failovers: readonly {
@@ -54,9 +53,12 @@ export interface PageFigures {
 
 /** Rejects as soon as a run has failed. */
 export async function measurePages(): Promise<PageFigures> {
+  const interfaces = await measureInterfaces(INTERFACE_TIMES, console.error)
+  if (interfaces.failures.length > 0)
+    throw new Error(`no page was changed: ${interfaces.failures.join('; ')}`)
   return {
     cores: availableParallelism(),
-    commands: await measureCommandStart(COMMAND_RUNS),
+    interfaces,
     fences: await measureFences(FENCE_TIMES),
     reconnect: await figuresOf('reconnect', '--clients=50000', '--processes=1', '--ttl=10'),
     failovers: await figuresOf('failover', '--trials=7'),

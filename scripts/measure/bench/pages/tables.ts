@@ -3,6 +3,7 @@ import { type ComparisonRow, isWithinCapacity } from '../peers/compare.js'
 import { format, median, type RoundFigure } from '../peers/report.js'
 import { WORKLOADS } from '../peers/workloads.js'
 import { FENCE_TABLES } from './fence-tables.js'
+import { INTERFACE_TABLES } from './interface-tables.js'
 import type { PageFigures } from './measurements.js'
 
 type ComparisonRows = readonly ComparisonRow[]
@@ -19,6 +20,7 @@ const AT_FULL_SPEED = {
 /** The Markdown for each mark in the pages. */
 export const PAGE_TABLES: Readonly<Record<string, (figures: PageFigures) => string>> = {
   ...FENCE_TABLES,
+  ...INTERFACE_TABLES,
 
   headlines: ({ comparisons: { speed, failover, idle, aged } }) => {
     const rate = (name: keyof typeof AT_FULL_SPEED): Cells => [
@@ -80,20 +82,13 @@ export const PAGE_TABLES: Readonly<Record<string, (figures: PageFigures) => stri
     return table(['cycles/s', ...THREE], rows)
   },
 
-  clients: ({ comparisons: { etcdClient, redisClient, queued } }) =>
+  clients: ({ comparisons: { redisClient, queued } }) =>
     table(
       ['with Lockkeeper', 'compared with', 'ratio of cycles/s, by round'],
       [
-        ["256 workers on etcd's Go client", 'the same with etcd', ratios(etcdClient)],
         ['256 workers on one ioredis client', 'one Redis with `appendfsync always`', ratios(redisClient)],
         ['one worker with `waitForRelease: false`', 'one that waits for its releases', ratios(queued)],
       ],
-    ),
-
-  commands: ({ commands }) =>
-    table(
-      ['command', 'runtime', 'ms'],
-      commands.map(({ command, runtime, ms }) => [`\`${command}\``, runtime, count(ms)]),
     ),
 
   idle: ({ comparisons: { idle, oneSession } }) => {

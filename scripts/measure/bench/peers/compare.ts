@@ -1,13 +1,7 @@
 import { Contestant, type ContestantOptions } from './contestant.js'
 import { isSustained, type Measurement } from './figures.js'
 import type { LockService } from './system.js'
-import {
-  lockkeeperGo,
-  lockkeeperJava,
-  lockkeeperPython,
-  redisPy,
-  redisPyEveryMs,
-} from './systems/client-libraries.js'
+import { lockkeeperPython, redisPy, redisPyEveryMs } from './systems/client-libraries.js'
 import { etcd, lockkeeperEtcd } from './systems/etcd.js'
 import {
   lockkeeper,
@@ -29,8 +23,6 @@ export const SERVICES: Readonly<Record<string, LockService>> = {
   'lockkeeper-quiet': lockkeeperQuiet,
   'lockkeeper-tls': lockkeeperTls,
   'lockkeeper-redis': lockkeeperRedis,
-  'lockkeeper-go': lockkeeperGo,
-  'lockkeeper-java': lockkeeperJava,
   'lockkeeper-python': lockkeeperPython,
   etcd,
   'lockkeeper-etcd': lockkeeperEtcd,

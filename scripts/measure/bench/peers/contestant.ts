@@ -1,4 +1,5 @@
 import { execFileSync } from 'node:child_process'
+import { writtenBytes } from './disk-writes.js'
 import { startAtDistance } from './distance.js'
 import type { Measurement } from './figures.js'
 import { type BenchTimes, RunningDriver } from './measure.js'
@@ -56,10 +57,14 @@ export class Contestant {
     // What another service has left in the page cache must not be written in this round.
     execFileSync('sync')
     const runUpMs = workload.newNodesAfter === undefined ? RUN_UP_MS : 0
-    const measurement = await this.#driver.measure(workload, {
+    const times = {
       warmUpMs: hasOwnPace(workload) ? this.#options.warmUpMs : runUpMs,
       measuredMs: Math.max(this.#options.measuredMs, workload.measuredMsMin ?? 0),
-    })
+    }
+    let measurement = await this.#driver.measure(workload, times)
+    // A round in which a segment was filled or packed has no figure for the writes. The next such round is minutes away.
+    if (Number.isNaN(measurement.gigabytesPerDay) && !Number.isNaN(writtenBytes()))
+      measurement = await this.#driver.measure(workload, times)
     if (usesUpServers(workload)) await this.stop()
     return measurement
   }

@@ -56,6 +56,8 @@ export interface Measurement {
   readonly liveSessions: number
   /** In percent of a core. */
   readonly leaderCpu: number
+  /** The part of `leaderCpu` that Lockkeeper's gateway has used. */
+  readonly gatewayCpu: number
   readonly followerCpu: number
   readonly clientCpu: number
   /** The driver's percentage of the CPU time that it and all servers have used. */
@@ -101,6 +103,7 @@ export function summarize(
     windows: rate ? windowsOf(cycles, rate, measuredMs) : [],
     liveSessions: run.liveSessions,
     leaderCpu,
+    gatewayCpu: ((run.after[1]!.childrenCpuMs - run.before[1]!.childrenCpuMs) / measuredMs) * 100,
     followerCpu: Math.max(0, ...followers),
     clientCpu,
     clientShare: (100 * clientCpu) / followers.reduce((sum, cpu) => sum + cpu, clientCpu + leaderCpu),

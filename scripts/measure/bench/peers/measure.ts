@@ -8,6 +8,7 @@ import type { LoadOptions } from '../load.js'
 import { writtenBytes } from './disk-writes.js'
 import { type CycleTimes, type Measurement, summarize } from './figures.js'
 import { usageOf } from './process-usage.js'
+import { readSegments, segmentShareBytes } from './segment-writes.js'
 import type { BenchServer, Deployment } from './system.js'
 import type { Workload } from './workloads.js'
 
@@ -36,11 +37,11 @@ export class RunningDriver implements AsyncDisposable {
     readonly servers: readonly BenchServer[],
     readonly workload: Workload,
   ) {
-    const { cycle, workers, clients, idleSessions = 0, spreadMs = 0, killsLeader } = workload
+    const { clients, idleSessions = 0, spreadMs = 0, killsLeader } = workload
     const addresses = (idleSessions || killsLeader ? servers : servers.slice(0, 1)).map(
       ({ address }) => address,
     )
-    const load = [addresses, cycle, workers, clients, idleSessions, spreadMs]
+    const load = [addresses, clients, idleSessions, spreadMs]
     this.#child = spawn(program, [...args, ...load.map(String)], { detached: true })
     reaper.watch(this.#child)
     // A driver that has ended is reported when its output is read.
@@ -67,19 +68,23 @@ export class RunningDriver implements AsyncDisposable {
     for (let cycles = 0; cycles < count; ) cycles += await this.#countCycles(COUNTED_ROUND_MS)
   }
 
-  /** Runs one round of a workload that has the workers and clients of this driver. Rejects if the driver fails. */
+  /** Runs one round of a workload that has the clients and idle sessions of this driver. Rejects if the driver fails. */
   async measure(workload: Workload, times: BenchTimes): Promise<Measurement> {
     const { servers } = this
     const pids = [this.#child.pid!, ...servers.map(({ pid }) => pid)]
     using _deadline = this.#killAfter(times.warmUpMs + times.measuredMs + SPARE_MS)
-    this.#child.stdin.write(`${workload.rate ?? 0} ${times.warmUpMs} ${times.measuredMs}\n`)
+    const { rate = 0, cycle, workers, nameBytes = 0, resultBytes = 8 } = workload
+    const round = [rate, times.warmUpMs, times.measuredMs, cycle, workers, nameBytes, resultBytes]
+    this.#child.stdin.write(`${round.join(' ')}\n`)
     await this.#nextLine()
     if (workload.killsLeader) process.kill(servers[0]!.pid, 'SIGKILL')
     const { syncMs } = workload
     const slowDisks = syncMs ? await Promise.all(servers.map(({ pid }) => Disk.slow(pid, syncMs))) : []
-    const [before, writtenBefore] = [usageOf(pids), writtenBytes()]
+    const logs = workers === 0 ? servers.flatMap(({ logDirectory }) => logDirectory ?? []) : []
+    const [segments, before, writtenBefore] = [readSegments(logs), usageOf(pids), writtenBytes()]
     const liveSessions = Number((await this.#nextLine())[1])
     const usage = { before, after: usageOf(pids), writtenBytes: writtenBytes() - writtenBefore }
+    usage.writtenBytes += segmentShareBytes(segments, readSegments(logs))
     for (const disk of slowDisks) await disk.recover()
     this.#hasLostSessions = liveSessions < (workload.idleSessions ?? 0)
     this.#child.stdin.write('\n')

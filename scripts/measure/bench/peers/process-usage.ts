@@ -3,10 +3,14 @@ import { readdirSync, readFileSync } from 'node:fs'
 /** Linux reports CPU time in hundredths of a second. */
 const MS_PER_TICK = 10
 /** Fields of /proc/PID/stat, counted from the one after the name of the program: see proc(5). */
-const FIELD = { parent: 1, userTicks: 11, systemTicks: 12 } as const
+const PARENT_FIELD = 1
+/** These are the user and system time of the process, and of its children that have ended. */
+const TICK_FIELDS = [11, 12, 13, 14]
 
 export interface ProcessUsage {
   readonly cpuMs: number
+  /** The part of `cpuMs` that its running children have used. The gateway is the child of a node's core. */
+  readonly childrenCpuMs: number
   /** `RssAnon`, which leaves out the code of the program and other mapped files. */
   readonly memoryMiB: number
   /** `VmRSS`, which counts a mapped file once for each process. */
@@ -26,14 +30,16 @@ export function usageOf(pids: readonly number[]): ProcessUsage[] {
         .map(Number),
     }))
   return pids.map((root) => {
-    let [cpuMs, memoryMiB, residentMiB] = [0, 0, 0]
+    let [cpuMs, childrenCpuMs, memoryMiB, residentMiB] = [0, 0, 0, 0]
     for (const { pid, stat } of all) {
-      if (pid !== root && stat[FIELD.parent] !== root) continue
-      cpuMs += MS_PER_TICK * ((stat[FIELD.userTicks] ?? 0) + (stat[FIELD.systemTicks] ?? 0))
+      if (pid !== root && stat[PARENT_FIELD] !== root) continue
+      const ms = MS_PER_TICK * TICK_FIELDS.reduce((sum, field) => sum + (stat[field] ?? 0), 0)
+      cpuMs += ms
+      if (pid !== root) childrenCpuMs += ms
       memoryMiB += statusMiB(pid, 'RssAnon')
       residentMiB += statusMiB(pid, 'VmRSS')
     }
-    return { cpuMs, memoryMiB, residentMiB }
+    return { cpuMs, childrenCpuMs, memoryMiB, residentMiB }
   })
 }
 

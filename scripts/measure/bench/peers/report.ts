@@ -83,7 +83,7 @@ const TABLES: readonly ReportTable[] = [
       ...USAGE,
       'CPU ratio': ratioOf('leaderCpu'),
       'follower ratio': ratioOf('followerCpu'),
-      'GB/day': medianOf('gigabytesPerDay'),
+      'GB/day': rangeOf('gigabytesPerDay'),
     },
     legend: `live: sessions at the end. ${USAGE_LEGEND} GB/day: written to the disk, for each node.`,
   },

@@ -23,6 +23,8 @@ export interface BenchServer {
   /** 'host:port' for clients. */
   readonly address: string
   readonly pid: number
+  /** A node of Lockkeeper has the segments of its log here. */
+  readonly logDirectory?: string
 }
 
 export interface Deployment extends AsyncDisposable {
@@ -31,13 +33,14 @@ export interface Deployment extends AsyncDisposable {
   /** Waits for a leader, which comes first. */
   servers(): Promise<readonly BenchServer[]>
   /**
-   * A program in any language that makes the load. It gets six more arguments:
+   * A program in any language that makes the load. It gets four more arguments:
    *
-   *     ADDRESSES CYCLE WORKERS CLIENTS IDLE_SESSIONS SPREAD_MS
+   *     ADDRESSES CLIENTS IDLE_SESSIONS SPREAD_MS
    *
    * 1. It connects the clients, and opens as many of the idle sessions as it can in three minutes. It need not close those.
    *    Unless SPREAD_MS is 0, each idle session has its own connection, and they open at even intervals within that time.
-   * 2. When it reads the line `RATE WARM_UP_MS MEASURED_MS`, it runs the workers.
+   * 2. When it reads the line `RATE WARM_UP_MS MEASURED_MS CYCLE WORKERS NAME_BYTES RESULT_BYTES`, it runs the workers.
+   *    Only the drivers of `--interfaces` need the last two, which are explained in `Workload`.
    *    If RATE is 0, a cycle is due when the one before has ended. Otherwise, the workers take turns:
    *    cycle k is due k / RATE seconds into the warm-up, and is skipped if it can't begin by a second after the measured time.
    *    A worker whose cycle has failed continues with another name. If its client does not retry by itself, it first repeats the

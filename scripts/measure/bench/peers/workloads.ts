@@ -7,9 +7,29 @@
  * - `read-write`: one lock, which every eighth worker takes exclusively, and the others shared.
  * - `semaphore`: one of four permits.
  * - `churn`: opens a session, acquires a lock, and closes the session.
- * - `unary`: like `own`, with unary calls of a stock gRPC client.
+ * - `election`: campaigns in an election of its own, and resigns.
+ * - `watch`: the same, but it resigns only when its observer has shown it as the leader.
+ * - `once`: runs strict work with a new key, whose result is kept for `RESULT_TTL_MS`.
+ * - `read`: reads the holder of `FIXTURE.name`.
+ * - `list`: lists the names of `FIXTURE`.
  */
-export type CycleKind = 'own' | 'hot' | 'handover' | 'read-write' | 'semaphore' | 'churn' | 'unary'
+export type CycleKind =
+  | 'own'
+  | 'hot'
+  | 'handover'
+  | 'read-write'
+  | 'semaphore'
+  | 'churn'
+  | 'election'
+  | 'watch'
+  | 'once'
+  | 'read'
+  | 'list'
+
+/** These names are held during the cycles `read` and `list`. The drivers in other languages repeat `name`. */
+export const FIXTURE = { prefix: 'fixture/name-', name: 'fixture/name-0', count: 100 } as const
+/** Results expire as fast as they are stored, so the rate includes their removal. */
+export const RESULT_TTL_MS = 100
 
 export interface Workload {
   readonly title: string
@@ -17,11 +37,15 @@ export interface Workload {
   readonly workers: number
   /** Clients that the workers share, each with its own TCP connection. */
   readonly clients: number
+  /** Names are padded to this length. */
+  readonly nameBytes?: number
+  /** The length of a result of `once`. */
+  readonly resultBytes?: number
   /** Cycles per second of all workers together. Without it, they run as fast as they can. */
   readonly rate?: number
   /** It runs once for each of these that the comparison has. A service stops at the first step that it does not sustain. */
   readonly steps?: keyof WorkloadSteps
-  /** Each round has new servers and a new client, which get no warm-up but this many cycles of the workload. */
+  /** Each round has new servers and a new client, which get no warm-up but `agedBy` and this many cycles of the workload. */
   readonly newNodesAfter?: number
   /** Before it, one worker runs this many cycles on the servers, once. That fills their logs with small entries, as a day of real traffic does. */
   readonly agedBy?: number
@@ -53,7 +77,11 @@ const RENEWAL_MS = 3_333
 const ONE_WORKER = { cycle: 'own', workers: 1, clients: 1 } as const
 /** Linux counts CPU time in steps of 10 ms, and an idle node needs about one of them in a second. */
 const NO_WORKERS = { cycle: 'own', workers: 0, clients: 0, rate: 0, measuredMsMin: 15_000 } as const
-const IDLE = { ...NO_WORKERS, newNodesAfter: 0 } as const
+/**
+ * The writes are those of the device, so only one service may run at a time. These cycles bring the segments of Lockkeeper's
+ * log to their full size, which they keep from then on.
+ */
+const IDLE = { ...NO_WORKERS, newNodesAfter: 0, agedBy: 2_500 } as const
 /** These are 100,000 entries, which is twice what Lockkeeper keeps behind a checkpoint, and twenty times what etcd does. */
 const AGED = { agedBy: 50_000 } as const
 /** A round has 3,000 cycles, so that no single pause decides its p99. */
@@ -95,8 +123,6 @@ export const WORKLOADS: Readonly<Record<string, Workload>> = {
   'read-write': { title: '14 readers, 2 writers', cycle: 'read-write', workers: 16, clients: 16 },
   semaphore: { title: '4 permits, 16 clients', cycle: 'semaphore', workers: 16, clients: 16 },
   churn: { title: 'a session per cycle, 64 workers', cycle: 'churn', workers: 64, clients: 1 },
-  'unary-1': { title: 'unary calls, 1 caller', cycle: 'unary', workers: 1, clients: 1 },
-  'unary-64': { title: 'unary calls, 64 callers', cycle: 'unary', workers: 64, clients: 1 },
   sweep: { title: 'cycles/s', cycle: 'own', workers: 1_024, clients: 64, steps: 'rates' },
   'idle-1': { title: 'idle, 1 session', ...IDLE, idleSessions: 1 },
   idle: { title: 'idle, 50 sessions', ...IDLE, idleSessions: 50 },

@@ -1,38 +1,58 @@
 import { createInterface } from 'node:readline'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { LOST_MS } from '../figures.js'
-import type { CycleKind } from '../workloads.js'
+import { type CycleKind, FIXTURE } from '../workloads.js'
 
 /** What the drivers in TypeScript share. `Deployment.driver` has the contract. */
-const [addresses = '', cycle = '', ...numbers] = process.argv.slice(2)
-const [workers = 0, clients = 0, idleSessions = 0, spreadMs = 0] = numbers.map(Number)
+const [addresses = '', ...numbers] = process.argv.slice(2)
+const [clients = 0, idleSessions = 0, spreadMs = 0] = numbers.map(Number)
 
-export const ARGUMENTS = { addresses, cycle: cycle as CycleKind }
+export const ADDRESSES = addresses
 export const TTL_MS = 10_000
 
 /** For the last cycles, and again for closing. */
 const FINISH_MS_MAX = 5_000
 
+export interface DriverRound {
+  readonly rate: number
+  readonly warmUpMs: number
+  readonly measuredMs: number
+  readonly cycle: CycleKind
+  readonly workers: number
+  readonly nameBytes: number
+  /** The work of `once` returns this. */
+  readonly result: string
+}
+
+type SecondHalf = () => Promise<unknown>
+
 export interface DrivenClient<Client> {
-  connect(): Promise<Client>
-  /** The first half of a cycle. Resolves with the second. */
-  acquire(client: Client, name: string, worker: number): Promise<() => Promise<unknown>>
+  connect(round: DriverRound): Promise<Client>
+  /** The first half of a cycle. Resolves with the second, if there is one. */
+  acquire(client: Client, name: string, worker: number, round: DriverRound): Promise<SecondHalf | undefined>
   close(client: Client): Promise<unknown>
   /** Resolves with a function that counts the live ones. */
   openIdleSessions?(count: number, spreadMs: number): Promise<() => number>
 }
 
-export function isReader(worker: number): boolean {
+let keys = 0
+
+export function isReader(worker: number, { cycle }: DriverRound): boolean {
   return cycle === 'read-write' && worker % 8 !== 0
+}
+
+export function newKey(name: string): string {
+  return `${name}/${++keys}`
 }
 
 /** Ends the process when it is done. */
 export async function drive<Client>(driven: DrivenClient<Client>): Promise<void> {
   const countLive = await driven.openIdleSessions?.(idleSessions, spreadMs)
   const input = createInterface(process.stdin)[Symbol.asyncIterator]()
-  for (let round = await input.next(); !round.done; round = await input.next()) {
-    const connected = await Promise.all(Array.from({ length: clients }, driven.connect))
-    const { working, times } = await runRound(driven, connected, round.value.split(' ').map(Number))
+  for (let line = await input.next(); !line.done; line = await input.next()) {
+    const round = parseRound(line.value.split(' '))
+    const connected = await Promise.all(Array.from({ length: clients }, () => driven.connect(round)))
+    const { working, times } = await runRound(driven, connected, round)
     console.log(`end ${countLive?.() ?? 0}`)
     await input.next()
     await finish(working)
@@ -46,12 +66,27 @@ export async function drive<Client>(driven: DrivenClient<Client>): Promise<void>
   process.exit()
 }
 
+function parseRound(words: readonly string[]): DriverRound {
+  const [rate = 0, warmUpMs = 0, measuredMs = 0, , workers = 0, nameBytes = 0, resultBytes = 0] =
+    words.map(Number)
+  const cycle = words[3] as CycleKind
+  return { rate, warmUpMs, measuredMs, cycle, workers, nameBytes, result: 'r'.repeat(resultBytes) }
+}
+
+function nameOf(worker: number, { cycle, nameBytes }: DriverRound): string {
+  if (cycle === 'read') return FIXTURE.name
+  if (cycle === 'list') return FIXTURE.prefix
+  const isShared = ['hot', 'read-write', 'semaphore'].includes(cycle)
+  return `${process.pid}/${isShared ? cycle : worker}`.padStart(nameBytes, 'n')
+}
+
 /** Resolves at the end of the measured time, when the last cycles are still in progress. */
 async function runRound<Client>(
   driven: DrivenClient<Client>,
   connected: readonly Client[],
-  [rate = 0, warmUpMs = 0, measuredMs = 0]: readonly number[],
+  round: DriverRound,
 ): Promise<{ working: Promise<void>[]; times: number[] }> {
+  const { rate, warmUpMs, measuredMs, workers } = round
   const beginMs = performance.now() + warmUpMs
   const nowMs = (): number => performance.now() - beginMs
   /** Resolves with how late it woke up. */
@@ -62,16 +97,16 @@ async function runRound<Client>(
   // Four numbers for each cycle. Objects would keep the garbage collector busy.
   const times: number[] = []
   const work = async (worker: number): Promise<void> => {
-    let name = `${process.pid}/${['hot', 'read-write', 'semaphore'].includes(cycle) ? 'all' : worker}`
+    let name = nameOf(worker, round)
     for (let turn = worker; ; turn += workers) {
       const startMs = nowMs()
       const dueMs = rate > 0 ? (turn * 1_000) / rate - warmUpMs : startMs
       if (dueMs >= measuredMs || startMs > measuredMs + LOST_MS) return
       const lateMs = dueMs > startMs ? await until(dueMs) : 0
       try {
-        const release = await driven.acquire(connected[worker % clients]!, name, worker)
+        const release = await driven.acquire(connected[worker % clients]!, name, worker, round)
         const grantedMs = nowMs()
-        await release()
+        await release?.()
         times.push(dueMs, grantedMs, nowMs(), lateMs)
       } catch {
         times.push(dueMs, Number.NaN, nowMs(), lateMs)

@@ -5,11 +5,27 @@ import (
 	"bufio"
 	"context"
 	"fmt"
+	"iter"
 	"os"
-	"strconv"
+	"strings"
+	"sync/atomic"
 	"time"
 
 	"lockkeeper"
+)
+
+const (
+	fixture   = "fixture/name-0"
+	resultTTL = 100 * time.Millisecond
+)
+
+var (
+	ctx        = context.Background()
+	keeper     *lockkeeper.Keeper
+	keys       atomic.Int64
+	cycle      string
+	result     string
+	begin, end time.Time
 )
 
 func must[T any](value T, err error) T {
@@ -19,45 +35,64 @@ func must[T any](value T, err error) T {
 	return value
 }
 
-func argument(index int) int { return must(strconv.Atoi(os.Args[index])) }
+func runCycle(name string, nextLeader func() (*lockkeeper.Holder, error, bool)) {
+	switch cycle {
+	case "own", "hot":
+		must(0, must(keeper.Lock(ctx, name)).Release())
+	case "semaphore":
+		must(0, must(keeper.Semaphore(name, 4).Acquire(ctx, 1)).Release())
+	case "election", "watch":
+		term := must(keeper.Election(name).Campaign(ctx, "value"))
+		for isSeen := cycle != "watch"; !isSeen; {
+			leader, err, _ := nextLeader()
+			isSeen = must(leader, err) != nil && leader.Token == term.Token()
+		}
+		must(0, term.Release())
+	case "once":
+		work := func(context.Context, *lockkeeper.Lock) (string, error) { return result, nil }
+		must(lockkeeper.Once(ctx, keeper, fmt.Sprint(name, "/", keys.Add(1)), lockkeeper.OnceOptions{TTL: resultTTL}, work))
+	default:
+		if must(keeper.Election(fixture).Leader(ctx)) == nil {
+			panic("the name is free")
+		}
+	}
+}
 
-func work(keeper *lockkeeper.Keeper, name string, begin, end time.Time) (cycles [][3]float64) {
+func work(name string) (cycles [][2]float64) {
 	nowMs := func() float64 { return time.Since(begin).Seconds() * 1000 }
+	nextLeader, stop := iter.Pull2(keeper.Election(name).Observe(ctx))
+	defer stop()
 	for time.Now().Before(end) {
 		dueMs := nowMs()
-		lock := must(keeper.Lock(context.Background(), name))
-		grantedMs := nowMs()
-		must(0, lock.Release())
+		runCycle(name, nextLeader)
 		if endedMs := nowMs(); endedMs >= 0 {
-			cycles = append(cycles, [3]float64{dueMs, grantedMs, endedMs})
+			cycles = append(cycles, [2]float64{dueMs, endedMs})
 		}
 	}
 	return cycles
 }
 
 func main() {
-	workers, keepers := argument(3), make([]*lockkeeper.Keeper, argument(4))
-	for k := range keepers {
-		keepers[k] = must(lockkeeper.Connect(context.Background(), lockkeeper.Config{Addresses: os.Args[1]}))
-		defer keepers[k].Close()
-	}
+	keeper = must(lockkeeper.Connect(ctx, lockkeeper.Config{Addresses: os.Args[1]}))
+	defer keeper.Close()
 	for input := bufio.NewScanner(os.Stdin); input.Scan(); {
-		runRound(input, keepers, workers)
+		runRound(input)
 	}
 }
 
-func runRound(input *bufio.Scanner, keepers []*lockkeeper.Keeper, workers int) {
-	var rate, warmUpMs, measuredMs int
-	must(fmt.Sscan(input.Text(), &rate, &warmUpMs, &measuredMs))
-	begin := time.Now().Add(time.Duration(warmUpMs) * time.Millisecond)
-	end := begin.Add(time.Duration(measuredMs) * time.Millisecond)
-	cycles := make(chan [][3]float64)
+func runRound(input *bufio.Scanner) {
+	var rate, warmUpMs, measuredMs, workers, nameBytes, resultBytes int
+	must(fmt.Sscan(input.Text(), &rate, &warmUpMs, &measuredMs, &cycle, &workers, &nameBytes, &resultBytes))
+	result = strings.Repeat("r", resultBytes)
+	begin = time.Now().Add(time.Duration(warmUpMs) * time.Millisecond)
+	end = begin.Add(time.Duration(measuredMs) * time.Millisecond)
+	cycles := make(chan [][2]float64)
 	for k := range workers {
 		name := fmt.Sprint(os.Getpid(), "/", k)
-		if os.Args[2] == "hot" {
-			name = fmt.Sprint(os.Getpid(), "/all")
+		if cycle == "hot" || cycle == "semaphore" {
+			name = fmt.Sprint(os.Getpid(), "/", cycle)
 		}
-		go func() { cycles <- work(keepers[k%len(keepers)], name, begin, end) }()
+		go func() { cycles <- work(strings.Repeat("n", max(0, nameBytes-len(name))) + name) }()
 	}
 	time.Sleep(time.Until(begin))
 	fmt.Println("begin")
@@ -67,7 +102,7 @@ func runRound(input *bufio.Scanner, keepers []*lockkeeper.Keeper, workers int) {
 	output := bufio.NewWriter(os.Stdout)
 	for range workers {
 		for _, times := range <-cycles {
-			fmt.Fprintln(output, times[0], times[1], times[2])
+			fmt.Fprintln(output, times[0], times[1], times[1])
 		}
 	}
 	fmt.Fprintln(output, "done")

@@ -1,15 +1,15 @@
 import pg from 'pg'
-import { ARGUMENTS, drive, isReader } from './drive.js'
+import { ADDRESSES, drive, isReader } from './drive.js'
 
 await drive({
   async connect() {
-    const client = new pg.Client(`postgres://postgres@${ARGUMENTS.addresses}/postgres`)
+    const client = new pg.Client(`postgres://postgres@${ADDRESSES}/postgres`)
     await client.connect()
     return client
   },
-  async acquire(client, lock, worker) {
+  async acquire(client, lock, worker, round) {
     const call = (verb: string) => {
-      const name = `pg_advisory_${verb}${isReader(worker) ? '_shared' : ''}`
+      const name = `pg_advisory_${verb}${isReader(worker, round) ? '_shared' : ''}`
       return client.query({ name, text: `select ${name}(hashtextextended($1, 0))`, values: [lock] })
     }
     await call('lock')

@@ -3,31 +3,23 @@ import { join } from 'node:path'
 import { CLIENT_TOOLS, CLIENTS, CLIENTS_ENVIRONMENT, JAVA_TOOLS } from '../../../../cluster/client-tools.js'
 import { driverSource } from '../server-processes.js'
 import type { Deployment, LockService } from '../system.js'
-import type { CycleKind } from '../workloads.js'
 import { lockkeeper } from './lockkeeper.js'
 import { redis } from './redis.js'
 
-export const lockkeeperGo = withDriver(lockkeeper, ['own', 'hot'], goDriver)
-export const lockkeeperJava = withDriver(lockkeeper, ['own', 'hot'], javaDriver, ['a JDK', 'Maven'])
-export const lockkeeperPython = withDriver(lockkeeper, ['handover'], () => pythonDriver('lockkeeper'))
+export const lockkeeperPython = handoverInPython(lockkeeper, 'lockkeeper')
 /** The `Lock` of redis-py polls every 100 ms by default. */
-export const redisPy = withDriver(redis, ['handover'], () => pythonDriver('0.1'))
-export const redisPyEveryMs = withDriver(redis, ['handover'], () => pythonDriver('0.001'))
+export const redisPy = handoverInPython(redis, '0.1')
+export const redisPyEveryMs = handoverInPython(redis, '0.001')
 
-/** The same servers with another client. These drivers have no idle sessions, and no fixed rate. */
-function withDriver(
-  service: LockService,
-  cycles: CycleKind[],
-  prepare: () => Deployment['driver'],
-  packages = ['golang-go', 'python3-venv'],
-): LockService {
+/** The same servers with another client, whose driver has no idle sessions, and no fixed rate. */
+function handoverInPython(service: LockService, library: string): LockService {
   return {
     ...service,
-    packages: [...service.packages, ...packages],
-    cycles,
+    packages: [...service.packages, 'golang-go', 'python3-venv'],
+    cycles: ['handover'],
     isReplicated: false,
     async start(route) {
-      const driver = prepare()
+      const driver = pythonDriver('handover.py', library)
       const deployment = await service.start(route)
       return { ...deployment, driver, warmUpDriver: deployment.driver }
     },
@@ -38,12 +30,12 @@ function runScript(path: string): void {
   execFileSync(join(CLIENTS, path), { stdio: ['ignore', process.stderr, process.stderr] })
 }
 
-function javaDriver(): Deployment['driver'] {
+export function javaDriver(): Deployment['driver'] {
   runScript('java/build')
   return ['java', '-Xmx64m', '-cp', join(JAVA_TOOLS, 'lib/*'), 'bench.Driver']
 }
 
-function goDriver(): Deployment['driver'] {
+export function goDriver(): Deployment['driver'] {
   runScript('install')
   const program = join(CLIENT_TOOLS, 'bench-driver')
   const options = { cwd: join(CLIENTS, 'conformance'), env: { ...process.env, ...CLIENTS_ENVIRONMENT } }
@@ -51,8 +43,8 @@ function goDriver(): Deployment['driver'] {
   return [program]
 }
 
-function pythonDriver(library: string): Deployment['driver'] {
+export function pythonDriver(file: string, argument: string): Deployment['driver'] {
   runScript('install')
   const variables = Object.entries(CLIENTS_ENVIRONMENT).map(([name, value]) => `${name}=${value}`)
-  return ['env', ...variables, 'python', driverSource('python.py'), library]
+  return ['env', ...variables, 'python', driverSource(file), argument]
 }

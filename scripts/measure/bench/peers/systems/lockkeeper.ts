@@ -1,3 +1,4 @@
+import { join } from 'node:path'
 import { LocalCluster } from '../../../../../src/cli/local-cluster/local-cluster.js'
 import { version } from '../../../../../src/platform/version.js'
 import { localClusterOf } from '../../other-build.js'
@@ -9,7 +10,7 @@ const renewalsPerSecondMax = 3_000_000
 
 export const lockkeeper: LockService = {
   packages: [],
-  cycles: ['own', 'hot', 'read-write', 'semaphore', 'churn', 'unary'],
+  cycles: ['own', 'hot', 'read-write', 'semaphore', 'churn'],
   isReplicated: true,
   start: async (route) => ({
     ...(await startNodes(LocalCluster, route)),
@@ -42,7 +43,6 @@ export const lockkeeperQuiet: LockService = {
 /** With TLS and certificates of clients, also between the nodes. The other services run without. */
 export const lockkeeperTls: LockService = {
   ...lockkeeper,
-  cycles: ['own', 'hot', 'read-write', 'semaphore', 'churn'],
   async start(route) {
     const cluster = await LocalCluster.start({
       isSecure: true,
@@ -89,6 +89,7 @@ export function deploymentOf(
       return [leader, ...cluster.others(leader.id)].map(({ id, pid }) => ({
         address: addresses[id - 1]!,
         pid: pid!,
+        logDirectory: join(cluster.dataDirectory(id), 'db'),
       }))
     },
     [Symbol.asyncDispose]: () => cluster.stop(),

@@ -4,6 +4,7 @@ package main
 import (
 	"bufio"
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"os"
@@ -28,12 +29,16 @@ func argument(index int) int {
 	return must(strconv.Atoi(os.Args[index]))
 }
 
-const retryPause = 10 * time.Millisecond
+const (
+	retryPause = 10 * time.Millisecond
+	fixture    = "fixture/name-0"
+)
 
 var (
 	config                     = clientv3.Config{Endpoints: strings.Split(os.Args[1], ",")}
-	cycle                      = os.Args[2]
-	workers, clients           = argument(3), argument(4)
+	clients                    = argument(2)
+	cycle                      string
+	workers, nameBytes         int
 	rate, warmUpMs, measuredMs float64
 	started                    time.Time
 )
@@ -100,7 +105,22 @@ func openIdleSessions(count int, spread time.Duration) *atomic.Int64 {
 	return &live
 }
 
-func runCycle(session *concurrency.Session, name string) (grantedMs float64, err error) {
+// Leaders are the values of an observer, or nil if the worker has none.
+func runTerm(ctx context.Context, election *concurrency.Election, leaders <-chan *clientv3.GetResponse) (float64, error) {
+	if err := election.Campaign(ctx, "value"); err != nil {
+		return 0, err
+	}
+	for isSeen := leaders == nil; !isSeen; {
+		leader, isOpen := <-leaders
+		if !isOpen {
+			return 0, errors.New("the observer has ended")
+		}
+		isSeen = leader.Kvs[0].CreateRevision == election.Rev()
+	}
+	return nowMs(), election.Resign(ctx)
+}
+
+func runCycle(session *concurrency.Session, name string, leaders <-chan *clientv3.GetResponse) (grantedMs float64, err error) {
 	if cycle == "churn" {
 		own, err := openAndLock(session.Client(), name)
 		if err != nil {
@@ -115,6 +135,16 @@ func runCycle(session *concurrency.Session, name string) (grantedMs float64, err
 	}
 	limited, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
+	switch cycle {
+	case "read":
+		reply, err := session.Client().Get(limited, fixture)
+		if err == nil && reply.Count != 1 {
+			err = errors.New("the name is free")
+		}
+		return nowMs(), err
+	case "election", "watch":
+		return runTerm(limited, concurrency.NewElection(session, name), leaders)
+	}
 	mutex := concurrency.NewMutex(session, name)
 	if err := mutex.Lock(limited); err != nil {
 		return 0, err
@@ -126,6 +156,18 @@ func work(worker int, session *concurrency.Session) (cycles [][4]float64) {
 	name := fmt.Sprint(os.Getpid(), "/", worker)
 	if cycle == "hot" {
 		name = fmt.Sprint(os.Getpid(), "/all")
+		// The workers of one session would share its key.
+		if workers > clients {
+			session = must(open(session.Client()))
+			defer session.Close()
+		}
+	}
+	name = strings.Repeat("n", max(0, nameBytes-len(name))) + name
+	var leaders <-chan *clientv3.GetResponse
+	if cycle == "watch" {
+		observing, stop := context.WithTimeout(context.Background(), time.Duration(warmUpMs+measuredMs+5000)*time.Millisecond)
+		defer stop()
+		leaders = concurrency.NewElection(session, name).Observe(observing)
 	}
 	for turn := worker; ; turn += workers {
 		dueMs := nowMs()
@@ -136,11 +178,11 @@ func work(worker int, session *concurrency.Session) (cycles [][4]float64) {
 			return cycles
 		}
 		lateMs := sleepUntil(dueMs)
-		grantedMs, err := runCycle(session, name)
+		grantedMs, err := runCycle(session, name, leaders)
 		for err != nil && nowMs() < measuredMs+1000 {
 			time.Sleep(retryPause)
 			name += "+"
-			grantedMs, err = runCycle(session, name)
+			grantedMs, err = runCycle(session, name, leaders)
 		}
 		if err != nil {
 			name, grantedMs = name+"+", math.NaN()
@@ -154,7 +196,7 @@ func work(worker int, session *concurrency.Session) (cycles [][4]float64) {
 func main() {
 	sessions := make([]*concurrency.Session, clients)
 	inParallel(clients, func(k int) { sessions[k] = must(open(must(clientv3.New(config)))) }).Wait()
-	live := openIdleSessions(argument(5), time.Duration(argument(6))*time.Millisecond)
+	live := openIdleSessions(argument(3), time.Duration(argument(4))*time.Millisecond)
 	for input := bufio.NewScanner(os.Stdin); input.Scan(); {
 		runRound(input, sessions, live)
 	}
@@ -162,7 +204,7 @@ func main() {
 }
 
 func runRound(input *bufio.Scanner, sessions []*concurrency.Session, live *atomic.Int64) {
-	must(fmt.Sscan(input.Text(), &rate, &warmUpMs, &measuredMs))
+	must(fmt.Sscan(input.Text(), &rate, &warmUpMs, &measuredMs, &cycle, &workers, &nameBytes))
 	cycles := make([][][4]float64, workers)
 	started = time.Now()
 	working := inParallel(workers, func(k int) { cycles[k] = work(k, sessions[k%clients]) })

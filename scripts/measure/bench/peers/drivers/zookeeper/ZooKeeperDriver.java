@@ -10,6 +10,8 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.concurrent.SynchronousQueue;
+import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import org.apache.zookeeper.CreateMode;
@@ -27,7 +29,8 @@ public class ZooKeeperDriver {
   static final ExecutorService closing = Executors.newCachedThreadPool();
   static final Scanner input = new Scanner(System.in);
   /** Its threads outlive a round, so that none starts or ends in the measured time. */
-  static ExecutorService working;
+  static final ExecutorService working =
+      new ThreadPoolExecutor(0, Integer.MAX_VALUE, 1, TimeUnit.DAYS, new SynchronousQueue<>());
   static String addresses, cycle;
   static int workers, rate, warmUpMs, measuredMs;
   static long startedNs;
@@ -156,16 +159,10 @@ public class ZooKeeperDriver {
     // Otherwise, each connection looks up host names and a login configuration.
     System.setProperty("zookeeper.sasl.client", "false");
     addresses = args[0];
-    cycle = args[1];
-    // The default transport sleeps for 100 ms when it closes, under a lock that all clients of the process share.
-    if (cycle.equals("churn"))
-      System.setProperty("zookeeper.clientCnxnSocket", "org.apache.zookeeper.ClientCnxnSocketNetty");
-    workers = Integer.parseInt(args[2]);
-    working = Executors.newFixedThreadPool(Math.max(1, workers));
-    int count = Integer.parseInt(args[3]);
+    int count = Integer.parseInt(args[1]);
     List<ZooKeeper> clients = openSessions("client", count, 0);
     if (clients.size() < count) throw new IllegalStateException("only " + clients.size() + " clients could connect");
-    List<ZooKeeper> idle = openSessions("idle", Integer.parseInt(args[4]), Integer.parseInt(args[5]));
+    List<ZooKeeper> idle = openSessions("idle", Integer.parseInt(args[2]), Integer.parseInt(args[3]));
     while (input.hasNextLine()) runRound(clients, idle);
     clients.forEach(ZooKeeperDriver::close);
     finish(closing, 5);
@@ -177,6 +174,11 @@ public class ZooKeeperDriver {
     rate = round.nextInt();
     warmUpMs = round.nextInt();
     measuredMs = round.nextInt();
+    cycle = round.next();
+    workers = round.nextInt();
+    // The default transport sleeps for 100 ms when it closes, under a lock that all clients of the process share.
+    if (cycle.equals("churn"))
+      System.setProperty("zookeeper.clientCnxnSocket", "org.apache.zookeeper.ClientCnxnSocketNetty");
     cycles.clear();
     startedNs = System.nanoTime();
     List<Future<?>> tasks = new ArrayList<>();

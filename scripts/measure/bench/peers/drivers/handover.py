@@ -48,7 +48,7 @@ def mark_time(measured_ms: int) -> None:
 
 
 while request := sys.stdin.readline():
-    warm_up_ms, measured_ms = map(int, request.split()[1:])
+    warm_up_ms, measured_ms = map(int, request.split()[1:3])
     begin = time.monotonic() + warm_up_ms / 1000
     threading.Thread(target=mark_time, args=[measured_ms]).start()
     cycles = []

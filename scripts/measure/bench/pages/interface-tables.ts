@@ -1,0 +1,52 @@
+import { count, table } from '../../../build/generate/markdown.js'
+import {
+  FEATURES,
+  type Feature,
+  INTERFACES,
+  MANY_WORKERS,
+  WITH_ETCD,
+  workerCountsOf,
+  workloadOf,
+} from '../interfaces/interfaces.js'
+import type { InterfaceFigures } from '../interfaces/measure.js'
+import { cpuOf, rateOf, rowOf, shareOf, shareText } from '../interfaces/report.js'
+import { format } from '../peers/report.js'
+
+/** The Markdown for the marks that `--interfaces` can fill by itself. */
+export const INTERFACE_TABLES: Readonly<
+  Record<string, (figures: { interfaces: InterfaceFigures }) => string>
+> = {
+  'interface-versions': ({ interfaces }) => {
+    const [many, one] = WITH_ETCD.map((workload) =>
+      shareText(shareOf(interfaces, rowOf(interfaces, 'etcd', workload))),
+    )
+    return (
+      `These figures are for ${interfaces.release}, on one machine with ${interfaces.cores} cores. ` +
+      `etcd's client reaches ${one} of its rate with etcd with one worker, and ${many} with ${WITH_ETCD[0]!.workers} workers.`
+    )
+  },
+
+  interfaces: ({ interfaces }) =>
+    table(
+      ['interface', ...Object.values(FEATURES), 'CPU'],
+      Object.keys(INTERFACES).map((name) => {
+        const lock = rowOf(interfaces, name, workloadOf('own', MANY_WORKERS))
+        const cells = (Object.keys(FEATURES) as Feature[]).map((feature) => cellOf(interfaces, name, feature))
+        return [name, ...cells, lock ? cpuOf(lock) : '']
+      }),
+    ),
+
+  commands: ({ interfaces: { commands } }) =>
+    table(
+      ['command', 'runtime', 'ms'],
+      commands.map(({ command, runtime, ms }) => [`\`${command}\``, runtime, count(ms)]),
+    ),
+}
+
+function cellOf(figures: InterfaceFigures, name: string, feature: Feature): string {
+  return workerCountsOf(feature)
+    .reverse()
+    .flatMap((workers) => rowOf(figures, name, workloadOf(feature, workers)) ?? [])
+    .map((row) => (name === 'TypeScript' ? format(rateOf(row)) : shareText(shareOf(figures, row))))
+    .join(' / ')
+}
