@@ -444,11 +444,14 @@ export class Replica {
   }
 
   /**
-   * Proposes the waiting batches once the disk is free: the slower a write, the larger the next entry. A slow disk is not waited
-   * for. Each node then takes a request into its next write, so that it waits for at most two writes of the fastest majority.
+   * Proposes the waiting batches once the disk is free: the slower a write, the larger the next entry. While a write stalls, the
+   * commits set the pace instead. A disk that stays slow is not waited for at all: each node then takes a request into its next write,
+   * so that it waits for at most two writes of the fastest majority.
    */
   #propose(): void {
-    const mayPropose = (this.#disk.isSlow || !this.#disk.busy) && !this.#status.transferring
+    const { transferring, commitIndex, lastIndex } = this.#status
+    const isTurn = this.#disk.isSlow ? this.#disk.wasSlow || commitIndex === lastIndex : !this.#disk.busy
+    const mayPropose = isTurn && !transferring
     const proposals = this.#proposer.next(mayPropose, this.#applier.isBehind)
     // Before the other inputs of this turn: a transfer of leadership among them would have the proposals ignored each time.
     if (proposals.length > 0) this.#inputs.unshift(...proposals)
