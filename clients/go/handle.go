@@ -63,14 +63,17 @@ func (s *session) newHandle(r *request, g grant) *handle {
 }
 
 // isLive asks the clock, because a timer may be late.
-func (l *handle) isLive() bool {
-	if l.session.isOver() || l.final != "" {
+func (l *handle) isLive() bool { return l.hasName() && l.final == "" }
+
+// hasName is also true for a handle that a close has ended, until its work returns.
+func (l *handle) hasName() bool {
+	if l.session.isOver() || (l.final != "" && !l.isKept()) {
 		return false
 	}
 	if l.hold != nil {
 		l.session.checkLimit(l.hold)
 	}
-	return l.final == ""
+	return l.final == "" || l.isKept()
 }
 
 var errReleased = notDone(ErrReleased)
@@ -103,11 +106,15 @@ func lossOf(names []string, token uint64, reason error) error {
 }
 
 func (l *handle) end(state State, cause error) {
-	if l.final != "" {
+	if l.isKept() {
+		delete(l.session.closing.kept, l)
+	} else if l.final != "" {
 		return
 	}
-	l.final, l.cause = state, cause
-	l.cancel(cause)
+	if l.final == "" || state == Lost {
+		l.final, l.cause = state, cause
+		l.cancel(cause)
+	}
 	locks := l.session.locks
 	switch newer := locks[l.token]; {
 	case newer != l:

@@ -23,7 +23,6 @@ type Keeper struct {
 	ctx        context.Context // ends when Close is called
 	cancel     context.CancelFunc
 	goroutines sync.WaitGroup
-	closing    sync.Once
 	reports    reports
 
 	mu      sync.Mutex
@@ -53,20 +52,20 @@ func Connect(ctx context.Context, config Config) (*Keeper, error) {
 	return k, nil
 }
 
-// Close cancels the contexts of all locks, releases them, and ends the keeper's goroutines. Let the work
-// under those locks end first. If no node replies within two seconds, the locks expire after the TTL.
-// The error is always nil.
+// Close ends all waits, cancels the contexts of all locks, and releases those that no work runs under.
+//
+// The work of [Keeper.WithLock], [Election.Lead] and [Once] keeps its names until it returns. Close waits for it
+// for up to two seconds, unless that work is the caller, and as long for the cluster. If the process ends first,
+// the locks expire after the TTL. The keeper's goroutines end with the last work. The error is always nil.
 func (k *Keeper) Close() error {
-	k.closing.Do(func() {
-		k.mu.Lock()
-		k.cancel()
-		k.mu.Unlock()
-		if k.current != nil {
-			k.current.close()
-		}
+	k.mu.Lock()
+	k.cancel()
+	s := k.current
+	k.mu.Unlock()
+	if s != nil && s.close(workOfCaller()) {
 		k.goroutines.Wait()
-		k.reports.flush()
-	})
+	}
+	k.reports.flush()
 	return nil
 }
 
@@ -98,9 +97,12 @@ func (k *Keeper) connection(ctx context.Context) (*connection, error) {
 		select {
 		case <-changed:
 		case <-ctx.Done():
+		case <-k.ctx.Done():
 		}
 		k.mu.Lock()
-		err = context.Cause(s.ctx)
+		if err = context.Cause(s.ctx); k.ctx.Err() != nil {
+			err = notDone(ErrClosed)
+		}
 	}
 	return nil, err
 }

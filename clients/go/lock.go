@@ -108,7 +108,7 @@ func (l *Lock) Release() error {
 func (l *Lock) releaseIfHeld() *request {
 	l.session.mu.Lock()
 	defer l.session.mu.Unlock()
-	if !l.isLive() {
+	if !l.hasName() {
 		return nil
 	}
 	return l.release(&wire.ReleaseRequest{})

@@ -58,25 +58,28 @@ func Once[T any](ctx context.Context, k *Keeper, key string, options OnceOptions
 		return decodeResult[T](key, stored.Data)
 	}
 
-	hasReturned := false
+	hasReturned, hasOutcome := false, false // Encoding the result can panic too.
 	defer func() {
-		if !hasReturned {
-			t.fail(ctx, !options.Repeatable)
+		if !hasOutcome {
+			t.fail(ctx, hasReturned || !options.Repeatable)
 		}
 	}()
 	working, end := t.lock.bind(ctx)
 	defer end()
-	value, err := work(working, t.lock)
+	var value T
+	callWork(func() { value, err = work(working, t.lock) })
 	hasReturned = true
 	t.lock.isWorking.Store(false)
 	loss := t.lock.Err()
 	if err != nil {
+		hasOutcome = true
 		failed := t.failWith(ctx, workFailure(ctx, err))
 		failed.Err = withMaxHold(failed.Err, loss)
 		return none, failed
 	}
 
 	data, err := encodeResult(value)
+	hasOutcome = true
 	isStored := t.finish(ctx, &data, storeTimeout)
 	var risk string
 	if options.Repeatable {

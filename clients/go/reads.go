@@ -36,12 +36,19 @@ func (o *watchOutage) report(k *Keeper, err error) {
 }
 
 // read repeats attempt through outages, until it succeeds, is refused for good, or ctx ends.
-func (k *Keeper) read(ctx context.Context, outage *watchOutage, attempt func(*connection) error) error {
+func (k *Keeper) read(ctx context.Context, outage *watchOutage, attempt func(context.Context, *connection) error) error {
+	// The connection outlasts Close while work runs.
+	open, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(k.ctx, cancel)()
 	for failures := 0; ; failures++ {
 		c, err := k.connection(ctx)
 		if err == nil {
-			if err = attempt(c); err != nil && ctx.Err() != nil {
+			if err = attempt(open, c); err != nil && ctx.Err() != nil {
 				return ended(ctx)
+			}
+			if err != nil && k.ctx.Err() != nil {
+				return notDone(ErrClosed)
 			}
 			// An expired token also ends the session's stream, whose next connection has a new one.
 			if code := codeOf(err); err == nil || (code != "" && code != ErrUnauthenticated && !code.isTransient()) {
@@ -68,7 +75,9 @@ func (k *Keeper) list(ctx context.Context, name string, role wire.ClaimRole) ([]
 	request := &wire.ListClaimsRequest{Name: name, Role: role, PageSize: 1000}
 	for restarts := 0; ; {
 		var page wire.ListClaimsResponse
-		err := k.read(ctx, &watchOutage{name: name}, func(c *connection) error { return c.unary(ctx, "ListClaims", request, &page) })
+		err := k.read(ctx, &watchOutage{name: name}, func(ctx context.Context, c *connection) error {
+			return c.unary(ctx, "ListClaims", request, &page)
+		})
 		if codeOf(err) == "NOT_HELD" { // The last claim of the page before has left.
 			holders, request.After = nil, 0
 			if restarts++; !sleep(ctx, backoff(restarts)) {
@@ -93,7 +102,7 @@ func (k *Keeper) watch(ctx context.Context, name string, handle func(*wire.Watch
 	request := &wire.WatchRequest{Name: name}
 	var history uint64
 	outage := watchOutage{name: name, since: now()}
-	return k.read(ctx, &outage, func(c *connection) error {
+	return k.read(ctx, &outage, func(ctx context.Context, c *connection) error {
 		if c.history != history { // A cluster that has replaced the old one would accept its revision.
 			history, request.AfterRevision = c.history, nil
 		}

@@ -15,7 +15,6 @@ import (
 )
 
 const (
-	closeTimeout = 2 * time.Second
 	// silenceMax is how long a node may leave a request unanswered before a renewal tests it.
 	silenceMax = 500 * time.Millisecond
 	noticesMax = 1024
@@ -53,7 +52,7 @@ type session struct {
 	unsure          chan struct{}             // is closed while renewals are late
 	notices         []*wire.ClaimNotice       // a repeated reply may grant what has been taken by force since
 	wasTokenRefused bool
-	isClosing       bool
+	closing         *closing // is nil until the keeper is closed
 }
 
 // randomKey returns a number from 1 to 2^53 - 1.
@@ -282,52 +281,12 @@ func (s *session) finish(cause error) {
 	if s.ctx.Err() != nil {
 		return
 	}
-	if s.isClosing {
+	if s.closing != nil {
 		cause = notDone(ErrClosed)
 	}
 	s.cancel(cause)
 	s.setLink(nil)
 	for _, r := range s.slots.pending {
 		r.resolve(result{err: cause})
-	}
-}
-
-// close ends the session. If the cluster does not confirm that in time, the session expires there.
-func (s *session) close() {
-	closed := notDone(ErrClosed)
-	s.mu.Lock()
-	if s.isOver() || s.id == 0 {
-		s.finish(closed)
-	}
-	if s.ctx.Err() == nil {
-		s.checkLimits()
-	}
-	for token := range s.locks {
-		for lock := range s.handlesOf(token) {
-			lock.end(Released, closed)
-			if lock.claim.GetRun() != 0 && !lock.hasBegun { // The end of the session would make the key of Once unknown.
-				s.submit(finishOf(&wire.FinishRequest{Key: lock.names[0], Run: lock.claim.GetRun(), NotDone: true}))
-			}
-		}
-	}
-	for _, r := range s.slots.pending {
-		if r.acquires() {
-			s.withdraw(r, closed)
-		}
-	}
-	s.isClosing = true
-	s.closeIfDrained()
-	s.mu.Unlock()
-
-	sleep(s.ctx, closeTimeout)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.finish(closed)
-}
-
-// closeIfDrained lets releases finish first, because they may carry a result or a cooldown.
-func (s *session) closeIfDrained() {
-	if s.isClosing && len(s.slots.pending) == 0 && len(s.overdueHolds) == 0 && s.link != nil && !s.link.isRefusing && s.link.renewalAt == 0 {
-		s.sendOwn(&wire.NumberedRequest{Operation: &wire.NumberedRequest_CloseSession{}})
 	}
 }

@@ -117,11 +117,11 @@ func (t *turn) record(data *string) <-chan bool {
 	k, recorded := t.keeper, make(chan bool, 1)
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if k.ctx.Err() != nil || t.session.id == 0 {
+	if t.session.id == 0 || (k.ctx.Err() != nil && k.current.isOver()) {
 		recorded <- false
 		return recorded
 	}
-	isHeld := t.lock != nil && t.lock.isLive()
+	isHeld := t.lock != nil && t.lock.hasName()
 	if isHeld {
 		t.lock.end(Released, errReleased)
 	}
@@ -144,17 +144,21 @@ func (t *turn) keepRecording(r *request, data *string) bool {
 		if code := codeOf(got.err); got.err == nil || code == "UNSUPPORTED" || code == "INVALID" || now() > until {
 			return got.isRecorded
 		}
-		sleep(t.keeper.ctx, backoff(failures))
+		if !sleep(t.keeper.ctx, backoff(failures)) {
+			break
+		}
 		t.session.locked(func() { r = t.submit(data) })
 	}
 	return false
 }
 
-// submit needs keeper.mu, and returns nil if the keeper is closed.
+// submit needs keeper.mu, and returns nil if the keeper is closed and its session has ended.
 func (t *turn) submit(data *string) *request {
-	s, err := t.keeper.session()
-	if err != nil {
-		return nil
+	s := t.keeper.current
+	if s.isOver() {
+		if s, _ = t.keeper.session(); s == nil {
+			return nil
+		}
 	}
 	finish := &wire.FinishRequest{
 		Key: t.key, Run: t.run, Result: data, NotDone: data == nil, TtlMs: milliseconds(t.TTL), Repeatable: t.Repeatable, Fingerprint: t.Fingerprint,

@@ -36,7 +36,8 @@ func serve(ctx context.Context, lock *Lock, work func(context.Context, *Lock) er
 	}
 	working, end := lock.bind(ctx)
 	defer end()
-	if err := work(working, lock); err != nil {
+	var err error
+	if callWork(func() { err = work(working, lock) }); err != nil {
 		return workFailure(ctx, err)
 	}
 	return nil

@@ -199,15 +199,18 @@ describe('every client', { skip: NO_TOOLS }, () => {
   })
 
   it('does not take over the strict work of a closed client of any language', async () => {
-    await using closed = await connectAll(node.address)
     await using others = await connectAll(node.address)
-    for (const [k, client] of closed.entries()) {
-      const work = { name: `strict/${k}`, strict: true }
+    await using closed = await connectAll(node.address, { ttlMs: 5_000 })
+    const trials = closed.map(async (client, k) => {
+      const work = { name: `strict/${k}`, strict: true, lockDelayMs: 1 }
       void client.call('once', { ...work, pauses: true })
       await client.event(/working/)
       await client.call('close', {})
+      // The key stays held for as long as its work runs.
+      client.signal('SIGKILL')
       for (const other of others)
         await assert.rejects(other.call('once', work), { kind: 'no result', outcome: 'unknown' })
-    }
+    })
+    await Promise.all(trials)
   })
 })
