@@ -64,7 +64,7 @@ def test_a_generator_that_is_finalized_during_the_exit_does_not_hang(keeper, nam
     """
     process = program(script)
     assert (process.communicate(), process.returncode) == (("held\n", ""), 0)
-    keeper.lock(name, timeout=30)
+    assert keeper.try_lock(name) is None  # The block was still open at the exit, so its lock expires.
 
 
 @pytest.mark.parametrize("step", ["lock.assert_held()", "keeper.try_lock(name)"])

@@ -8,6 +8,7 @@ from collections.abc import Callable, Generator, Iterable
 from contextlib import closing
 from typing import Any, TypeVar
 
+from . import _atomic
 from . import _wire_pb2 as wire
 from ._background import StalledError
 from ._campaign import Campaign
@@ -138,6 +139,8 @@ class Keeper:
     ) -> Lock:
         """Waits for one name, or for several at once. After an exception, nothing is held and nothing waits.
 
+        Inside Django's `atomic`, an exclusive lock keeps its names until the transaction has ended.
+
         Args:
             timeout: When to raise `LockTimeoutError`. Without `reentrant`, a holder would wait for itself.
             shared: Lets other shared holders have the lock at the same time, as readers do.
@@ -155,7 +158,11 @@ class Keeper:
         """
         mode = wire.CLAIM_MODE_SHARED if shared else wire.CLAIM_MODE_EXCLUSIVE
         request = claim_request(names, mode, timeout, lock_delay, label, "", min_hold, owner, reentrant, priority)
-        return Lock(self._core.hold(request, checked_max_hold(max_hold)).block(), wait_for_release)
+        limit = checked_max_hold(max_hold)
+        if transaction := _atomic.current():
+            wanted = tuple(request.names)
+            return Lock(transaction.lock(self._core, request, limit), wait_for_release, wanted)
+        return Lock(self._core.hold(request, limit).block(), wait_for_release)
 
     def try_lock(
         self,
@@ -204,9 +211,11 @@ class Keeper:
 
         It returns fewer, or none, if fewer are free. It never waits in a queue, and passes no waiter.
         """
-        claims = self._core.hold_any(
-            any_request(names, count, lock_delay, label, owner), checked_max_hold(max_hold)
-        ).block()
+        request, limit = any_request(names, count, lock_delay, label, owner), checked_max_hold(max_hold)
+        if transaction := _atomic.current():
+            claims = transaction.lock_any(self._core, request, limit)
+        else:
+            claims = self._core.hold_any(request, limit).block()
         return [Lock(claim, wait_for_release) for claim in claims]
 
     def semaphore(self, name: str, capacity: int) -> Semaphore:
@@ -263,7 +272,7 @@ class Keeper:
             raise InvalidError(_NEEDS_AIO)
         assert_no_generator(work)
         turn = Turn(self._core, key, ttl, fingerprint, timeout, lock_delay, strict, codec, max_hold)
-        claim = turn.take().block()
+        claim = _atomic.limited(turn.request, turn.take().block)
         if not isinstance(claim, Claim):
             return turn.decode(claim.data)
         turn.begin(claim)
@@ -276,7 +285,11 @@ class Keeper:
         return report()
 
     def close(self) -> None:
-        """Releases everything, as a normal exit does. Without a reply in two seconds, the locks expire instead."""
+        """Tells all holders, and releases what no work runs under, as a normal exit does.
+
+        A block, the work of `once` or `lead`, and a transaction keep their names until they end. This waits for them
+        for up to two seconds, and as long for the cluster. If the process ends first, the locks expire.
+        """
         self._core.close().block()
 
     def __enter__(self) -> Keeper:
@@ -305,7 +318,8 @@ class Semaphore:
     ) -> Lock:
         """Waits for permits, as `Keeper.lock` waits for a lock."""
         request = permits_request(self.name, self.capacity, permits, timeout, lock_delay, owner, priority)
-        return Lock(self._core.hold(request, checked_max_hold(max_hold)).block(), wait_for_release)
+        claim = _atomic.limited(request, self._core.hold(request, checked_max_hold(max_hold)).block)
+        return Lock(claim, wait_for_release)
 
 
 class Election:

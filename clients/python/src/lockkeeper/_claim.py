@@ -4,6 +4,7 @@ import asyncio
 import logging
 import math
 import os
+import threading
 import weakref
 from collections.abc import Callable, Iterable
 from contextvars import ContextVar
@@ -24,12 +25,14 @@ class _End(NamedTuple):
     reason: str
     is_unexpected: bool = False
     error: type[LockLostError] = LockLostError
+    keeps_name: bool = False
+    """True if only the handle has ended. The name stays held for its work, and can still be lost."""
 
 
 _EXPIRED = _End("lost", "no renewal was acknowledged in time")
 _INHERITED = _End("lost", "it belongs to the parent of this forked process")
 
-# The running code is inside the `with` blocks of these claims.
+# The running code is inside the `with` blocks, or the work of `once`, of these claims.
 _blocks: ContextVar[tuple[Claim, ...]] = ContextVar("lockkeeper.blocks", default=())
 
 
@@ -62,10 +65,12 @@ class Claim:
         self.lock: weakref.ref[object] | None = None
         """The application's handle. A finalizer would swallow a KeyboardInterrupt, so the session looks instead."""
         self.is_working = False
-        """True while the work of `once` runs."""
+        """True from the beginning of the work of `once` until its outcome is sent."""
+        self.kept_by = 0
+        """The thread whose transaction keeps the name, or 0."""
         self.release: Request | None = None
         self.withdrawal: wire.FinishRequest | None = None
-        """Set until strict work begins. Without it, closing the session would make the key unknown."""
+        """A close sends this if strict work has not begun. A release would make the key unknown."""
         self.release_note: str | None = None
         self.is_in_block = False
         self.listening: object = None
@@ -94,13 +99,21 @@ class Claim:
         return self.state in ("lost", "released")
 
     @property
+    def has_work(self) -> bool:
+        return self.is_in_block or self.is_working or self.kept_by != 0
+
+    @property
+    def _has_name(self) -> bool:
+        return not self._ends or all(end.keeps_name for end in self._ends)
+
+    @property
     def is_taken_away(self) -> bool:
         """True if the claim has ended, and its holder has not caused that."""
         return self.state == "lost" or any(end.is_unexpected for end in self._ends[:1])
 
     @property
     def limit_at(self) -> float:
-        return self._progress_at + self.max_hold if self.max_hold and not self._ends else math.inf
+        return self._progress_at + self.max_hold if self.max_hold and self._has_name else math.inf
 
     def report_progress(self) -> None:
         self.assert_held()
@@ -127,10 +140,28 @@ class Claim:
         if self.has_ended:
             raise self.loss()
 
+    def assert_name_kept(self, outcome: Outcome) -> None:
+        """Raises if the name was lost after the handle had ended, so that the application can't know of it."""
+        if any(end.keeps_name for end in self._ends) and not self.is_inherited:
+            self.end("released", "it was released", keeps_name=True)  # This asks the clock.
+            if self.state == "lost":
+                raise self.loss(outcome)
+
     def enter_block(self) -> None:
-        _blocks.set((*(each for each in _blocks.get() if each.is_in_block), self))
         self.is_in_block = True
         self._block_owner = caller()
+        self._enter()
+
+    def enter_work(self) -> None:
+        self.is_working = True
+        self._enter()
+
+    def _enter(self) -> None:
+        _blocks.set((*(each for each in _blocks.get() if each.is_in_block or each.is_working), self))
+
+    def is_work_of_caller(self) -> bool:
+        """True if the work can't end while the caller waits."""
+        return self.kept_by == threading.get_ident() or (self.has_work and self in _blocks.get())
 
     def is_called_by_block(self) -> bool:
         return self in _blocks.get() and not is_in_signal_handler()
@@ -140,34 +171,43 @@ class Claim:
             return self.is_called_by_block()
         return self.listening == caller() and not is_in_signal_handler()
 
-    def end(self, state: State, reason: str, *, is_unexpected: bool = False) -> None:
+    def end(self, state: State, reason: str, *, is_unexpected: bool = False, keeps_name: bool = False) -> None:
         self._check_limit()
-        if not self._ends and not self.is_inherited:
-            is_too_late = state == "released" and self.session.lease.state() == "lost"
-            self._add_end(_EXPIRED if is_too_late else _End(state, reason, is_unexpected))
+        if not self._has_name or self.is_inherited:
+            return
+        if state == "released" and self.session.lease.state() == "lost":
+            self._add_end(_EXPIRED)
+        elif not (keeps_name and self._ends):
+            self._add_end(_End(state, reason, is_unexpected, keeps_name=keeps_name))
+
+    def end_by_close(self, *, is_unexpected: bool = False) -> None:
+        self.end("released", "the keeper is closed", is_unexpected=is_unexpected, keeps_name=True)
 
     def end_overdue(self) -> None:
-        if self.hold and not self._ends:
+        if self.hold and self._has_name:
             self._add_end(_End("lost", self.hold.overdue, error=MaxHoldError))
 
     def _check_limit(self) -> None:
-        if self.hold and not self._ends and not self.is_inherited and self.hold.is_overdue():
+        if self.hold and self._has_name and not self.is_inherited and self.hold.is_overdue():
             self.end_overdue()
 
     def _add_end(self, end: _End) -> None:
-        self._ends.append(end)
+        if end.state == "lost" and self._ends and self._has_name:
+            self._ends.insert(0, end)
+        else:
+            self._ends.append(end)
         self._notify()
         if self._ends[0] is end and end.state == "lost":
             self._watch_work()
 
     def _watch_work(self) -> None:
-        """Warns if a block or the work of `once` has not ended one TTL after the loss."""
-        if not (self.is_in_block or self.is_working):
+        """Warns if the work has not ended one TTL after the loss."""
+        if not self.has_work:
             return
         lost_at, reason = now(), self._end().reason
 
         def check() -> None:
-            if self.is_in_block or self.is_working:
+            if self.has_work:
                 work, late = f"the work for {quoted(*self.names)}", duration(now() - lost_at)
                 report_always(f"{work} still runs {late} after its lock was lost: {reason}")
 
@@ -203,7 +243,7 @@ class Claim:
         return self.session.requests.submit(wire.NumberedRequest(release=effects))
 
     def release_soon(self) -> Request | None:
-        if self.is_inherited or self.session.is_over() or not self.session.forget(self):
+        if self.kept_by or self.is_inherited or self.session.is_over() or not self.session.forget(self):
             return None
         self.release = self.release_with(wire.ReleaseRequest())
         self.release.outcome.add_done_callback(lambda outcome: self._check_release(outcome.result()))
@@ -221,7 +261,7 @@ class Claim:
     def _correct_to_lost(self, reason: str) -> None:
         """The cluster has ended the claim before any release arrived."""
         self.session.forget(self)
-        was_held = not self._ends
+        was_held = self._has_name
         self._ends.insert(0, _End("lost", reason))
         self._notify()
         if was_held:

@@ -124,6 +124,12 @@ class Connection(asyncio.Protocol):
         for call in self.calls.values():
             call.received.put_nowait(copy.copy(self._end))
 
+    def end_calls(self, cause: LockkeeperError, *, but: Call) -> None:
+        for call in list(self.calls.values()):
+            if call is not but:
+                call.received.put_nowait(copy.copy(cause))
+                call.close()
+
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         self._transport = cast(asyncio.Transport, transport)
         self._tls: ssl.SSLObject | None = transport.get_extra_info("ssl_object")

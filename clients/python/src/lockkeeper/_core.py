@@ -66,19 +66,27 @@ class Core:
 
         return Job(resize, fallback=unknown)
 
+    def holds(self, owner: str, names: list[str]) -> bool:
+        return any(claim.owner == owner and set(names) <= set(claim.names) for claim in self._claims())
+
     def close(self, *, is_exiting: bool = False) -> Job[object]:
         """Ends the locks in the calling thread, so that their holders know before the cluster does."""
-        if not is_exiting and (session := self._sessions.get(os.getpid())):
-            for claim in session.claims.all():
-                claim.end("released", "the keeper is closed", is_unexpected=not claim.is_called_by_holder())
+        claims = self._claims()
+        own = {claim for claim in claims if claim.is_work_of_caller()}
+        for claim in claims:
+            claim.end_by_close(is_unexpected=not (is_exiting or claim.is_called_by_holder()))
 
         def start() -> Coroutine[Any, Any, object]:
             self.is_closed = True
-            return asyncio.wait([spawn(self._close())])  # It goes on if the caller is interrupted.
+            return asyncio.wait([spawn(self._close(own))])  # It goes on if the caller is interrupted.
 
         return Job(start, fallback=ignore)
 
-    async def _close(self) -> None:
+    async def _close(self, own: set[Claim]) -> None:
         if session := self._sessions.get(os.getpid()):
-            await session.close()
-        unclosed().discard(self)
+            session.on_end(lambda: unclosed().discard(self))  # Until then, an exit waits for its last releases.
+            await session.close(own)
+
+    def _claims(self) -> list[Claim]:
+        session = self._sessions.get(os.getpid())
+        return session.claims.all() if session else []

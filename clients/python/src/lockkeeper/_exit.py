@@ -31,8 +31,11 @@ def unclosed() -> set[Closable]:
 
 @atexit.register
 def _close_all() -> None:
-    for core in list(_unclosed.get(os.getpid(), ())):
-        core.close(is_exiting=True).block()
+    closes = [core.close(is_exiting=True) for core in list(_unclosed.get(os.getpid(), ()))]
+    for close in closes[1:]:  # All keepers give their work the same two seconds.
+        close.detach()
+    for close in closes:
+        close.block()
 
 
 def _close_after_threads() -> None:

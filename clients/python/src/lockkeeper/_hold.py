@@ -21,6 +21,7 @@ class Claims:
 
     def __init__(self, session: SessionView) -> None:
         self._session = session
+        self.held: set[Claim] = set()
         self._plain: dict[int, Claim] = {}
         self._holds: dict[int, Hold] = {}
         self.freeing: dict[Hold, asyncio.Task[None]] = {}
@@ -28,7 +29,7 @@ class Claims:
 
     def all(self) -> list[Claim]:
         """Any thread may call this."""
-        return [*self._plain.copy().values(), *(each for hold in self._holds.copy().values() for each in hold.claims)]
+        return list(self.held.copy())
 
     def of(self, token: int) -> tuple[Claim, ...]:
         if hold := self._holds.get(token):
@@ -38,10 +39,12 @@ class Claims:
     def add(self, claim: Claim) -> None:
         if not (claim.owner or claim.max_hold):
             self._plain[claim.token] = claim
+            self.held.add(claim)
         elif (hold := self._hold_of(claim)) in self.freeing:
             claim.end_overdue()
         else:
             hold.claims += (claim,)
+            self.held.add(claim)
 
     def _hold_of(self, claim: Claim) -> Hold:
         claim.hold = self._holds.get(claim.token) or self._holds.setdefault(claim.token, Hold(claim, self.enforce))
@@ -49,14 +52,17 @@ class Claims:
 
     def remove(self, claim: Claim) -> bool:
         """Returns True if the caller must release the claim, and False if it was released or lost before."""
-        hold = claim.hold
-        if hold is None:
-            return self._plain.pop(claim.token, None) is not None
-        self.enforce(hold)
-        before, hold.claims = hold.claims, tuple(each for each in hold.claims if each is not claim)
-        return claim in before
+        if hold := claim.hold:
+            self.enforce(hold)
+            hold.claims = tuple(each for each in hold.claims if each is not claim)
+        else:
+            self._plain.pop(claim.token, None)
+        was_held = claim in self.held
+        self.held.discard(claim)
+        return was_held
 
     def clear(self) -> None:
+        self.held.clear()
         self._plain.clear()
         for hold in self._holds.values():
             hold.claims = ()
@@ -96,6 +102,7 @@ class Claims:
     def _end(self, hold: Hold) -> None:
         for claim in hold.claims:
             claim.end_overdue()
+            self.held.discard(claim)
         hold.claims = ()
         self.freeing[hold] = spawn(self._free(hold))
 

@@ -18,14 +18,16 @@ from ._listeners import Listener
 class BaseLock(ABC):
     """What blocking locks and those of asyncio have in common."""
 
-    def __init__(self, claim: Claim, wait_for_release: bool = True) -> None:
+    def __init__(self, claim: Claim, wait_for_release: bool = True, names: tuple[str, ...] = ()) -> None:
+        """Give `names` if the claim covers only some of them, and a transaction keeps the others."""
         self._claim = claim
+        self._names = names or claim.names
         claim.lock = weakref.ref(self)
         self._wait_for_release = wait_for_release
 
     @property
     def names(self) -> tuple[str, ...]:
-        return self._claim.names
+        return self._names
 
     @property
     def token(self) -> int:
@@ -94,18 +96,22 @@ class BaseLock(ABC):
             self._claim.wakeups.discard(notify)
 
     def _release(self) -> Job[None]:
-        claim = self._claim
+        claim, is_kept = self._claim, self._claim.kept_by != 0
         if claim.is_in_block and not claim.is_called_by_block():
-            claim.end("released", "it was released from outside its block", is_unexpected=True)
+            claim.end("released", "it was released from outside its block", is_unexpected=True, keeps_name=is_kept)
         else:
             if claim.is_in_block:
                 claim.warn_of_release_by_other_task()
-            claim.end("released", "it was released")
+            claim.end("released", "it was released", keeps_name=is_kept)
         return Job(lambda: claim.confirm(claim.release_soon()), fallback=ignore)
 
     def _begin_block(self) -> None:
         self.assert_held()
         self._claim.enter_block()
+        if self._claim.has_ended:  # A close has come in between, and may have kept the name for this block.
+            self._claim.is_in_block = False
+            self._release().detach()
+            raise self._claim.loss()
 
     def _end_block(self) -> Job[None] | None:
         """Returns None if the release is queued instead."""

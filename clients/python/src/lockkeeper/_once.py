@@ -61,7 +61,7 @@ class Turn:
         self._max_hold = checked_max_hold(max_hold)
         self._failures = Failures()
         delay = core.settings.ttl if lock_delay is None else lock_delay
-        self._request = request = claim_request([key], wire.CLAIM_MODE_WORK, timeout, delay)
+        self.request = request = claim_request([key], wire.CLAIM_MODE_WORK, timeout, delay)
         request.fingerprint = checked_text("the fingerprint", fingerprint, 256)
         request.ttl_ms = to_ms("ttl", ttl, 0.001, KEPT_MAX)
         request.run, request.repeatable = 1 + secrets.randbelow(2**53 - 1), not strict
@@ -71,15 +71,13 @@ class Turn:
 
     def begin(self, claim: Claim) -> None:
         """The caller may have been held up since the grant."""
-        claim.is_working, claim.withdrawal = True, None
+        claim.enter_work()
         if claim.has_ended:
-            claim.is_working = False
             call_soon(lambda: self._give_up(claim))
             raise claim.loss()
 
     def succeed(self, claim: Claim, result: object) -> Job[Callable[[], Any]]:
         """The job returns a function that reports the result, so that the codec runs in the caller's thread."""
-        claim.is_working = False
         was_lost, problem = claim.state == "lost", None
         try:
             data = encode(result, self._codec)
@@ -107,7 +105,6 @@ class Turn:
 
     def fail(self, claim: Claim, error: BaseException) -> Job[object]:
         """Lets the next caller run the work, unless it may have taken effect."""
-        claim.is_working = False
         is_unknown = self._failures.may_have_taken_effect(error) or (self._strict and not declares_not_done(error))
         raised_by_work(error)
         if isinstance(error, NotDoneError):
@@ -117,6 +114,7 @@ class Turn:
 
         def start() -> Coroutine[Any, Any, object]:
             if not (self._strict or is_unknown):
+                claim.is_working = False
                 return claim.confirm(claim.release_soon())
             timeout = self._core.settings.connect_timeout if self._strict else _STORE_TIMEOUT
             if self._strict and is_unknown and claim.state == "lost":  # The cluster makes this key unknown by itself.
@@ -134,7 +132,7 @@ class Turn:
         try:
             while True:
                 try:
-                    got = await self._session.acquire(self._request, self._max_hold)
+                    got = await self._session.acquire(self.request, self._max_hold)
                 except RefusedError as error:
                     if error.code == "UNSUPPORTED":
                         raise RefusedError(f"{_OLD_NODES} ({error})", code=error.code) from None
@@ -158,9 +156,11 @@ class Turn:
         if isinstance(got, Claim) and self._strict:
             spawn(self._store(got, None))
         elif isinstance(got, Claim):
+            got.is_working = False
             got.release_soon()
 
     async def _store(self, claim: Claim, data: str | None) -> bool:
+        claim.is_working = False
         if claim.is_inherited:
             return False
         claim.end("released", "it was released")
@@ -175,7 +175,7 @@ class Turn:
 
         It keeps trying through outages, until the keeper is closed or the record would have expired.
         """
-        until = now() + (self._request.ttl_ms + self._request.lock_delay_ms) / 1000
+        until = now() + (self.request.ttl_ms + self.request.lock_delay_ms) / 1000
         finish, failures = self._finish(data), itertools.count()
         while now() < until:
             try:
@@ -190,7 +190,7 @@ class Turn:
         return False
 
     def _finish(self, data: str | None) -> wire.FinishRequest:
-        request = self._request
+        request = self.request
         finish = wire.FinishRequest(key=self._key, run=request.run, result=data, not_done=data is None)
         finish.ttl_ms, finish.repeatable, finish.fingerprint = request.ttl_ms, request.repeatable, request.fingerprint
         return finish

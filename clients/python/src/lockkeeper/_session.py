@@ -4,12 +4,14 @@ import asyncio
 import copy
 import logging
 import secrets
+from collections.abc import Callable
 from typing import Any
 
 from . import _wire_pb2 as wire
 from ._attach import stay_attached
 from ._background import worker
 from ._claim import Claim
+from ._closing import Closing
 from ._connection import MESSAGE, Connection
 from ._errors import (
     SESSION_OVER,
@@ -30,7 +32,6 @@ from ._route import Link, Route
 from ._settings import Settings
 from ._waiting import spawn
 
-_CLOSE_TIMEOUT = 2
 # A renewal tests a node that leaves a request unanswered for this long.
 _SILENCE_MAX = 0.5
 # The cluster enforces a timeout. The client gives up by itself this much later.
@@ -61,7 +62,7 @@ class Session:
         self._own_seq = 0  # Slot 0 has the renewals and the closing.
         self._notices: dict[int, wire.ClaimNotice] = {}  # A notice may arrive before the reply that grants its claim.
         self._link_changed = asyncio.Event()
-        self._closing: ClosedError | None = None
+        self._closing: Closing | None = None
         self._end: asyncio.Future[LockkeeperError] = asyncio.get_running_loop().create_future()
         self._tasks = [spawn(stay_attached(self)), spawn(self._keep_time()), spawn(self._report_troubles())]
         self._worker.sessions.add(self)
@@ -121,13 +122,16 @@ class Session:
             began = now()
             await self._hold_back(ahead, timeout, wanted)
             ahead, timeout = [], None if timeout is None else timeout - (now() - began)
+        self._assert_usable()
         request = self.requests.submit(message)
         request.wanted, request.is_candidate = wanted, is_candidate
         try:
             await asyncio.wait([request.outcome], timeout=timeout)
             if not request.outcome.done():
                 raise self.route.outage()
-        except (asyncio.CancelledError, UnavailableError):
+            if self._closing and request.acquires:
+                raise _closed()
+        except (asyncio.CancelledError, UnavailableError, ClosedError):
             self.requests.withdraw(request, self.route.outage())
             raise
         return await request.reply()
@@ -164,7 +168,7 @@ class Session:
 
     async def connection(self) -> Connection:
         """Reads share the session's connection, and so follow it to a node that works."""
-        while self.link is None:
+        while self.link is None or self._closing:
             self._assert_usable()
             self._link_changed.clear()
             await self._link_changed.wait()
@@ -172,7 +176,7 @@ class Session:
 
     def _assert_usable(self) -> None:
         if self._closing or self.is_over():
-            raise copy.copy(self._closing or self._end.result())
+            raise _closed() if self._closing else copy.copy(self._end.result())
 
     # The link
 
@@ -324,7 +328,7 @@ class Session:
         claims = self.claims.all()
         for claim in claims:
             claim.end("lost", reason)
-        self.finish(self._closing or UnavailableError(f"the session is lost: {reason}"))
+        self.finish(_closed() if self._closing else UnavailableError(f"the session is lost: {reason}"))
         if claims:
             log_soon(logging.WARNING, "the session and its locks are lost: %s", reason)
 
@@ -333,33 +337,41 @@ class Session:
         if not self._end.done():
             self._end.set_result(cause)
         self.priority.leases.discard(self.lease)
+        for claim in self.claims.all():
+            claim.end("released", str(cause))
         self.claims.clear()
         self._set_link(None)
         self.requests.finish(self._end.result())
         for task in (*self._tasks, *self.claims.freeing.values()):
             task.cancel()
         self._worker.sessions.discard(self)
+        self.close_if_drained()  # This wakes the callers of close.
 
-    async def close(self) -> None:
-        """If the cluster does not confirm the end in time, the session expires there."""
-        self._closing = closed = ClosedError("the keeper is closed")
+    def on_end(self, callback: Callable[[], object]) -> None:
+        self._end.add_done_callback(lambda _: callback())
+
+    async def close(self, own: set[Claim]) -> None:
+        """The session goes on while work runs. If the cluster does not confirm its end in time, it expires there."""
         if self.is_open and not self.is_over():
-            for claim in self.claims.all():
-                claim.end("released", str(closed))
-            self.claims.check_limits()
-            for claim in self.claims.all():
-                if withdrawal := claim.withdrawal:
-                    self.requests.submit(wire.NumberedRequest(finish=withdrawal))
-            self.claims.clear()
-            for request in list(self.requests.pending.values()):
-                if request.acquires:
-                    self.requests.withdraw(request, closed)
-            self.close_if_drained()
-            await asyncio.wait([self._end], timeout=_CLOSE_TIMEOUT)
-        self.finish(closed)
+            closing = self._closing or self._begin_closing()
+            if await closing.wait(own):
+                return
+        self.finish(_closed())
+
+    def _begin_closing(self) -> Closing:
+        self._closing = Closing(self, self.claims)
+        self._closing.begin(_closed())
+        self._link_changed.set()
+        if self.link:
+            self.link.call.connection.end_calls(_closed(), but=self.link.call)
+        self.close_if_drained()
+        return self._closing
 
     def close_if_drained(self) -> None:
-        """Lets releases finish first, because they may carry a result or a cooldown."""
-        link, is_drained = self.link, not self.requests.pending and not self.claims.freeing
-        if self._closing and is_drained and link and link.renewal_at is None and not link.is_refusing:
+        link = self.link
+        if self._closing and self._closing.advance() and link and link.renewal_at is None and not link.is_refusing:
             self._send_own(link, wire.NumberedRequest(close_session=wire.CloseSessionRequest()))
+
+
+def _closed() -> ClosedError:
+    return ClosedError("the keeper is closed")

@@ -1,0 +1,196 @@
+"""A lock that is taken inside Django's `atomic` lasts until the transaction has ended."""
+
+import os
+import threading
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+
+import django.db
+import pytest
+from django.conf import settings
+from django.db import connection, transaction
+from django.test import TestCase
+from psycopg.conninfo import conninfo_to_dict
+from test_stuck import HOUR, age
+
+import lockkeeper
+from lockkeeper import _atomic, guard
+
+
+@pytest.fixture(autouse=True)
+def database(monkeypatch):
+    if not settings.configured:
+        settings.configure()
+    django.setup()
+    options = conninfo_to_dict(os.environ["DATABASE_URL"])
+    default = {"ENGINE": "django.db.backends.postgresql", "NAME": options["dbname"], "OPTIONS": options}
+    databases = {"default": default, "lite": {"ENGINE": "django.db.backends.sqlite3", "NAME": ":memory:"}}
+    monkeypatch.setitem(vars(django.db.connections), "settings", django.db.connections.configure_settings(databases))
+    yield
+    django.db.connections.close_all()
+    assert not _atomic._by_connection
+
+
+def in_thread(work, *arguments):
+    def run():
+        try:
+            return work(*arguments)
+        finally:
+            connection.close()
+
+    with ThreadPoolExecutor(1) as pool:
+        return pool.submit(run).result()
+
+
+@pytest.fixture
+def is_free(keeper):
+    def check(name):
+        lock = keeper.try_lock(name)
+        return lock is not None and lock.release() is None
+
+    return lambda name: in_thread(check, name)
+
+
+def execute(statement):
+    with connection.cursor() as cursor:
+        cursor.execute(statement)
+
+
+def fail():
+    raise KeyError
+
+
+ENDINGS = {
+    "a commit": int,
+    "an exception": fail,
+    "a marked rollback": lambda: transaction.set_rollback(True),
+    "a closed connection": lambda: connection.close(),
+    "a failed commit": lambda: execute(
+        "create temp table t (n int unique deferrable initially deferred); insert into t values (1), (1)"
+    ),
+    "a broken connection": lambda: execute("select pg_terminate_backend(pg_backend_pid())"),
+}
+
+
+@pytest.mark.parametrize("ending", ENDINGS)
+def test_keeps_the_lock_past_a_savepoint_until_any_end(keeper, name, is_free, ending):
+    with suppress(KeyError, django.db.Error), transaction.atomic():
+        with suppress(KeyError), transaction.atomic(), keeper.lock(name, wait_for_release=False):
+            fail()
+        keeper.try_lock_any([f"{name}/any"])[0].release()
+        assert not is_free(name) and not is_free(f"{name}/any")
+        ENDINGS[ending]()
+    assert is_free([name, f"{name}/any"])
+
+
+def test_releases_after_the_last_database_and_before_the_hooks_of_the_commit(keeper, name, is_free):
+    seen = []
+    with transaction.atomic(using="lite"):
+        transaction.on_commit(lambda: seen.append(is_free(name)), using="lite")
+        with transaction.atomic(), keeper.lock(name):
+            pass
+        seen.append(is_free(name))
+    assert seen == [False, True]
+
+
+def test_a_handle_may_outlast_the_transaction(keeper, name, is_free):
+    with transaction.atomic():
+        lock = keeper.lock(name)
+    assert (lock.state, is_free(name)) == ("held", False)
+    lock.release()
+    assert is_free(name)
+
+
+def test_keeps_nothing_shared_nor_in_a_read_only_transaction_nor_in_a_test_case(keeper, name, is_free):
+    with transaction.atomic():
+        keeper.lock(name, shared=True).release()
+        keeper.semaphore(name, 1).acquire().release()
+        execute("set transaction read only")
+        keeper.lock(name).release()
+        assert is_free(name)
+    case = type("Case", (TestCase,), {"databases": {"default"}})
+    atomics = case._enter_atomics()
+    with transaction.atomic():
+        keeper.lock(name).release()
+    assert is_free(name)
+    case._rollback_atomics(atomics)
+
+
+def test_the_thread_gets_its_kept_names_again_with_tokens_that_never_fall(keeper, name, is_free):
+    a, b, c = (f"{name}/{each}" for each in "abc")
+    tokens = []
+    with transaction.atomic():
+        for names in [(a,), (a,), (a, b), (a,), (b, c), (a, c)]:
+            with keeper.lock(names) as lock:
+                assert (lock.names, keeper.try_lock(names)) == (names, None)
+                tokens.append(lock.token)
+        with keeper.lock(a, shared=True), keeper.lock(a, shared=True), keeper.lock(b, owner="another task"):
+            pass
+        keeper.lock(name, min_hold=HOUR).release()
+        assert keeper.try_lock(name) is None
+        assert not any(map(is_free, (a, b, c)))
+    assert tokens == sorted(tokens)
+    assert is_free([a, b, c])
+
+
+def test_one_of_two_transactions_that_keep_locks_in_opposite_order_is_refused(keeper, name):
+    both = threading.Barrier(2, timeout=60)
+
+    def transfer(client, first, second):
+        try:
+            with transaction.atomic():
+                client.lock(name + first).release()
+                both.wait()
+                client.lock(name + second).release()
+        except lockkeeper.RefusedError as error:
+            return error.code
+        return "done"
+
+    with lockkeeper.connect(connect_timeout=30) as other, ThreadPoolExecutor(2) as pool:
+        ends = [pool.submit(in_thread, transfer, *each) for each in [(keeper, "a", "b"), (other, "b", "a")]]
+        assert sorted(each.result() for each in ends) == ["DEADLOCK", "done"]
+
+
+def test_a_wait_ends_if_the_transaction_may_hold_a_row(keeper, name, monkeypatch):
+    monkeypatch.setattr(_atomic, "_WAIT_MAX", 1)
+    keeper.lock(name)
+    with pytest.raises(lockkeeper.LockTimeoutError, match="deadlock with a row"), transaction.atomic():
+        execute("select 1")
+        keeper.lock(name)
+
+
+@pytest.mark.parametrize("level", ["repeatable read", "serializable"])
+def test_refuses_an_old_snapshot_before_the_work(keeper, name, is_free, level):
+    with keeper.lock(f"{name}/outer", owner="job"), transaction.atomic():
+        execute(f"set transaction isolation level {level}")
+        with transaction.atomic(), keeper.lock(name), keeper.lock(f"{name}/second"):
+            execute("select 1")
+        with pytest.raises(lockkeeper.InvalidError, match="lock around the transaction") as caught:
+            keeper.lock(f"{name}/late")
+        assert (caught.value.outcome, is_free(f"{name}/late")) == ("not done", True)
+        with keeper.lock(name), keeper.lock(f"{name}/outer", owner="job", reentrant=True):
+            execute("select 1")
+
+
+def test_rolls_back_if_a_kept_lock_is_lost_before_the_commit(keeper, row, name):
+    with pytest.raises(lockkeeper.MaxHoldError), transaction.atomic():
+        with keeper.lock(f"{name}/inner", max_hold=HOUR) as lock:
+            execute(row.sql)
+        age(lock)
+    assert (row.read(), connection.get_autocommit()) == (0, True)
+
+
+def test_a_guard_keeps_a_second_lock_until_its_commit(keeper, row, name, is_free):
+    with guard.transaction(connection, row.lock):
+        with keeper.lock(f"{name}/inner"):
+            execute(row.sql)
+        assert not is_free(f"{name}/inner")
+    assert (row.read(), is_free(f"{name}/inner")) == (1, True)
+
+
+def test_a_close_leaves_the_lock_to_its_transaction(name, is_free):
+    with transaction.atomic():
+        with lockkeeper.connect(ttl=600, connect_timeout=30) as own, own.lock(name):
+            pass
+        assert not is_free(name)
+    assert is_free(name)
