@@ -10,7 +10,6 @@ import {
   type ReadMethod,
   type Reads,
 } from '../../src/client/index.js'
-import { startBackgroundRenewer } from '../../src/client/renewal/background-renewer-thread.js'
 import { processClock } from '../../src/client/system.js'
 import { random } from '../../src/platform/random.js'
 import type { WatchRequest, WatchResponse } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
@@ -87,11 +86,7 @@ function connectTranslated(
   options: ConnectOptions,
 ): Promise<Keeper> {
   const connector = new TranslatingConnector(translation)
-  return connectWith(
-    { clock: processClock, wallMs: Date.now, random, connector, startBackgroundRenewer },
-    addresses,
-    options,
-  )
+  return connectWith({ clock: processClock, wallMs: Date.now, random, connector }, addresses, options)
 }
 
 /** Replaces the addresses to which a client connects, as network address translation (NAT) does. */

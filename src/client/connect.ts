@@ -1,12 +1,12 @@
 import { freshRandom } from '../platform/fresh-random.js'
 import { random } from '../platform/random.js'
-import { createConnector } from './connector.js'
+import { bearerTokenOf, createConnector, isGrpc, tokenFileOfEnvironment } from './connector.js'
 import { Keeper } from './keeper.js'
 import { assertKnown } from './known-options.js'
 import { warnIfNeverClosed } from './lifecycle/unclosed.js'
 import { CONNECT_OPTIONS, type ConnectOptions, toAddresses, toSettings } from './options.js'
 import type { Ports } from './ports.js'
-import { startBackgroundRenewer } from './renewal/background-renewer-thread.js'
+import { renewInBackground } from './renewal/background-renewer-thread.js'
 import { startExitThread } from './shutdown/exit-thread.js'
 import { processClock, processLabel } from './system.js'
 import { abortErrorOf } from './work/outcome.js'
@@ -26,23 +26,30 @@ export async function connect(
 ): Promise<Keeper> {
   assertKnown(options, CONNECT_OPTIONS)
   const keeper = await connectWith(processPorts(options), addresses, { label: processLabel(), ...options })
-  warnIfNeverClosed(keeper, options.maxStallMs !== undefined)
+  warnIfNeverClosed(keeper)
   return keeper
 }
 
 /** The real clocks, network and threads. Throws a `CredentialsError`. */
 export function processPorts(options: Pick<ConnectOptions, 'tls' | 'token' | 'protocol'>): Ports {
-  const { tls, token, protocol } = options
-  // An exiting process can't wait for a function, so it uses the token that this has given last.
+  const { tls = process.env.LOCKKEEPER_TLS ?? '' } = options
+  const protocol = isGrpc(options.protocol) ? 'grpc' : 'auto'
+  const token = bearerTokenOf(options.token)
+  const tokenFile = options.token === undefined ? tokenFileOfEnvironment() : ''
+  // A process that exits or is blocked can't wait for a function, so it uses the token that this has given last.
   let newestToken = typeof token === 'function' ? '' : token
-  const noted = typeof token === 'function' ? async () => (newestToken = await token()) : token
+  const askToken = typeof token === 'function' ? async () => (newestToken = await token()) : undefined
   return {
     clock: processClock,
     wallMs: () => Date.now(),
-    connector: createConnector(tls, noted, protocol),
+    connector: createConnector(tls, askToken ?? token, protocol),
     random,
     secret: freshRandom,
-    startBackgroundRenewer: (config, owner) => startBackgroundRenewer(config, owner, options),
+    renewInBackground: (config, onFailure) => {
+      const credentials = { tls, protocol, token: newestToken, tokenFile } as const
+      return renewInBackground(config, credentials, tokenFile === '' ? askToken : undefined, onFailure)
+    },
+    realTimeout: (delayMs) => AbortSignal.timeout(delayMs),
     sendAtExit: (last) => startExitThread({ last, tls, protocol, token: newestToken }),
   }
 }

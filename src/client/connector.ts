@@ -23,7 +23,7 @@ export function createConnector(
   })
 }
 
-function isGrpc(given: string | undefined): boolean {
+export function isGrpc(given: string | undefined): boolean {
   const written = String(given ?? process.env.LOCKKEEPER_PROTOCOL ?? '')
   const protocol = unquoted(written).toLowerCase()
   if (protocol === '' || protocol === 'auto' || protocol === 'grpc') return protocol === 'grpc'
@@ -35,6 +35,12 @@ function isGrpc(given: string | undefined): boolean {
 export function bearerTokenOf(given: BearerToken | undefined): BearerToken {
   if (typeof given === 'function') return async () => plainToken(await given())
   if (given !== undefined) return plainToken(given) || given
-  const { LOCKKEEPER_AUTH_TOKEN_FILE: file = '', LOCKKEEPER_AUTH_TOKEN: token = '' } = process.env
-  return unquoted(file) === '' ? bearerTokenOf(token) : () => readTokenFile(file)
+  const file = tokenFileOfEnvironment()
+  return file === '' ? bearerTokenOf(process.env.LOCKKEEPER_AUTH_TOKEN ?? '') : () => readTokenFile(file)
+}
+
+/** Returns '' if there is none. */
+export function tokenFileOfEnvironment(): string {
+  const file = process.env.LOCKKEEPER_AUTH_TOKEN_FILE ?? ''
+  return unquoted(file) === '' ? '' : file
 }

@@ -37,8 +37,7 @@ export type { Keeper, SessionInfo } from './keeper.js'
 export { type Liveness, liveness } from './lifecycle/liveness.js'
 export type { ConnectOptions } from './options.js'
 export type {
-  BackgroundRenewerOwner,
-  BackgroundRenewerThread,
+  BackgroundRenewal,
   Connector,
   LastRequests,
   Link,
@@ -84,7 +83,7 @@ export type { ClaimInfo, InterventionInfo, NameInfo, NodeInfo, ReserveInfo } fro
 export type { ClaimList } from './reading/reads.js'
 export type { Subscriber } from './reading/subscribe.js'
 export type { ChangeEvent, StateEvent, WatchEvent, WatchOptions } from './reading/watch.js'
-export type { Heartbeat, RenewalConfig } from './renewal/renewal-config.js'
+export type { RenewalConfig, RouteNews } from './renewal/renewal-config.js'
 export type { TroubleReport } from './reports/report.js'
 export type { CloseOptions } from './shutdown/close-options.js'
 export { releaseOnShutdown } from './shutdown/release-on-shutdown.js'

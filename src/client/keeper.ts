@@ -394,8 +394,8 @@ export class Keeper implements AsyncDisposable {
   }
 
   /**
-   * Releases all locks and ends the session. Waits two seconds at most for the cluster to confirm it; otherwise the session expires after
-   * its TTL. Repeated calls wait for the same confirmation. It waits for running work only with `finishMs` or `waitMs`, and rejects only if
+   * Aborts the signals of all locks, and frees those under which no work runs. The others are released when their work ends, or expire if
+   * the process ends first. It waits two seconds for that work unless it is called from it, and two for the cluster. It rejects only if
    * `finishMs` is invalid.
    */
   close(options?: CloseOptions): Promise<void> {
@@ -419,6 +419,7 @@ export class Keeper implements AsyncDisposable {
   }
 
   async #finish(request: FinishRequest, after: Promise<unknown> | undefined): Promise<boolean> {
+    if (this.#session?.isOver && this.#shutdown.phase === 'keeping') this.#session = this.#openSession()
     const session = this.#session?.isOver === false ? this.#session : this.#currentSession()
     const value = request.afterSession === session.id ? { ...request, afterSession: 0 } : request
     return isRecorded(await session.call({ $case: 'finish', value }, after))

@@ -20,8 +20,8 @@ export interface ConnectOptions {
   readonly tls?: string
   /**
    * A JSON web token or a static token, which takes precedence over the certificate; or a function that is asked for
-   * one for each connection and each read, so that it can be replaced before it expires. With `maxStallMs`
-   * it is also asked every few seconds. By default the environment
+   * one for each connection and each read, so that it can be replaced before it expires. It is also
+   * asked every few seconds, unless its token outlasts `maxStallMs`. By default the environment
    * names a file (LOCKKEEPER_AUTH_TOKEN_FILE) or a token (LOCKKEEPER_AUTH_TOKEN); '': without a token.
    */
   readonly token?: BearerToken
@@ -40,9 +40,8 @@ export interface ConnectOptions {
    */
   readonly lostMarginMs?: number
   /**
-   * How long the event loop may be blocked without the session being lost, in ms; at least the TTL. Another thread renews the session
-   * meanwhile; connecting waits until it can, and fails with `NOT_CONNECTED` if it can't in time. After a longer stall the session expires. By
-   * default there is no such thread, and a stall of about the TTL loses all locks.
+   * How long the event loop may be blocked without the session being lost, in ms. Another thread renews the session meanwhile, but not
+   * beyond a maximum hold. Five minutes by default, and at least the TTL. With the TTL itself there is no such thread.
    */
   readonly maxStallMs?: number
   /**
@@ -82,6 +81,7 @@ export interface ConnectSettings {
   readonly label: string
   readonly connectTimeoutMs: number
   readonly lostMarginMs: number | undefined
+  /** Undefined if the program has left it to us. */
   readonly maxStallMs: number | undefined
   readonly traceParent: (() => string | undefined) | undefined
   readonly logger: KeeperLogger | undefined

@@ -36,7 +36,7 @@ import type {
 } from '../protocol/lockkeeper/v1/lockkeeper.js'
 import type { KnownCluster } from './connection/cluster-identity.js'
 import type { RefusedError, UnreachableError } from './errors.js'
-import type { Heartbeat, RenewalConfig } from './renewal/renewal-config.js'
+import type { RenewalConfig, RouteNews } from './renewal/renewal-config.js'
 
 /** What the client needs from its environment. `connect()` gives it the real clock, network and randomness; a simulation its own. */
 export interface Ports {
@@ -49,8 +49,13 @@ export interface Ports {
   readonly random: () => number
   /** It replaces `random` for keys. Two processes that were restored from one image must not draw the same numbers from it. */
   readonly secret?: () => number
-  /** Runs a `BackgroundRenewer` in another thread. */
-  startBackgroundRenewer(config: RenewalConfig, owner: BackgroundRenewerOwner): BackgroundRenewerThread
+  /** Runs a `BackgroundRenewer` in another thread. `onFailure` gets why there is no such thread, now or later. */
+  renewInBackground?(
+    config: RenewalConfig,
+    onFailure: (problem: string) => void,
+  ): BackgroundRenewal | undefined
+  /** Is aborted after this time, even if a test has stopped the timers of `clock`. */
+  realTimeout?(delayMs: number): AbortSignal
   /** Begins to send these without the event loop. The result blocks until that has ended, and says whether it has succeeded. */
   sendAtExit?(last: LastRequests): () => boolean
 }
@@ -62,21 +67,13 @@ export interface LastRequests {
   readonly hello: ClientHello
   /** They keep their numbers, so those that the cluster has performed have no second effect (P5). */
   readonly releases: readonly NumberedRequest[]
-  readonly close: NumberedRequest
-}
-
-/** Never called from within `startBackgroundRenewer`. */
-export interface BackgroundRenewerOwner {
-  /** It has renewed the session for the first time. */
-  renewerReady(): void
-  /** The thread has ended without being stopped. */
-  renewerEnded(reason: string): void
+  /** Undefined if the session must expire, as after a crash. */
+  readonly close: NumberedRequest | undefined
 }
 
 /** A `BackgroundRenewer` in another thread. */
-export interface BackgroundRenewerThread {
-  send(heartbeat: Heartbeat): void
-  /** At once; it renews nothing after this. */
+export interface BackgroundRenewal {
+  learn(route: RouteNews): void
   stop(): void
 }
 

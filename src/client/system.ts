@@ -7,10 +7,10 @@ import { LongTimer, SUSPEND_CHECK_MS } from './time/long-timers.js'
 /** Continues while the process is stopped, and while the machine is suspended. */
 export const processClock: Clock = {
   nowMs: bootTimeMs,
-  after: (delayMs, action) =>
+  after: (delayMs, action, isInBackground = false) =>
     delayMs > SUSPEND_CHECK_MS
-      ? new LongTimer(delayMs, action)
-      : systemClock.after(Math.ceil(delayMs), action),
+      ? new LongTimer(delayMs, action, isInBackground)
+      : systemClock.after(Math.ceil(delayMs), action, isInBackground),
   // The requests of a turn and the write that carries them share one phase of the event loop.
   soon: systemClock.soon,
 }

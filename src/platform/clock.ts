@@ -25,8 +25,8 @@ export interface Clock {
   nowMs(): number
   /** That origin as a time of `hostMs`; 0 by default. */
   readonly originMs?: number
-  /** Runs `action` once, not before `delayMs` have passed. */
-  after(delayMs: number, action: () => void): Timer
+  /** Runs `action` once, not before `delayMs` have passed. A timer in the background does not keep the process running. */
+  after(delayMs: number, action: () => void, isInBackground?: boolean): Timer
   /**
    * Runs `action` at the end of this turn of the event loop, after the input that is already there has been read.
    * It does not yield: no socket is read between an action and one that it adds. To divide long work, use `after`.
@@ -48,9 +48,10 @@ export const systemClock: Clock = {
   nowMs: () => performance.now(),
   originMs: -performance.now() + Number(process.hrtime.bigint()) / 1e6,
 
-  after(delayMs, action) {
+  after(delayMs, action, isInBackground) {
     // Newer versions of Node.js print a warning for a negative delay.
     const timeout = setTimeout(action, Math.max(0, delayMs))
+    if (isInBackground) timeout.unref()
     return { cancel: () => clearTimeout(timeout) }
   },
 

@@ -1,5 +1,4 @@
 import type { Ports } from '../client/ports.js'
-import { backgroundRenewerIn } from './simulated/background-renewer.js'
 import type { Process } from './simulated/process.js'
 import type { TestNodes } from './test-nodes.js'
 
@@ -31,7 +30,6 @@ export class ClientHost {
       wallMs: nodes.wallMs,
       connector: nodes.clients.connector(process),
       random: nodes.random.fork().next,
-      startBackgroundRenewer: backgroundRenewerIn(process, (thread) => nodes.clients.connector(thread)),
     }
   }
 

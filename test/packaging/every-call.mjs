@@ -191,7 +191,7 @@ export async function everyCall(address) {
   for (const protocol of ['auto', 'grpc']) {
     const prefix = `${Math.random()}/`
     const name = (last) => prefix + last
-    const keeper = await client.connect(address, { ...OPTIONS, protocol, traceParent, maxStallMs: 120_000 })
+    const keeper = await client.connect(address, { ...OPTIONS, protocol, traceParent })
     const other = await client.connect(address, { ...OPTIONS, protocol, lazy: true })
     await other.opened()
     client.releaseOnShutdown(keeper)

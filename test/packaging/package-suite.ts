@@ -13,15 +13,18 @@ const TOOLS = resolve('test/packaging/tools/node_modules')
 const skip = !existsSync(TOOLS) && 'needs "npm install --ignore-scripts" in test/packaging/tools'
 const TIMEOUT = '--testTimeout=120000'
 
-/** Both JavaScript and TypeScript. With `maxStallMs`, `connect` waits until the thread for renewals works. */
+/** Both JavaScript and TypeScript. The first grant starts the thread for renewals, whose failure is reported. */
 const WORK = `
 async function work() {
   if (!(StaleTokenError.prototype instanceof LockkeeperError)) throw new Error('there are two copies of the client')
-  const options = { ttlMs: 60_000, maxStallMs: 120_000, connectTimeoutMs: 60_000 }
+  const options = { ttlMs: 60_000, connectTimeoutMs: 60_000 }
   const keeper = await connect(String(process.env.ADDRESS), options)
+  let trouble = ''
+  keeper.onReport(({ topic, message }) => (trouble += topic === 'noThread' ? message : ''))
   const lock = await keeper.lock('orders/42')
+  await new Promise((resolve) => setTimeout(resolve, 500))
   await keeper.close()
-  return 'token ' + lock.token.toFixed()
+  return trouble || 'token ' + lock.token.toFixed()
 }
 `
 const STUBBED = ['Keeper', 'Lock', 'Permits', 'Leadership', 'Election', 'Semaphore', 'Schedule']

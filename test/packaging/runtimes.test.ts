@@ -27,7 +27,7 @@ const STALLED_HOLDER = `
   block(600)
   const { connect } = await import(client)
   nextSecond()
-  const lock = await (await connect(addresses, { ...options, ttlMs: 5_000, maxStallMs: 5_000 })).lock(name)
+  const lock = await (await connect(addresses, { ...options, ttlMs: 5_000, maxStallMs: 5_001 })).lock(name)
   const grantedAt = Date.now()
   console.log('held')
   let heldAt

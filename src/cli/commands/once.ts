@@ -163,7 +163,7 @@ async function runOnce(
       if (!strict && error instanceof CommandFailed && error.wasLost)
         await releaseAfterLoss(held, session, session.ttlMs)
       // Closing frees the key, or leaves a strict one unknown. It waits less for an unavailable cluster than a record would.
-      else if (!strict || !isNotDone) await session.keeper.close()
+      else if (!strict || !isNotDone) await Promise.all([held.release(), session.keeper.close()])
       throw isNotDone ? new NotDoneError('the command did nothing', { cause: error }) : error
     }
   }

@@ -77,7 +77,9 @@ export async function openKeeper(
 ): Promise<Keeper> {
   const connectTimeoutMs = Math.max(CONNECT_MS_MIN, waitMs || CONNECT_MS)
   const label = sessionLabel()
-  const options = { ttlMs, lostMarginMs: lostMarginMs(ttlMs), label, connectTimeoutMs, signal }
+  // A wrapper that is blocked cannot stop its job, so no thread may keep its locks.
+  const times = { ttlMs, maxStallMs: ttlMs, lostMarginMs: lostMarginMs(ttlMs), connectTimeoutMs }
+  const options = { ...times, label, signal }
   const keeper = await connect(addresses, options)
   // The user expects a wait within the limit, and cron sends a mail for any output.
   const isSilent = quiet || (waitMs !== undefined && !isatty(process.stderr.fd))

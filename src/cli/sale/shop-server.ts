@@ -42,7 +42,13 @@ export type ShopServerMethods = typeof methods
 /** With a short TTL on a busy machine, an attempt to connect can fail. The next buyer makes another. */
 function keeper(): Promise<Keeper> {
   // The credentials in the environment are for another cluster.
-  const options = { label: `server ${server}`, ttlMs: Number(ttlMs), tls: '', token: '' }
+  const options = {
+    label: `server ${server}`,
+    ttlMs: Number(ttlMs),
+    maxStallMs: Number(ttlMs),
+    tls: '',
+    token: '',
+  }
   connecting ??= connect(addresses, options).catch((error) => {
     connecting = undefined
     throw error

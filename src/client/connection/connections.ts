@@ -9,10 +9,7 @@ import type { ConnectionEnvironment, Destination } from './transport.js'
 const SYSTEM: ConnectionEnvironment = {
   nowMs: bootTimeMs,
   after: systemClock.after,
-  afterInBackground(delayMs, action) {
-    const timeout = setTimeout(action, delayMs).unref()
-    return { cancel: () => clearTimeout(timeout) }
-  },
+  afterInBackground: (delayMs, action) => systemClock.after(delayMs, action, true),
   methods: LockkeeperService,
   openTransport,
 }

@@ -9,14 +9,13 @@ const KEEPERS_MAX = 100
 const WARNING =
   'only an open keeper keeps this process running, with all locks that it holds; call keeper.close(), or declare it with "await using"'
 
-/** Whether each of them has a background renewer. */
-const keepers = new Map<Keeper, boolean>()
+const keepers = new Set<Keeper>()
 let timer: NodeJS.Timeout | undefined
 
 /** Warns once if the program seems to have finished without closing its keepers. In doubt it is silent. */
-export function warnIfNeverClosed(keeper: Keeper, hasThread: boolean): void {
+export function warnIfNeverClosed(keeper: Keeper): void {
   if (keepers.size === 0) startChecking()
-  keepers.set(keeper, hasThread)
+  keepers.add(keeper)
   // A keeper without a session keeps nothing running, and its program may drop it.
   const stopListening = keeper.onEvent(({ kind }) => {
     if (kind !== 'closed' && kind !== 'lost') return
@@ -40,14 +39,12 @@ function isIdle(): boolean {
   if (keepers.size > KEEPERS_MAX) return false
   // Such a program holds its locks until it is asked to end.
   if (process.listenerCount('SIGTERM') + process.listenerCount('SIGINT') > 0) return false
-  const sessions = [...keepers.keys()].map(({ session }) => session)
+  const sessions = [...keepers].map(({ session }) => session)
   if (sessions.some(({ isWaiting, address }) => isWaiting || address === undefined)) return false
-  const threads = [...keepers.values()].filter(Boolean).length
   const outputs = [process.stdout, process.stderr].filter((output) => output instanceof Socket)
   const terminals = outputs.filter(({ isTTY }) => isTTY).length
   const expected: Record<string, number> = {
-    Timeout: sessions.length + threads,
-    MessagePort: threads,
+    Timeout: sessions.length,
     TCPSocketWrap: new Set(sessions.map(({ address }) => address)).size,
     TTYWrap: terminals,
     PipeWrap: outputs.length - terminals,

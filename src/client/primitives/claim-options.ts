@@ -46,6 +46,8 @@ export type ScopedRequest = AcquireRequest & {
   usualHoldMs?: number
   /** By default it follows from the mode: see `purposeOf`. */
   purpose?: ClaimPurpose
+  /** The request was made by work that ran under another lock. */
+  isOfWork?: true
   /**
    * Called if strict work may count as begun although its caller has not got the claim. The request was made in the session `afterSession`,
    * and `answered` resolves when it is no longer in progress there.

@@ -11,9 +11,6 @@ export type HandleState = 'live' | 'releasing' | 'kept' | 'keptReleasing' | 'cut
 /** A release without effects cannot be refused, so it counts as confirmed at once. `abort` and `close` are the steps of a shutdown. */
 export type HandleEvent = 'release' | 'confirm' | 'refuse' | 'lose' | 'abort' | 'close'
 
-/** What ends a session although the program has not released a handle. */
-export type CutOffCause = 'close' | 'exit'
-
 /** Other events change nothing. */
 const TRANSITIONS: Record<HandleState, Partial<Record<HandleEvent, HandleState>>> = {
   live: { release: 'releasing', confirm: 'released', lose: 'lost', abort: 'kept', close: 'cutOff' },
@@ -24,8 +21,8 @@ const TRANSITIONS: Record<HandleState, Partial<Record<HandleEvent, HandleState>>
     abort: 'keptReleasing',
     close: 'keptReleasing',
   },
-  kept: { release: 'keptReleasing', confirm: 'released', close: 'cutOff' },
-  keptReleasing: { confirm: 'released', refuse: 'kept' },
+  kept: { release: 'keptReleasing', confirm: 'released', lose: 'lost', close: 'cutOff' },
+  keptReleasing: { confirm: 'released', refuse: 'kept', lose: 'lost' },
   cutOff: {},
   released: {},
   lost: {},
@@ -38,4 +35,14 @@ export function stateAfter(state: HandleState, event: HandleEvent): HandleState 
 /** True if the handle protects nothing any more, whatever happens to its session. */
 export function hasEnded(state: HandleState): boolean {
   return state !== 'live' && state !== 'releasing'
+}
+
+/** True if the cluster has its claim, as far as this client knows, and no release is on its way. */
+export function isHolding(state: HandleState): boolean {
+  return state === 'live' || state === 'kept'
+}
+
+/** True if no event changes it any more. */
+export function isOver(state: HandleState): boolean {
+  return state === 'cutOff' || state === 'released' || state === 'lost'
 }

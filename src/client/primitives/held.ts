@@ -1,7 +1,6 @@
 import { getEventListeners } from 'node:events'
 import type { Linked } from '../../collections/linked-list.js'
-import type { Clock } from '../../platform/clock.js'
-import { pause } from '../../platform/pause.js'
+import type { Clock, Timer } from '../../platform/clock.js'
 import {
   type AcquireRequest,
   type AcquireResponse,
@@ -12,18 +11,24 @@ import type { Operation, OperationResponse } from '../../protocol/operations.js'
 import { type LockkeeperError, LockLostError, quote } from '../errors.js'
 import type { KeeperEvent } from '../events.js'
 import { assertKnown } from '../known-options.js'
-import { AnySignal } from '../lifecycle/any-signal.js'
 import { toWholeMs } from '../options.js'
 import type { NameInfo } from '../reading/info.js'
+import { HoldLimit, type HoldLimits } from '../renewal/hold-limits.js'
 import type { LeaseState } from '../renewal/lease.js'
 import { roughly, type TroubleReport, troubleReport } from '../reports/report.js'
 import { type OnLimit, type ReleaseEffects, UNNUMBERED } from '../session/requests.js'
 import type { RunningWork, WorkKind } from '../shutdown/running-work.js'
 import { assertText, type ScopedRequest } from './claim-options.js'
 import { type ClaimPurpose, purposeOf, type WantedClaim } from './claim-purpose.js'
-import { type CutOffCause, type HandleEvent, type HandleState, hasEnded, stateAfter } from './handle-state.js'
+import {
+  type HandleEvent,
+  type HandleState,
+  hasEnded,
+  isHolding,
+  isOver,
+  stateAfter,
+} from './handle-state.js'
 import type { ExportedLock, ExportOptions } from './locks/exported-lock.js'
-import { MaxHoldTimer } from './max-hold-timer.js'
 
 /**
  * `held`: nobody else can hold it, unless it was taken by force and the notice has yet to arrive. `unsure`: the same, but renewals are not
@@ -110,6 +115,9 @@ export interface HandleSession {
   outage(waitedMs: number): LockkeeperError | undefined
   leaseState(): LeaseState
   readonly deadlineInMs: number
+  readonly limits: HoldLimits
+  /** From now on, a blocked event loop does not cost the session. */
+  coverStalls(): void
   /** For how long to look for a node that takes a request, in ms. */
   readonly connectTimeoutMs: number
   /**
@@ -187,9 +195,9 @@ export class HeldClaim implements Held {
   #requestListeners: Set<(note: string) => void> | undefined
   /** The program has asked for the state after the loss, or had a listener for it. */
   #isLossKnown = false
-  #limit: MaxHoldTimer | undefined
+  #limit: HoldLimit | undefined
   /** Reports work that has not ended a TTL after its signal was aborted. */
-  #workWatch: AbortController | undefined
+  #workWatch: Timer | undefined
 
   constructor(session: HandleSession, request: AcquireRequest, { token }: AcquireResponse) {
     this.session = session
@@ -318,24 +326,24 @@ export class HeldClaim implements Held {
     const end = work.begin(this, kind, this.#release === undefined)
     return () => {
       end()
-      if (this.#workWatch !== undefined && !work.runsUnder(this)) this.#workWatch.abort()
+      if (this.#workWatch !== undefined && !work.runsUnder(this)) this.#workWatch.cancel()
     }
   }
 
-  /** The work was asked to end for this reason. It is reported if it still runs after a TTL, unless the keeper is closed by then. */
-  protected async watchWork(reason: string): Promise<void> {
+  /** The work was asked to end for this reason. It is reported if it still runs after a TTL. */
+  protected watchWork(reason: string): void {
     const { clock, ttlMs, keeper } = this.session
     if (this.#workWatch !== undefined || !keeper.shutdown.work.runsUnder(this)) return
-    this.#workWatch = new AbortController()
-    using over = new AnySignal(this.#workWatch.signal, keeper.shutdown.closed)
-    await pause(clock, ttlMs, over.signal)
-    if (over.signal.aborted) return
-    const { isHeld } = this
-    const effect = isHeld ? 'It keeps others out until it ends' : 'Another holder may be at work'
-    const message = `the work for ${quote(this.names)} still runs ${roughly(ttlMs)} after ${reason}. ${effect}; stop the work at its signal`
-    keeper.report(troubleReport(isHeld ? 'stillStopping' : 'outlivedLock', this.names, message))
-    // It may still lose the claim that it has kept.
-    if (isHeld) this.#workWatch = undefined
+    const report = (): void => {
+      const isHeld = this.isHeld || this.#handleState === 'kept'
+      if (!isHeld && keeper.shutdown.closed.aborted) return
+      const effect = isHeld ? 'It keeps others out until it ends' : 'Another holder may be at work'
+      const message = `the work for ${quote(this.names)} still runs ${roughly(ttlMs)} after ${reason}. ${effect}; stop the work at its signal`
+      keeper.report(troubleReport(isHeld ? 'stillStopping' : 'outlivedLock', this.names, message))
+      // It may still lose the claim that it has kept.
+      if (isHeld) this.#workWatch = undefined
+    }
+    this.#workWatch = clock.after(ttlMs, report, true)
   }
 
   /** See `reportProgress()`. */
@@ -344,10 +352,15 @@ export class HeldClaim implements Held {
   }
 
   /** For the session: the handle is held from now on. */
-  startLimit(): void {
+  onHeld(): void {
     const { maxHoldMs } = this.request
-    if (maxHoldMs === undefined) return
-    this.#limit = new MaxHoldTimer(this.session.clock, maxHoldMs, () => this.endOverdue(maxHoldMs))
+    this.session.coverStalls()
+    if (maxHoldMs !== undefined) this.#limit = this.startLimit(maxHoldMs, () => this.endOverdue(maxHoldMs))
+  }
+
+  /** If the event loop is blocked when this time has passed, the session expires. */
+  startLimit(maxMs: number, onReached: () => void): HoldLimit {
+    return new HoldLimit(this.session.limits, maxMs, onReached)
   }
 
   get hasLimit(): boolean {
@@ -356,7 +369,10 @@ export class HeldClaim implements Held {
 
   /** Its own maximum hold has passed, or that of the claim to which it belongs. */
   endOverdue(maxHoldMs: number): void {
-    if (this.#handleState === 'live') this.session.endOverdue(this, this.request.owner, maxHoldMs)
+    if (!isHolding(this.#handleState)) return
+    // A closed keeper has nothing left to keep for this work.
+    if (this.#handleState === 'kept') this.session.keeper.shutdown.work.release(this)
+    this.session.endOverdue(this, this.request.owner, maxHoldMs)
   }
 
   checkLimit(): void {
@@ -381,11 +397,22 @@ export class HeldClaim implements Held {
     return this.#handleState
   }
 
-  /** For the session, which ends although the program has not released this. An exit keeps the lock delay, as a crash does. */
-  beforeCutOff(cause: CutOffCause): void {
-    const { lockDelayMs } = this.#entry
-    if (cause === 'exit' && lockDelayMs > 0) void this.releaseLeaving(lockDelayMs)
+  /** See `ScopedRequest.isOfWork`. */
+  get isOfWork(): boolean {
+    return this.request.isOfWork ?? false
   }
+
+  get isFreedByClose(): boolean {
+    return this.#error?.code === 'CLOSED' && isOver(this.#handleState)
+  }
+
+  /** True if the program can have learned that it should stop. */
+  get isListenedTo(): boolean {
+    return this.#aborter !== undefined || this.#stateListeners !== undefined
+  }
+
+  /** For the session, which ends although the program has not released this. */
+  beforeCutOff(): void {}
 
   /**
    * Releases it with a cooldown that no close of its keeper can cancel. Resolves with false if the session was left to expire instead.
@@ -407,7 +434,7 @@ export class HeldClaim implements Held {
     this.session.keeper.shutdown.work.release(this)
     if (this.#release !== undefined) return this.#release
     if (this.state === 'lost') {
-      this.#workWatch?.abort()
+      this.#workWatch?.cancel()
       return Promise.resolve('lost')
     }
     const outcome = this.session.release(this, effects, onSlow)
@@ -451,12 +478,13 @@ export class HeldClaim implements Held {
   transition(event: HandleEvent, error?: LockkeeperError): void {
     const before = this.#handleState
     this.#handleState = stateAfter(before, event)
+    if (isOver(this.#handleState)) this.#limit?.cancel()
     if (hasEnded(before) || !hasEnded(this.#handleState)) return
     const state = event === 'lose' ? 'lost' : 'released'
     this.#error = error
-    this.#limit?.cancel()
+    if (event === 'abort') this.watchWork('its keeper was closed')
     if (state === 'lost' && error instanceof LockLostError && !this.isMember)
-      void this.watchWork(`its lock was lost: ${error.reason}`)
+      this.watchWork(`its lock was lost: ${error.reason}`)
     if (state === 'lost')
       this.#isLossKnown ||= Boolean(
         this.#stateListeners?.size ||

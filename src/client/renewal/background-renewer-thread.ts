@@ -1,88 +1,122 @@
 import { Worker } from 'node:worker_threads'
-import type { ConnectOptions } from '../options.js'
-import type { BackgroundRenewerOwner, BackgroundRenewerThread } from '../ports.js'
+import { messageOf } from '../../platform/error-message.js'
+import { shareValue } from '../copies.js'
+import type { BackgroundRenewal } from '../ports.js'
 import { bootTimeMs } from '../time/boot-time.js'
 import { RENEWER_SCRIPT } from './background-renewer-script.js'
-import type { Heartbeat, RenewalConfig } from './renewal-config.js'
+import type { RenewalConfig } from './renewal-config.js'
+import type {
+  RenewerCredentials,
+  RenewerMessage,
+  RenewerNews,
+  RenewerThreadData,
+} from './renewer-messages.js'
 
-export interface RenewerThreadData {
-  readonly config: RenewalConfig
-  /** See `ConnectOptions`. */
-  readonly tls: string | undefined
-  readonly protocol: ConnectOptions['protocol']
-  /** `isSent`: the owner has a function for it, and sends what that returns. */
-  readonly token: string | undefined | { readonly isSent: true }
-}
-
-/** Sent to the thread. */
-export type RenewerMessage = Heartbeat | Pick<Heartbeat, 'sentMs'> | { readonly token: string }
-
-/** How old the token of the thread may be, in ms. Nodes accept a token for ten seconds beyond its expiry. */
+/** How old a token that may soon expire is in the thread, in ms. Nodes accept a token for ten seconds beyond its expiry. */
 const TOKEN_AGE_MS_MAX = 5_000
 
-/** Runs it in a worker thread, with an event loop and connections of its own, which starts even if the event loop here is blocked. */
-export function startBackgroundRenewer(
+interface RenewerThread extends RenewerThreadData {
+  readonly worker: Worker
+}
+
+interface ProcessRenewer {
+  thread?: RenewerThread | undefined
+  lastNumber: number
+  hasFailed: boolean
+}
+
+/** The name must change with `RenewerMessage`, because copies of the client share the thread. */
+const shared = shareValue<ProcessRenewer>('backgroundRenewer.1', { lastNumber: 0, hasFailed: false })
+
+/**
+ * Has a session renewed by the thread of this process, which starts even if the event loop here is blocked, and keeps no process running.
+ * Returns undefined if there can be none. `onFailure` is called once in a process at most.
+ *
+ * @param askToken the program's function, if it has one
+ */
+export function renewInBackground(
   config: RenewalConfig,
-  owner: BackgroundRenewerOwner,
-  { tls, token, protocol }: Pick<ConnectOptions, 'tls' | 'token' | 'protocol'> = {},
-): BackgroundRenewerThread {
-  let isOver = false
-  const ended = (problem: string): void => {
-    if (isOver) return
-    isOver = true
-    owner.renewerEnded(`the background renewer has ended: ${problem}`)
-  }
-  let worker: Worker
-  try {
-    // The program's own flags (loaders, a debugger, --input-type) are not meant for this thread.
-    worker = new Worker(RENEWER_SCRIPT, {
-      eval: typeof RENEWER_SCRIPT === 'string',
-      workerData: {
-        config,
-        tls,
-        protocol,
-        token: typeof token === 'function' ? { isSent: true } : token,
-      } satisfies RenewerThreadData,
-      execArgv: [],
-    })
-  } catch (error) {
-    queueMicrotask(() => ended(String(error)))
-    return {
-      send: () => undefined,
-      stop: () => {
-        isOver = true
-      },
-    }
-  }
-  let tokenDueMs = Number.NEGATIVE_INFINITY
-  // A blocked owner cannot be asked, so the thread gets each token before it needs one.
-  const sendToken = async (nowMs: number): Promise<void> => {
-    if (typeof token !== 'function' || nowMs < tokenDueMs) return
-    tokenDueMs = nowMs + Math.min(config.ttlMs / 3, TOKEN_AGE_MS_MAX)
-    try {
-      worker.postMessage({ token: await token() } satisfies RenewerMessage)
-    } catch {
-      // The thread keeps the token that it has, and the next heartbeat tries again.
-      tokenDueMs = nowMs
-    }
-  }
-  // Its only message says that it is ready.
-  worker.on('message', () => {
-    if (isOver) return
-    // Earlier times have waited for the thread to start: see `OwnerClock`.
-    worker.postMessage({ sentMs: bootTimeMs() } satisfies RenewerMessage)
-    owner.renewerReady()
-  })
-  worker.on('error', (error) => ended(String(error)))
-  worker.on('exit', (code) => ended(`exit code ${code}`))
+  credentials: RenewerCredentials,
+  askToken: (() => Promise<string>) | undefined,
+  onFailure: (problem: string) => void,
+): BackgroundRenewal | undefined {
+  const worker = workerForSession(onFailure)
+  if (worker === undefined) return undefined
+  const number = ++shared.lastNumber
+  tell(worker, { kind: 'start', number, config, credentials })
+  const sendToken = (token: string): void => tell(worker, { kind: 'token', number, token })
+  const refreshing = askToken && keepFresh(credentials.token, config, askToken, sendToken)
   return {
-    send: (heartbeat) => {
-      worker.postMessage(heartbeat)
-      void sendToken(heartbeat.sentMs)
-    },
+    learn: (route) => tell(worker, { kind: 'route', number, route }),
     stop: () => {
-      isOver = true
-      void worker.terminate()
+      clearInterval(refreshing)
+      tell(worker, { kind: 'stop', number })
     },
+  }
+}
+
+function workerForSession(onFailure: (problem: string) => void): Worker | undefined {
+  if (shared.hasFailed) return undefined
+  if (shared.thread !== undefined && Atomics.add(shared.thread.sessionCount, 0, 1) >= 0)
+    return shared.thread.worker
+  const fail = (error: unknown): void => {
+    if (!shared.hasFailed) onFailure(messageOf(error))
+    shared.hasFailed = true
+  }
+  try {
+    shared.thread = startThread(fail)
+    return shared.thread.worker
+  } catch (error) {
+    return void fail(error)
+  }
+}
+
+function startThread(fail: (error: unknown) => void): RenewerThread {
+  const sessionCount = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT)).fill(1)
+  // The program's own flags (loaders, a debugger, --input-type) are not meant for this thread.
+  const worker = new Worker(RENEWER_SCRIPT, {
+    eval: typeof RENEWER_SCRIPT === 'string',
+    workerData: { sessionCount } satisfies RenewerThreadData,
+    execArgv: [],
+    env: { ...process.env, NODE_OPTIONS: '' },
+  })
+  // Earlier times have waited for the thread to start.
+  worker.once('online', () => tell(worker)).on('error', fail)
+  worker.once(
+    'exit',
+    (code) => Atomics.load(sessionCount, 0) < 0 || fail(`it has ended with the code ${code}`),
+  )
+  worker.unref()
+  return { worker, sessionCount }
+}
+
+function tell(worker: Worker, news?: RenewerNews): void {
+  worker.postMessage({ sentMs: bootTimeMs(), news } satisfies RenewerMessage)
+}
+
+/** A blocked owner cannot be asked, so the thread gets each token before it needs one. */
+function keepFresh(
+  first: string,
+  { ttlMs, maxStallMs }: RenewalConfig,
+  ask: () => Promise<string>,
+  send: (token: string) => void,
+): NodeJS.Timeout {
+  let expiryMs = expiryOf(first)
+  const refresh = async (): Promise<void> => {
+    if (expiryMs > Date.now() + maxStallMs + TOKEN_AGE_MS_MAX) return
+    const token = await ask()
+    expiryMs = expiryOf(token)
+    send(token)
+  }
+  // After a failure, the thread keeps the token that it has.
+  return setInterval(() => refresh().catch(() => undefined), Math.min(ttlMs / 3, TOKEN_AGE_MS_MAX)).unref()
+}
+
+/** Returns 0 unless it is a JSON web token that says when it expires. */
+function expiryOf(token: string): number {
+  try {
+    return JSON.parse(Buffer.from(token.split('.')[1]!, 'base64url').toString()).exp * 1_000 || 0
+  } catch {
+    return 0
   }
 }

@@ -1,36 +1,64 @@
 import { parentPort, workerData } from 'node:worker_threads'
+import { readTokenFile } from '../../platform/input/tokens.js'
 import { random } from '../../platform/random.js'
 import { createConnector } from '../connector.js'
+import type { Connector } from '../ports.js'
 import { EXIT_MS_MAX, EXIT_OUTCOME, type ExitThreadData } from '../shutdown/exit-thread-data.js'
 import { sendLastRequests } from '../shutdown/last-requests.js'
 import { processClock } from '../system.js'
 import { THREADS_SHARE_CLOCK } from '../time/boot-time.js'
 import { BackgroundRenewer } from './background-renewer.js'
-import type { RenewerMessage, RenewerThreadData } from './background-renewer-thread.js'
 import { OwnerClock } from './owner-clock.js'
+import { RETIRED, type RenewerMessage, type RenewerNews, type RenewerThreadData } from './renewer-messages.js'
+
+/** A test runner loads the client anew for each file, and would otherwise keep a thread for each. */
+const IDLE_MS_MAX = 5_000
+
+interface RenewedSession {
+  readonly renewer: BackgroundRenewer
+  token: string
+}
 
 /** The client has one script for its threads, because a package contains a copy of its libraries for each. */
 if ('last' in workerData) void sendAtExit(workerData)
 else renew(workerData)
 
-/** The thread that `startBackgroundRenewer` starts. It runs until it is terminated. */
-function renew({ config, tls, token, protocol }: RenewerThreadData): void {
-  let receivedFirst: (token: string) => void
-  let newestToken = new Promise<string>((resolve) => {
-    receivedFirst = resolve
-  })
+/** The thread that `renewInBackground` starts. It ends when it has had no session for a while. */
+function renew({ sessionCount }: RenewerThreadData): void {
+  const ownerClock = THREADS_SHARE_CLOCK ? undefined : new OwnerClock()
+  const sessions = new Map<number, RenewedSession>()
+  const idle = setTimeout(() => {
+    if (Atomics.compareExchange(sessionCount, 0, 0, RETIRED) === 0) process.exit()
+  }, IDLE_MS_MAX)
 
-  const connector = createConnector(tls, typeof token === 'object' ? () => newestToken : token, protocol)
-  const ownerClock = THREADS_SHARE_CLOCK ? undefined : new OwnerClock(config.sentMs)
-  const renewer = new BackgroundRenewer({ clock: ownerClock ?? processClock, connector }, config, () =>
-    parentPort?.postMessage('ready'),
-  )
-  parentPort?.on('message', (message: RenewerMessage) => {
-    if ('sentMs' in message) ownerClock?.learn(message.sentMs)
-    if ('topology' in message) renewer.heartbeat(message)
-    if (!('token' in message)) return
-    receivedFirst(message.token)
-    newestToken = Promise.resolve(message.token)
+  const start = ({ number, config, credentials }: RenewerNews & { readonly kind: 'start' }): void => {
+    const { tls, protocol, token, tokenFile } = credentials
+    const currentToken = async (): Promise<string> => (tokenFile ? readTokenFile(tokenFile) : session.token)
+    let connector: Connector | undefined
+    const ports = {
+      clock: ownerClock ?? processClock,
+      get connector(): Connector {
+        connector ??= createConnector(tls, token || tokenFile ? currentToken : '', protocol)
+        return connector
+      },
+    }
+    const session = { renewer: new BackgroundRenewer(ports, config, () => stop(number)), token }
+    sessions.set(number, session)
+  }
+  const stop = (number: number): void => {
+    sessions.get(number)!.renewer.stop()
+    sessions.delete(number)
+    if (Atomics.sub(sessionCount, 0, 1) === 1) idle.refresh()
+  }
+
+  parentPort?.on('message', ({ sentMs, news }: RenewerMessage) => {
+    ownerClock?.learn(sentMs)
+    if (news?.kind === 'start') return start(news)
+    const session = news && sessions.get(news.number)
+    if (news === undefined || session === undefined) return
+    if (news.kind === 'route') session.renewer.learn(news.route)
+    else if (news.kind === 'token') session.token = news.token
+    else stop(news.number)
   })
 }
 

@@ -1,53 +1,41 @@
 import type { Timer } from '../../platform/clock.js'
-import { RefusedError, UnreachableError } from '../errors.js'
-import type { Ports } from '../ports.js'
-import { isSessionOver } from '../session/refusals.js'
+import type { Ports, Problem } from '../ports.js'
 import { Route } from '../session/route.js'
 import { Lease } from './lease.js'
-import type { Heartbeat, RenewalConfig } from './renewal-config.js'
+import type { RenewalConfig, RouteNews } from './renewal-config.js'
 
 /** A response is not awaited for longer: other nodes have been tried by then. */
 const CALL_MS_MAX = 5_000
 
 /**
- * Renews a session from another thread while the owner's event loop is blocked: when the owner is late with a renewal, by unary calls to one
- * node after the other until one answers. If the owner renews in time, it does so only once, at the beginning, and is ready when that
- * was answered.
+ * Renews a session from another thread while the owner's event loop is blocked, by unary calls to one node after the other until one
+ * answers. It sends nothing while the owner's timers fire in time, even if no node answers the owner.
  *
- * It is for an owner that is busy, not for one that hangs: when the last heartbeat is too old, it lets the session expire.
+ * It is for an owner that is busy, not for one that hangs: after `maxStallMs`, or at a maximum hold, it lets the session expire.
  */
 export class BackgroundRenewer {
-  readonly #clock: Ports['clock']
-  readonly #connector: Ports['connector']
+  readonly #ports: Pick<Ports, 'clock' | 'connector'>
   readonly #config: RenewalConfig
-  readonly #onReady: () => void
+  readonly #onOver: (() => void) | undefined
   readonly #lease: Lease
   readonly #route: Route
-  /** When the owner's event loop last turned. */
-  #heartbeatMs: number
   #triedMs = Number.NEGATIVE_INFINITY
   /** The node that was tried last and has not renewed the session. */
   #triedAddress: string | undefined
-  #isReady = false
-  #timer: Timer | undefined
+  #timer: Timer
 
-  constructor(
-    { clock, connector }: Pick<Ports, 'clock' | 'connector'>,
-    config: RenewalConfig,
-    onReady: () => void,
-  ) {
-    this.#clock = clock
-    this.#connector = connector
+  /** @param onOver called when the lease has run out, but never from within the constructor */
+  constructor(ports: Pick<Ports, 'clock' | 'connector'>, config: RenewalConfig, onOver?: () => void) {
+    this.#ports = ports
     this.#config = config
-    this.#onReady = onReady
-    this.#lease = new Lease(config.sentMs, config.ttlMs, config.lostMarginMs, config.memory)
+    this.#onOver = onOver
+    this.#lease = new Lease(0, config.ttlMs, config.lostMarginMs, config.memory)
     this.#route = new Route(config.addresses)
-    this.#heartbeatMs = config.sentMs
-    this.#check()
+    this.learn(config)
+    this.#timer = ports.clock.after(0, () => this.#check())
   }
 
-  heartbeat({ sentMs, topology, cluster }: Heartbeat): void {
-    this.#heartbeatMs = sentMs
+  learn({ topology, cluster }: RouteNews): void {
     const foundingId = cluster?.foundingId
     this.#route.learn(
       foundingId === undefined ? topology : { ...topology, foundingId },
@@ -57,22 +45,24 @@ export class BackgroundRenewer {
   }
 
   stop(): void {
-    this.#timer?.cancel()
+    this.#timer.cancel()
   }
 
   #check(): void {
-    const nowMs = this.#clock.nowMs()
-    if (this.#lease.state(nowMs) === 'lost') return
-    const isHanging = nowMs - this.#heartbeatMs > this.#config.maxStallMs
-    if (nowMs >= this.#dueMs && !isHanging) void this.#renew(nowMs)
-    const pauseMs = isHanging ? this.#lease.renewalTimeoutMs : this.#dueMs - nowMs
-    this.#timer = this.#clock.after(pauseMs, () => this.#check())
+    const { clock } = this.#ports
+    const lease = this.#lease
+    const nowMs = clock.nowMs()
+    if (lease.state(nowMs) === 'lost') return this.#onOver?.()
+    const blockedMs = nowMs - lease.ownerDueMs
+    const isBusy = blockedMs >= lease.renewalTimeoutMs && blockedMs <= this.#config.maxStallMs
+    if (isBusy && nowMs >= this.#dueMs && nowMs < lease.limitMs) void this.#renew(nowMs)
+    const pauseMs = this.#dueMs > nowMs ? this.#dueMs - nowMs : lease.renewalTimeoutMs / 2
+    this.#timer = clock.after(pauseMs, () => this.#check())
   }
 
   /** After the owner's own renewal would have been answered; then another node each time that none has answered. */
   get #dueMs(): number {
-    const lateMs = this.#isReady ? this.#lease.renewAtMs : Number.NEGATIVE_INFINITY
-    return Math.max(lateMs, this.#triedMs) + this.#lease.renewalTimeoutMs
+    return Math.max(this.#lease.renewAtMs, this.#triedMs) + this.#lease.renewalTimeoutMs
   }
 
   async #renew(nowMs: number): Promise<void> {
@@ -82,7 +72,7 @@ export class BackgroundRenewer {
     this.#triedAddress = address
     const timeoutMs = Math.min(CALL_MS_MAX, this.#config.ttlMs)
     try {
-      await this.#connector.call(
+      await this.#ports.connector.call(
         address,
         'keepAlive',
         { session: this.#config.session },
@@ -91,16 +81,10 @@ export class BackgroundRenewer {
       )
       this.#triedAddress = undefined
       this.#route.onReached(address)
-      this.#lease.onRenewed(nowMs, this.#clock.nowMs())
-      if (!this.#isReady) this.#onReady()
-      this.#isReady = true
+      this.#lease.onRenewed(nowMs, this.#ports.clock.nowMs())
     } catch (error) {
-      // Any other error is a mistake of ours. It ends the thread, and its owner reports it.
-      if (!(error instanceof RefusedError || error instanceof UnreachableError)) throw error
-      this.#route.onFailed(address, error)
-      // At a learned address, a cluster that denies its status may have answered. The lease ends the attempts there.
-      const isOwnCluster = this.#route.expectedAt(address) === undefined
-      if (error instanceof RefusedError && isSessionOver(error) && isOwnCluster) this.stop()
+      // The lease ends the attempts, also if the cluster has ended the session.
+      this.#route.onFailed(address, error as Problem)
     }
   }
 }

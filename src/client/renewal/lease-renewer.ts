@@ -122,6 +122,13 @@ export class LeaseRenewer implements RenewedTogether, WaitingLease {
     this.#arm()
   }
 
+  /** The session has left its node on purpose. There is no timer until it is attached again. */
+  suspend(): void {
+    this.onDetached()
+    this.#timer?.cancel()
+    this.#timerAtMs = Number.POSITIVE_INFINITY
+  }
+
   /** A request has been sent to the attached node. */
   onRequested(): void {
     if (this.#inFlight?.by === 'batch') this.#expectReply(this.#clock.nowMs())
@@ -270,6 +277,7 @@ export class LeaseRenewer implements RenewedTogether, WaitingLease {
     const changeAtMs = this.#state === 'held' ? unsureAtMs : deadlineMs
     this.#timerAtMs = this.#isAttached ? Math.min(changeAtMs, this.#dueMs) : changeAtMs
     this.#armedAtMs = this.#clock.nowMs()
+    this.#lease.ownerDueMs = Math.max(this.#timerAtMs, this.#armedAtMs)
     this.#timer = this.#clock.after(Math.max(0, this.#timerAtMs - this.#armedAtMs), () => this.#check())
   }
 

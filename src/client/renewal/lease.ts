@@ -1,6 +1,11 @@
 /** Whether this client still holds what it was granted: see `LockState`. */
 export type LeaseState = 'held' | 'unsure' | 'lost'
 
+/** The places of the times that threads share. */
+const SENT = 0
+const OWNER_DUE = 1
+const LIMIT = 2
+
 /**
  * What a client knows of its session's TTL by its own monotonic clock (P6). The cluster starts the TTL again when it
  * commits a renewal, which cannot be before the renewal was sent: so a deadline counted from the moment of sending is
@@ -12,15 +17,16 @@ export type LeaseState = 'held' | 'unsure' | 'lost'
  * The margin covers the difference between the rates of the two clocks (0.02 % for real oscillators; the default allows
  * 5 %), timers that are late, and one turn of the event loop.
  *
- * The time of sending can be in memory that threads share: a lease with the same numbers and the same memory in another
- * thread is the same lease, and each thread can renew it.
+ * Its times can be in memory that threads share: a lease with the same numbers and the same memory in another thread is the
+ * same lease, and each thread can renew it.
  */
 export class Lease {
   readonly ttlMs: number
   readonly marginMs: number
   /** When the newest acknowledged renewal was sent, in whole µs: a number that is read and written in one piece. */
   #sentUs: number
-  /** Replaces `#sentUs` once another thread needs it. Such memory is slow to allocate, and to collect. */
+  #ownerDueMs: number
+  /** Replaces those two once another thread needs them. Such memory is slow to allocate, and to collect. */
   #shared: BigInt64Array<SharedArrayBuffer> | undefined
 
   /**
@@ -33,12 +39,38 @@ export class Lease {
     const leastMs = 1 + ttlMs * 0.001
     this.marginMs = Math.min(Math.max(leastMs, marginMs ?? Math.max(50, ttlMs * 0.05)), ttlMs / 3)
     this.#sentUs = toUs(sentMs)
-    if (memory !== undefined) this.#share(memory)
+    this.#ownerDueMs = sentMs
+    if (memory !== undefined) this.#shared = new BigInt64Array(memory)
   }
 
   /** For the same lease in another thread. */
   get memory(): SharedArrayBuffer {
-    return this.#shared?.buffer ?? this.#share(new SharedArrayBuffer(BigInt64Array.BYTES_PER_ELEMENT))
+    if (this.#shared === undefined) {
+      this.#shared = new BigInt64Array(new SharedArrayBuffer(3 * BigInt64Array.BYTES_PER_ELEMENT))
+      this.#shared[SENT] = BigInt(this.#sentUs)
+      this.ownerDueMs = this.#ownerDueMs
+      this.limitMs = Number.POSITIVE_INFINITY
+    }
+    return this.#shared.buffer
+  }
+
+  /** When the next timer of the session's own thread is due. A time in the past shows that its event loop is blocked. */
+  get ownerDueMs(): number {
+    return this.#loadMs(OWNER_DUE)
+  }
+
+  set ownerDueMs(atMs: number) {
+    this.#ownerDueMs = atMs
+    this.#storeMs(OWNER_DUE, atMs)
+  }
+
+  /** When the earliest maximum hold of the session ends. */
+  get limitMs(): number {
+    return this.#loadMs(LIMIT)
+  }
+
+  set limitMs(atMs: number) {
+    this.#storeMs(LIMIT, atMs)
   }
 
   /** By the clock, not by a timer that may be late. */
@@ -57,7 +89,7 @@ export class Lease {
     if (sentUs <= knownUs || this.state(nowMs) === 'lost') return
     if (this.#shared === undefined) this.#sentUs = sentUs
     // If another thread was faster, its renewal may be the newer one.
-    else if (Number(Atomics.compareExchange(this.#shared, 0, BigInt(knownUs), BigInt(sentUs))) !== knownUs)
+    else if (Number(Atomics.compareExchange(this.#shared, SENT, BigInt(knownUs), BigInt(sentUs))) !== knownUs)
       this.onRenewed(sentMs, nowMs)
   }
 
@@ -86,13 +118,16 @@ export class Lease {
   }
 
   get #knownUs(): number {
-    return this.#shared === undefined ? this.#sentUs : Number(Atomics.load(this.#shared, 0))
+    return this.#shared === undefined ? this.#sentUs : Number(Atomics.load(this.#shared, SENT))
   }
 
-  #share(memory: SharedArrayBuffer): SharedArrayBuffer {
-    this.#shared = new BigInt64Array(memory)
-    Atomics.compareExchange(this.#shared, 0, 0n, BigInt(this.#sentUs))
-    return memory
+  #loadMs(place: number): number {
+    return Number(Atomics.load(this.#shared!, place)) / 1_000
+  }
+
+  #storeMs(place: number, atMs: number): void {
+    if (this.#shared !== undefined)
+      Atomics.store(this.#shared, place, BigInt(Math.min(toUs(atMs), Number.MAX_SAFE_INTEGER)))
   }
 }
 

@@ -9,10 +9,6 @@ export class OwnerClock implements Clock {
   readonly soon = systemClock.soon
   #leadMs = Number.NEGATIVE_INFINITY
 
-  constructor(readMs: number) {
-    this.learn(readMs)
-  }
-
   /** The owner has read this time, at some moment in the past. */
   learn(readMs: number): void {
     this.#leadMs = Math.max(this.#leadMs, readMs - performance.now())

@@ -2,11 +2,10 @@ import type { SessionCredentials, Topology } from '../../protocol/lockkeeper/v1/
 import type { KnownCluster } from '../connection/cluster-identity.js'
 
 /** The session that a background renewer keeps alive, and the lease that it shares with the session's owner. */
-export interface RenewalConfig {
+export interface RenewalConfig extends RouteNews {
   readonly session: SessionCredentials
   readonly addresses: readonly string[]
   /** Of the lease: see its constructor. */
-  readonly sentMs: number
   readonly ttlMs: number
   readonly lostMarginMs: number | undefined
   readonly memory: SharedArrayBuffer
@@ -14,11 +13,8 @@ export interface RenewalConfig {
   readonly maxStallMs: number
 }
 
-/** Proves that the owner's event loop turns. */
-export interface Heartbeat {
-  readonly sentMs: number
-  /** As the owner knows it. */
+/** What the owner has learned of its cluster. */
+export interface RouteNews {
   readonly topology: Topology
-  /** The cluster from which the owner has that. */
   readonly cluster?: KnownCluster | undefined
 }

@@ -12,6 +12,7 @@ export interface TroubleReport {
     | 'failingCampaign'
     | 'failingWatch'
     | 'skippedRun'
+    | 'noThread'
   readonly names: readonly string[]
   readonly message: string
 }
@@ -20,6 +21,7 @@ export interface TroubleReport {
 export const WARNING_CODES: { readonly [Topic in TroubleReport['topic']]?: string } = {
   selfWait: 'LOCKKEEPER_WAITS_FOR_ITSELF',
   outlivedLock: 'LOCKKEEPER_WORK_OUTLIVES_LOCK',
+  noThread: 'LOCKKEEPER_NO_THREAD',
   failingWatch: 'LOCKKEEPER_WATCH_KEEPS_FAILING',
 }
 

@@ -1,6 +1,7 @@
 import { LinkedList } from '../../collections/linked-list.js'
 import { type AcquireRequest, type ClaimNotice, NoticeKind } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import { type LockkeeperError, LockLostError } from '../errors.js'
+import { hasEnded } from '../primitives/handle-state.js'
 import type { HandleEntry, HeldClaim } from '../primitives/held.js'
 import type { LeaseState } from '../renewal/lease.js'
 
@@ -32,7 +33,7 @@ export class Handles {
     const loss = this.#losses?.get(held.token)
     if (loss === undefined) {
       this.#live.append(held.entry)
-      held.startLimit()
+      held.onHeld()
     } else {
       this.#leave(held.token)
       loss.free?.()
@@ -53,7 +54,7 @@ export class Handles {
   }
 
   stateChanged(state: LeaseState): void {
-    for (const held of this.#stillLive()) held.stateChanged(state)
+    for (const held of this.#stillLive()) if (!hasEnded(held.handleState)) held.stateChanged(state)
   }
 
   onNotices(notices: readonly ClaimNotice[], onForced: (error: LockLostError) => void): void {
@@ -105,12 +106,11 @@ export class Handles {
     return times
   }
 
-  /** The session is lost, or its keeper is closing. Returns the handles. */
-  endAll(event: 'lose' | 'abort' | 'close', error: (held: HeldClaim) => LockkeeperError): HeldClaim[] {
+  /** The session is lost, or is being closed. */
+  endAll(event: 'lose' | 'close', error: (held: HeldClaim) => LockkeeperError): void {
     const { all } = this
     for (const held of all) this.delete(held)
     for (const held of all) held.transition(event, error(held))
-    return all
   }
 
   /** Returns the lock delay of the claim. */

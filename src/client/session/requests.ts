@@ -136,6 +136,10 @@ export class SessionRequests {
     })
   }
 
+  get isEmpty(): boolean {
+    return this.#pending.size === 0
+  }
+
   /** Whether the node has yet to answer any of them; it has answered those that it refused with a transient error. */
   get isWaiting(): boolean {
     return this.#pending.size > this.#postponed.size
@@ -353,7 +357,7 @@ export class SessionRequests {
     this.#limitsTimer?.cancel()
     this.#nextLimitMs = atMs
     const delayMs = Math.max(0, atMs - this.#clock.nowMs())
-    this.#limitsTimer = this.#clock.after(delayMs, () => this.#checkLimits())
+    this.#limitsTimer = this.#clock.after(delayMs, () => this.#checkLimits(), true)
   }
 
   #checkLimits(): void {

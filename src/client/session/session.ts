@@ -13,7 +13,7 @@ import type { Operation, OperationResponse } from '../../protocol/operations.js'
 import {
   ConnectError,
   KeeperClosedError,
-  LockkeeperError,
+  type LockkeeperError,
   LockLostError,
   RefusedError,
   SessionLostError,
@@ -30,7 +30,7 @@ import type {
   ReleaseOutcome,
   SessionKeeper,
 } from '../primitives/held.js'
-import { Heartbeats } from '../renewal/heartbeats.js'
+import { HoldLimits } from '../renewal/hold-limits.js'
 import { Lease, type LeaseState } from '../renewal/lease.js'
 import { LeaseRenewer } from '../renewal/lease-renewer.js'
 import { LongWaits } from '../reports/long-waits.js'
@@ -39,6 +39,7 @@ import { SessionShutdown } from '../shutdown/session-shutdown.js'
 import { withOutcome } from '../work/outcome.js'
 import { Acquisitions } from './acquisitions.js'
 import { attemptTimeout } from './dialling/attempt-timeout.js'
+import { Doze } from './doze.js'
 import { expiryReason } from './expiry-reason.js'
 import { Handles } from './handles.js'
 import { assertFits } from './outbox.js'
@@ -47,6 +48,7 @@ import { isSessionOver, isTransient, toRefusedError } from './refusals.js'
 import { SessionReleases } from './releases.js'
 import { type ReleaseEffects, SessionRequests } from './requests.js'
 import type { Route } from './route.js'
+import { StallCover } from './stall-cover.js'
 import { SessionStream } from './stream.js'
 import { UnansweredStreams } from './unanswered-streams.js'
 
@@ -66,7 +68,7 @@ export class ClientSession implements HandleSession {
   readonly acquisitions: Acquisitions
   readonly #longWaits: LongWaits
   #openTimeout: Timer | undefined
-  opened: Promise<void>
+  readonly opened: Promise<void>
   #settleOpened: { resolve: () => void; reject: (error: LockkeeperError) => void } | undefined
   #id = 0
   #key = 0
@@ -76,8 +78,9 @@ export class ClientSession implements HandleSession {
   #lease: Lease | undefined
   #renewer: LeaseRenewer | undefined
   readonly #unanswered = new UnansweredStreams()
-  /** For the background renewer, if there is one. */
-  #heartbeats: Heartbeats | undefined
+  #stallCover: StallCover | undefined
+  #limits: HoldLimits | undefined
+  #doze: Doze | undefined
   readonly #own = new OwnRequests()
   #end: LockkeeperError | undefined
   /** The cluster has confirmed that it was closed. */
@@ -141,6 +144,19 @@ export class ClientSession implements HandleSession {
 
   get isWaiting(): boolean {
     return this.#requests.isWaiting
+  }
+
+  get limits(): HoldLimits {
+    this.#limits ??= new HoldLimits(this.clock, (atMs) => {
+      this.#lease!.limitMs = atMs
+    })
+    return this.#limits
+  }
+
+  coverStalls(): void {
+    if (this.#stallCover !== undefined) return
+    const open = { session: { id: this.#id, key: this.#key }, lease: this.#lease! }
+    this.#stallCover = new StallCover(this.#ports, this.#route, this.#settings, open, this.keeper.report)
   }
 
   get isOver(): boolean {
@@ -218,11 +234,16 @@ export class ClientSession implements HandleSession {
   get shutdown(): SessionShutdown {
     this.#shutdown ??= new SessionShutdown({
       clock: this.clock,
+      connectTimeoutMs: this.connectTimeoutMs,
       handles: this.#handles,
       requests: this.#requests,
       releases: this.#releases,
       state: () => (this.isOver ? 'over' : this.#id === 0 ? 'opening' : 'open'),
-      stopRenewing: () => this.#stopRenewing(),
+      doze: () => this.#beginDoze(),
+      stopRenewing: () => {
+        this.#doze?.wake()
+        this.#stopRenewing()
+      },
       sendClose: () => this.#stream.send(this.#own.close()),
       giveUp: (error) => this.#finish(error, error),
       handOver: () => ({
@@ -260,8 +281,10 @@ export class ClientSession implements HandleSession {
     if (isNew) this.#open(welcome)
     else this.#renewer?.onAttached(helloSentMs, this.#stream.renewalChannel)
     if (this.#id === 0 || this.#end !== undefined) return
+    this.#stallCover?.followRoute()
     this.#requests.resend()
     if (this.#closing !== undefined) this.#closing.resend()
+    else if (this.#doze !== undefined) this.#doze.onAnswered()
     else if (!isNew) this.keeper.emit({ kind: 'moved', address: this.address!, nodeId: welcome.nodeId })
   }
 
@@ -289,6 +312,7 @@ export class ClientSession implements HandleSession {
     if (replies.every(({ slot }) => slot === 0)) return
     this.#unanswered.clear()
     this.#renewer?.onReplied(this.#requests.isWaiting)
+    this.#doze?.onAnswered()
   }
 
   onNotices(notices: readonly ClaimNotice[]): void {
@@ -331,57 +355,49 @@ export class ClientSession implements HandleSession {
       onRenewed: () => {
         this.#route.onRenewed()
         this.#stream.stay()
+        this.#stallCover?.followRoute()
         this.#longWaits.check()
       },
       onLate: (lateMs) => this.keeper.emit({ kind: 'lateRenewal', lateMs: Math.round(lateMs) }),
       onSilence: () => this.#stream.findNode('silence'),
       onChange: (state) => this.#leaseChanged(state),
     })
-    this.#startBackgroundRenewer(openSentMs, lease)
     this.#renewer.onAttached(openSentMs, this.#stream.renewalChannel)
-    if (this.#heartbeats === undefined) this.#ready()
-  }
-
-  #ready(): void {
+    // A program that expects stalls also keeps its places in the queues through them.
+    if (this.#settings.maxStallMs !== undefined) this.coverStalls()
     this.#openTimeout?.cancel()
     this.#settleOpened?.resolve()
-    // It has been rejected if the background renewer was late.
-    this.opened = Promise.resolve()
     this.#openTimeout = this.#settleOpened = undefined
   }
 
   #notOpenedInTime(): void {
-    const { connectTimeoutMs } = this.#settings
-    if (this.#id === 0) {
-      const error = new ConnectError(connectTimeoutMs, this.#route.tried())
-      return this.#finish(error, error)
-    }
-    const late = `a session is open, but its background renewer has not renewed it within ${connectTimeoutMs} ms`
-    this.#settleOpened?.reject(
-      new LockkeeperError('NOT_CONNECTED', `${late}; this machine may be too busy. Try again`),
-    )
+    const error = new ConnectError(this.#settings.connectTimeoutMs, this.#route.tried())
+    this.#finish(error, error)
   }
 
-  #startBackgroundRenewer(sentMs: number, lease: Lease): void {
-    const { maxStallMs, lostMarginMs } = this.#settings
-    if (maxStallMs === undefined) return
-    const session = { id: this.#id, key: this.#key }
-    const addresses = this.#route.seeds
-    const { ttlMs, memory } = lease
-    const config = { session, addresses, sentMs, ttlMs, lostMarginMs, memory, maxStallMs }
-    this.#heartbeats = new Heartbeats(this.#ports, this.#route, config, {
-      renewerReady: () => this.#ready(),
-      // The user asked for a session that survives stalls, which this one would not.
-      renewerEnded: (reason) => this.#ended(reason),
+  #beginDoze(): void {
+    this.#doze = new Doze({
+      clock: this.clock,
+      lease: this.#lease!,
+      connectTimeoutMs: this.connectTimeoutMs,
+      isIdle: () => this.address !== undefined && this.#requests.isEmpty,
+      suspend: () => {
+        this.#stream.suspend()
+        this.#renewer!.suspend()
+      },
+      resume: () => this.isOver || this.#stream.findNode('unattached'),
     })
   }
 
   #stopRenewing(): void {
     this.#renewer?.stop()
-    this.#heartbeats?.stop()
+    this.#stallCover?.stop()
+    this.#doze?.stop()
+    this.#doze = undefined
   }
 
   #send(request: NumberedRequest): boolean {
+    this.#doze?.wake()
     this.#renewer?.onRequested()
     return this.#stream.send(request)
   }

@@ -85,6 +85,12 @@ export class SessionStream implements DialerListener {
     this.#dialer.drop(problem)
   }
 
+  /** See `Dialer.suspend`. */
+  suspend(): void {
+    this.#outbox.clear()
+    this.#dialer.suspend()
+  }
+
   stop(): void {
     this.#outbox.clear()
     this.#dialer.stop()

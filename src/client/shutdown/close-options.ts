@@ -4,7 +4,7 @@ export interface CloseOptions {
    * campaign is won, and no scheduled run starts. The time ends early when no work runs and no call waits for a lock.
    */
   readonly finishMs?: number
-  /** How long the locks are kept for work that still runs after its signal was aborted, in ms. */
+  /** How long the call waits for work whose signal it has aborted, in ms; 2,000 by default. Work that takes longer keeps its locks. */
   readonly waitMs?: number
   /**
    * `work`, the default, waits for the functions of `withLock()`, `once()`, `lead()` and `schedule()`, and for `await using` blocks. `release`

@@ -20,7 +20,7 @@ export async function sendLastRequests(
   try {
     await session.attached
     for (const release of last.releases) await session.perform(release).catch(unless('NOT_HELD'))
-    await session.perform(last.close)
+    if (last.close !== undefined) await session.perform(last.close)
   } catch (error) {
     // The keeper's own close may have arrived first, and the notice of the end may come before a reply.
     if (!(error instanceof RefusedError && isSessionOver(error))) throw error

@@ -19,7 +19,7 @@ const keepers = new Map<Keeper, CloseOptions>()
  * Then the signal of each lock is aborted, and running work has 5 s to end unless `waitMs` is given.
  *
  * The process then ends as it would have, unless the program listens to that signal, too. Such a program calls `keeper.close()` when it has
- * answered its last request, so that `finishMs` can end early. If the process exits meanwhile, its names are freed then.
+ * answered its last request, so that `finishMs` can end early. Names whose work still runs when the process ends expire as after a crash.
  */
 export function releaseOnShutdown(keeper: Keeper, options: CloseOptions = {}): void {
   assertKnown(options, { finishMs: true, waitMs: true, waitFor: true })

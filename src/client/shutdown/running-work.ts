@@ -3,6 +3,9 @@
  */
 export type WorkKind = 'context' | 'block'
 
+/** Owns the work of `once` whose key is lost. Its result can still be stored. */
+export const LOST_KEYS: object = {}
+
 interface OwnerState {
   readonly counts: Record<WorkKind, number>
   isAwaited: boolean
@@ -54,19 +57,18 @@ export class RunningWork {
     return this.#owners?.get(owner)?.isAwaited ?? false
   }
 
-  /** Resolves when no work is awaited, or none of these owners. Returns undefined if none is now. */
-  ended(owners?: readonly object[]): Promise<void> | undefined {
-    const left = owners && new Set(owners.filter((owner) => this.isAwaited(owner)))
-    const isOver = (): boolean => (left?.size ?? this.#awaitedCount) === 0
-    if (isOver()) return undefined
-    return new Promise((resolve) => {
-      const stopListening = this.onEnd((owner) => {
-        if (!this.isAwaited(owner)) left?.delete(owner)
-        if (!isOver()) return
-        stopListening()
-        resolve()
-      })
+  /** Resolves when none of these owners is awaited. Returns undefined if none is now. */
+  ended(owners: readonly object[]): Promise<void> | undefined {
+    const left = new Set(owners.filter((owner) => this.isAwaited(owner)))
+    return this.#until((owner) => {
+      if (owner !== undefined && !this.isAwaited(owner)) left.delete(owner)
+      return left.size === 0
     })
+  }
+
+  /** The same for all owners but these few. */
+  endedExcept(owners: readonly object[]): Promise<void> | undefined {
+    return this.#until(() => this.#awaitedCount === owners.filter((owner) => this.isAwaited(owner)).length)
   }
 
   /** Calls `listener` whenever some work ends, or an owner is released. Returns a function that removes it. */
@@ -74,6 +76,17 @@ export class RunningWork {
     this.#listeners ??= new Set()
     this.#listeners.add(listener)
     return () => this.#listeners?.delete(listener)
+  }
+
+  #until(isOver: (owner?: object) => boolean): Promise<void> | undefined {
+    if (isOver()) return undefined
+    return new Promise((resolve) => {
+      const stopListening = this.onEnd((owner) => {
+        if (!isOver(owner)) return
+        stopListening()
+        resolve()
+      })
+    })
   }
 
   #notify(owner: object): void {

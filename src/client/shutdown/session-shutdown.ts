@@ -11,10 +11,13 @@ import { leavesRecord, SessionClosing } from './session-closing.js'
 /** What the shutdown of a session needs of it. */
 export interface ClosableSession {
   readonly clock: Clock
+  readonly connectTimeoutMs: number
   readonly handles: Handles
   readonly requests: SessionRequests
   readonly releases: SessionReleases
   state(): 'opening' | 'open' | 'over'
+  /** See `Doze`. */
+  doze(): void
   stopRenewing(): void
   sendClose(): void
   /** Ends the session here without a confirmation. The cluster lets it expire. */
@@ -29,8 +32,6 @@ const newError = (): KeeperClosedError => new KeeperClosedError()
 /** What the phases of a shutdown do to the keeper's session. */
 export class SessionShutdown {
   readonly #session: ClosableSession
-  /** The handles that are aborted, but whose claims the cluster still has. */
-  #kept: readonly HeldClaim[] = []
   #closing: SessionClosing | undefined
 
   constructor(session: ClosableSession) {
@@ -40,6 +41,10 @@ export class SessionShutdown {
   /** Is defined from `close()` on, if the cluster knows the session. */
   get closing(): SessionClosing | undefined {
     return this.#closing
+  }
+
+  get connectTimeoutMs(): number {
+    return this.#session.connectTimeoutMs
   }
 
   get handles(): readonly HeldClaim[] {
@@ -61,13 +66,24 @@ export class SessionShutdown {
     this.#session.requests.cancelClaims(newError, isAdmitted)
   }
 
-  /** Ends all waits, and aborts all handles and returns them. The cluster keeps their claims until they are released or cut off. */
-  keepClaims(): readonly HeldClaim[] {
+  /** Resolves when no request is in progress that is now. Returns undefined if there are none. */
+  settled(): Promise<unknown> | undefined {
+    return this.#session.requests.answered(() => true)
+  }
+
+  /** Ends all waits, aborts all handles, and releases those that are not to be kept. `once` ends its claims itself. */
+  keepOnly(isKept: (held: HeldClaim) => boolean): void {
     const { handles } = this.#session
     handles.checkLimits()
     this.refuseClaims()
-    this.#kept = [...this.#kept, ...handles.all]
-    return handles.endAll('abort', newError)
+    const { all } = handles
+    for (const held of all) held.transition('abort', newError())
+    for (const held of all)
+      if (!isKept(held) && held.purpose !== 'key' && held.purpose !== 'strictKey') void held.releaseWith()
+  }
+
+  doze(): void {
+    if (this.#session.state() === 'open' && this.#closing === undefined) this.#session.doze()
   }
 
   /**
@@ -78,8 +94,7 @@ export class SessionShutdown {
     const session = this.#session
     const { handles, requests, releases } = session
     handles.checkLimits()
-    for (const held of [...this.#kept, ...handles.all]) held.beforeCutOff('close')
-    for (const held of this.#kept) held.transition('close')
+    for (const held of handles.all) held.beforeCutOff()
     if (session.state() === 'over') return Promise.resolve()
     handles.endAll('close', () => error)
     const { isUncertain } = releases.overdue
@@ -99,14 +114,17 @@ export class SessionShutdown {
     return this.#closing.ended
   }
 
-  /** For a process that exits in any phase of the shutdown. */
-  lastRequests(): LastRequests | 'is over' | 'must expire' {
+  /** For a process that exits in any phase of the shutdown. What is kept, or has a lock delay, ends as after a crash. */
+  lastRequests(isKept: (held: HeldClaim) => boolean): LastRequests | 'none' | 'must expire' {
     const session = this.#session
     const { overdue, cooldowns } = session.releases
-    if (session.state() !== 'open') return 'is over'
-    if (this.#closing === undefined) this.keepClaims()
+    if (session.state() !== 'open') return 'none'
+    const isLeft = (held: HeldClaim): boolean => isKept(held) || held.entry.lockDelayMs > 0
+    if (this.#closing === undefined) this.keepOnly(isLeft)
     if (overdue.isUncertain || cooldowns.isKeeping) return 'must expire'
-    if (this.#closing === undefined) for (const held of this.#kept) held.beforeCutOff('exit')
-    return { ...session.handOver(), releases: session.requests.releases() }
+    for (const held of this.handles) held.beforeCutOff()
+    const last = { ...session.handOver(), releases: session.requests.releases() }
+    if (!this.handles.some((held) => !held.isReleasing && isLeft(held))) return last
+    return last.releases.length === 0 ? 'none' : { ...last, close: undefined }
   }
 }

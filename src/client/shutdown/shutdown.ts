@@ -1,27 +1,32 @@
 import { pause } from '../../platform/pause.js'
 import { KeeperClosedError } from '../errors.js'
+import { AnySignal } from '../lifecycle/any-signal.js'
 import { toWholeMs } from '../options.js'
 import type { Ports } from '../ports.js'
 import type { WantedClaim } from '../primitives/claim-purpose.js'
 import type { HeldClaim } from '../primitives/held.js'
+import { afterMicrotasks } from '../time/microtasks.js'
+import { callerTokens } from '../work/lock-context.js'
 import type { CloseOptions } from './close-options.js'
 import { LazyAborter } from './lazy-aborter.js'
 import { POLICY, PROGRAM_POLICY, type ShutdownPolicy } from './policy.js'
-import { RunningWork } from './running-work.js'
+import { LOST_KEYS, RunningWork } from './running-work.js'
 import type { SessionShutdown } from './session-shutdown.js'
 
+/** How long `close()` waits by default for work that it has told to stop, and then for the cluster. */
+const WAIT_MS = 2_000
+
 /**
- * A keeper passes through these in order, and skips those that have no time.
+ * A keeper passes through these in order, and skips those that have nothing to wait for. `close()` may resolve during `keeping`.
  *
- * | phase       | claims                  | handles                           | ends                                        |
- * | ----------- | ----------------------- | --------------------------------- | ------------------------------------------- |
- * | `open`      | are granted             | live                              | with `close()`                              |
- * | `finishing` | as the policy admits    | live                              | when nothing runs or waits, or `finishMs`   |
- * | `keeping`   | are refused             | aborted, and kept for their work  | when that work has ended, or `waitMs`       |
- * | `closing`   | are refused             | cut off                           | when the session has ended, or two seconds  |
- * | `closed`    | are refused             |                                   |                                             |
+ * | phase       | claims               | handles                          | ends                                       |
+ * | ----------- | -------------------- | -------------------------------- | ------------------------------------------ |
+ * | `open`      | are granted          | live                             | with `close()`                             |
+ * | `finishing` | as the policy admits | live                             | when nothing runs or waits, or `finishMs`  |
+ * | `keeping`   | are refused          | aborted, and kept for their work | when that work has ended                   |
+ * | `closing`   | are refused          | cut off                          | when the session has ended, or two seconds |
  */
-export type ShutdownPhase = 'open' | 'finishing' | 'keeping' | 'closing' | 'closed'
+export type ShutdownPhase = 'open' | 'finishing' | 'keeping' | 'closing'
 
 export interface ShutdownOptions extends CloseOptions {
   readonly [POLICY]?: ShutdownPolicy
@@ -39,6 +44,8 @@ export interface ClosableKeeper {
 interface CloseCall {
   readonly options: CloseOptions
   readonly policy: ShutdownPolicy
+  /** See `callerTokens`. */
+  readonly callers: readonly number[]
   readonly ended: Promise<void>
 }
 
@@ -51,6 +58,8 @@ export class Shutdown {
   readonly #closed = new LazyAborter()
   #phase: ShutdownPhase = 'open'
   #call: CloseCall | undefined
+  /** Is defined if `close()` has resolved while names were kept. */
+  #kept: { isRunning(): boolean; readonly ended: Promise<void> } | undefined
   #strictWork: 'admitted' | 'untilFailure' | 'refused' = 'admitted'
 
   constructor(ports: Ports, keeper: ClosableKeeper) {
@@ -80,7 +89,7 @@ export class Shutdown {
   close(options: ShutdownOptions | undefined): Promise<void> {
     if (this.#call !== undefined) {
       this.work.release(this.#call)
-      return this.#call.ended
+      return this.#closeAgain(this.#call)
     }
     let finishMs: number
     try {
@@ -92,16 +101,19 @@ export class Shutdown {
     const ended = new Promise<void>((resolve) => {
       settle = resolve
     })
+    const policy = options?.[POLICY] ?? PROGRAM_POLICY
+    // The listener of a signal has the context in which it was added, but is no part of that work.
+    const callers = policy === PROGRAM_POLICY ? callerTokens() : []
     // It is set first, because the listeners of the aborted signals may use this keeper.
-    this.#call = { options: options ?? {}, policy: options?.[POLICY] ?? PROGRAM_POLICY, ended }
+    this.#call = { options: options ?? {}, policy, callers, ended }
     settle(this.#run(this.#call, finishMs))
     return ended
   }
 
   /** For a process that exits during the shutdown: see `Ports.sendAtExit`. */
   freeAtExit(): (() => boolean) | undefined {
-    const last = this.#keeper.session()?.lastRequests() ?? 'is over'
-    if (last === 'is over') return undefined
+    const last = this.#keeper.session()?.lastRequests(this.#keeps()) ?? 'none'
+    if (last === 'none') return undefined
     return last === 'must expire' ? () => false : this.#ports.sendAtExit?.(last)
   }
 
@@ -120,22 +132,37 @@ export class Shutdown {
     this.#refuseUnadmitted()
   }
 
+  /** Work must not wait for its own end. After that end, a caller may be about to exit, so it waits for the release. */
+  #closeAgain({ ended }: CloseCall): Promise<void> {
+    const callers = callerTokens()
+    if (this.#working.some(({ token }) => callers.includes(token))) return Promise.resolve()
+    if (this.#kept === undefined) return ended
+    const { isRunning, ended: closed } = this.#kept
+    return ended.then(() => (isRunning() ? undefined : this.#within(WAIT_MS, closed)))
+  }
+
   async #run(call: CloseCall, finishMs: number): Promise<void> {
     if (finishMs > 0) await this.#finish(call, finishMs)
-    const { waitMs } = call.options
-    this.#phase = waitMs ? 'keeping' : 'closing'
+    this.#phase = 'keeping'
     this.#keeper.stopReading()
-    const error = new KeeperClosedError()
-    if (waitMs) await this.#keep(call, waitMs, error)
+    const session = this.#keeper.session()
+    this.#countHandlesAsWork()
+    const working = this.#working
+    const hasToKeep =
+      working.length > 0 || this.work.isAwaited(LOST_KEYS) || (call.options.waitMs && session?.recorded())
+    await (hasToKeep ? this.#keep(call, session!, working) : this.#end())
+    await call.policy.beforeClosed()
+    this.#keeper.onClosed()
+  }
+
+  async #end(): Promise<void> {
     this.#phase = 'closing'
+    const error = new KeeperClosedError()
     const closing = this.#keeper.session()?.close(error)
     // Afterwards, so that waits end with the session instead of being cancelled one by one.
     this.#abortSignals(error)
     await closing
     this.#ports.connector.close()
-    await call.policy.beforeClosed()
-    this.#phase = 'closed'
-    this.#keeper.onClosed()
   }
 
   async #finish(call: CloseCall, finishMs: number): Promise<void> {
@@ -151,32 +178,69 @@ export class Shutdown {
     while (!over.signal.aborted) {
       await call.policy.yieldToWork(clock)
       const session = this.#keeper.session()
-      for (const held of session?.handles ?? []) if (this.#awaitsReleaseOf(held)) held.beginWork('block')
-      const running = this.work.ended() ?? session?.answered()
+      this.#countHandlesAsWork()
+      const own = this.#working.filter(({ token }) => call.callers.includes(token))
+      const running = this.work.endedExcept(own) ?? session?.answered()
       if (running === undefined) over.abort()
       else await Promise.race([running, limit])
     }
     stopRefusing()
   }
 
-  async #keep({ policy }: CloseCall, waitMs: number, error: KeeperClosedError): Promise<void> {
-    const { clock } = this.#ports
-    const session = this.#keeper.session()
-    const handles = session?.keepClaims() ?? []
-    this.#abortSignals(error)
-    for (const held of handles) if (this.#awaitsReleaseOf(held)) held.beginWork('block')
-    const ended = new AbortController()
+  /** Resolves when `close()` has waited for long enough. The session ends after the work, however late that is. */
+  async #keep(
+    { options, callers }: CloseCall,
+    session: SessionShutdown,
+    working: HeldClaim[],
+  ): Promise<void> {
+    const { waitMs = WAIT_MS } = options
+    // A block has no context, so the caller may be inside it. By default only one that listens is waited for.
+    const mayStop = (held: HeldClaim): boolean =>
+      options.waitMs !== undefined ||
+      options.waitFor === 'release' ||
+      held.isListenedTo ||
+      this.work.runsUnder(held, 'context')
+    const awaited = working.filter((held) => !callers.includes(held.token) && mayStop(held))
+    session.keepOnly(this.#keeps())
+    this.#abortSignals(new KeeperClosedError())
     // The work's last step, such as storing the result of `once`, is sent before the session ends.
-    void Promise.resolve(this.work.ended(handles))
-      .then(() => policy.yieldToWork(clock))
-      .then(() => session?.recorded())
-      .then(() => ended.abort())
-    await pause(clock, waitMs, ended.signal)
-    if (!ended.signal.aborted)
-      warnOfRunningWork(
-        waitMs,
-        handles.some((held) => this.work.isAwaited(held)),
-      )
+    const recordedAfter = async (handles: readonly HeldClaim[], limitMs: number): Promise<void> => {
+      await this.work.ended([...handles, LOST_KEYS])
+      await afterMicrotasks()
+      await this.#within(limitMs, this.#keeper.session()?.recorded())
+    }
+    const ended = recordedAfter(working, Math.max(waitMs, session.connectTimeoutMs)).then(() => this.#end())
+    await this.#within(waitMs, recordedAfter(awaited, waitMs))
+    const isRunning = (): boolean => [...working, LOST_KEYS].some((owner) => this.work.isAwaited(owner))
+    if (!isRunning()) return await this.#within(WAIT_MS, ended)
+    this.#kept = { isRunning, ended }
+    await this.#within(WAIT_MS, session.settled())
+    session.doze()
+  }
+
+  /** The handles under which work runs. */
+  get #working(): HeldClaim[] {
+    return this.#keeper.session()?.handles.filter((held) => this.work.isAwaited(held)) ?? []
+  }
+
+  /** Returns the verdict on handles at this moment. What running work has acquired, it may still use. */
+  #keeps(): (held: HeldClaim) => boolean {
+    const isWorking = this.#working.length > 0
+    return (held) => this.work.isAwaited(held) || (isWorking && held.isOfWork)
+  }
+
+  #countHandlesAsWork(): void {
+    for (const held of this.#keeper.session()?.handles ?? [])
+      if (this.#awaitsReleaseOf(held)) held.beginWork('block')
+  }
+
+  async #within(limitMs: number, promise: Promise<unknown> | undefined): Promise<void> {
+    if (promise === undefined) return
+    const settled = new AbortController()
+    void promise.then(() => settled.abort())
+    const usual = limitMs <= WAIT_MS ? this.#ports.realTimeout?.(WAIT_MS) : undefined
+    using over = new AnySignal(settled.signal, usual)
+    await pause(this.#ports.clock, limitMs, over.signal)
   }
 
   #awaitsReleaseOf({ purpose }: HeldClaim): boolean {
@@ -228,18 +292,4 @@ export class Shutdown {
     this.#finishing.abort(error)
     this.#closed.abort(error)
   }
-}
-
-/** @param isRunning false if only the outcome of work that has ended is left to record */
-function warnOfRunningWork(waitMs: number, isRunning: boolean): void {
-  const [message, detail] = isRunning
-    ? [
-        `work still runs ${waitMs} ms after its signal was aborted, and its locks are released now`,
-        'Stop the work at lock.signal, or raise waitMs.',
-      ]
-    : [
-        `the cluster has not confirmed the end of the work of once within ${waitMs} ms, so its outcome may stay unknown`,
-        'See "lockkeeper locks --unknown".',
-      ]
-  process.emitWarning(message, { code: 'LOCKKEEPER_WORK_STILL_RUNS', detail })
 }

@@ -20,9 +20,11 @@ export class LongTimer implements Timer, Linked<LongTimer> {
   next: LongTimer | undefined
   readonly #atMs: number
   readonly #action: () => void
+  readonly #isInBackground: boolean
   #timeout: NodeJS.Timeout | undefined
 
-  constructor(delayMs: number, action: () => void) {
+  constructor(delayMs: number, action: () => void, isInBackground: boolean) {
+    this.#isInBackground = isInBackground
     this.#atMs = bootTimeMs() + delayMs
     this.#action = action
     pending.append(this)
@@ -42,6 +44,7 @@ export class LongTimer implements Timer, Linked<LongTimer> {
       leftMs > TIMEOUT_MS_MAX
         ? setTimeout(() => this.set(), TIMEOUT_MS_MAX)
         : setTimeout(() => this.#fire(), leftMs)
+    if (this.#isInBackground) this.#timeout.unref()
   }
 
   #fire(): void {

@@ -54,6 +54,11 @@ export function enclosingLocks(): CurrentLock[] {
   return storage.getStore()?.map(({ lock }) => lock) ?? []
 }
 
+/** The tokens of the locks whose work has not ended, and has led to the running code. */
+export function callerTokens(): number[] {
+  return storage.getStore()?.flatMap(({ lock, isOver }) => (isOver ? [] : [lock.token])) ?? []
+}
+
 export function currentOrigin(): LockOrigin {
   return storage.getStore()
 }

@@ -107,7 +107,7 @@ describe('a test cluster', () => {
     await assert.rejects(t.advanceUntil(other.lock('a'), '20s'), /waited 20s of virtual time/)
   })
 
-  it('freezes the background renewer with its client', async () => {
+  it('lets the session of a frozen client expire, whatever its maxStallMs', async () => {
     const { t, other } = await withHolder()
     const keeper = await t.connect({ maxStallMs: 60_000 })
     t.freeze(await keeper.lock('b'))

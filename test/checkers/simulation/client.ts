@@ -6,10 +6,10 @@ import type { Connector, Ports } from '../../../src/client/ports.js'
 import type { Lock, LockOptions } from '../../../src/client/primitives/locks/lock.js'
 import { reportProgress } from '../../../src/client/work/lock-context.js'
 import { untilAborted } from '../../../src/platform/pause.js'
-import { backgroundRenewerIn } from '../../../src/testing/simulated/background-renewer.js'
 import type { ClientNetwork } from '../../../src/testing/simulated/client-network.js'
 import type { Process } from '../../../src/testing/simulated/process.js'
 import type { Random } from '../../../src/testing/simulated/random.js'
+import { backgroundRenewerIn } from './background-renewer.js'
 import type { ClientChecks } from './client-checks.js'
 import { Companion } from './companion.js'
 import type { History } from './history.js'
@@ -65,7 +65,7 @@ export function drawOptions(ttlMs: number, random: Random): ConnectOptions {
   const isRenewedInBackground = random.chance(0.5)
   return {
     ...{ ttlMs, connectTimeoutMs },
-    ...(isRenewedInBackground ? { maxStallMs: ttlMs * random.pick([1, 3]) } : {}),
+    maxStallMs: ttlMs * (isRenewedInBackground ? random.pick([1.2, 3]) : 1),
   }
 }
 
@@ -189,7 +189,7 @@ export class Client {
       wallMs: () => process.clock.nowMs(),
       connector: network.connector(process),
       random: random.next,
-      startBackgroundRenewer: backgroundRenewerIn(process, (thread) => this.#countedConnector(thread)),
+      renewInBackground: backgroundRenewerIn(process, (thread) => this.#countedConnector(thread)),
     }
   }
 

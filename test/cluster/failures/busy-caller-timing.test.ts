@@ -1,20 +1,16 @@
 // runner: full-only
 
 import assert from 'node:assert/strict'
-import { once } from 'node:events'
 import { type TestContext, test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Worker } from 'node:worker_threads'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
-import { type ConnectOptions, connect, type Lock, SessionLostError } from '../../../src/client/index.js'
+import { type ConnectOptions, connect, type Lock } from '../../../src/client/index.js'
 import { BusyHolder } from '../../support/harness/busy-holder.js'
 import { eventually, within } from '../../support/harness/eventually.js'
 
 const TTL_MS = 3_000
 /** Long enough for an election on a busy machine. */
 const ELECTION_TTL_MS = 6_000
-/** Longer than any test. */
-const LONG_MS = 600_000
 const SOON_MS = 15_000
 const NAMES = Array.from({ length: 20 }, (_, k) => `job/${k}`)
 
@@ -57,8 +53,10 @@ function assertHandles(holder: BusyHolder, tokens: readonly number[], refusal: s
   assert.ok(seen.every(({ remainingMs }) => remainingMs > 0 === (refusal === undefined)))
 }
 
-test('a job that computes for longer than its TTL loses its lock', { timeout: 120_000 }, async (t) => {
-  const { holder, waiting, tokens } = await scene(t, {})
+test('with a maxStallMs of its TTL, a job that computes for longer loses its lock', {
+  timeout: 120_000,
+}, async (t) => {
+  const { holder, waiting, tokens } = await scene(t, { maxStallMs: TTL_MS })
   holder.beBusy()
   const next = await within('the waiter is granted the lock', SOON_MS, waiting)
   assert.ok(next.token > Math.max(...tokens))
@@ -67,7 +65,7 @@ test('a job that computes for longer than its TTL loses its lock', { timeout: 12
 })
 
 test('a background renewer keeps all its locks for several TTLs', { timeout: 120_000 }, async (t) => {
-  const { holder, waiting, tokens, assertHeldInCluster } = await scene(t, { maxStallMs: LONG_MS })
+  const { holder, waiting, tokens, assertHeldInCluster } = await scene(t, {})
   holder.beBusy()
   await sleep(3 * TTL_MS)
   await assertHeldInCluster()
@@ -80,7 +78,7 @@ test('a background renewer keeps all its locks for several TTLs', { timeout: 120
 test('a background renewer keeps them even if the attached node is killed meanwhile', {
   timeout: 120_000,
 }, async (t) => {
-  const options = { ttlMs: ELECTION_TTL_MS, maxStallMs: LONG_MS }
+  const options = { ttlMs: ELECTION_TTL_MS }
   const { cluster, holder, tokens, assertHeldInCluster } = await scene(t, options)
   const node = cluster.nodes.find(({ id }) => cluster.clientAddress(id) === holder.said.address)!
   holder.beBusy()
@@ -106,29 +104,4 @@ test('a process that hangs loses its locks, and knows it as soon as it continues
   assert.ok(tookMs > maxStallMs, `lost after ${tookMs} ms, though a stall of ${maxStallMs} ms was allowed`)
   await holder.letGo()
   assertHandles(holder, tokens, 'LOCK_LOST')
-})
-
-test('a session without its background renewer is lost, and the next lock() opens another; close() ends the thread', {
-  timeout: 120_000,
-}, async (t) => {
-  await using cluster = await LocalCluster.start()
-  const threads: Worker[] = []
-  const onWorker = (worker: Worker): void => void threads.push(worker)
-  process.on('worker', onWorker)
-  t.after(() => process.off('worker', onWorker))
-
-  await using keeper = await connect(cluster.addresses, { ttlMs: TTL_MS, maxStallMs: LONG_MS })
-  const lock = await keeper.lock('a')
-  assert.equal(threads.length, 1)
-  const lost = new Promise<Error>((resolve) => keeper.onSessionLost(resolve))
-  await threads[0]!.terminate()
-  assert.ok((await within('the session is lost', SOON_MS, lost)) instanceof SessionLostError)
-  assert.throws(() => lock.assertHeld(), { code: 'LOCK_LOST', message: /the background renewer has ended/ })
-
-  const again = await keeper.lock('a')
-  assert.ok(again.token > lock.token)
-  assert.equal(threads.length, 2)
-  const ended = once(threads[1]!, 'exit')
-  await keeper.close()
-  await within('the thread ends', SOON_MS, ended)
 })

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { EXIT } from '../../../src/cli/exit-codes.js'
 import { fullTest } from '../../support/full-run.js'
 import { Cli, runCli } from '../../support/harness/cli.js'
@@ -55,34 +56,26 @@ describe('a program that ends', () => {
     ['a handler that exits at once', `process.once('SIGTERM', () => process.exit(4))`, 1, 4],
     ['a second signal', '', 2, null],
   ] as const)
-    it(`frees its names if ${how} cuts the work off, and keeps lock delays and unknown outcomes`, async () => {
+    it(`frees only the names without work if ${how} cuts the work off`, async () => {
       await using program = await holding(
         how,
         `releaseOnShutdown(keeper, { waitMs: 600_000 }); ${handler}
         const hang = (start) => new Promise((begun) => start(() => new Promise(begun)))
         await hang((work) => keeper.withLock('${how}/plain', work))
-        await hang((work) => keeper.once('${how}/strict', work, { ttl: '1h', strict: true, lockDelayMs: 0 }))
-        const first = await keeper.lock('${how}/delayed', { owner: 'a', lockDelayMs: 600_000 })
-        await hang((work) => keeper.withLock('${how}/delayed', { owner: 'a', reentrant: true }, work))
-        await first.release()
-        const queued = await keeper.lock('${how}/queued')
-        process.on('exit', () => queued.release({ cooldownMs: 600_000 }))`,
+        const last = await new Promise((begun) => keeper.withLock('${how}/last', (lock) => new Promise(() => begun(lock))))
+        process.on('exit', () => last.release({ cooldownMs: 600_000 }))`,
       )
       const other = await served.connect()
       program.signal('SIGTERM')
       if (signals === 2) {
         await program.line(/aborted/)
-        assert.equal((await other.get(how)).holderCount, 1)
+        assert.equal((await other.get(`${how}/plain`)).holderCount, 1)
         program.signal('SIGTERM')
       }
       assert.deepEqual(await program.ended(), { code, stdout: 'holding\naborted\n', stderr: '' })
-      for (const name of [how, `${how}/plain`]) assert.ok(await other.tryLock(name), name)
-      for (const name of signals === 2 ? ['delayed'] : ['delayed', 'queued']) {
-        const { holderCount, cooldownLeftMs } = await other.get(`${how}/${name}`)
-        assert.ok(holderCount === 0 && cooldownLeftMs > 500_000, name)
-      }
-      const again = other.once(`${how}/strict`, assert.fail, { ttl: '1h', strict: true })
-      await assert.rejects(again, { outcome: 'unknown' })
+      assert.ok(await other.tryLock(how))
+      assert.equal((await other.get(`${how}/plain`)).holderCount, 1)
+      if (signals === 1) assert.ok((await other.get(`${how}/last`)).cooldownLeftMs > 500_000)
     })
 
   for (const [when, setUp, step] of [
@@ -102,7 +95,7 @@ describe('a program that ends', () => {
     [
       'while its close is on the way',
       '',
-      `while (keeper.session.state !== 'lost') await new Promise(setImmediate)`,
+      `do await new Promise(setImmediate); while (keeper.session.state !== 'lost')`,
     ],
     [
       'during the wait, next to a library that counts listeners',
@@ -133,7 +126,8 @@ describe('a program that ends', () => {
       const keeper = await connect(addresses, { ttlMs: 600_000, connectTimeoutMs: 20_000 })
       releaseOnShutdown(keeper)
       process.on('SIGTERM', () => process.exit(5))
-      keeper.withLock('a', () => new Promise(() => console.log('holding')))`,
+      await keeper.lock('a')
+      console.log('holding')`,
     )
     await program.line(/holding/)
     await node.stopNode()
@@ -141,6 +135,36 @@ describe('a program that ends', () => {
     assert.equal((await program.ended()).code, 5)
     assert.match(program.stderr, /has not confirmed the release at exit/)
   })
+
+  for (const protocol of ['auto', 'grpc']) {
+    const closeUnder = (name, work) =>
+      holding(
+        `idle ${name}`,
+        `await new Promise((begun) => keeper.withLock('${name}', { maxHoldMs: 600_000 }, () => begun() ?? (${work})).catch(String))
+        await keeper.close()`,
+        { protocol },
+      )
+
+    it(`is not kept running by work that never ends after close(), over ${protocol}`, async () => {
+      await using program = await closeUnder(`never ${protocol}`, 'new Promise(() => {})')
+      assert.deepEqual(await program.ended(), { code: 0, stdout: 'aborted\nholding\n', stderr: '' })
+      assert.equal((await (await served.connect()).get(`never ${protocol}`)).holderCount, 1)
+    })
+
+    it(`releases when its work ends after close(), and then ends, over ${protocol}`, async () => {
+      const work = `new Promise((end) => process.once('SIGUSR2', () => end(clearInterval(alive))))`
+      await using program = await closeUnder(
+        `late ${protocol}`,
+        `(globalThis.alive = setInterval(() => {}, 1_000)) && ${work}`,
+      )
+      const other = await served.connect()
+      await until(async () => (await other.get(`late ${protocol}`)).holderCount === 1)
+      await sleep(500)
+      program.signal('SIGUSR2')
+      assert.equal((await program.ended()).code, 0)
+      assert.ok(await other.tryLock(`late ${protocol}`))
+    })
+  }
 
   it('keeps its exit code if it listens to the signal itself', async () => {
     await using program = await holding(
@@ -159,9 +183,7 @@ describe('a program that ends', () => {
     await using waiter = await holding('waiter', `keeper.lock('server')`)
     await using watcher = await holding('watcher', `keeper.election('server').onLeader({ onNext() {} })`)
     await using finished = await holding('finished', '')
-    await using threaded = await holding('threaded', '', { maxStallMs: 600_000 })
-    for (const program of [finished, threaded])
-      await until(() => /LOCKKEEPER_NOT_CLOSED.*keeper\.close\(\)/.test(program.stderr), 60_000)
+    await until(() => /LOCKKEEPER_NOT_CLOSED.*keeper\.close\(\)/.test(finished.stderr), 60_000)
     assert.deepEqual([server.stderr, waiter.stderr, watcher.stderr], ['', '', ''])
   })
 })

@@ -4,15 +4,16 @@ import assert from 'node:assert/strict'
 import { copyFile, mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { credentials, Metadata, status } from '@grpc/grpc-js'
 import { stringify } from 'yaml'
 import { LockkeeperClient } from '../../../scripts/measure/grpc-client.js'
 import { addClientCertificate, initCertificates } from '../../../src/cli/certificates/certificates.js'
-import { processPorts } from '../../../src/client/connect.js'
-import { type ConnectOptions, connect, connectWith } from '../../../src/client/index.js'
+import { type ConnectOptions, connect } from '../../../src/client/index.js'
 import { CredentialFiles } from '../../../src/platform/tls/credential-files.js'
 import type { SessionCredentials, WatchResponse } from '../../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import { runCli } from '../../support/harness/cli.js'
+import { script } from '../../unit/client/script.js'
 import { type AdminRequest, ask } from '../../unit/gateway/admin/operator.js'
 import { secondsFromNow, TestIssuer } from '../../unit/platform/jwt/issuer.js'
 import { AS_LOCALHOST } from '../../unit/platform/tls/certificates.js'
@@ -70,33 +71,29 @@ describe('the identity of clients', { timeout: 60_000 }, () => {
     assert.ok(other.token > lock.token)
   })
 
-  it('lets the background renewer ask for tokens, too', async () => {
-    let asked = 0
-    const token = (): Promise<string> => {
-      asked++
-      return issuer.token()
-    }
-    await using keeper = await connect(node.address, { token, maxStallMs: 20_000 })
-    assert.equal(keeper.session.state, 'held')
-    assert.ok(asked >= 2)
+  it('asks no function again whose token outlasts a stall', async (t) => {
+    const token = t.mock.fn(() => issuer.token({ exp: secondsFromNow(3_600) }))
+    await using keeper = await connect(node.address, { token, ttlMs: 6_000 })
+    await keeper.lock('fresh')
+    await sleep(2_500)
+    assert.equal(token.mock.callCount(), 1)
   })
 
   it('gives the background renewer the newest token before the owner stalls', async () => {
-    let asked = 0
-    let isStalled = false
-    // An owner that is stalled gives no token, so it cannot attach again when its own has expired.
-    const unlessStalled = (token) => () => (isStalled ? new Promise(() => undefined) : token())
-    const rotating = unlessStalled(() => (++asked === 1 ? expiringToken() : issuer.token()))
-    const { startBackgroundRenewer } = processPorts({ token: rotating })
-    const ports = { ...processPorts({ token: unlessStalled(expiringToken) }), startBackgroundRenewer }
-    const options = { ttlMs: 4_000, maxStallMs: 60_000, connectTimeoutMs: 30_000 }
-    await using keeper = await connectWith(ports, node.address, options)
-    await until(() => asked > 1)
-    isStalled = true
-    await until(() => keeper.session.address === undefined)
-    const lapsedMs = performance.now() + options.ttlMs
-    await until(() => performance.now() > lapsedMs)
-    assert.notEqual(keeper.session.state, 'lost')
+    await using program = script(
+      node.address,
+      `import { connect } from 'lockkeeper'
+      const tokens = ${JSON.stringify([await expiringToken(), await issuer.token()])}
+      let asked = 0
+      const token = () => tokens[Math.min(asked++, 1)]
+      const keeper = await connect(addresses, { token, ttlMs: 6_000, connectTimeoutMs: 30_000 })
+      const lock = await keeper.lock('stalled')
+      do await new Promise((resolve) => setTimeout(resolve, 50)); while (asked < 2)
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 11_000)
+      console.log(lock.state)
+      process.exit()`,
+    )
+    assert.equal((await program.ended()).stdout, 'held\n')
   })
 
   it('asks a function once more for a token that is refused, and then gives up', async () => {

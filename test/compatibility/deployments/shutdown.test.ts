@@ -107,7 +107,6 @@ describe('work on a host that is deployed', { skip: NO_POSTGRES || NO_REDIS, con
     }
     const { code, stderr } = await old.ended()
     assert.equal(code, ending === 'a second signal' ? null : 0, stderr)
-    assert.equal(stderr.includes('LOCKKEEPER_WORK_STILL_RUNS'), ending === 'ignores its signal', stderr)
 
     const isStrict = kind === 'strict once' || kind === 'idempotent request'
     const runsAgain = isStrict

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { connectWith } from '../../../src/client/connect.js'
-import { RefusedError, UnreachableError } from '../../../src/client/errors.js'
+import { UnreachableError } from '../../../src/client/errors.js'
+import { reportProgress } from '../../../src/client/index.js'
 import { BackgroundRenewer } from '../../../src/client/renewal/background-renewer.js'
 import { Lease } from '../../../src/client/renewal/lease.js'
 import { led, TTL_MS, World } from './peer.js'
@@ -9,7 +10,7 @@ import { led, TTL_MS, World } from './peer.js'
 const MAX_STALL_MS = 30_000
 const KEY = { id: 77, key: 5 }
 
-/** A background renewer, the lease as the owner sees it, and its calls. The owner is this test, and renews nothing. */
+/** A background renewer, the lease as the owner sees it, and its calls. The owner is this test, and is blocked unless it calls `run`. */
 function renewer(world: World, answer: (address: string) => Promise<unknown>) {
   const { clock } = world
   const sentMs = clock.nowMs()
@@ -21,33 +22,32 @@ function renewer(world: World, answer: (address: string) => Promise<unknown>) {
     asked.push(`${address} at ${clock.nowMs() - sentMs}`)
     return answer(address)
   }
-  const addresses = ['n1:1', 'n2:1', 'n3:1']
-  const { memory } = lease
   const config = {
     session: KEY,
-    addresses,
-    sentMs,
+    addresses: ['n1:1', 'n2:1', 'n3:1'],
+    topology: led(0),
     ttlMs: TTL_MS,
     lostMarginMs: undefined,
-    memory,
+    memory: lease.memory,
     maxStallMs: MAX_STALL_MS,
   }
-  const it = new BackgroundRenewer(world, config, () => asked.push('ready'))
-  const heartbeat = (topology = led(0)): void => it.heartbeat({ sentMs: clock.nowMs(), topology })
-  return { clock, lease, asked, heartbeat }
+  const it = new BackgroundRenewer(world, config, () => asked.push('over'))
+  const run = (): void => {
+    lease.ownerDueMs = clock.nowMs()
+  }
+  return { clock, lease, asked, run, it }
 }
 
 const renewed = () => Promise.resolve({ ttlMs: TTL_MS })
 
 describe('a background renewer', () => {
-  it('renews once at first, and then does nothing for an owner that renews in time', async () => {
-    const { clock, lease, asked, heartbeat } = renewer(new World(), renewed)
-    for (let third = 0; third < 30; third++) {
-      await clock.pass(TTL_MS / 3)
-      heartbeat()
-      lease.onRenewed(clock.nowMs(), clock.nowMs())
+  it('sends nothing for an owner whose event loop runs, even if its renewals fail', async () => {
+    const { clock, asked, run } = renewer(new World(), renewed)
+    for (let ms = 0; ms <= TTL_MS; ms += 100) {
+      run()
+      await clock.pass(100)
     }
-    assert.deepEqual(asked, ['n1:1 at 0', 'ready'])
+    assert.deepEqual([asked, clock.timers], [['over'], 0])
   })
 
   it('renews when the owner is late, and the owner’s lease stays held while its event loop is blocked', async () => {
@@ -56,7 +56,7 @@ describe('a background renewer', () => {
       await clock.pass(100)
       assert.equal(lease.state(clock.nowMs()), 'held')
     }
-    assert.deepEqual(asked.slice(0, 4), ['n1:1 at 0', 'ready', 'n2:1 at 3500', 'n3:1 at 7000'])
+    assert.deepEqual(asked.slice(0, 2), ['n1:1 at 3500', 'n2:1 at 7000'])
   })
 
   it('lets the session of an owner that hangs expire', async () => {
@@ -66,13 +66,13 @@ describe('a background renewer', () => {
     assert.equal(lease.state(clock.nowMs()), 'held')
     await clock.pass(TTL_MS)
     assert.equal(lease.state(clock.nowMs()), 'lost')
-    assert.equal(asked.length, count)
+    assert.deepEqual(asked.slice(count), ['over'])
   })
 
   it('continues for an owner that wakes before the lease has ended', async () => {
-    const { clock, lease, heartbeat } = renewer(new World(), renewed)
+    const { clock, lease, run } = renewer(new World(), renewed)
     await clock.pass(MAX_STALL_MS + TTL_MS / 2)
-    heartbeat()
+    run()
     await clock.pass(MAX_STALL_MS)
     assert.equal(lease.state(clock.nowMs()), 'held')
   })
@@ -87,69 +87,104 @@ describe('a background renewer', () => {
       })
     })
     const sentMs = clock.nowMs()
-    await clock.pass(1_200)
-    assert.deepEqual(asked, ['n1:1 at 0', 'n2:1 at 500', 'n3:1 at 1000'])
-    sayYes({ ttlMs: TTL_MS })
-    await clock.pass(0)
-    assert.equal(asked.at(-1), 'ready')
-
-    await clock.pass(4_700 - 1_200)
-    assert.deepEqual(asked.slice(4), ['n1:1 at 3500', 'n2:1 at 4000', 'n3:1 at 4500'])
+    await clock.pass(4_700)
+    assert.deepEqual(asked, ['n1:1 at 3500', 'n2:1 at 4000', 'n3:1 at 4500'])
     sayYes({ ttlMs: TTL_MS })
     await clock.pass(0)
     assert.equal(lease.deadlineMs, new Lease(sentMs + 3_500, TTL_MS, undefined).deadlineMs)
   })
 
-  it('tries the leader first, at the address from the newest heartbeat', async () => {
-    const { clock, asked, heartbeat } = renewer(new World(), renewed)
+  it('tries the leader first, at the address that its owner has learned', async () => {
+    const { clock, asked, it } = renewer(new World(), renewed)
     const members = [{ id: 4, clientAddress: 'n4:1', peerAddress: '', connected: true }]
-    heartbeat({ leaderId: 4, members })
+    it.learn({ topology: { leaderId: 4, members } })
     await clock.pass(4_000)
     assert.equal(asked.at(-1), 'n4:1 at 3500')
   })
 
-  it('stops when the cluster says that the session is over', async () => {
-    const over = () => Promise.reject(new RefusedError('SESSION_EXPIRED', ''))
-    const { clock, asked } = renewer(new World(), over)
-    await clock.pass(TTL_MS)
-    assert.equal(asked.length, 1)
-    assert.equal(clock.timers, 0)
+  it('renews nothing after the earliest maximum hold', async () => {
+    const { clock, lease, asked } = renewer(new World(), renewed)
+    lease.limitMs = clock.nowMs() + 8_000
+    await clock.pass(MAX_STALL_MS)
+    assert.deepEqual(asked, ['n1:1 at 3500', 'n2:1 at 7000', 'over'])
   })
 })
 
-describe('a session with a background renewer', () => {
-  it('is held beyond its TTL while the background renewer renews it, until it is closed', async () => {
+describe('a session', () => {
+  /** Records what the session hands to the thread. */
+  async function connected(options = {}, fail = undefined) {
     const world = new World()
-    let renewals = 0
-    world.onCall = () => {
-      renewals++
-      return renewed()
+    const handed = []
+    const renewInBackground = (config, onFailure) => {
+      if (fail !== undefined) return void onFailure(fail)
+      const lease = new Lease(0, config.ttlMs, undefined, config.memory)
+      handed.push(Object.assign(config, { lease }))
+      return { learn() {}, stop: () => Object.assign(config, { isStopped: true }) }
     }
-    const keeper = await world.connect({ maxStallMs: MAX_STALL_MS })
-    await world.clock.pass(TTL_MS * 2)
-    assert.equal(keeper.session.state, 'held')
-    assert.ok(renewals > 0)
-    const closing = keeper.close()
-    renewals = 0
-    await world.clock.pass(TTL_MS)
-    await closing
-    assert.equal(renewals, 0)
-    assert.equal(world.clock.timers, 0)
+    world.onDial = (link) => link.welcome()
+    const connecting = connectWith({ ...world.ports, renewInBackground }, 'n1:1', {
+      ttlMs: TTL_MS,
+      ...options,
+    })
+    await world.clock.turn()
+    const keeper = await connecting
+    let token = 0
+    const granted = async (promise) => {
+      await world.clock.turn()
+      world.link.grant(world.link.last('acquire'), ++token)
+      await world.clock.turn()
+      return await promise
+    }
+    return { world, keeper, handed, granted }
+  }
+
+  it('is handed to the thread for five minutes at its first grant, until it is closed', async () => {
+    const { keeper, handed, granted } = await connected()
+    assert.equal(handed.length, 0)
+    await granted(keeper.lock('a'))
+    await granted(keeper.lock('b'))
+    void keeper.close()
+    assert.deepEqual(
+      handed.map(({ maxStallMs, isStopped }) => [maxStallMs, isStopped]),
+      [[300_000, true]],
+    )
   })
 
-  it('is not connected before its background renewer has renewed it, and fails if that takes too long', async () => {
-    const world = new World()
-    world.onCall = () => new Promise(() => undefined)
-    world.onDial = (link) => link.welcome()
-    const options = { ttlMs: TTL_MS, maxStallMs: MAX_STALL_MS, connectTimeoutMs: 2_000 }
-    const connecting = connectWith(world.ports, 'n1:1', options)
-    const outcome = assert.rejects(connecting, { code: 'NOT_CONNECTED', message: /background renewer/ })
-    await world.clock.pass(1_999)
-    assert.equal(world.link.count('closeSession'), 0)
-    await world.clock.pass(1)
-    assert.equal(world.link.count('closeSession'), 1)
-    world.link.answer(world.link.last('closeSession'), { $case: 'closeSession', value: {} })
-    await outcome
+  it('is handed over at once with a maxStallMs, and never with that of the TTL', async () => {
+    assert.equal((await connected({ maxStallMs: MAX_STALL_MS })).handed.length, 1)
+    const { keeper, handed, granted } = await connected({ maxStallMs: TTL_MS })
+    await granted(keeper.lock('a'))
+    assert.equal(handed.length, 0)
+  })
+
+  it('shows the thread its earliest maxHoldMs or atMost', async () => {
+    const { world, keeper, handed, granted } = await connected()
+    const beganMs = world.clock.nowMs()
+    const limit = () => handed[0].lease.limitMs - beganMs
+    const [first, second] = [
+      await granted(keeper.lock('a', { maxHoldMs: 2_000 })),
+      await granted(keeper.lock('b', { maxHoldMs: 2_500 })),
+    ]
+    assert.equal(limit(), 2_000)
+    await world.clock.pass(1_000)
+    reportProgress(first)
+    assert.equal(limit(), 2_500)
+    void second.release()
+    assert.equal(limit(), 3_000)
+    let duringRun = 0
+    const run = () => {
+      duringRun = limit()
+    }
+    await granted(keeper.schedule('c', { every: '1h', atMost: 100, onError() {} }, run) && undefined)
+    assert.deepEqual([duringRun, limit()], [1_100, 3_000])
+  })
+
+  it('works without the thread, and reports that', async () => {
+    const logged = []
+    const logger = { info() {}, warn: (line) => logged.push(line) }
+    const { keeper, granted } = await connected({ logger }, 'it is forbidden')
+    assert.equal((await granted(keeper.lock('a'))).state, 'held')
+    assert.match(logged.join(), /^lockkeeper: there is no thread for renewals \(it is forbidden\)/)
   })
 
   it('is refused with a maxStallMs below its TTL', async () => {

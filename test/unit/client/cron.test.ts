@@ -35,7 +35,12 @@ describe('a cron schedule', () => {
     ): Promise<Host> {
       const host = new Host()
       const wallMs = (): number => host.wallMs
-      host.keeper = await connectWith({ ...processPorts({}), wallMs }, served.address, { ttlMs: 3_000 })
+      const ports = { ...processPorts({}), wallMs }
+      host.crash = () => {
+        ports.connector.close()
+        ports.connector.attach = () => ({ send() {}, close() {} })
+      }
+      host.keeper = await connectWith(ports, served.address, { ttlMs: 3_000 })
       host.keeper.onAcquire(({ names }) => names[0].endsWith('#due') && host.announced.push(names[0]))
       host.keeper.schedule(
         name,
@@ -94,7 +99,7 @@ describe('a cron schedule', () => {
     await until(() => runs.length === 1)
     second.wallMs = DUE_MS + 60_000
     await waiting(second.keeper, `crash@${DUE}`, 1)
-    await first.keeper.close()
+    first.crash()
     await until(async () => (await second.keeper.get(`crash@${DUE}`)).storedResult !== undefined)
     assert.deepEqual(runs, [new Date(DUE), new Date(DUE)])
   })

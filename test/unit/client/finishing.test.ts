@@ -33,18 +33,23 @@ describe('a keeper that is closed with finishMs', () => {
     await assert.rejects(t.old.lock('third'), { code: 'CLOSED' })
   })
 
-  it('aborts the work afterwards, and keeps its lock for waitMs', async (context) => {
-    context.mock.method(process, 'emitWarning', () => undefined)
+  it('aborts the work afterwards, and keeps its lock beyond waitMs', async () => {
     await using t = await setUp()
     void t.old.withLock('job', t.work)
     await t.advance('100ms')
-    void t.old.close({ finishMs: 4_000, waitMs: 3_000 })
+    let isClosed = false
+    void t.old.close({ finishMs: 4_000, waitMs: 3_000 }).then(() => (isClosed = true))
     const seen = []
     for (const step of ['3900ms', '200ms', '2800ms', '200ms']) {
       await t.advance(step)
-      seen.push(`${t.running.signal.aborted} ${(await t.next.get('job')).holderCount}`)
+      seen.push(`${t.running.signal.aborted} ${(await t.next.get('job')).holderCount} ${isClosed}`)
     }
-    assert.deepEqual(seen, ['false 1', 'true 1', 'true 1', 'true 0'])
+    assert.deepEqual(seen, ['false 1 false', 'true 1 false', 'true 1 false', 'true 1 true'])
+  })
+
+  it('does not wait for the work from which it is called', async () => {
+    await using t = await setUp()
+    assert.ok(await t.hasSettled(t.old.once('key', () => t.old.close({ finishMs: 60_000 }), { ttl: '1h' })))
   })
 
   it('lets a call that waits get its lock', async () => {

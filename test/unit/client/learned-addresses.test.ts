@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { RefusedError, UnreachableError } from '../../../src/client/errors.js'
+import { BackgroundRenewer } from '../../../src/client/renewal/background-renewer.js'
+import { Lease } from '../../../src/client/renewal/lease.js'
 import { Route } from '../../../src/client/session/route.js'
 import { led, World } from './peer.js'
 
@@ -74,12 +76,11 @@ describe('a new session at a learned address', () => {
 
 it('lets the background renewer expect the cluster only at learned addresses', async (context) => {
   const world = new World()
-  world.onCall = async () => ({})
   const call = context.mock.method(world.connector, 'call')
-  const connecting = world.connect({ maxStallMs: 60_000 }, 'n1:1')
-  await world.clock.pass(1_000)
-  await connecting
-  world.link.say({ topology: founded(1, 7) })
+  const { memory } = new Lease(world.clock.nowMs(), 9_000, undefined)
+  const config = { addresses: ['n1:1'], topology: led(0), ttlMs: 9_000, maxStallMs: 60_000, memory }
+  const cluster = { clusterId: 'c', foundingId: 7 }
+  new BackgroundRenewer(world, config).learn({ topology: founded(1, 7), cluster })
   world.onCall = () => Promise.reject(new UnreachableError('connection refused'))
   await world.clock.pass(7_000)
   const expected = new Map(

@@ -49,12 +49,10 @@ describe('once()', () => {
     }
   })
 
-  it('reports that the result was not stored if the keeper is closed during the work', async () => {
+  it('stores the result of work that has closed its keeper', async () => {
     const keeper = await served.connect()
-    await assert.rejects(
-      keeper.once('closed', () => keeper.close(), MINUTE),
-      /before the result was stored/,
-    )
+    assert.equal(await keeper.once('closed', () => keeper.close().then(() => 'paid'), MINUTE), 'paid')
+    assert.equal(await ann.once('closed', assert.fail, MINUTE), 'paid')
   })
 
   it('takes a result of a recursive type', async () => {

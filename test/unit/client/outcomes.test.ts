@@ -176,11 +176,12 @@ for (const name of ['once', 'consumeOnce']) {
       assert.equal(await run(bob, never, options), 'paid')
     })
 
-    it('whose keeper is closed, if it is strict', async () => {
+    it('whose host ends after it has closed its keeper, if it is strict', async () => {
       await using world = await start()
       const { second } = await startBoth(world, { strict: true })
       await world.ann.close()
-      assert.equal((await second).outcome, 'unknown')
+      world.t.freeze(world.ann)
+      assert.equal((await world.t.advanceUntil(second)).outcome, 'unknown')
     })
 
     it('that times out within a transaction that a guard rolls back, if it is strict', async () => {

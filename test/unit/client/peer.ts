@@ -12,7 +12,6 @@ import type {
   ReadMethod,
   Reads,
 } from '../../../src/client/ports.js'
-import { BackgroundRenewer } from '../../../src/client/renewal/background-renewer.js'
 import {
   type AttachRequest,
   type AttachResponse,
@@ -184,10 +183,6 @@ export class World {
       wallMs: () => this.clock.nowMs(),
       connector: this.connector,
       random: () => this.#chance(),
-      startBackgroundRenewer: (config, owner) => {
-        const renewer = new BackgroundRenewer(this, config, () => owner.renewerReady())
-        return { send: (heartbeat) => renewer.heartbeat(heartbeat), stop: () => renewer.stop() }
-      },
     }
   }
 

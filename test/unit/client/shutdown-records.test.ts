@@ -33,15 +33,14 @@ describe('a scheduled run at a shutdown', () => {
     cron: { cron: '0 2 * * *' },
     'cron with atLeast': { cron: '0 2 * * *', atLeast: '5s' },
   } as const
-  const endings = { ...ENDINGS, 'is cut off': [() => new Promise(() => {}), true] } as const
+  const endings = { ...ENDINGS, 'outlasts its process': [() => new Promise(() => {}), true] } as const
 
   for (const [kind, when] of Object.entries(SCHEDULES))
     for (const [ending, [work, givesUp]] of Object.entries(endings))
       for (const more of [{}, { strict: false }]) {
         const isRepeated = givesUp && (more.strict === false || ending === 'throws an error that is notDone')
         const isReported = givesUp && !isRepeated && 'cron' in when
-        it(`of ${kind}${'strict' in more ? ' that may repeat' : ''} is ${isRepeated ? '' : 'not '}repeated if it ${ending}`, async (context) => {
-          context.mock.method(process, 'emitWarning', () => undefined)
+        it(`of ${kind}${'strict' in more ? ' that may repeat' : ''} is ${isRepeated ? '' : 'not '}repeated if it ${ending}`, async () => {
           await using t = await twoHosts()
           t.old.schedule('job', { ...when, ...more, onError() {} }, work)
           await t.advance('3s')
@@ -51,7 +50,8 @@ describe('a scheduled run at a shutdown', () => {
           )
           await t.advanceUntil(t.old.close({ waitMs: 1_000 }))
           if ('atLeast' in when) assert.ok(!seen.includes('run'))
-          await t.advance('10s')
+          t.freeze(t.old)
+          await t.advance(ending === 'outlasts its process' ? '30s' : '10s')
           assert.deepEqual(seen, isRepeated ? ['run'] : isReported ? ['unknown'] : [])
           assert.ok((await t.next.get('job')).cooldownLeftMs <= 3_600_000)
         })
@@ -150,17 +150,17 @@ describe('strict work at a shutdown', () => {
     assert.equal(await again(t), 'again')
   })
 
-  it('is not said to run still if only the cluster does not reply', async (context) => {
-    const warn = context.mock.method(process, 'emitWarning', () => undefined)
+  it('stores its result in a new session if the old one is lost while it runs', async () => {
     await using t = await twoHosts()
-    t.old.once('key', ({ signal }) => untilAborted(signal), STRICT).catch(String)
+    const running = {}
+    const work = (claim) => new Promise((end) => Object.assign(running, { claim, end }))
+    const ended = t.old.once('key', work, STRICT).catch(outcomeOf)
     await t.advance('100ms')
-    t.cutOff(t.old)
-    await t.advanceUntil(t.old.close({ waitMs: 1_000 }))
-    assert.match(
-      warn.mock.calls[0].arguments[0],
-      /^the cluster has not confirmed the end of the work of once/,
-    )
+    await t.old.close()
+    await t.expire(running.claim)
+    running.end('paid')
+    assert.equal(await t.advanceUntil(ended), 'done')
+    assert.equal(await again(t), 'paid')
   })
 
   it('reports a stored result as stored, although its caller has hung up', async () => {
@@ -178,10 +178,9 @@ describe('withLock() whose work returns after a shutdown has aborted its signal'
   for (const [what, meanwhile, message] of [
     ['does not claim a loss if the lock was kept', () => {}, /^the work has returned after a shutdown/],
     ['reports a release by force', (t) => t.next.forceRelease('job'), /was lost/],
-    ['reports that it was cut off', (t) => t.advance('2s'), /was lost/],
+    ['does not claim one after waitMs', (t) => t.advance('1m'), /^the work has returned after a shutdown/],
   ] as const)
-    it(what, async (context) => {
-      context.mock.method(process, 'emitWarning', () => undefined)
+    it(what, async () => {
       await using t = await twoHosts()
       let end: (result: number) => void
       const ended = t.old.withLock('job', () => new Promise((resolve) => (end = resolve)))

@@ -175,9 +175,9 @@ export async function releaseAfterLoss(
   session: CliSession,
   lockDelayMs: number,
 ): Promise<void> {
-  const leaving = lockDelayMs === 0 ? [] : claimsOf(held).map((claim) => claim.releaseLeaving(lockDelayMs))
+  const leaving = claimsOf(held).map((claim) => claim.releaseLeaving(lockDelayMs))
   await session.keeper.close()
-  if ((await Promise.all(leaving)).includes(false))
+  if ((await Promise.all(leaving)).includes(false) && lockDelayMs > 0)
     printError(unconfirmedText(held.names, session.ttlMs + lockDelayMs))
 }
 

@@ -38,7 +38,7 @@ class LeaderTerm extends HeldLeadership {
 
   /** @param how completes "the work still runs after …" */
   abort(reason: unknown, how: string): void {
-    void this.watchWork(how)
+    this.watchWork(how)
     this.#ending.abort(reason)
   }
 }

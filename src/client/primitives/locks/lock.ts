@@ -1,5 +1,5 @@
 import { type AcquireRequest, ClaimMode } from '../../../protocol/lockkeeper/v1/lockkeeper.js'
-import { LockLostError, LockTimeoutError, RefusedError } from '../../errors.js'
+import { KeeperClosedError, LockLostError, LockTimeoutError, RefusedError } from '../../errors.js'
 import { assertKnown } from '../../known-options.js'
 import type { ClientContext } from '../../session/context.js'
 import { UNNUMBERED } from '../../session/requests.js'
@@ -141,6 +141,8 @@ export async function runAndRelease<T>(
   work: (lock: Lock) => T | Promise<T>,
   onReleasing?: () => void,
 ): Promise<T> {
+  // A close between the grant and this moment has found no work, and has freed the names.
+  if (lock instanceof HeldClaim && lock.isFreedByClose) throw new KeeperClosedError()
   let result: T
   try {
     result = await runInLockContext(lock, work)

@@ -1,3 +1,6 @@
+import type { LockkeeperError } from '../../errors.js'
+import { LOST_KEYS, type WorkKind } from '../../shutdown/running-work.js'
+import type { HandleEvent } from '../handle-state.js'
 import { HeldClaim } from '../held.js'
 
 /** The handle of a key of `once()`. */
@@ -6,6 +9,7 @@ export class WorkClaim extends HeldClaim {
   hasBegun = false
   /** True while a request that would begin strict work has had no reply. */
   isInDoubt = false
+  #endLostWork: (() => void) | undefined
 
   /** True if the cluster may count its work as begun. */
   get isStrict(): boolean {
@@ -25,6 +29,22 @@ export class WorkClaim extends HeldClaim {
     this.isInDoubt = reply === undefined
     this.hasBegun = reply?.$case === 'acquire' && reply.value.token === this.token && this.isHeld
     return this.hasBegun
+  }
+
+  override beginWork(kind: WorkKind): () => void {
+    const end = super.beginWork(kind)
+    return () => {
+      end()
+      this.#endLostWork?.()
+      this.#endLostWork = undefined
+    }
+  }
+
+  override transition(event: HandleEvent, error?: LockkeeperError): void {
+    const { work } = this.session.keeper.shutdown
+    if (event === 'lose' && work.runsUnder(this, 'context'))
+      this.#endLostWork ??= work.begin(LOST_KEYS, 'block')
+    super.transition(event, error)
   }
 
   /** The end of its session would make the key unknown, although nothing has run. */

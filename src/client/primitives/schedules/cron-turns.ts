@@ -1,7 +1,7 @@
 import { pause } from '../../../platform/pause.js'
 import { ScheduleMissedError } from '../../errors.js'
 import { outcomeOf } from '../../work/outcome.js'
-import { releaseQuietly } from '../held.js'
+import { type HeldClaim, releaseQuietly } from '../held.js'
 import { NotDoneError } from '../once/not-done.js'
 import { once } from '../once/once.js'
 import { NoResultError } from '../once/stored-result.js'
@@ -9,7 +9,7 @@ import type { WorkClaim } from '../once/work-claim.js'
 import { isOutage } from '../repeat.js'
 import type { CronTimes } from './cron-times.js'
 import type { ScheduleNames } from './schedule-names.js'
-import type { RunClaim, ScheduledJob } from './scheduled-job.js'
+import type { ScheduledJob } from './scheduled-job.js'
 
 /** The wall clock may be set while a host waits for a time of day. */
 const CHECK_WALL_CLOCK_MS = 60_000
@@ -183,7 +183,7 @@ export class CronTurns {
    * The hold of `atLeast` skips the next time, but must only delay the repetition of an interrupted run. The first attempt at a time
    * therefore marks `name@time#begun`, and later attempts wait for the lock.
    */
-  async #lock(dueMs: number): Promise<RunClaim | string> {
+  async #lock(dueMs: number): Promise<HeldClaim | string> {
     const job = this.#job
     const waits =
       job.settings.whenLate === 'queue' ||

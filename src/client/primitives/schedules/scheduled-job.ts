@@ -17,7 +17,6 @@ import { type CurrentLock, runInLockContext, toCurrentLock } from '../../work/lo
 import { thrownByWork, withOutcome } from '../../work/outcome.js'
 import { heldOf } from '../acquire.js'
 import { releaseWithCooldown } from '../cooldown.js'
-import type { CutOffCause } from '../handle-state.js'
 import { HeldClaim } from '../held.js'
 import { acceptDeclaration } from '../once/not-done.js'
 import { hasGivenUp, isAbort, isClosed } from '../repeat.js'
@@ -48,18 +47,6 @@ export interface JobSettings {
 /** The work may give up because its session was lost or its keeper is closing. The run is then `stillDue` if it may be repeated, and otherwise `cutShort`. */
 type RunEnd = 'returned' | 'failed' | 'stillDue' | 'cutShort'
 
-/** The lock of a run. */
-export class RunClaim extends HeldClaim {
-  /** While a strict run is in progress, returns the cooldown that keeps other hosts from repeating it, in ms. */
-  owedCooldownMs: (() => number) | undefined
-
-  override beforeCutOff(cause: CutOffCause): void {
-    const cooldownMs = this.owedCooldownMs?.() ?? 0
-    if (cooldownMs > 0) void this.releaseLeaving(cooldownMs)
-    else super.beforeCutOff(cause)
-  }
-}
-
 /** A host that waits for its turn reads the state of the name after this long, and then once per period, within these bounds. */
 const LOOK_MS = { first: 1_000, min: 10_000, max: 60 * 60_000 } as const
 
@@ -78,7 +65,7 @@ export class ScheduledJob {
   }
 
   /** Waits in the queue of the name. Reports a suspension, and a cooldown that is too long to come from this schedule. */
-  async wait(periodMs: number): Promise<RunClaim> {
+  async wait(periodMs: number): Promise<HeldClaim> {
     const { over } = this.settings
     const usualHoldMs = Math.max(this.settings.periodMs(), this.settings.request.minHoldMs)
     const request = { ...this.settings.request, usualHoldMs }
@@ -86,17 +73,17 @@ export class ScheduledJob {
     using waiting = new AnySignal(over, decided.signal)
     void this.#reportObstacles(periodMs, waiting.signal)
     try {
-      return heldOf(await this.context.acquire(RunClaim, request, { signal: over }))!
+      return heldOf(await this.context.acquire(HeldClaim, request, { signal: over }))!
     } finally {
       decided.abort()
     }
   }
 
   /** Resolves with the lock if it is free, and otherwise with why it is not. */
-  async take(): Promise<RunClaim | string> {
+  async take(): Promise<HeldClaim | string> {
     const request = { ...this.settings.request, ifAvailable: true }
     const waiting = { signal: this.settings.over, ifAvailable: true }
-    const held = heldOf(await this.context.acquire(RunClaim, request, waiting))
+    const held = heldOf(await this.context.acquire(HeldClaim, request, waiting))
     if (held !== null) return held
     // A client may be allowed to acquire a name, but not to read it.
     const state = await this.context.get(this.name).catch(() => undefined)
@@ -108,19 +95,19 @@ export class ScheduledJob {
    * lost before the cluster confirmed the release, and so perhaps its cooldown.
    */
   async run(
-    held: RunClaim,
+    held: HeldClaim,
     cooldownMs: () => number,
     due?: Date,
   ): Promise<{ readonly end: RunEnd; readonly isCutShort: boolean }> {
     const overrun = new AbortController()
     // The release below ends it, also after an overrun.
     held.beginWork('context')
-    if (this.settings.isStrict) held.owedCooldownMs = cooldownMs
-    const working = this.#work(held, AbortSignal.any([held.signal, overrun.signal]), due)
-    this.working = working
-    void this.#reportSkippedRuns(working, overrun.signal)
-    const end = await this.#atMost(working, overrun)
-    held.owedCooldownMs = undefined
+    const end = await this.#atMost(held, overrun, () => {
+      const working = this.#work(held, AbortSignal.any([held.signal, overrun.signal]), due)
+      this.working = working
+      void this.#reportSkippedRuns(working, overrun.signal)
+      return working
+    })
     const isLossReported = held.signal.aborted
     if (await this.release(held, end === 'stillDue' ? 0 : cooldownMs())) return { end, isCutShort: false }
     if (!isLossReported && !this.context.shutdown.closed.aborted && end === 'returned')
@@ -145,7 +132,7 @@ export class ScheduledJob {
     const { work, report, isStrict } = this.settings
     const next = isStrict
       ? 'another host repeats it only if it throws a NotDoneError'
-      : 'if it gives up or is cut off, another host repeats it'
+      : 'if it gives up or its process ends, another host repeats it'
     const closing = `a run of ${quote([this.name])} was aborted, because its keeper is closing; ${next}`
     const onAbort = (): void =>
       report(withOutcome(isClosed(signal) ? new KeeperClosedError(closing) : signal.reason, 'unknown'))
@@ -163,17 +150,18 @@ export class ScheduledJob {
     }
   }
 
-  /** Resolves when the run has ended, or has taken too long. */
-  #atMost(working: Promise<RunEnd>, overrun: AbortController): Promise<RunEnd> {
+  /** Resolves when the run has ended, or has taken too long. The time begins before the run, whose first step may block. */
+  #atMost(held: HeldClaim, overrun: AbortController, run: () => Promise<RunEnd>): Promise<RunEnd> {
     const { atMostMs } = this.settings
-    if (atMostMs === undefined) return working
+    if (atMostMs === undefined) return run()
     return new Promise((resolve) => {
-      const timer = this.context.clock.after(atMostMs, () => {
+      const limit = held.startLimit(atMostMs, () => {
+        limit.cancel()
         overrun.abort(new ScheduleOverrunError(this.name, atMostMs))
         resolve('failed')
       })
-      working.then((end) => {
-        timer.cancel()
+      void run().then((end) => {
+        limit.cancel()
         resolve(end)
       })
     })

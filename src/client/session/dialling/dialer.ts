@@ -109,6 +109,11 @@ export class Dialer implements DialOwner {
 
   stop(): void {
     this.#isStopped = true
+    this.suspend()
+  }
+
+  /** Leaves all nodes, until `findNode` is called. */
+  suspend(): void {
     this.#cancelPlan()
     this.#abandonAttempt()
     this.#late?.close()

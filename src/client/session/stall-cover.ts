@@ -1,0 +1,49 @@
+import type { SessionCredentials, Topology } from '../../protocol/lockkeeper/v1/lockkeeper.js'
+import type { ConnectSettings } from '../options.js'
+import type { BackgroundRenewal, Ports } from '../ports.js'
+import type { Lease } from '../renewal/lease.js'
+import { type TroubleReport, troubleReport } from '../reports/report.js'
+import type { Route } from './route.js'
+
+const MAX_STALL_MS = 5 * 60_000
+
+/** Keeps an open session through a blocked event loop, by handing it to a background renewer. */
+export class StallCover {
+  readonly #route: Route
+  readonly #renewal: BackgroundRenewal | undefined
+  #topology: Topology
+
+  constructor(
+    ports: Ports,
+    route: Route,
+    { maxStallMs = MAX_STALL_MS, lostMarginMs, ttlMs }: ConnectSettings,
+    { session, lease }: { readonly session: SessionCredentials; readonly lease: Lease },
+    report: (report: TroubleReport) => void,
+  ) {
+    const { seeds: addresses, topology, cluster } = route
+    this.#route = route
+    this.#topology = topology
+    if (ports.renewInBackground === undefined || maxStallMs === ttlMs) return
+    const times = { ttlMs: lease.ttlMs, lostMarginMs, maxStallMs: Math.max(maxStallMs, ttlMs) }
+    this.#renewal = ports.renewInBackground(
+      { session, addresses, topology, cluster, memory: lease.memory, ...times },
+      (problem) => report(troubleReport('noThread', [], noThreadText(problem))),
+    )
+  }
+
+  /** Passes on what the session has learned of its cluster since the last call. */
+  followRoute(): void {
+    const { topology, cluster } = this.#route
+    if (topology !== this.#topology) this.#renewal?.learn({ topology, cluster })
+    this.#topology = topology
+  }
+
+  stop(): void {
+    this.#renewal?.stop()
+  }
+}
+
+function noThreadText(problem: string): string {
+  const effect = 'so a step that blocks the event loop for about the TTL loses its locks'
+  return `there is no thread for renewals (${problem}), ${effect}; allow worker threads, or set maxStallMs to the TTL`
+}

@@ -1,0 +1,61 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { script } from '../../unit/client/script.js'
+import { Served } from '../../unit/client/served.js'
+
+describe('the thread that renews for a blocked program', { concurrency: true }, () => {
+  const served = new Served()
+
+  async function outputOf(code: string) {
+    await using program = script(
+      served.address,
+      `import { once } from 'node:events'
+      import { connect } from 'lockkeeper'
+      const threads = []
+      process.on('worker', (worker) => threads.push(worker))
+      const open = (options) => connect(addresses, { connectTimeoutMs: 20_000, ...options })
+      const block = (ms) => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms)
+      ${code}`,
+    )
+    const { code: exitCode, stdout, stderr } = await program.ended()
+    assert.equal(exitCode, 0, stderr)
+    return { stdout, stderr }
+  }
+
+  it('keeps the locks of all keepers by default, except beyond a maximum hold', async () => {
+    const { stdout } = await outputOf(`
+      const keepers = await Promise.all([1, 2, 3].map(() => open({ ttlMs: 6_000 })))
+      console.log(threads.length)
+      const locks = await Promise.all(keepers.map((keeper, k) => keeper.lock('blocked' + k, k ? {} : { maxHoldMs: 1_000 })))
+      block(8_000)
+      console.log(keepers.map(({ session }) => session.state).join(), locks[1].state)
+      await Promise.all(keepers.map((keeper) => keeper.close()))
+      console.log(threads.length)`)
+    assert.equal(stdout, '0\nlost,held,held held\n1\n')
+  })
+
+  it('ends without sessions, and starts again with the next grant', async () => {
+    const output = await outputOf(`
+      const alive = setInterval(() => {}, 1_000)
+      for (const round of [0, 1]) {
+        const keeper = await open()
+        await keeper.lock('again')
+        await keeper.close()
+        if (round === 0) await once(threads[0], 'exit')
+      }
+      clearInterval(alive)
+      console.log(threads.length)`)
+    assert.deepEqual(output, { stdout: '2\n', stderr: '' })
+  })
+
+  it('is reported once if it fails, and costs no lock', async () => {
+    const { stdout, stderr } = await outputOf(`
+      const [first, second] = [await open(), await open()]
+      const lock = await first.lock('first')
+      await threads[0].terminate()
+      console.log(lock.state, (await second.lock('second')).state)
+      await Promise.all([first.close(), second.close()])`)
+    assert.equal(stdout, 'held held\n')
+    assert.equal(stderr.match(/LOCKKEEPER_NO_THREAD/g).length, 1)
+  })
+})

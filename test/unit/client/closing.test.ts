@@ -1,0 +1,134 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { testCluster } from '../../../src/testing/index.js'
+
+/** Two keepers, and work that runs until the test ends it. */
+async function setUp() {
+  const t = await testCluster({ nodes: 1 })
+  const [keeper, other] = [await t.connect({ ttlMs: 2_000 }), await t.connect()]
+  const running = {}
+  return Object.assign(t, {
+    keeper,
+    other,
+    running,
+    work: ({ signal }) => new Promise((end) => Object.assign(running, { signal, end })),
+    holders: async (name) => (await other.get(name)).holderCount,
+    /** Says how long the promise has taken, in whole seconds of virtual time. */
+    secondsOf: async (promise) => {
+      const beganMs = t.now.getTime()
+      await promise
+      return Math.round((t.now.getTime() - beganMs) / 1_000)
+    },
+  })
+}
+
+describe('a keeper that is closed', () => {
+  const WRAPPERS = {
+    withLock: (keeper, work) => keeper.withLock('job', work),
+    once: (keeper, work) => keeper.once('job', work, { ttl: '1h' }),
+    lead: (keeper, work) => keeper.election('job').lead(work),
+    schedule: async (keeper, work) => keeper.schedule('job', { every: '1h', onError() {} }, work),
+    'await using': async (keeper, work) => {
+      await using permit = await keeper.semaphore('job', { capacity: 1 }).acquire()
+      await work(permit)
+    },
+    finally: async (keeper, work) => {
+      const lock = await keeper.lock('job')
+      await work(lock).finally(() => lock.release())
+    },
+  }
+
+  for (const [wrapper, run] of Object.entries(WRAPPERS))
+    for (const isLate of [false, true])
+      it(`aborts the work of ${wrapper}, and keeps its lock until it ends ${isLate ? 'after' : 'within'} waitMs`, async () => {
+        await using t = await setUp()
+        run(t.keeper, t.work).catch(String)
+        await t.advance('1s')
+        const closed = t.keeper.close({ waitMs: 5_000, ...(wrapper === 'finally' && { waitFor: 'release' }) })
+        assert.equal(t.running.signal.reason.code, 'CLOSED')
+        await t.advance(isLate ? '6s' : '4s')
+        if (isLate) await closed.then(() => t.advance('1m'))
+        assert.equal(await t.holders('job'), 1)
+        t.running.end('paid')
+        await t.advance('100ms')
+        assert.equal(await t.holders('job'), 0)
+        await closed
+        assert.equal((await t.other.sessions().next()).value.id, t.other.session.id, 'its session has ended')
+        if (wrapper === 'once') assert.equal(await WRAPPERS.once(t.other, assert.fail), 'paid')
+      })
+
+  it('waits two seconds by default, and frees at once what no work runs under', async () => {
+    await using t = await setUp()
+    await t.keeper.lock('idle')
+    t.keeper.withLock('job', (lock) => t.keeper.lock('inner').then(() => t.work(lock))).catch(String)
+    await t.advance('100ms')
+    const idle = t.other.lock('idle')
+    assert.deepEqual(await Promise.all([t.secondsOf(idle), t.secondsOf(t.keeper.close())]), [0, 2])
+    assert.deepEqual([await t.holders('job'), await t.holders('inner')], [1, 1])
+    t.running.end()
+    await t.advanceUntil(t.other.lock(['job', 'inner']), '100ms')
+  })
+
+  it('does not wait for the work from which it is called, and keeps its lock', async () => {
+    await using t = await setUp()
+    const seen = []
+    const work = async () => seen.push(await t.secondsOf(t.keeper.close()), await t.holders('job'))
+    await assert.rejects(t.keeper.withLock('job', work), { outcome: 'done' })
+    const second = await t.connect()
+    {
+      await using _lock = await second.lock('job')
+      seen.push(await t.secondsOf(second.close()), await t.holders('job'))
+    }
+    assert.deepEqual([...seen, await t.holders('job')], [0, 1, 0, 1, 0])
+  })
+
+  it('frees the lock of hung work at its maximum hold, and reports that work before', async () => {
+    await using t = await setUp()
+    const topics = []
+    t.keeper.onReport(({ topic }) => topics.push(topic))
+    void t.keeper.withLock('job', { maxHoldMs: 20_000 }, t.work)
+    await t.advance('100ms')
+    await t.keeper.close()
+    assert.equal(await t.secondsOf(t.advanceUntil(t.other.lock('job'))), 18)
+    assert.deepEqual(topics, ['stillStopping', 'maxHold'])
+  })
+
+  it('keeps the lock through an outage that is shorter than the TTL', async () => {
+    await using t = await setUp()
+    const keeper = await t.connect({ ttlMs: 30_000 })
+    void keeper.withLock('job', t.work)
+    await t.advance('100ms')
+    await keeper.close()
+    t.cutOff(keeper)
+    await t.advance('20s')
+    await t.reconnect(keeper)
+    await t.advance('1m')
+    assert.equal(await t.holders('job'), 1)
+  })
+
+  it('starts no work under a lock that was granted just before', async () => {
+    await using t = await setUp()
+    const first = t.keeper.lock('first').then(() => t.keeper.close())
+    await assert.rejects(t.keeper.withLock('second', assert.fail), { code: 'CLOSED', outcome: 'notDone' })
+    await first
+  })
+
+  it('leaves the queues and starts no work meanwhile', async () => {
+    await using t = await setUp()
+    await using _running = await t.keeper.lock('job')
+    const refused = assert.rejects(t.keeper.lock('job'), { code: 'CLOSED' })
+    await t.advance('100ms')
+    void t.keeper.close({ waitMs: 5_000 })
+    await Promise.all([refused, assert.rejects(t.keeper.lock('new'), { code: 'CLOSED' }), t.advance('100ms')])
+    const { holderCount, waiters } = await t.other.get('job')
+    assert.deepEqual([holderCount, waiters], [1, []])
+  })
+
+  it('does not wait for a handle without work', async () => {
+    await using t = await setUp()
+    await t.keeper.lock('idle')
+    void t.keeper.close({ waitMs: 5_000 })
+    await t.advance('100ms')
+    assert.ok(await t.other.tryLock('idle'))
+  })
+})
