@@ -1,5 +1,5 @@
 import type { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
-import { createConnector } from '../../src/client/connector.js'
+import { createConnector } from '../../src/client/connection/connector.js'
 import {
   type ConnectOptions,
   type Connector,

@@ -1,6 +1,6 @@
-import { createConnector } from '../client/connector.js'
+import { createConnector } from '../client/connection/connector.js'
+import { Route } from '../client/connection/route.js'
 import { callAnyNode } from '../client/reading/any-node.js'
-import { Route } from '../client/session/route.js'
 import { systemClock } from '../platform/clock.js'
 import { random } from '../platform/random.js'
 import type { LockkeeperService } from '../protocol/lockkeeper/v1/lockkeeper.js'

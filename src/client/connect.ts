@@ -1,15 +1,15 @@
 import { freshRandom } from '../platform/fresh-random.js'
 import { random } from '../platform/random.js'
-import { bearerTokenOf, createConnector, isGrpc, tokenFileOfEnvironment } from './connector.js'
+import { bearerTokenOf, createConnector, isGrpc, tokenFileOfEnvironment } from './connection/connector.js'
 import { Keeper } from './keeper.js'
 import { assertKnown } from './known-options.js'
 import { warnIfNeverClosed } from './lifecycle/unclosed.js'
 import { CONNECT_OPTIONS, type ConnectOptions, toAddresses, toSettings } from './options.js'
+import { abortErrorOf } from './outcome.js'
 import type { Ports } from './ports.js'
 import { renewInBackground } from './renewal/background-renewer-thread.js'
 import { startExitThread } from './shutdown/exit-thread.js'
 import { processClock, processLabel } from './system.js'
-import { abortErrorOf } from './work/outcome.js'
 
 /**
  * Connects to a cluster and opens a session.

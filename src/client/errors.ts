@@ -1,7 +1,7 @@
 import type { RefusalCode } from '../protocol/lockkeeper/v1/lockkeeper.js'
 import { shareClass } from './copies.js'
+import { type Outcome, type OutcomeReport, REPORTS_OUTCOME, withOutcome } from './outcome.js'
 import { durationText } from './time/durations.js'
-import { type Outcome, type OutcomeReport, REPORTS_OUTCOME, withOutcome } from './work/outcome.js'
 
 /** The codes of the contract (`RefusalCode` in lockkeeper.proto). */
 export type RefusalName = Exclude<keyof typeof RefusalCode, 'UNSPECIFIED'>

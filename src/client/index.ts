@@ -33,9 +33,22 @@ export {
   UnreachableError,
 } from './errors.js'
 export type { KeeperEvent, KeeperLogger } from './events.js'
+export type { ClaimOptions, HoldOptions, ScopeOptions } from './handles/claim-options.js'
+export type { ExportedLock, ExportOptions } from './handles/exported-lock.js'
+export type { Held, LockState, ReleaseOptions, ReleaseOutcome } from './handles/held.js'
+export {
+  assertHeld,
+  type CurrentLock,
+  currentLock,
+  reportProgress,
+  runInLockContext,
+} from './handles/lock-context.js'
+export type { WaitOptions } from './handles/wait-options.js'
 export type { Keeper, SessionInfo } from './keeper.js'
 export { type Liveness, liveness } from './lifecycle/liveness.js'
+export { releaseOnShutdown } from './lifecycle/release-on-shutdown.js'
 export type { ConnectOptions } from './options.js'
+export { type Outcome, type OutcomeReport, outcomeOf } from './outcome.js'
 export type {
   BackgroundRenewal,
   Connector,
@@ -47,8 +60,9 @@ export type {
   ReadMethod,
   Reads,
   RenewalChannel,
+  RenewalConfig,
+  RouteNews,
 } from './ports.js'
-export type { ClaimOptions, HoldOptions, ScopeOptions } from './primitives/claim-options.js'
 export type { CampaignOptions, Election, LeaderEvent } from './primitives/elections/election.js'
 export type { LeadOptions } from './primitives/elections/lead.js'
 export type { Candidate, Leadership } from './primitives/elections/leadership.js'
@@ -64,8 +78,6 @@ export type {
   MembersEvent,
   Membership,
 } from './primitives/groups/group.js'
-export type { Held, LockState, ReleaseOptions, ReleaseOutcome } from './primitives/held.js'
-export type { ExportedLock, ExportOptions } from './primitives/locks/exported-lock.js'
 export type { HolderOptions, InterventionOptions, SuspendOptions } from './primitives/locks/interventions.js'
 export type { Lock, LockOptions, UpgradeOptions, WaitingLockOptions } from './primitives/locks/lock.js'
 export type { LockAnyOptions } from './primitives/locks/lock-any.js'
@@ -78,24 +90,13 @@ export { NoResultError } from './primitives/once/stored-result.js'
 export { RetriesExhaustedError } from './primitives/retry.js'
 export type { Schedule, ScheduleOptions } from './primitives/schedules/schedule.js'
 export type { ScheduledRun } from './primitives/schedules/scheduled-job.js'
-export type { WaitOptions } from './primitives/wait-options.js'
 export type { ClaimInfo, InterventionInfo, NameInfo, NodeInfo, ReserveInfo } from './reading/info.js'
 export type { ClaimList } from './reading/reads.js'
 export type { Subscriber } from './reading/subscribe.js'
 export type { ChangeEvent, StateEvent, WatchEvent, WatchOptions } from './reading/watch.js'
-export type { RenewalConfig, RouteNews } from './renewal/renewal-config.js'
 export type { TroubleReport } from './reports/report.js'
 export type { CloseOptions } from './shutdown/close-options.js'
-export { releaseOnShutdown } from './shutdown/release-on-shutdown.js'
 export type { Duration } from './time/durations.js'
 export type { AcquireEvent } from './work/acquire-listeners.js'
 export { type CronTaskOptions, cronTask } from './work/cron-task.js'
-export {
-  assertHeld,
-  type CurrentLock,
-  currentLock,
-  reportProgress,
-  runInLockContext,
-} from './work/lock-context.js'
-export { type Outcome, type OutcomeReport, outcomeOf } from './work/outcome.js'
 export { type RunLockedOptions, runLocked } from './work/run-locked.js'

@@ -8,8 +8,8 @@ import {
   type Tracer,
   trace,
 } from '@opentelemetry/api'
+import type { LockState } from './handles/held.js'
 import type { Keeper } from './keeper.js'
-import type { LockState } from './primitives/held.js'
 import type { AcquireEvent } from './work/acquire-listeners.js'
 
 /** Without these, the global ones. */

@@ -31,12 +31,12 @@ import type {
   SetLogLevelResponse,
   SetResultQuotaRequest,
   SetResultQuotaResponse,
+  Topology,
   WatchRequest,
   WatchResponse,
 } from '../protocol/lockkeeper/v1/lockkeeper.js'
-import type { KnownCluster } from './connection/cluster-identity.js'
+
 import type { RefusedError, UnreachableError } from './errors.js'
-import type { RenewalConfig, RouteNews } from './renewal/renewal-config.js'
 
 /** What the client needs from its environment. `connect()` gives it the real clock, network and randomness; a simulation its own. */
 export interface Ports {
@@ -158,3 +158,28 @@ export interface Reads {
 }
 
 export type ReadMethod = keyof Reads
+
+/** Tells clusters apart. Two installations of one chart have the same id, but not the same founding. */
+export interface KnownCluster {
+  readonly clusterId: string
+  /** It is undefined if the node does not know it yet. */
+  readonly foundingId: number | undefined
+}
+
+/** The session that a background renewer keeps alive, and the lease that it shares with the session's owner. */
+export interface RenewalConfig extends RouteNews {
+  readonly session: SessionCredentials
+  readonly addresses: readonly string[]
+  /** Of the lease: see its constructor. */
+  readonly ttlMs: number
+  readonly lostMarginMs: number | undefined
+  readonly memory: SharedArrayBuffer
+  /** How long it renews for an owner whose event loop is blocked, in ms. */
+  readonly maxStallMs: number
+}
+
+/** What the owner has learned of its cluster. */
+export interface RouteNews {
+  readonly topology: Topology
+  readonly cluster?: KnownCluster | undefined
+}

@@ -1,6 +1,6 @@
+import type { Held } from '../client/handles/held.js'
 import type { Keeper } from '../client/keeper.js'
 import type { ConnectOptions } from '../client/options.js'
-import type { Held } from '../client/primitives/held.js'
 import type { Duration } from '../client/time/durations.js'
 
 export interface TestClusterOptions {

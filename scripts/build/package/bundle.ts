@@ -48,7 +48,7 @@ export async function bundle(target: string): Promise<string[]> {
 async function renewerSource(): Promise<string> {
   const { outputFiles } = await build({
     ...OPTIONS,
-    entryPoints: ['dist/src/client/renewal/background-renewer-worker.js'],
+    entryPoints: ['dist/src/client/lifecycle/thread-main.js'],
     format: 'cjs',
     bundle: true,
     minifyWhitespace: true,

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Command, Option } from 'commander'
-import { createConnector } from '../../client/connector.js'
+import { createConnector } from '../../client/connection/connector.js'
 import { ConnectError } from '../../client/errors.js'
 import { Operator } from '../../client/reading/operator.js'
 import { ConfigError } from '../../platform/config/config-error.js'

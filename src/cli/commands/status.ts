@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Command } from 'commander'
-import { createConnector } from '../../client/connector.js'
+import { createConnector } from '../../client/connection/connector.js'
 import { type Connector, LockkeeperError } from '../../client/index.js'
 import { toNodeInfo } from '../../client/reading/info.js'
 import { exitCodeOf } from '../errors.js'

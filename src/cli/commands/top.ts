@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Command } from 'commander'
-import { createConnector } from '../../client/connector.js'
+import { createConnector } from '../../client/connection/connector.js'
 import { LockkeeperError, type NameInfo } from '../../client/index.js'
 import type { Reader } from '../../client/reading/reads.js'
 import { addressesOf, connectOption } from '../options.js'

@@ -1,5 +1,5 @@
+import { createConnector } from '../../client/connection/connector.js'
 import type { NodeConnector } from '../../client/connection/node-connector.js'
-import { createConnector } from '../../client/connector.js'
 import { LockkeeperError } from '../../client/index.js'
 import type { VerifiedBackup } from '../../cluster/recovery/backup/read.js'
 import { diskBackup } from '../../cluster/recovery/disk-backup.js'

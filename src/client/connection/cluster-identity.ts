@@ -1,13 +1,7 @@
 import type { GetStatusResponse } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import { RefusedError, UnreachableError } from '../errors.js'
-import { isTransient } from '../session/refusals.js'
-
-/** Tells clusters apart. Two installations of one chart have the same id, but not the same founding. */
-export interface KnownCluster {
-  readonly clusterId: string
-  /** It is undefined if the node does not know it yet. */
-  readonly foundingId: number | undefined
-}
+import type { KnownCluster } from '../ports.js'
+import { isTransient } from '../refusals.js'
 
 /** @param node its status or its welcome */
 export function identityOf({

@@ -4,7 +4,7 @@ import { hostOf, serverNameOf, srvNameOf } from '../../platform/dns/names.js'
 import { LockkeeperService } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import { NoReplyError, RefusedError, UnreachableError } from '../errors.js'
 import type { Problem } from '../ports.js'
-import { toRefusalName } from '../session/refusals.js'
+import { toRefusalName } from '../refusals.js'
 import { explained, NOT_FOR_CLIENTS } from './problems.js'
 import {
   type CallHeader,

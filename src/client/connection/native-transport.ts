@@ -10,7 +10,7 @@ import {
 import { CallStart, Refusal } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import { UnreachableError } from '../errors.js'
 import type { Problem } from '../ports.js'
-import { toRefusedError } from '../session/refusals.js'
+import { toRefusedError } from '../refusals.js'
 import { endedProblem } from './problems.js'
 import {
   type CallHeader,

@@ -6,7 +6,7 @@ import { CERTIFICATE_REVOKED } from '../../protocol/refusal.js'
 import { MESSAGE_BYTES_MAX, SESSION_BUDGET_SETTING } from '../../protocol/request-limits.js'
 import { NoReplyError, RefusedError, UnreachableError } from '../errors.js'
 import type { Problem, RenewalChannel } from '../ports.js'
-import { isTransient } from '../session/refusals.js'
+import { isTransient } from '../refusals.js'
 import type { ConnectionUser, SharedConnection } from './shared-connection.js'
 import { TokenSource } from './token-source.js'
 import type {

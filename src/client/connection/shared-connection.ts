@@ -1,7 +1,6 @@
 import type { Timer } from '../../platform/clock.js'
 import { NoReplyError, UnreachableError } from '../errors.js'
-import type { Problem } from '../ports.js'
-import type { KnownCluster } from './cluster-identity.js'
+import type { KnownCluster, Problem } from '../ports.js'
 import { explained, textOf } from './problems.js'
 import type { CallTransport, ConnectionEnvironment, Destination } from './transport.js'
 

@@ -1,6 +1,6 @@
 import { shareClass } from '../copies.js'
 import { LockkeeperError, RefusedError } from '../errors.js'
-import type { Held } from '../primitives/held.js'
+import type { Held } from '../handles/held.js'
 import type { Permits } from '../primitives/locks/semaphore.js'
 
 /** A lock, a leadership or permits; or just the `names` and the `token` of one that another process holds. */

@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto'
 import { LockkeeperError, RefusedError } from '../errors.js'
 import { assertKnown } from '../known-options.js'
 import { assertFunction } from '../options.js'
-import { withOutcome } from '../work/outcome.js'
+import { withOutcome } from '../outcome.js'
 import {
   beforeGuard,
   type Fence,

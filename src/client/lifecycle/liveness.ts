@@ -1,5 +1,5 @@
 import { LockkeeperError, quote } from '../errors.js'
-import type { Held } from '../primitives/held.js'
+import type { Held } from '../handles/held.js'
 
 export interface Liveness {
   /** @throws LockLostError if the claim is `lost`; a `LockkeeperError` `NOT_CONNECTED` if it is `unsure` */

@@ -1,9 +1,9 @@
 import { Logger } from '@nestjs/common'
 import { untilAborted } from '../../platform/pause.js'
+import type { CurrentLock } from '../handles/lock-context.js'
 import type { Keeper } from '../keeper.js'
 import { assertKnown } from '../known-options.js'
 import type { ScheduleOptions } from '../primitives/schedules/schedule.js'
-import type { CurrentLock } from '../work/lock-context.js'
 import { runAsJob } from './lent-lock.js'
 
 /** As for `keeper.schedule()`. Without `onError`, errors go to the logger of Nest. */

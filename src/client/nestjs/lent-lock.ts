@@ -1,7 +1,8 @@
 /** A `@Lock` method would wait for ever for a name that its caller holds. So jobs and `@Lock` methods lend their locks to what they await. */
+
+import { type CurrentLock, enclosingLocks, runInLockContext, toCurrentLock } from '../handles/lock-context.js'
 import type { Keeper } from '../keeper.js'
 import type { ScheduledRun } from '../primitives/schedules/scheduled-job.js'
-import { type CurrentLock, enclosingLocks, runInLockContext, toCurrentLock } from '../work/lock-context.js'
 import { AwaitingFrame } from './awaiting.js'
 
 const lentLocks = new WeakMap<CurrentLock, LentLock>()

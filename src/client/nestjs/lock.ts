@@ -1,6 +1,6 @@
 import { LockkeeperError } from '../errors.js'
+import { toNames } from '../handles/claim-options.js'
 import type { Keeper } from '../keeper.js'
-import { toNames } from '../primitives/claim-options.js'
 import type { LockOptions } from '../primitives/locks/lock.js'
 import { borrowingKeepers, InjectKeeper, KEEPER } from './keeper-token.js'
 import { borrowOrLock } from './locked-call.js'

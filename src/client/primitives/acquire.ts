@@ -1,8 +1,8 @@
 import type { AcquireRequest, StoredResult } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import { type LockkeeperError, LockTimeoutError, plainText, quote, RefusedError } from '../errors.js'
-import { abortErrorOf } from '../work/outcome.js'
-import type { AcquireHandlers, HandleClass, HandleSession, HeldClaim, Limit } from './held.js'
-import type { WaitOptions } from './wait-options.js'
+import type { AcquireHandlers, HandleClass, HandleSession, HeldClaim, Limit } from '../handles/held-claim.js'
+import type { WaitOptions } from '../handles/wait-options.js'
+import { abortErrorOf } from '../outcome.js'
 
 /** The outcome of an acquire that is neither refused nor cancelled. */
 export type AcquireOutcome<H> =

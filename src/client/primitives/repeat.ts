@@ -1,8 +1,8 @@
 import { backoffMs } from '../../platform/backoff.js'
 import { pause } from '../../platform/pause.js'
 import { type ErrorCode, KeeperClosedError, LockkeeperError } from '../errors.js'
-import type { ClientContext } from '../session/context.js'
-import { mayHaveTakenEffect, outcomeOf } from '../work/outcome.js'
+import { mayHaveTakenEffect, outcomeOf } from '../outcome.js'
+import type { ClientContext } from './context.js'
 
 const RETRY_FIRST_MS = 100
 const RETRY_MAX_MS = 10_000

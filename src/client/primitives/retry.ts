@@ -2,13 +2,13 @@ import { backoffMs } from '../../platform/backoff.js'
 import { pause } from '../../platform/pause.js'
 import { shareClass } from '../copies.js'
 import { type ErrorCode, LockkeeperError, quote } from '../errors.js'
-import { AnySignal } from '../lifecycle/any-signal.js'
+import { toCount } from '../handles/claim-options.js'
+import type { WaitOptions } from '../handles/wait-options.js'
 import { toWholeMs } from '../options.js'
 import type { ClaimInfo } from '../reading/info.js'
-import type { ClientContext } from '../session/context.js'
+import { AnySignal } from '../time/any-signal.js'
 import type { AcquireOutcome } from './acquire.js'
-import { toCount } from './claim-options.js'
-import type { WaitOptions } from './wait-options.js'
+import type { ClientContext } from './context.js'
 
 const RETRIED: ReadonlySet<ErrorCode> = new Set([
   'TIMEOUT',

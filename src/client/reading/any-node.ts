@@ -1,9 +1,9 @@
 import { backoffMs } from '../../platform/backoff.js'
 import { pause } from '../../platform/pause.js'
+import { Failures } from '../connection/failures.js'
+import type { Route } from '../connection/route.js'
 import { ConnectError, NoReplyError } from '../errors.js'
 import type { ReaderPorts } from '../ports.js'
-import { Failures } from '../session/failures.js'
-import type { Route } from '../session/route.js'
 
 /** Longer than an election: most reads need one node only. */
 export const CALL_TIMEOUT_MS = 2_000

@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { LeaderMethod, RequestTo, ResponseOf } from '../../protocol/methods.js'
+import { createConnector } from '../connection/connector.js'
 import type { NodeConnector } from '../connection/node-connector.js'
-import { createConnector } from '../connector.js'
+import { Route } from '../connection/route.js'
 import { ConnectError, RefusedError, UnreachableError } from '../errors.js'
-import { Route } from '../session/route.js'
 
 /** To find the leader, elections included. */
 const FIND_LEADER_MS = 5_000

@@ -7,9 +7,9 @@ import {
   HiddenNames,
   type SessionState,
 } from '../../protocol/lockkeeper/v1/lockkeeper.js'
+import type { Route } from '../connection/route.js'
 import { KeeperClosedError, RefusedError } from '../errors.js'
 import type { ReaderPorts, ReadMethod, Reads } from '../ports.js'
-import type { Route } from '../session/route.js'
 import { CALL_TIMEOUT_MS, callAnyNode } from './any-node.js'
 import { type ClaimInfo, type NameInfo, type NodeInfo, toClaimInfo, toNameInfo, toNodeInfo } from './info.js'
 

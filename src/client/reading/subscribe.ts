@@ -1,5 +1,5 @@
+import { callSafely } from '../call-safely.js'
 import { ConnectError, KeeperClosedError } from '../errors.js'
-import { callSafely } from '../primitives/held.js'
 
 /** Gets what an iterator yields. */
 export interface Subscriber<T> {

@@ -1,10 +1,9 @@
 import { Worker } from 'node:worker_threads'
 import { messageOf } from '../../platform/error-message.js'
 import { shareValue } from '../copies.js'
-import type { BackgroundRenewal } from '../ports.js'
+import type { BackgroundRenewal, RenewalConfig } from '../ports.js'
 import { bootTimeMs } from '../time/boot-time.js'
 import { RENEWER_SCRIPT } from './background-renewer-script.js'
-import type { RenewalConfig } from './renewal-config.js'
 import type {
   RenewerCredentials,
   RenewerMessage,

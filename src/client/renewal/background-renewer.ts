@@ -1,8 +1,7 @@
 import type { Timer } from '../../platform/clock.js'
-import type { Ports, Problem } from '../ports.js'
-import { Route } from '../session/route.js'
+import { Route } from '../connection/route.js'
+import type { Ports, Problem, RenewalConfig, RouteNews } from '../ports.js'
 import { Lease } from './lease.js'
-import type { RenewalConfig, RouteNews } from './renewal-config.js'
 
 /** A response is not awaited for longer: other nodes have been tried by then. */
 const CALL_MS_MAX = 5_000

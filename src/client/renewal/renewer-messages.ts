@@ -1,5 +1,5 @@
 import type { ConnectOptions } from '../options.js'
-import type { RenewalConfig, RouteNews } from './renewal-config.js'
+import type { RenewalConfig, RouteNews } from '../ports.js'
 
 /** The value of `RenewerThreadData.sessionCount` once the thread has decided to end. */
 export const RETIRED = -(2 ** 30)

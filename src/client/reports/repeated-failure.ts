@@ -1,18 +1,24 @@
+import type { Clock } from '../../platform/clock.js'
 import { quote } from '../errors.js'
-import type { ClientContext } from '../session/context.js'
-import { Cadence } from './cadence.js'
-import { troubleReport } from './report.js'
+import { Cadence } from '../time/cadence.js'
+import { type TroubleReport, troubleReport } from './report.js'
+
+interface Reporter {
+  readonly clock: Clock
+  readonly ttlMs: number
+  report(report: TroubleReport): void
+}
 
 const SUBJECTS = { failingCampaign: 'the campaign for', failingWatch: 'the watch of' } as const
 
 /** Reports, at growing intervals, that a call which outlasts outages keeps failing. */
 export class RepeatedFailure {
-  readonly #context: ClientContext
+  readonly #context: Reporter
   readonly #topic: keyof typeof SUBJECTS
   readonly #name: string
   #cadence: Cadence | undefined
 
-  constructor(context: ClientContext, topic: keyof typeof SUBJECTS, name: string) {
+  constructor(context: Reporter, topic: keyof typeof SUBJECTS, name: string) {
     this.#context = context
     this.#topic = topic
     this.#name = name

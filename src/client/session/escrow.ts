@@ -6,11 +6,11 @@ import type {
   Welcome,
 } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import type { OperationResponse } from '../../protocol/operations.js'
+import type { Route } from '../connection/route.js'
 import { ConnectError, RefusedError } from '../errors.js'
-import { AnySignal } from '../lifecycle/any-signal.js'
 import type { ReaderPorts } from '../ports.js'
-import { isTransient, toRefusedError } from './refusals.js'
-import type { Route } from './route.js'
+import { isTransient, toRefusedError } from '../refusals.js'
+import { AnySignal } from '../time/any-signal.js'
 import { SessionStream, type StreamListener } from './stream.js'
 
 /** How long a node may leave a request unanswered before another one is tried. */

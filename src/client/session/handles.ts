@@ -1,8 +1,8 @@
 import { LinkedList } from '../../collections/linked-list.js'
 import { type AcquireRequest, type ClaimNotice, NoticeKind } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import { type LockkeeperError, LockLostError } from '../errors.js'
-import { hasEnded } from '../primitives/handle-state.js'
-import type { HandleEntry, HeldClaim } from '../primitives/held.js'
+import { hasEnded } from '../handles/handle-state.js'
+import type { HandleEntry, HeldClaim } from '../handles/held-claim.js'
 import type { LeaseState } from '../renewal/lease.js'
 
 /** Losses that are remembered: as many as there may be late replies. */

@@ -1,8 +1,9 @@
 import type { Operation } from '../../protocol/operations.js'
 import type { LockkeeperError } from '../errors.js'
-import type { OwedCooldowns } from '../shutdown/owed-cooldowns.js'
-import { isClaimGone } from './refusals.js'
-import { releaseOf, type SessionRequests } from './requests.js'
+import { releaseOf } from '../handles/operations.js'
+import { isClaimGone } from '../refusals.js'
+import type { OwedCooldowns } from './closing/owed-cooldowns.js'
+import type { SessionRequests } from './requests.js'
 
 /**
  * Frees the claims that have exceeded their maximum hold. A node ignores the cooldown of every release of a reentrant claim but the last.

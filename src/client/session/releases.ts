@@ -1,16 +1,18 @@
 import type { AcquireRequest } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import type { OperationResponse } from '../../protocol/operations.js'
+import { assertFits } from '../connection/outbox.js'
 import { type LockkeeperError, LockLostError } from '../errors.js'
+import type { ReleaseOutcome } from '../handles/held.js'
+import type { HandleSession, HeldClaim } from '../handles/held-claim.js'
+import { isRecorded, type ReleaseEffects, releaseOf } from '../handles/operations.js'
 import { KEPT_MS_MAX } from '../options.js'
-import type { HandleSession, HeldClaim, ReleaseOutcome } from '../primitives/held.js'
+import { isClaimGone } from '../refusals.js'
 import { troubleReport } from '../reports/report.js'
-import { OwedCooldowns } from '../shutdown/owed-cooldowns.js'
+import { OwedCooldowns } from './closing/owed-cooldowns.js'
 import type { Handles } from './handles.js'
-import { assertFits } from './outbox.js'
 import { OverdueClaims } from './overdue-claims.js'
 import { QueuedReleases } from './queued-releases.js'
-import { isClaimGone } from './refusals.js'
-import { isRecorded, type ReleaseEffects, releaseOf, type SessionRequests } from './requests.js'
+import type { SessionRequests } from './requests.js'
 
 /** The three ways in which an open session gives up a claim: its program waits for that, has gone on, or has held it for too long. */
 export class SessionReleases {

@@ -2,42 +2,16 @@ import { type Linked, LinkedList } from '../../collections/linked-list.js'
 import type { Clock, Timer } from '../../platform/clock.js'
 import type {
   AcquireRequest,
-  FinishRequest,
   NumberedReply,
   NumberedRequest,
-  ReleaseRequest,
 } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import { type Operation, type OperationResponse, operationTraitsOf } from '../../protocol/operations.js'
 import { type LockkeeperError, RefusedError } from '../errors.js'
-import type { WantedClaim } from '../primitives/claim-purpose.js'
+import type { WantedClaim } from '../handles/claim-purpose.js'
+import { type OnLimit, UNNUMBERED } from '../handles/operations.js'
+import { isSessionOver, isTransient, toRefusedError } from '../refusals.js'
 import { PostponedRequests } from './postponed-requests.js'
-import { isSessionOver, isTransient, toRefusedError } from './refusals.js'
 import { RequestSlots } from './slots.js'
-
-/** In a stream, the numbers of a request are next to the operation, not in it. */
-export const UNNUMBERED = { session: undefined, slot: 0, seq: 0 } as const
-
-/** What a release does in addition to granting the names to the next in the queue. */
-export interface ReleaseEffects extends Partial<Pick<ReleaseRequest, 'successor' | 'cooldownMs'>> {
-  /** The claim is for work that is done once, and this request ends it. */
-  readonly finish?: FinishRequest
-}
-
-export function releaseOf(
-  token: number,
-  { successor = 0, cooldownMs = 0, finish }: ReleaseEffects = {},
-): Operation {
-  if (finish !== undefined) return { $case: 'finish', value: finish }
-  return {
-    $case: 'release',
-    value: { session: undefined, slot: 0, seq: 0, token, successor, cooldownMs, result: '', resultTtlMs: 0 },
-  }
-}
-
-/** False also for the reply that a closed session makes up. */
-export function isRecorded(result: OperationResponse): boolean {
-  return result.$case === 'finish' && result.value.recorded
-}
 
 /** True for the requests that end a claim. */
 function isRelease({ $case }: Operation): boolean {
@@ -51,9 +25,6 @@ export interface ReplyHandlers {
   /** Every request of a caller for a claim has this. */
   readonly claim?: WantedClaim
 }
-
-/** Gets the refusal if the nodes that were tried last could not serve the request. */
-export type OnLimit = (refusal: RefusedError | undefined) => void
 
 /** An acquire that has no result yet. */
 export interface QueuedClaim {

@@ -10,6 +10,8 @@ import {
   type Welcome,
 } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import type { Operation, OperationResponse } from '../../protocol/operations.js'
+import { assertFits } from '../connection/outbox.js'
+import type { Route } from '../connection/route.js'
 import {
   ConnectError,
   KeeperClosedError,
@@ -19,35 +21,34 @@ import {
   SessionLostError,
   UnreachableError,
 } from '../errors.js'
-import type { ConnectSettings } from '../options.js'
-import type { Ports, Problem } from '../ports.js'
+import type { ReleaseOutcome } from '../handles/held.js'
 import type {
   AcquireHandlers,
   HandleClass,
   HandleSession,
   HeldClaim,
   Limit,
-  ReleaseOutcome,
   SessionKeeper,
-} from '../primitives/held.js'
+} from '../handles/held-claim.js'
+import type { ReleaseEffects } from '../handles/operations.js'
+import type { ConnectSettings } from '../options.js'
+import { withOutcome } from '../outcome.js'
+import type { Ports, Problem } from '../ports.js'
+import { isSessionOver, isTransient, toRefusedError } from '../refusals.js'
 import { HoldLimits } from '../renewal/hold-limits.js'
 import { Lease, type LeaseState } from '../renewal/lease.js'
 import { LeaseRenewer } from '../renewal/lease-renewer.js'
-import { LongWaits } from '../reports/long-waits.js'
-import type { SessionClosing } from '../shutdown/session-closing.js'
-import { SessionShutdown } from '../shutdown/session-shutdown.js'
-import { withOutcome } from '../work/outcome.js'
 import { Acquisitions } from './acquisitions.js'
+import { Doze } from './closing/doze.js'
+import type { SessionClosing } from './closing/session-closing.js'
+import { SessionShutdown } from './closing/session-shutdown.js'
 import { attemptTimeout } from './dialling/attempt-timeout.js'
-import { Doze } from './doze.js'
 import { expiryReason } from './expiry-reason.js'
 import { Handles } from './handles.js'
-import { assertFits } from './outbox.js'
+import { LongWaits } from './long-waits.js'
 import { OwnRequests } from './own-requests.js'
-import { isSessionOver, isTransient, toRefusedError } from './refusals.js'
 import { SessionReleases } from './releases.js'
-import { type ReleaseEffects, SessionRequests } from './requests.js'
-import type { Route } from './route.js'
+import { SessionRequests } from './requests.js'
 import { StallCover } from './stall-cover.js'
 import { SessionStream } from './stream.js'
 import { UnansweredStreams } from './unanswered-streams.js'

@@ -1,9 +1,9 @@
 import type { SessionCredentials, Topology } from '../../protocol/lockkeeper/v1/lockkeeper.js'
+import type { Route } from '../connection/route.js'
 import type { ConnectSettings } from '../options.js'
 import type { BackgroundRenewal, Ports } from '../ports.js'
 import type { Lease } from '../renewal/lease.js'
 import { type TroubleReport, troubleReport } from '../reports/report.js'
-import type { Route } from './route.js'
 
 const MAX_STALL_MS = 5 * 60_000
 

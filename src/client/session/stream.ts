@@ -7,14 +7,14 @@ import type {
   SessionEndReason,
   Welcome,
 } from '../../protocol/lockkeeper/v1/lockkeeper.js'
+import { Outbox } from '../connection/outbox.js'
+import type { Route } from '../connection/route.js'
 import type { RefusedError } from '../errors.js'
 import type { Problem, ReaderPorts, RenewalChannel } from '../ports.js'
 import type { WaitingLease } from '../renewal/waiting-leases.js'
 import type { AttemptTimeout } from './dialling/attempt-timeout.js'
 import { Dialer, type DialerListener } from './dialling/dialer.js'
 import type { DialReason } from './dialling/next-dial.js'
-import { Outbox } from './outbox.js'
-import type { Route } from './route.js'
 
 /** The session that uses the stream. It may stop the stream from within any of these. */
 export interface StreamListener {

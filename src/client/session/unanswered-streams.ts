@@ -1,6 +1,6 @@
+import { Failures } from '../connection/failures.js'
 import { describe, RefusedError } from '../errors.js'
 import type { Problem } from '../ports.js'
-import { Failures } from './failures.js'
 
 const UNANSWERED_MAX = 10
 

@@ -1,8 +1,8 @@
+import { Route } from '../connection/route.js'
 import { RefusedError } from '../errors.js'
 import type { LastRequests, ReaderPorts } from '../ports.js'
+import { isSessionOver } from '../refusals.js'
 import { Escrow } from '../session/escrow.js'
-import { isSessionOver } from '../session/refusals.js'
-import { Route } from '../session/route.js'
 
 /** Rejects after `timeoutMs`, or if a release is refused. The session is not closed then, so it expires with its lock delays. */
 export async function sendLastRequests(

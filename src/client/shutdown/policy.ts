@@ -1,6 +1,6 @@
 import type { Clock } from '../../platform/clock.js'
 import { pause } from '../../platform/pause.js'
-import type { ClaimPurpose, WantedClaim } from '../primitives/claim-purpose.js'
+import type { ClaimPurpose, WantedClaim } from '../handles/claim-purpose.js'
 
 /** The option of `close()` that has the policy. It is registered, because the keeper may be of another copy of the client. */
 export const POLICY: unique symbol = Symbol.for('lockkeeper.shutdownPolicy')

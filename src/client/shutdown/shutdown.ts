@@ -1,17 +1,17 @@
 import { pause } from '../../platform/pause.js'
 import { KeeperClosedError } from '../errors.js'
-import { AnySignal } from '../lifecycle/any-signal.js'
+import type { WantedClaim } from '../handles/claim-purpose.js'
+import type { HeldClaim } from '../handles/held-claim.js'
+import { callerTokens } from '../handles/lock-context.js'
+import { LOST_KEYS, RunningWork } from '../handles/running-work.js'
 import { toWholeMs } from '../options.js'
 import type { Ports } from '../ports.js'
-import type { WantedClaim } from '../primitives/claim-purpose.js'
-import type { HeldClaim } from '../primitives/held.js'
+import type { SessionShutdown } from '../session/closing/session-shutdown.js'
+import { AnySignal } from '../time/any-signal.js'
 import { afterMicrotasks } from '../time/microtasks.js'
-import { callerTokens } from '../work/lock-context.js'
 import type { CloseOptions } from './close-options.js'
 import { LazyAborter } from './lazy-aborter.js'
 import { POLICY, PROGRAM_POLICY, type ShutdownPolicy } from './policy.js'
-import { LOST_KEYS, RunningWork } from './running-work.js'
-import type { SessionShutdown } from './session-shutdown.js'
 
 /** How long `close()` waits by default for work that it has told to stop, and then for the cluster. */
 const WAIT_MS = 2_000

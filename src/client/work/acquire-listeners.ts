@@ -1,6 +1,7 @@
 import type { Clock } from '../../platform/clock.js'
+import { callSafely } from '../call-safely.js'
+import type { Held } from '../handles/held.js'
 import type { AcquireOutcome } from '../primitives/acquire.js'
-import { callSafely, type Held } from '../primitives/held.js'
 
 /** How one request for a lock, a permit or anything else that is held has ended. */
 export interface AcquireEvent {

@@ -1,4 +1,4 @@
-import { createConnector } from '../../client/connector.js'
+import { createConnector } from '../../client/connection/connector.js'
 import { LockkeeperError } from '../../client/errors.js'
 import { systemClock } from '../../platform/clock.js'
 import type { NodeConfig } from '../../platform/config/config.js'

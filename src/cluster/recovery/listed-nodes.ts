@@ -1,5 +1,5 @@
 import { membersOf, type NodeId } from '../../../raft/index.js'
-import { createConnector } from '../../client/connector.js'
+import { createConnector } from '../../client/connection/connector.js'
 import type { Connector } from '../../client/ports.js'
 import { systemClock } from '../../platform/clock.js'
 import type { NodeConfig } from '../../platform/config/config.js'

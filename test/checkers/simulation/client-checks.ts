@@ -1,4 +1,4 @@
-import type { ReleaseOutcome } from '../../../src/client/primitives/held.js'
+import type { ReleaseOutcome } from '../../../src/client/handles/held.js'
 import type { Lock } from '../../../src/client/primitives/locks/lock.js'
 import { LIMITS } from '../../../src/machine/commands/limits.js'
 import type { AttachRequest, AttachResponse } from '../../../src/protocol/lockkeeper/v1/lockkeeper.js'

@@ -1,7 +1,7 @@
 import type { Keeper } from '../../../src/client/keeper.js'
+import { outcomeOf } from '../../../src/client/outcome.js'
 import { NotDoneError } from '../../../src/client/primitives/once/not-done.js'
 import { NoResultError } from '../../../src/client/primitives/once/stored-result.js'
-import { outcomeOf } from '../../../src/client/work/outcome.js'
 import type { Random } from '../../../src/testing/simulated/random.js'
 import type { History } from './history.js'
 import type { LogModel } from './log-model.js'

@@ -3,7 +3,7 @@ import { appendFileSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
-import { createConnector } from '../../../src/client/connector.js'
+import { createConnector } from '../../../src/client/connection/connector.js'
 import { runCli } from '../../support/harness/cli.js'
 import { eventually } from '../../support/harness/eventually.js'
 

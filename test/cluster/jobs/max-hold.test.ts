@@ -13,7 +13,7 @@ import { needsLinux } from '../../support/needs.js'
 const HANGS = 'trap "" TERM; echo $$; exec sleep 100'
 /** It stands for a cluster that already has its million cooldowns. */
 const REFUSES_COOLDOWNS = `
-import { HeldClaim } from '${import.meta.resolve('../../../src/client/primitives/held.js')}'
+import { HeldClaim } from '${import.meta.resolve('../../../src/client/handles/held-claim.js')}'
 const { releaseWith } = HeldClaim.prototype
 HeldClaim.prototype.releaseWith = function (effects, ...rest) {
   return effects?.cooldownMs ? Promise.reject(new Error('LIMIT')) : releaseWith.call(this, effects, ...rest)

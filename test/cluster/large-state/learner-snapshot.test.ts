@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { createConnector } from '../../../src/client/connector.js'
+import { createConnector } from '../../../src/client/connection/connector.js'
 import { connect } from '../../../src/client/index.js'
 import type { GetStatusResponse } from '../../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import { ChangingCluster } from '../../support/harness/changing-cluster.js'

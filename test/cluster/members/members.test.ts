@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { EXIT } from '../../../src/cli/exit-codes.js'
-import { createConnector } from '../../../src/client/connector.js'
+import { createConnector } from '../../../src/client/connection/connector.js'
 import { connect } from '../../../src/client/index.js'
 import { ChangingCluster } from '../../support/harness/changing-cluster.js'
 import { assertNothingLost, Load } from '../../support/harness/load.js'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
-import { createConnector } from '../../../src/client/connector.js'
+import { createConnector } from '../../../src/client/connection/connector.js'
 import { connect } from '../../../src/client/index.js'
 import { runCli } from '../../support/harness/cli.js'
 

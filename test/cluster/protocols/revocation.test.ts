@@ -15,7 +15,7 @@ import {
   renewCertificate,
 } from '../../../src/cli/certificates/certificates.js'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
-import { createConnector } from '../../../src/client/connector.js'
+import { createConnector } from '../../../src/client/connection/connector.js'
 import { connect } from '../../../src/client/index.js'
 import { encodeHello } from '../../../src/cluster/transport/hello.js'
 import { PeerIdentity } from '../../../src/cluster/transport/index.js'

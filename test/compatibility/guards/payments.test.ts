@@ -16,7 +16,7 @@ import {
   sqliteGuard,
 } from '../../../src/client/guards/index.js'
 import { outcomeOf } from '../../../src/client/index.js'
-import { withOutcome } from '../../../src/client/work/outcome.js'
+import { withOutcome } from '../../../src/client/outcome.js'
 import { testCluster } from '../../../src/testing/index.js'
 import { Random } from '../../../src/testing/simulated/random.js'
 

@@ -37,6 +37,7 @@ describe('the checks find', () => {
       'src/replica/replica.ts': `import {\n  type A,\n  RaftNode,\n} from '../../raft/node.js'`,
       'src/replica/proposals/lanes.ts': `export * from '../../platform/clock.js'`,
       'src/client/keeper.ts': `import type { Clock } from '../replica/ports.js'`,
+      'src/client/handles/held.ts': `import type { Session } from '../session/session.js'`,
       'src/platform/clock.ts': `const main = await import('../main.js')`,
       'src/elsewhere/a.ts': '',
       'test/a.test.ts': `import { x } from '../raft/node.js'`,
@@ -47,7 +48,7 @@ describe('the checks find', () => {
     })
     assert.deepEqual(
       places(forbiddenImports(files)),
-      files.slice(0, 7).map(({ path }) => path),
+      files.slice(0, 8).map(({ path }) => path),
     )
   })
 

@@ -34,6 +34,27 @@ const LAYERS = `
   test/                 raft/index.ts src/ scripts/
 `
 
+/** The layers within `src/client`, from the bottom up. A file imports from its own row and those above it, and belongs to the last row that it lies in. */
+const CLIENT_LAYERS = [
+  [''],
+  ['connection/'],
+  ['renewal/', 'reports/'],
+  ['reading/'],
+  ['handles/'],
+  ['session/'],
+  ['shutdown/'],
+  ['primitives/'],
+  ['keeper.ts', 'work/acquire-listeners.ts'],
+  ['connect.ts', 'lifecycle/'],
+  ['index.ts', 'opentelemetry.ts', 'work/run-locked.ts', 'work/cron-task.ts'],
+  ['guards/'],
+  ['nestjs/'],
+]
+
+function clientLayerOf(path: string): number {
+  return CLIENT_LAYERS.findLastIndex((row) => row.some((place) => path.startsWith(`src/client/${place}`)))
+}
+
 interface Layer {
   readonly place: string
   readonly mayImport: readonly string[]
@@ -61,7 +82,8 @@ export function forbiddenImports(files: readonly TextFile[]): string[] {
     return [...text.matchAll(IMPORT)].flatMap(([, isType, written, dynamic]) => {
       const target = posix.join(posix.dirname(path), written ?? dynamic!).replace(/\.js$/, '.ts')
       const named = isType === undefined ? mayImport : [...mayImport, ...mayImportTypes]
-      if (named.some((start) => target.startsWith(start)) && isAbove(target)) return []
+      const isUpward = place === 'src/client/' && clientLayerOf(target) > clientLayerOf(path)
+      if (named.some((start) => target.startsWith(start)) && isAbove(target) && !isUpward) return []
       return [`${path} imports ${target}; see in layering.ts what ${place} may import`]
     })
   })

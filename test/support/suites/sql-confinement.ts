@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { outcomeOf } from '../../../src/client/work/outcome.js'
+import { outcomeOf } from '../../../src/client/outcome.js'
 import { claim } from '../../compatibility/guards/frozen-holder.js'
 import { ENDING_METHODS, KEPT_HANDLES } from '../../compatibility/guards/kept-handles.js'
 import { PausePoint } from '../../compatibility/guards/pause-point.js'

@@ -10,7 +10,7 @@ import {
   type sendUnaryData,
   status,
 } from '@grpc/grpc-js'
-import { createConnector } from '../../../src/client/connector.js'
+import { createConnector } from '../../../src/client/connection/connector.js'
 import { RefusedError, UnreachableError } from '../../../src/client/errors.js'
 import type { Problem } from '../../../src/client/ports.js'
 import {

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { Route } from '../../../src/client/connection/route.js'
 import { RefusedError, UnreachableError } from '../../../src/client/errors.js'
 import { BackgroundRenewer } from '../../../src/client/renewal/background-renewer.js'
 import { Lease } from '../../../src/client/renewal/lease.js'
-import { Route } from '../../../src/client/session/route.js'
 import { led, World } from './peer.js'
 
 const founded = (leader: number, foundingId?: number) => ({ ...led(leader), foundingId })

@@ -3,6 +3,7 @@ import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { describe, it } from 'node:test'
+import { Route } from '../../../src/client/connection/route.js'
 import { NoReplyError, UnreachableError } from '../../../src/client/errors.js'
 import {
   ConnectError,
@@ -13,7 +14,6 @@ import {
   RefusedError,
 } from '../../../src/client/index.js'
 import { callAnyNode } from '../../../src/client/reading/any-node.js'
-import { Route } from '../../../src/client/session/route.js'
 import { pause } from '../../../src/platform/pause.js'
 import { noLeader } from '../../../src/protocol/refusal.js'
 import { led, TTL_MS, World } from './peer.js'

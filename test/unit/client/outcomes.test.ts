@@ -7,7 +7,7 @@ import { bullmqProcessor, consumeOnce, fencedFetch } from '../../../src/client/g
 import { cronTask, LockLostError, outcomeOf } from '../../../src/client/index.js'
 import { runAsJob } from '../../../src/client/nestjs/lent-lock.js'
 import { borrowOrLock } from '../../../src/client/nestjs/locked-call.js'
-import { withOutcome } from '../../../src/client/work/outcome.js'
+import { withOutcome } from '../../../src/client/outcome.js'
 import { testCluster } from '../../../src/testing/index.js'
 
 const HOUR = { ttl: '1h' } as const

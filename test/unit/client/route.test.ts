@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Route } from '../../../src/client/session/route.js'
+import { Route } from '../../../src/client/connection/route.js'
 
 const members = [1, 2, 3].map((id) => ({ id, clientAddress: `n:${id}`, peerAddress: '', connected: true }))
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { bullmqProcessor, consumeOnce } from '../../../src/client/guards/index.js'
 import { NotDoneError, outcomeOf } from '../../../src/client/index.js'
-import { withOutcome } from '../../../src/client/work/outcome.js'
+import { withOutcome } from '../../../src/client/outcome.js'
 import { untilAborted } from '../../../src/platform/pause.js'
 import { testCluster } from '../../../src/testing/index.js'
 

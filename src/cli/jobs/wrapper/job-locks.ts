@@ -1,5 +1,5 @@
+import type { HeldClaim } from '../../../client/handles/held-claim.js'
 import type { Held } from '../../../client/index.js'
-import type { HeldClaim } from '../../../client/primitives/held.js'
 
 /** What a command runs under: one claim, or several that are kept and released together. */
 export interface JobLocks

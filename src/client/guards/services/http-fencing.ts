@@ -1,6 +1,6 @@
 import { RefusedError } from '../../errors.js'
 import { assertKnown } from '../../known-options.js'
-import { withOutcome } from '../../work/outcome.js'
+import { withOutcome } from '../../outcome.js'
 import { type FencedClaim, StaleTokenError } from '../fence.js'
 import {
   FENCING_OPTIONS,

@@ -1,5 +1,5 @@
 import { RefusedError } from '../../errors.js'
-import type { Outcome } from '../../work/outcome.js'
+import type { Outcome } from '../../outcome.js'
 import { behindGate } from './behind-gate.js'
 import {
   codesOf,

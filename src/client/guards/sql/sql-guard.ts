@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { RefusedError } from '../../errors.js'
 import { assertKnown } from '../../known-options.js'
 import { assertFunction, toTimerMs } from '../../options.js'
-import { mayHaveTakenEffect, outcomeOf, thrownByWork, withOutcome } from '../../work/outcome.js'
+import { mayHaveTakenEffect, outcomeOf, thrownByWork, withOutcome } from '../../outcome.js'
 import { beforeGuard, type FencedClaim, type FenceStore, fencesOf, StaleTokenError } from '../fence.js'
 import {
   CheckedTransaction,

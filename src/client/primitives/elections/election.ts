@@ -1,12 +1,17 @@
+import {
+  CLAIM_OPTIONS,
+  type ClaimOptions,
+  type HoldOptions,
+  toAcquireRequest,
+} from '../../handles/claim-options.js'
 import { assertKnown } from '../../known-options.js'
-import { AnySignal } from '../../lifecycle/any-signal.js'
 import type { ClaimInfo } from '../../reading/info.js'
 import { type Subscriber, subscribe } from '../../reading/subscribe.js'
 import type { ChangeEvent, WatchOptions } from '../../reading/watch.js'
 import { RepeatedFailure } from '../../reports/repeated-failure.js'
-import type { ClientContext } from '../../session/context.js'
+import { AnySignal } from '../../time/any-signal.js'
 import { heldOf } from '../acquire.js'
-import { CLAIM_OPTIONS, type ClaimOptions, type HoldOptions, toAcquireRequest } from '../claim-options.js'
+import type { ClientContext } from '../context.js'
 import { type LeadOptions, lead } from './lead.js'
 import { type Candidate, HeldLeadership, type Leadership } from './leadership.js'
 

@@ -1,4 +1,5 @@
-import { type Held, HeldClaim, type ReleaseOutcome } from '../held.js'
+import type { Held, ReleaseOutcome } from '../../handles/held.js'
+import { HeldClaim } from '../../handles/held-claim.js'
 
 /** A candidate that leads, or waits to. */
 export interface Candidate {

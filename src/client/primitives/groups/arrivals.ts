@@ -1,11 +1,11 @@
 import { LockTimeoutError, quote, RefusedError } from '../../errors.js'
-import { AnySignal } from '../../lifecycle/any-signal.js'
+import type { WaitOptions } from '../../handles/wait-options.js'
 import { toWholeMs } from '../../options.js'
 import type { WatchEvent } from '../../reading/watch.js'
-import { atGrowingIntervals } from '../../reports/cadence.js'
 import { roughly, troubleReport } from '../../reports/report.js'
-import type { ClientContext } from '../../session/context.js'
-import type { WaitOptions } from '../wait-options.js'
+import { AnySignal } from '../../time/any-signal.js'
+import { atGrowingIntervals } from '../../time/cadence.js'
+import type { ClientContext } from '../context.js'
 
 export type ArrivalOptions = Pick<WaitOptions, 'waitMs' | 'signal'>
 

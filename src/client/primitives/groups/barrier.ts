@@ -1,7 +1,7 @@
+import { releaseQuietly } from '../../handles/held-claim.js'
 import { assertKnown } from '../../known-options.js'
-import { AnySignal } from '../../lifecycle/any-signal.js'
-import type { ClientContext } from '../../session/context.js'
-import { releaseQuietly } from '../held.js'
+import { AnySignal } from '../../time/any-signal.js'
+import type { ClientContext } from '../context.js'
 import { type ArrivalOptions, assertSize, untilArrived } from './arrivals.js'
 import { Group, type Membership } from './group.js'
 

@@ -1,5 +1,5 @@
 import { assertKnown } from '../../known-options.js'
-import type { ClientContext } from '../../session/context.js'
+import type { ClientContext } from '../context.js'
 import { type ArrivalOptions, assertSize, untilArrived } from './arrivals.js'
 import { Group, type JoinOptions, type Membership } from './group.js'
 

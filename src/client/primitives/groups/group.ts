@@ -1,14 +1,16 @@
 import { ClaimMode } from '../../../protocol/lockkeeper/v1/lockkeeper.js'
+import { callSafely } from '../../call-safely.js'
 import { ConnectError } from '../../errors.js'
+import { type ClaimOptions, toAcquireRequest } from '../../handles/claim-options.js'
+import type { Held, ReleaseOutcome } from '../../handles/held.js'
+import { HeldClaim } from '../../handles/held-claim.js'
 import { assertKnown } from '../../known-options.js'
 import type { ClaimInfo } from '../../reading/info.js'
 import { type Subscriber, subscribe } from '../../reading/subscribe.js'
 import type { ChangeEvent, WatchOptions } from '../../reading/watch.js'
 import { RepeatedFailure } from '../../reports/repeated-failure.js'
-import type { ClientContext } from '../../session/context.js'
 import { heldOf } from '../acquire.js'
-import { type ClaimOptions, toAcquireRequest } from '../claim-options.js'
-import { callSafely, type Held, HeldClaim, type ReleaseOutcome } from '../held.js'
+import type { ClientContext } from '../context.js'
 
 export type JoinOptions = Pick<ClaimOptions, 'label' | 'signal'>
 

@@ -13,15 +13,20 @@ import {
   type NumberedRequest,
 } from '../../../protocol/lockkeeper/v1/lockkeeper.js'
 import { LockLostError, quote, RefusedError } from '../../errors.js'
+import { toAcquireRequest } from '../../handles/claim-options.js'
+import {
+  type EscrowedClaim,
+  ExportedLock,
+  type ExportOptions,
+  parseSecret,
+} from '../../handles/exported-lock.js'
+import { type HandleClass, type HeldClaim, releaseQuietly } from '../../handles/held-claim.js'
+import { releaseOf } from '../../handles/operations.js'
 import { assertKnown } from '../../known-options.js'
 import { toWholeMs } from '../../options.js'
-import type { ClientContext } from '../../session/context.js'
-import { isSessionOver } from '../../session/refusals.js'
-import { releaseOf } from '../../session/requests.js'
+import { isSessionOver } from '../../refusals.js'
 import { heldOf } from '../acquire.js'
-import { toAcquireRequest } from '../claim-options.js'
-import { type HandleClass, type HeldClaim, releaseQuietly } from '../held.js'
-import { type EscrowedClaim, ExportedLock, type ExportOptions, parseSecret } from './exported-lock.js'
+import type { ClientContext } from '../context.js'
 
 /** The greatest: a successor is then found on the first page of any queue. */
 const PRIORITY = 255

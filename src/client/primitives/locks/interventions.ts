@@ -1,8 +1,8 @@
+import { assertText, toCount } from '../../handles/claim-options.js'
+import { UNNUMBERED } from '../../handles/operations.js'
 import { assertKnown } from '../../known-options.js'
 import { toKeptMs } from '../../options.js'
-import type { ClientContext } from '../../session/context.js'
-import { UNNUMBERED } from '../../session/requests.js'
-import { assertText, toCount } from '../claim-options.js'
+import type { ClientContext } from '../context.js'
 
 export interface InterventionOptions {
   /** Shown to holders and operators: who does this, and why. */

@@ -1,6 +1,6 @@
 import type { AcquireRequest } from '../../../protocol/lockkeeper/v1/lockkeeper.js'
+import { toCount } from '../../handles/claim-options.js'
 import { assertKnown } from '../../known-options.js'
-import { toCount } from '../claim-options.js'
 import { type LockOptions, toLockRequest } from './lock.js'
 
 export interface LockAnyOptions

@@ -1,15 +1,21 @@
 import { type AcquireRequest, ClaimMode } from '../../../protocol/lockkeeper/v1/lockkeeper.js'
 import { KeeperClosedError, LockLostError, LockTimeoutError, RefusedError } from '../../errors.js'
+import {
+  CLAIM_OPTIONS,
+  type ClaimOptions,
+  type ScopeOptions,
+  toAcquireRequest,
+} from '../../handles/claim-options.js'
+import type { ExportedLock, ExportOptions } from '../../handles/exported-lock.js'
+import type { Held } from '../../handles/held.js'
+import { HeldClaim, releaseQuietly } from '../../handles/held-claim.js'
+import { runInLockContext } from '../../handles/lock-context.js'
+import { UNNUMBERED } from '../../handles/operations.js'
+import type { WaitOptions } from '../../handles/wait-options.js'
 import { assertKnown } from '../../known-options.js'
-import type { ClientContext } from '../../session/context.js'
-import { UNNUMBERED } from '../../session/requests.js'
-import { runInLockContext } from '../../work/lock-context.js'
-import { thrownByWork, withOutcome } from '../../work/outcome.js'
+import { thrownByWork, withOutcome } from '../../outcome.js'
 import { acquire, heldOf } from '../acquire.js'
-import { CLAIM_OPTIONS, type ClaimOptions, type ScopeOptions, toAcquireRequest } from '../claim-options.js'
-import { type Held, HeldClaim, releaseQuietly } from '../held.js'
-import type { WaitOptions } from '../wait-options.js'
-import type { ExportedLock, ExportOptions } from './exported-lock.js'
+import type { ClientContext } from '../context.js'
 
 export interface LockOptions extends ClaimOptions, ScopeOptions {
   /** `shared` locks are held together, as readers do. `exclusive` by default. */

@@ -1,7 +1,7 @@
 import { RefusedError } from '../../errors.js'
+import { assertText } from '../../handles/claim-options.js'
 import { assertKnown } from '../../known-options.js'
-import type { ClientContext } from '../../session/context.js'
-import { assertText } from '../claim-options.js'
+import type { ClientContext } from '../context.js'
 import {
   LOCK_OPTIONS,
   type Lock,

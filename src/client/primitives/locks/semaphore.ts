@@ -3,11 +3,17 @@ import {
   type AcquireResponse,
   ClaimMode,
 } from '../../../protocol/lockkeeper/v1/lockkeeper.js'
+import {
+  CLAIM_OPTIONS,
+  type ClaimOptions,
+  type ScopeOptions,
+  toAcquireRequest,
+} from '../../handles/claim-options.js'
+import type { Held } from '../../handles/held.js'
+import { type HandleSession, HeldClaim } from '../../handles/held-claim.js'
 import { assertKnown } from '../../known-options.js'
-import type { ClientContext } from '../../session/context.js'
 import { heldOf } from '../acquire.js'
-import { CLAIM_OPTIONS, type ClaimOptions, type ScopeOptions, toAcquireRequest } from '../claim-options.js'
-import { type HandleSession, type Held, HeldClaim } from '../held.js'
+import type { ClientContext } from '../context.js'
 
 export interface SemaphoreOptions {
   /** The number of permits, the same for all users of the name. Another number is refused with `CONFLICT`, until `keeper.resize()` overrides all. */

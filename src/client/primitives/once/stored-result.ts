@@ -2,7 +2,7 @@
 import { MARKERS } from '../../../protocol/schema/work-keys.js'
 import { shareClass } from '../../copies.js'
 import { LockkeeperError, quote, RefusedError } from '../../errors.js'
-import { type Outcome, withOutcome } from '../../work/outcome.js'
+import { type Outcome, withOutcome } from '../../outcome.js'
 import type { Jsonified } from './jsonified.js'
 
 export { MARKERS }

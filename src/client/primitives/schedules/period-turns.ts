@@ -1,5 +1,5 @@
+import { HeldClaim } from '../../handles/held-claim.js'
 import { heldOf } from '../acquire.js'
-import { HeldClaim } from '../held.js'
 import type { ScheduledJob } from './scheduled-job.js'
 
 const PRIORITY_MAX = 255

@@ -8,16 +8,16 @@ import {
   ScheduleMissedError,
   ScheduleOverrunError,
 } from '../../errors.js'
-import { AnySignal } from '../../lifecycle/any-signal.js'
+import { releaseWithCooldown } from '../../handles/cooldown.js'
+import { HeldClaim } from '../../handles/held-claim.js'
+import { type CurrentLock, runInLockContext, toCurrentLock } from '../../handles/lock-context.js'
+import { thrownByWork, withOutcome } from '../../outcome.js'
 import type { NameInfo } from '../../reading/info.js'
-import { atGrowingIntervals } from '../../reports/cadence.js'
 import { roughly, troubleReport } from '../../reports/report.js'
-import type { ClientContext } from '../../session/context.js'
-import { type CurrentLock, runInLockContext, toCurrentLock } from '../../work/lock-context.js'
-import { thrownByWork, withOutcome } from '../../work/outcome.js'
+import { AnySignal } from '../../time/any-signal.js'
+import { atGrowingIntervals } from '../../time/cadence.js'
 import { heldOf } from '../acquire.js'
-import { releaseWithCooldown } from '../cooldown.js'
-import { HeldClaim } from '../held.js'
+import type { ClientContext } from '../context.js'
 import { acceptDeclaration } from '../once/not-done.js'
 import { hasGivenUp, isAbort, isClosed } from '../repeat.js'
 

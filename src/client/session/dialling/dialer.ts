@@ -5,10 +5,10 @@ import type {
   Topology,
   Welcome,
 } from '../../../protocol/lockkeeper/v1/lockkeeper.js'
+import type { Route } from '../../connection/route.js'
 import { RefusedError } from '../../errors.js'
 import type { Link, Problem, ReaderPorts } from '../../ports.js'
 import type { WaitingLease } from '../../renewal/waiting-leases.js'
-import type { Route } from '../route.js'
 import { type AttemptTimeout, limitAfter } from './attempt-timeout.js'
 import { type DialOwner, type EndedTurn, SessionDial } from './dial.js'
 import { type DialReason, nextDial } from './next-dial.js'

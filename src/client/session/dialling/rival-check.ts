@@ -1,8 +1,8 @@
 import type { ClientHello } from '../../../protocol/lockkeeper/v1/lockkeeper.js'
+import type { Route } from '../../connection/route.js'
 import { UnreachableError } from '../../errors.js'
 import type { Connector } from '../../ports.js'
 import { areRivals, isAlone, type NodeSelf } from '../../reading/rivals.js'
-import type { Route } from '../route.js'
 
 /**
  * The addresses to ask before a session is opened at `address`. A node that has lost its disk may have founded a cluster of its

@@ -1,9 +1,9 @@
-import { unquoted } from '../platform/input/text.js'
-import { plainToken, readTokenFile } from '../platform/input/tokens.js'
-import { processConnections } from './connection/connections.js'
-import { NodeConnector } from './connection/node-connector.js'
-import { RefusedError } from './errors.js'
-import type { BearerToken, ConnectOptions } from './options.js'
+import { unquoted } from '../../platform/input/text.js'
+import { plainToken, readTokenFile } from '../../platform/input/tokens.js'
+import { RefusedError } from '../errors.js'
+import type { BearerToken, ConnectOptions } from '../options.js'
+import { processConnections } from './connections.js'
+import { NodeConnector } from './node-connector.js'
 
 /**
  * Connects with these settings, or with those of the environment: see `ConnectOptions`. Throws a `CredentialsError`, or a

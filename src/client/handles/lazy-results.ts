@@ -1,6 +1,6 @@
 import { types } from 'node:util'
 import { RefusedError } from '../errors.js'
-import { withOutcome } from './outcome.js'
+import { withOutcome } from '../outcome.js'
 
 /** An Observable or a generator does its work when it is consumed, which would be after the release. */
 export function assertNotLazy(result: unknown): void {

@@ -1,6 +1,6 @@
 import { MAY_BE_FULL, NoReplyError, RefusedError, type Tried, UnreachableError } from '../errors.js'
 import type { Problem } from '../ports.js'
-import { isTransient } from './refusals.js'
+import { isTransient } from '../refusals.js'
 
 /** The attempts that have failed since the last success. */
 export class Failures {

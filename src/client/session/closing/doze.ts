@@ -1,5 +1,5 @@
-import type { Clock, Timer } from '../../platform/clock.js'
-import type { Lease } from '../renewal/lease.js'
+import type { Clock, Timer } from '../../../platform/clock.js'
+import type { Lease } from '../../renewal/lease.js'
 
 /** Work that has closed its own keeper usually ends within this time. */
 const FIRST_WAKE_MS = 100

@@ -1,5 +1,5 @@
-import { type Refusal, RefusalCode } from '../../protocol/lockkeeper/v1/lockkeeper.js'
-import { DeadlockError, type RefusalName, RefusedError } from '../errors.js'
+import { type Refusal, RefusalCode } from '../protocol/lockkeeper/v1/lockkeeper.js'
+import { DeadlockError, type RefusalName, RefusedError } from './errors.js'
 
 export function toRefusedError({ code, message }: Refusal): RefusedError {
   const name = toRefusalName(RefusalCode[code]) ?? 'INTERNAL'

@@ -1,7 +1,7 @@
 import type { Topology } from '../../protocol/lockkeeper/v1/lockkeeper.js'
-import { type KnownCluster, otherCluster } from '../connection/cluster-identity.js'
 import type { Tried } from '../errors.js'
-import type { Problem } from '../ports.js'
+import type { KnownCluster, Problem } from '../ports.js'
+import { otherCluster } from './cluster-identity.js'
 
 /**
  * Which node to try next: the leader while it is known and has not just failed, otherwise the one that was tried longest ago. The

@@ -1,15 +1,20 @@
 import { parentPort, workerData } from 'node:worker_threads'
 import { readTokenFile } from '../../platform/input/tokens.js'
 import { random } from '../../platform/random.js'
-import { createConnector } from '../connector.js'
+import { createConnector } from '../connection/connector.js'
 import type { Connector } from '../ports.js'
+import { BackgroundRenewer } from '../renewal/background-renewer.js'
+import { OwnerClock } from '../renewal/owner-clock.js'
+import {
+  RETIRED,
+  type RenewerMessage,
+  type RenewerNews,
+  type RenewerThreadData,
+} from '../renewal/renewer-messages.js'
 import { EXIT_MS_MAX, EXIT_OUTCOME, type ExitThreadData } from '../shutdown/exit-thread-data.js'
 import { sendLastRequests } from '../shutdown/last-requests.js'
 import { processClock } from '../system.js'
 import { THREADS_SHARE_CLOCK } from '../time/boot-time.js'
-import { BackgroundRenewer } from './background-renewer.js'
-import { OwnerClock } from './owner-clock.js'
-import { RETIRED, type RenewerMessage, type RenewerNews, type RenewerThreadData } from './renewer-messages.js'
 
 /** A test runner loads the client anew for each file, and would otherwise keep a thread for each. */
 const IDLE_MS_MAX = 5_000

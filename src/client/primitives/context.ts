@@ -1,15 +1,15 @@
 import type { Clock } from '../../platform/clock.js'
 import type { AcquireRequest, ClientHello, FinishRequest } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import type { Operation } from '../../protocol/operations.js'
-import type { AcquireOutcome } from '../primitives/acquire.js'
-import type { HandleClass, HeldClaim } from '../primitives/held.js'
-import type { WaitOptions } from '../primitives/wait-options.js'
+import type { HandleClass, HeldClaim } from '../handles/held-claim.js'
+import type { WaitOptions } from '../handles/wait-options.js'
 import type { ClaimInfo, NameInfo } from '../reading/info.js'
 import type { ClaimList } from '../reading/reads.js'
 import type { WatchEvent, WatchOptions } from '../reading/watch.js'
 import type { TroubleReport } from '../reports/report.js'
+import type { Escrow } from '../session/escrow.js'
 import type { Shutdown } from '../shutdown/shutdown.js'
-import type { Escrow } from './escrow.js'
+import type { AcquireOutcome } from './acquire.js'
 
 /** What a keeper offers to the primitives that are built on it. */
 export interface ClientContext {

@@ -1,7 +1,7 @@
 import { ClaimMode } from '../../protocol/lockkeeper/v1/lockkeeper.js'
-import type { ScopedRequest } from '../primitives/claim-options.js'
+import type { ScopedRequest } from '../handles/claim-options.js'
 import type { ClaimInfo, NameInfo } from '../reading/info.js'
-import { roughly } from './report.js'
+import { roughly } from '../reports/report.js'
 
 interface Obstacle {
   readonly text: string

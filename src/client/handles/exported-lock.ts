@@ -1,4 +1,4 @@
-import { RefusedError } from '../../errors.js'
+import { RefusedError } from '../errors.js'
 
 export interface ExportOptions {
   /** How long the lock waits to be adopted before it is free, in ms. 60,000 by default. */

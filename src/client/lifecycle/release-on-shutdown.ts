@@ -2,11 +2,11 @@ import { RefusedError } from '../errors.js'
 import type { Keeper } from '../keeper.js'
 import { assertKnown } from '../known-options.js'
 import { toWholeMs } from '../options.js'
-import type { CloseOptions } from './close-options.js'
-import { type ClosingKeeper, FREE_AT_EXIT } from './closing-keeper.js'
-import { ExitWatch, endBy, SIGNALS } from './exit-watch.js'
-import { POLICY, PROGRAM_POLICY } from './policy.js'
-import type { ShutdownOptions } from './shutdown.js'
+import type { CloseOptions } from '../shutdown/close-options.js'
+import { type ClosingKeeper, FREE_AT_EXIT } from '../shutdown/closing-keeper.js'
+import { ExitWatch, endBy, SIGNALS } from '../shutdown/exit-watch.js'
+import { POLICY, PROGRAM_POLICY } from '../shutdown/policy.js'
+import type { ShutdownOptions } from '../shutdown/shutdown.js'
 
 /** With the closing itself, this stays below the ten seconds after which Docker kills a process. */
 const WAIT_MS = 5_000

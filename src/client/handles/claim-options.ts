@@ -1,7 +1,7 @@
 import { type AcquireRequest, ClaimMode } from '../../protocol/lockkeeper/v1/lockkeeper.js'
+import { assertFits } from '../connection/outbox.js'
 import { RefusedError } from '../errors.js'
 import { toKeptMs, toWholeMs } from '../options.js'
-import { assertFits } from '../session/outbox.js'
 import type { ClaimPurpose } from './claim-purpose.js'
 import type { WaitOptions } from './wait-options.js'
 

@@ -1,8 +1,9 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { shareValue } from '../copies.js'
 import { LockkeeperError, quote } from '../errors.js'
-import type { LockOrigin } from '../primitives/claim-purpose.js'
-import { type Held, HeldClaim, REPORT_PROGRESS } from '../primitives/held.js'
+import type { LockOrigin } from './claim-purpose.js'
+import type { Held } from './held.js'
+import { HeldClaim, REPORT_PROGRESS } from './held-claim.js'
 import { assertNotLazy } from './lazy-results.js'
 
 /** What work needs of the lock that protects it. Every handle has this. */
