@@ -1,16 +1,17 @@
 import type { Clock } from './clock.js'
+import { onAbort } from './on-abort.js'
 
 /** Resolves after the delay, or as soon as the signal is aborted. */
 export function pause(clock: Clock, delayMs: number, signal?: AbortSignal): Promise<void> {
   return new Promise((resolve) => {
     const done = (): void => {
       timer.cancel()
-      signal?.removeEventListener('abort', done)
+      stopListening?.()
       resolve()
     }
     const timer = clock.after(delayMs, done)
+    const stopListening = signal && onAbort(signal, done)
     if (signal?.aborted) done()
-    else signal?.addEventListener('abort', done)
   })
 }
 

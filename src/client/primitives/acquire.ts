@@ -1,3 +1,4 @@
+import { onAbort } from '../../platform/on-abort.js'
 import type { AcquireRequest, StoredResult } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import { type LockkeeperError, LockTimeoutError, plainText, quote, RefusedError } from '../errors.js'
 import type { AcquireHandlers, HandleClass, HandleSession, HeldClaim, Limit } from '../handles/held-claim.js'
@@ -44,25 +45,24 @@ export function awaitGrant<H>(
 ): Promise<AcquireOutcome<H>> {
   return new Promise((resolve, reject) => {
     if (signal?.aborted) throw abortErrorOf(signal)
-    const stopListening = (): void => signal?.removeEventListener('abort', onAbort)
+    let stopListening: (() => void) | undefined
     const giveUp = (reason: unknown): void => {
-      stopListening()
+      stopListening?.()
       cancel()
       onCancelled()
       reject(reason)
     }
-    const onAbort = (): void => giveUp(abortErrorOf(signal!))
     const handlers = {
       onGranted: (held: H): void => {
-        stopListening()
+        stopListening?.()
         resolve({ kind: 'held', held })
       },
       onStoredResult: (result: StoredResult): void => {
-        stopListening()
+        stopListening?.()
         resolve({ kind: 'storedResult', result })
       },
       onFailed: (error: LockkeeperError): void => {
-        stopListening()
+        stopListening?.()
         // The session repeats a request that a node refuses with BUSY, so this one was withdrawn.
         if (error.code === 'BUSY') onCancelled()
         if (error.code !== 'TIMEOUT') reject(error)
@@ -77,7 +77,7 @@ export function awaitGrant<H>(
         giveUp(unansweredError(request, limitMs, refusal ?? session.outage(limitMs))),
     }
     const cancel = send(handlers, limit || undefined)
-    signal?.addEventListener('abort', onAbort, { once: true })
+    if (signal) stopListening = onAbort(signal, () => giveUp(abortErrorOf(signal)))
   })
 }
 

@@ -1,5 +1,3 @@
-import { setMaxListeners } from 'node:events'
-
 /** An `AbortController` that is made when its signal is first asked for. Most keepers need none, and two are a fifth of the cost of a short session. */
 export class LazyAborter {
   #controller: AbortController | undefined
@@ -8,8 +6,6 @@ export class LazyAborter {
   get signal(): AbortSignal {
     if (this.#controller === undefined) {
       this.#controller = new AbortController()
-      // Each watch, schedule, retry and handoff listens to it.
-      setMaxListeners(0, this.#controller.signal)
       if (this.#aborted !== undefined) this.#controller.abort(this.#aborted.reason)
     }
     return this.#controller.signal

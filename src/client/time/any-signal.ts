@@ -1,17 +1,18 @@
+import { onAbort } from '../../platform/on-abort.js'
+
 /**
  * Aborted with the first of several signals, until it is disposed of. Unlike `AbortSignal.any` it leaves no listeners on signals that
  * outlive it, such as a keeper's or a program's own.
  */
 export class AnySignal implements Disposable {
   readonly #controller = new AbortController()
-  readonly #sources: readonly AbortSignal[]
-  readonly #abort: () => void
+  readonly #stops: readonly (() => void)[]
 
-  constructor(...sources: readonly (AbortSignal | null | undefined)[]) {
-    this.#sources = sources.filter((source) => source !== undefined && source !== null)
-    this.#abort = () => this.#controller.abort(this.#sources.find(({ aborted }) => aborted)?.reason)
-    for (const source of this.#sources) source.addEventListener('abort', this.#abort)
-    if (this.#sources.some(({ aborted }) => aborted)) this.#abort()
+  constructor(...given: readonly (AbortSignal | null | undefined)[]) {
+    const sources = given.filter((source) => source !== undefined && source !== null)
+    const abort = (): void => this.#controller.abort(sources.find(({ aborted }) => aborted)?.reason)
+    this.#stops = [...new Set(sources)].map((source) => onAbort(source, abort))
+    if (sources.some(({ aborted }) => aborted)) abort()
   }
 
   get signal(): AbortSignal {
@@ -19,6 +20,6 @@ export class AnySignal implements Disposable {
   }
 
   [Symbol.dispose](): void {
-    for (const source of this.#sources) source.removeEventListener('abort', this.#abort)
+    for (const stop of this.#stops) stop()
   }
 }

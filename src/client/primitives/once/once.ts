@@ -1,3 +1,4 @@
+import { onAbort } from '../../../platform/on-abort.js'
 import { ClaimMode } from '../../../protocol/lockkeeper/v1/lockkeeper.js'
 import { LockLostError, RefusedError } from '../../errors.js'
 import { type HoldOptions, toAcquireRequest } from '../../handles/claim-options.js'
@@ -136,10 +137,10 @@ function waitForStore(
     const signals = signal === undefined ? [] : [signal, held.signal]
     const finish = (isStored: boolean): void => {
       timer.cancel()
-      for (const each of signals) each.removeEventListener('abort', onAbort)
+      for (const stop of stops) stop()
       resolve(isStored)
     }
-    const onAbort = (): void => {
+    const check = (): void => {
       // A closing keeper ends `storing` itself, and may still store the result.
       if (signal?.aborted && held.signal.aborted && !isClosed(held.signal)) finish(false)
     }
@@ -149,8 +150,8 @@ function waitForStore(
       else timer = clock.after(WAIT_STEP_MS, step)
     }
     let timer = clock.after(WAIT_STEP_MS, step)
-    for (const each of signals) each.addEventListener('abort', onAbort)
-    onAbort()
+    const stops = signals.map((each) => onAbort(each, check))
+    check()
     void storing.then(finish)
   })
 }
