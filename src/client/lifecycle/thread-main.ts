@@ -19,7 +19,7 @@ import { THREADS_SHARE_CLOCK } from '../time/boot-time.js'
 /** A test runner loads the client anew for each file, and would otherwise keep a thread for each. */
 const IDLE_MS_MAX = 5_000
 
-interface RenewedSession {
+interface CoveredSession {
   readonly renewer: BackgroundRenewer
   token: string
 }
@@ -31,7 +31,7 @@ else renew(workerData)
 /** The thread that `renewInBackground` starts. It ends when it has had no session for a while. */
 function renew({ sessionCount }: RenewerThreadData): void {
   const ownerClock = THREADS_SHARE_CLOCK ? undefined : new OwnerClock()
-  const sessions = new Map<number, RenewedSession>()
+  const sessions = new Map<number, CoveredSession>()
   const idle = setTimeout(() => {
     if (Atomics.compareExchange(sessionCount, 0, 0, RETIRED) === 0) process.exit()
   }, IDLE_MS_MAX)

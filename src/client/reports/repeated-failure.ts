@@ -3,7 +3,7 @@ import { quote } from '../errors.js'
 import { Cadence } from '../time/cadence.js'
 import { type TroubleReport, troubleReport } from './report.js'
 
-interface Reporter {
+interface ReportingKeeper {
   readonly clock: Clock
   readonly ttlMs: number
   report(report: TroubleReport): void
@@ -13,12 +13,12 @@ const SUBJECTS = { failingCampaign: 'the campaign for', failingWatch: 'the watch
 
 /** Reports, at growing intervals, that a call which outlasts outages keeps failing. */
 export class RepeatedFailure {
-  readonly #context: Reporter
+  readonly #context: ReportingKeeper
   readonly #topic: keyof typeof SUBJECTS
   readonly #name: string
   #cadence: Cadence | undefined
 
-  constructor(context: Reporter, topic: keyof typeof SUBJECTS, name: string) {
+  constructor(context: ReportingKeeper, topic: keyof typeof SUBJECTS, name: string) {
     this.#context = context
     this.#topic = topic
     this.#name = name
