@@ -84,7 +84,7 @@ class VirtualCluster implements TestCluster {
       if (closeOptions?.finishMs || closeOptions?.waitMs) return close(closeOptions)
       host.thaw()
       host.reconnect()
-      closing ??= this.#time.untilSettled('a client to close', LIMIT_MS, close())
+      closing ??= this.#time.untilSettled('a client to close', LIMIT_MS, close(closeOptions))
       return closing
     }
     return keeper

@@ -147,15 +147,18 @@ describe('the description of a request', { timeout: 120_000 }, () => {
     assert.deepEqual([(await post(server.url, KEY)).status, runs, await unknown()], [201, 3, []])
   })
 
-  it('is shown after a shutdown that has given up, so that the response could not be stored', async () => {
+  it('is shown if a request that outlasts a shutdown loses its key, and its response is too late', async () => {
     const pause = new PausePoint()
     using server = await start({}, pause)
     const sent = post(server.url, KEY)
     await pause.reached
     await server.keeper.close({ finishMs: 10, waitMs: 10 })
+    await (await served.connect()).forceRelease((await listed())[0].name)
+    assert.deepEqual(await descriptions(), ['order 17'])
+    await settle()
     pause.resume()
     await sent
-    assert.deepEqual(await descriptions(), ['order 17'])
+    await until(() => errors.some((error) => /before the result was stored/.test(error)))
   })
 
   it('stays text, and is cut to fit', async () => {

@@ -134,19 +134,19 @@ for (const [framework, serve] of Object.entries(WEB_SERVERS))
       assert.equal(runs, 1)
     })
 
-    it('reports a response that it could not store, and runs no handler without the cluster', async () => {
+    it('stores the response of a handler that outlasts the close, and runs no handler afterwards', async () => {
       const pause = new PausePoint()
       const errors: unknown[] = []
       using server = await start({ onError: (error) => errors.push(error) }, pause)
       const first = post(server.url, KEY)
       await pause.reached
-      await server.keeper.close()
+      await server.keeper.close({ waitMs: 0 })
       pause.resume()
       assert.equal(await summary(first), '201 €1')
-      await until(() => errors.length === 1)
+      assert.deepEqual(errors, [])
       assert.match(await summary(post(server.url, KEY)), /^500/)
-      using other = await start()
-      assert.match(await summary(post(other.url, KEY)), /^410 .*outcome is unknown/)
+      using other = await start({ waitMs: 30_000 })
+      assert.match(await summary(post(other.url, KEY)), /^201 €1/)
       assert.equal(runs, 1)
     })
   })

@@ -215,8 +215,7 @@ describe('the shutdown of the module', () => {
       await closed
     })
 
-  it('aborts work after finishMs, and keeps its lock for waitMs', async (context) => {
-    const warn = context.mock.method(process, 'emitWarning', () => undefined)
+  it('aborts work after finishMs, waits for waitMs, and keeps its lock', async () => {
     await using t = await testCluster({ nodes: 1 })
     const imports = [LockkeeperModule.forRoot({ addresses: '', finishMs: 2_000, waitMs: 1_000 })]
     const module = Test.createTestingModule({ imports, providers: [Jobs] })
@@ -229,17 +228,18 @@ describe('the shutdown of the module', () => {
     const { signal } = await new Promise<CurrentLock>((begun) => {
       void app.get(Jobs).run((lock) => new Promise(() => begun(lock)))
     })
-    const [other, closed, seen] = [await t.connect(), app.close(), []]
+    const [other, seen] = [await t.connect(), []]
+    let isClosed = false
+    void app.close().then(() => (isClosed = true))
     for (const step of ['1900ms', '1s', '200ms']) {
       await t.advance(step)
-      seen.push([signal.aborted, (await other.get('job')).holderCount, warn.mock.callCount()])
+      seen.push([signal.aborted, (await other.get('job')).holderCount, isClosed])
     }
     assert.deepEqual(seen, [
-      [false, 1, 0],
-      [true, 1, 0],
-      [true, 0, 1],
+      [false, 1, false],
+      [true, 1, false],
+      [true, 1, true],
     ])
-    await closed
   })
 
   it('waits for a lock that is released in a finally block, and for no leadership or membership', async () => {
@@ -287,8 +287,10 @@ describe('the shutdown of the module', () => {
     await using t = await testCluster({ nodes: 1 })
     const app = await start(t, Jobs)
     await new Promise((begun) => app.get(Jobs).run(() => new Promise(begun)))
+    const beganMs = t.now.getTime()
     await app.close()
-    assert.ok(await (await t.connect()).tryLock('job'))
+    assert.ok(t.now.getTime() - beganMs < 100)
+    assert.equal(await (await t.connect()).tryLock('job'), null)
   })
 
   it('refuses an invalid time before it connects', async () => {
