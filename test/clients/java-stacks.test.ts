@@ -46,7 +46,7 @@ describe('the Java client', { skip: NO_TOOLS || NO_POSTGRES }, () => {
     await runStackTests(database, classPath, { SPRING_LIQUIBASE_CHANGELOG: 'classpath:changelog.sql' })
   })
 
-  it('passes the test with H2 of the page on Spring, and one with mocks', async () => {
+  it('passes the test with H2 of the page on Spring, one with mocks, and a transactional one', async () => {
     await shell(`java -XX:TieredStopAtLevel=1 -cp "$path" ${JUNIT} shop`, {
       path: SHOP_CLASS_PATH.join(':'),
       PATH: pathWithCommand(),

@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { JAVA_TOOLS } from '../../scripts/cluster/client-tools.js'
 import { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
 import { version } from '../../src/platform/version.js'
+import { LEFT_TO_FULL_RUN } from '../support/full-run.js'
 import type { CounterDatabase } from './counters.js'
 import { emptyFolder, JAVA_OPTIONS, pathWithCommand, shell } from './tools.js'
 
@@ -43,13 +44,17 @@ export async function emptyDatabase(server: CounterDatabase): Promise<{ url: str
 /** Runs the JUnit tests of the example with the libraries of this class path. */
 export async function runStackTests(server: CounterDatabase, classPath: string[], env = {}): Promise<void> {
   await using cluster = await LocalCluster.start({ nodes: 1 })
-  const output = await shell(`java '${JAVA_OPTIONS.join("' '")}' -Xmx128m -cp "$path" ${JUNIT} stack`, {
-    path: classPath.join(':'),
-    LOCKKEEPER_ADDRESSES: cluster.addresses,
-    SPRING_DATASOURCE_URL: (await emptyDatabase(server)).jdbcUrl,
-    PATH: pathWithCommand(),
-    ...env,
-  })
+  const filter = LEFT_TO_FULL_RUN ? '--exclude-tag slow' : ''
+  const output = await shell(
+    `java '${JAVA_OPTIONS.join("' '")}' -Xmx128m -cp "$path" ${JUNIT} stack ${filter}`,
+    {
+      path: classPath.join(':'),
+      LOCKKEEPER_ADDRESSES: cluster.addresses,
+      SPRING_DATASOURCE_URL: (await emptyDatabase(server)).jdbcUrl,
+      PATH: pathWithCommand(),
+      ...env,
+    },
+  )
   // Spring logs each connection that the idle timeout has ended.
   console.log(output.slice(output.indexOf('╷'), output.lastIndexOf(']\n\n') + 1))
 }

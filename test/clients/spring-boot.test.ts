@@ -44,9 +44,9 @@ it('the page on Spring shows the code of the example', () => {
     for (const { code } of blocksOf('docs/use/spring.md', { heading })) assert.ok(source.includes(code), code)
   const test = readFileSync(join(CLIENTS, 'java/example/src/test/java/shop/InvoicingTest.java'), 'utf8')
   assert.ok(test.includes(blocksOf('docs/use/spring.md', { heading: 'Test with H2' })[0]!.code))
-  const mistakes = readFileSync(join(CLIENTS, 'java/example/src/test/java/stack/MistakesTest.java'), 'utf8')
+  const steps = readFileSync(join(CLIENTS, 'java/example/src/test/java/stack/TransactionsTest.java'), 'utf8')
   const transfer = blocksOf('docs/use/spring.md', { heading: 'Lock two accounts' })[0]!.code
-  assert.ok(mistakes.replace(/^ +/gm, '').includes(transfer))
+  assert.ok(steps.replace(/^ +/gm, '').includes(transfer))
 })
 
 describe('the example for Spring Boot', { skip: NO_TOOLS || NO_POSTGRES }, () => {

@@ -65,14 +65,6 @@ class RegistryTest {
   }
 
   @Test
-  void keepsOthersOutWhileAThreadOutlivesItsKeeper() throws Exception {
-    try (var closing = KeeperTest.connect()) {
-      assertTrue(new KeeperLockRegistry(closing, prefix).obtain("a").tryLock());
-    }
-    assertFalse(rival.obtain("a").tryLock());
-  }
-
-  @Test
   void warnsOfALongWaitForAnotherThreadOfThisProcess() throws Exception {
     try (var lines = new Lines();
         var brief = KeeperTest.settings().ttl(Duration.ofSeconds(3)).connect()) {
@@ -81,6 +73,8 @@ class RegistryTest {
       var waiter = KeeperTest.start(new FutureTask<>(() -> lock.tryLock(1, DAYS)));
       assertTrue(lines.await(prefix).contains("held by this same program"));
       waiter.interrupt();
+      waiter.join();
+      lock.unlock();
     }
   }
 
@@ -117,6 +111,7 @@ class RegistryTest {
     thread.interrupt();
     assertTrue(task.get());
     assertTrue(lock.tryLock());
+    lock.unlock();
   }
 
   @Test
@@ -134,6 +129,7 @@ class RegistryTest {
       first.stop();
       second.stop();
       assertTrue(registry.obtain("leader").tryLock(2, DAYS));
+      registry.obtain("leader").unlock();
       assertFalse(inOtherThread(() -> lock.tryLock()));
       assertEquals(Outcome.NOT_DONE, assertThrows(LockkeeperException.class, lock::lock).outcome());
       assertEquals(

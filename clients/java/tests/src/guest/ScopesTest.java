@@ -3,8 +3,10 @@ package guest;
 import static guest.KeeperTest.connect;
 import static guest.KeeperTest.newName;
 import static java.util.concurrent.TimeUnit.MICROSECONDS;
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertSame;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -14,6 +16,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.FutureTask;
 import java.util.function.Function;
 import lockkeeper.Claim;
 import lockkeeper.ErrorCode;
@@ -87,6 +90,44 @@ class ScopesTest {
       work.complete("first");
       assertEquals("next", next.join());
       assertTrue(keeper.tryLock(name).isPresent());
+    }
+  }
+
+  @Test
+  void holdsTheLockUntilAStageThatItsWorkReturnsHasCompleted() throws Exception {
+    try (var keeper = connect()) {
+      var work = new CompletableFuture<String>();
+      assertTrue(keeper.withLock(name, lock -> work).cancel(false));
+      assertFalse(keeper.tryLock(name).isPresent());
+      work.complete("first");
+      var failing = new CompletableFuture<String>();
+      var result = keeper.withLock(name, lock -> failing.minimalCompletionStage());
+      assertFalse(keeper.tryLock(name).isPresent());
+      failing.completeExceptionally(new IOException());
+      assertTrue(
+          assertThrows(CompletionException.class, result.toCompletableFuture()::join).getCause()
+              instanceof IOException);
+      var neverRun = new FutureTask<>(() -> "");
+      assertSame(neverRun, keeper.withLock(name, lock -> neverRun));
+      assertTrue(keeper.tryLock(name).isPresent());
+    }
+  }
+
+  @Test
+  void failsAStageWhoseLockWasLost() throws Exception {
+    try (var keeper = connect()) {
+      var result =
+          keeper.withLock(
+              claim.withMaxHold(Duration.ofMillis(500)),
+              lock -> {
+                var work = new CompletableFuture<String>();
+                lock.onLost(error -> work.completeOnTimeout("late", 100, MILLISECONDS).join());
+                return work;
+              });
+      var error =
+          (LockkeeperException) assertThrows(CompletionException.class, result::join).getCause();
+      assertEquals(
+          List.of(ErrorCode.LOCK_LOST, Outcome.UNKNOWN), List.of(error.code(), error.outcome()));
     }
   }
 

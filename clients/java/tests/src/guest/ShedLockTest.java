@@ -10,7 +10,9 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import lockkeeper.ErrorCode;
 import lockkeeper.Held;
 import lockkeeper.Keeper;
@@ -19,6 +21,7 @@ import lockkeeper.spring.KeeperLockProvider;
 import net.javacrumbs.shedlock.core.DefaultLockingTaskExecutor;
 import net.javacrumbs.shedlock.core.ExtensibleLockProvider;
 import net.javacrumbs.shedlock.core.LockExtender;
+import net.javacrumbs.shedlock.core.SimpleLock;
 import net.javacrumbs.shedlock.support.LockException;
 import net.javacrumbs.shedlock.test.support.AbstractExtensibleLockProviderIntegrationTest;
 import org.junit.jupiter.api.AfterEach;
@@ -30,6 +33,7 @@ import org.junit.jupiter.api.Timeout;
 @Timeout(240)
 class ShedLockTest extends AbstractExtensibleLockProviderIntegrationTest {
   private final String prefix = KeeperTest.newName();
+  private final Set<SimpleLock> open = ConcurrentHashMap.newKeySet();
   private Keeper keeper;
   private KeeperLockProvider provider;
 
@@ -41,13 +45,32 @@ class ShedLockTest extends AbstractExtensibleLockProviderIntegrationTest {
 
   @AfterEach
   void close() throws InterruptedException {
+    List.copyOf(open).forEach(SimpleLock::unlock);
     keeper.close();
     while (!KeeperTest.ownThreads().isEmpty()) Thread.sleep(5);
   }
 
   @Override
   protected ExtensibleLockProvider getLockProvider() {
-    return provider;
+    return job -> provider.lock(job).map(this::track);
+  }
+
+  /** ShedLock's tests leave runs open, and those would outlast the keeper. */
+  private SimpleLock track(SimpleLock lock) {
+    open.add(lock);
+    return new SimpleLock() {
+      @Override
+      public void unlock() {
+        open.remove(lock);
+        lock.unlock();
+      }
+
+      @Override
+      public Optional<SimpleLock> extend(Duration atMost, Duration atLeast) {
+        open.remove(lock);
+        return lock.extend(atMost, atLeast).map(ShedLockTest.this::track);
+      }
+    };
   }
 
   @Override
@@ -78,7 +101,7 @@ class ShedLockTest extends AbstractExtensibleLockProviderIntegrationTest {
     new DefaultLockingTaskExecutor(provider).executeWithLock(job, lockConfig("job"));
     assertEquals(tokens.get(0), tokens.get(1));
     assertThrows(LockkeeperException.class, () -> provider.held("job"));
-    assertTrue(provider.lock(lockConfig("job")).isPresent());
+    provider.lock(lockConfig("job")).orElseThrow().unlock();
   }
 
   @Test
@@ -87,7 +110,7 @@ class ShedLockTest extends AbstractExtensibleLockProviderIntegrationTest {
     assertUnlocked("job");
     assertTrue(
         CompletableFuture.supplyAsync(
-                () -> provider.lock(lockConfig("job")), task -> new Thread(task).start())
+                () -> getLockProvider().lock(lockConfig("job")), task -> new Thread(task).start())
             .join()
             .isPresent());
     assertEquals(
@@ -106,19 +129,8 @@ class ShedLockTest extends AbstractExtensibleLockProviderIntegrationTest {
         assertEquals(Optional.empty(), late.lock(lockConfig("job")));
       }
       other.lock(prefix + "job#turn").release();
-      assertTrue(late.lock(lockConfig("job")).isPresent());
+      late.lock(lockConfig("job")).orElseThrow().unlock();
     }
-  }
-
-  @Test
-  void keepsOthersOutWhileAJobOutlivesItsKeeper() throws InterruptedException {
-    try (var closing = KeeperTest.connect()) {
-      var own = new KeeperLockProvider(closing, prefix);
-      own.lock(lockConfig("finished")).orElseThrow().unlock();
-      assertTrue(own.lock(lockConfig("running")).isPresent());
-    }
-    assertUnlocked("finished");
-    assertLocked("running");
   }
 
   @Test

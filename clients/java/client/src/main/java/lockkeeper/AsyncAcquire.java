@@ -6,6 +6,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
+import lockkeeper.internal.Reports;
 import lockkeeper.v1.AcquireRequest;
 
 /**
@@ -30,6 +31,8 @@ final class AsyncAcquire<T> {
     Session session;
     try {
       session = keeper.session();
+      var kept = keeper.acquirer.takeIfKept(session, wanted, options);
+      if (kept != null) return CompletableFuture.completedFuture(toResult.apply(kept));
     } catch (LockkeeperException error) {
       return CompletableFuture.failedFuture(error);
     }
@@ -56,7 +59,6 @@ final class AsyncAcquire<T> {
             result.completeExceptionally(refusal);
             return;
           }
-          held.grant.isWorking = true;
           CompletableFuture.completedFuture(held)
               .thenCompose(lock -> result.isDone() ? result : begin(lock, work))
               .whenComplete((value, failure) -> finish(held, result, value, failure));
@@ -66,15 +68,39 @@ final class AsyncAcquire<T> {
 
   private static <T> CompletionStage<T> begin(
       Held held, Function<Held, ? extends CompletionStage<T>> work) {
-    held.assertHeld();
-    return CompletableFuture.completedFuture(held)
-        .<T>thenCompose(work)
-        .exceptionallyCompose(
-            failure ->
-                CompletableFuture.failedFuture(
-                    unwrap(failure) instanceof LockkeeperException own
-                        ? own.thrownByWork()
-                        : failure));
+    if (!held.beginWork(Thread.currentThread())) throw held.error(Outcome.NOT_DONE);
+    var stage = CompletableFuture.completedFuture(held).<T>thenCompose(work);
+    held.continueElsewhere();
+    return stage.exceptionallyCompose(failure -> CompletableFuture.failedFuture(ofWork(failure)));
+  }
+
+  /**
+   * Holds the lock until the stage has completed, and returns a stage that completes after the
+   * release. So a caller who cancels that frees nothing. Returns null if the stage is complete
+   * already.
+   */
+  @SuppressWarnings("FutureReturnValueIgnored") // Each step passes its outcome to the result.
+  static <T> CompletionStage<T> holdUntilComplete(Held held, CompletionStage<T> stage) {
+    var ended = new CompletableFuture<T>();
+    stage.whenComplete(
+        (value, failure) -> {
+          if (failure == null) ended.complete(value);
+          else ended.completeExceptionally(ofWork(failure));
+        });
+    if (ended.isDone()) return null;
+    held.continueElsewhere();
+    var result = new CompletableFuture<T>();
+    ended.whenComplete((value, failure) -> finish(held, result, value, failure));
+    if (stage.getClass() == CompletableFuture.class) return result;
+    // The caller may expect the class of the stage, which only the stage itself can create.
+    var derived = stage.handle((value, failure) -> result).thenCompose(next -> next);
+    if (stage.getClass().isInstance(derived)) return derived;
+    held.onLost(error -> Reports.warn(error.getMessage()));
+    return stage;
+  }
+
+  private static Throwable ofWork(Throwable failure) {
+    return unwrap(failure) instanceof LockkeeperException own ? own.thrownByWork() : failure;
   }
 
   private static Throwable unwrap(Throwable failure) {
@@ -84,13 +110,11 @@ final class AsyncAcquire<T> {
   @SuppressWarnings("FutureReturnValueIgnored") // A release does not fail.
   private static <T> void finish(
       Held held, CompletableFuture<T> result, T value, Throwable failure) {
-    held.grant.isWorking = false;
     held.releaseAsync()
         .thenRun(
             () -> {
               if (failure != null) result.completeExceptionally(unwrap(failure));
-              else if (held.grant.isRevoked())
-                result.completeExceptionally(held.grant.error(Outcome.UNKNOWN));
+              else if (held.isRevoked()) result.completeExceptionally(held.error(Outcome.UNKNOWN));
               else result.complete(value);
             });
   }
@@ -104,14 +128,16 @@ final class AsyncAcquire<T> {
         (value, failure) -> {
           session.endListeners.remove(onEnd);
           timer.complete(false);
-          if (!request.reply.isDone()) session.grants.cancel(request, "the caller has given up");
+          if (!request.reply.isDone())
+            session.grants.cancel(
+                request, LockkeeperException.unavailable("the caller has given up"));
         });
     if (limitMs != Waits.FOREVER_MS) {
       timer
           .completeOnTimeout(true, limitMs, MILLISECONDS)
           .thenAccept(
               isLate -> {
-                if (isLate) session.grants.giveUp(request, limitMs);
+                if (isLate) session.grants.cancel(request, session.grants.noReply(limitMs));
               });
     }
     request.granted.whenCompleteAsync((reply, failure) -> deliver());
@@ -121,7 +147,7 @@ final class AsyncAcquire<T> {
   private void deliver() {
     try {
       if (session.isOver()) throw session.ended.join().forCaller();
-      var held = Holds.onAcquiredAsync(Grants.resultOf(request).held());
+      var held = Grants.resultOf(request).held();
       if (!result.complete(toResult.apply(held)) && held != null) {
         var unused = held.grant.release(0);
       }

@@ -36,10 +36,7 @@ final class Call<T> implements AutoCloseable {
 
               @Override
               public void onEnd(LockkeeperException reason) {
-                responses.add(
-                    () -> {
-                      throw reason.forCaller();
-                    });
+                fail(reason);
               }
             });
   }
@@ -52,6 +49,13 @@ final class Call<T> implements AutoCloseable {
       if (wasClosed || leftMs <= Waits.POLL_MS)
         throw LockkeeperException.unavailable(connection.address + " has not replied in time");
     }
+  }
+
+  void fail(LockkeeperException reason) {
+    responses.add(
+        () -> {
+          throw reason.forCaller();
+        });
   }
 
   void resume() {

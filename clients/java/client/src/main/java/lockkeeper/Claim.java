@@ -97,16 +97,23 @@ public final class Claim {
    */
   public Claim withSkipReports() {
     return new Claim(
-        request.toBuilder(), new LocalOptions(options.maxHoldMs(), options.isCampaign(), true));
+        request.toBuilder(),
+        new LocalOptions(options.maxHoldMs(), options.isCampaign(), true, options.isObserved()));
   }
 
   static Claim campaign(String name) {
     return new Claim(
-        requestFor(ClaimMode.CLAIM_MODE_EXCLUSIVE, name), new LocalOptions(0, true, false));
+        requestFor(ClaimMode.CLAIM_MODE_EXCLUSIVE, name), new LocalOptions(0, true, false, false));
   }
 
   static Claim member(String name) {
-    return new Claim(requestFor(ClaimMode.CLAIM_MODE_MEMBER, name));
+    return new Claim(requestFor(ClaimMode.CLAIM_MODE_MEMBER, name)).unobserved();
+  }
+
+  Claim unobserved() {
+    return new Claim(
+        request.toBuilder(),
+        new LocalOptions(options.maxHoldMs(), options.isCampaign(), options.reportsSkips(), false));
   }
 
   Claim withValue(String value) {

@@ -2,6 +2,7 @@ package lockkeeper;
 
 import java.time.Duration;
 import java.util.Optional;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
@@ -129,22 +130,22 @@ public final class Election {
     var grant = leadership.grant;
     var failure = new AtomicReference<Throwable>();
     grant.supervisor = Thread.currentThread();
-    grant.isWorking = true;
+    var isServing = new AtomicBoolean(true);
     var thread =
         keeper.threads.start(
             "term",
             () -> {
               try {
-                term.serve(leadership);
+                if (leadership.beginWork(Thread.currentThread())) term.serve(leadership);
               } catch (Throwable error) {
                 failure.set(error);
               } finally {
-                grant.isWorking = false;
+                isServing.set(false);
                 LockSupport.unpark(grant.supervisor);
               }
             });
     try {
-      while (grant.isWorking && !grant.isRevoked()) {
+      while (isServing.get() && !grant.isRevoked()) {
         LockSupport.parkNanos(Waits.POLL_MS * 1_000_000);
         if (Thread.interrupted()) throw new InterruptedException();
       }

@@ -3,9 +3,11 @@ package lockkeeper;
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
 
 import java.lang.ref.WeakReference;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.locks.LockSupport;
-import lockkeeper.internal.Hold;
 import lockkeeper.internal.Reports;
 import lockkeeper.v1.AcquireRequest;
 import lockkeeper.v1.AcquireResponse;
@@ -16,15 +18,17 @@ import lockkeeper.v1.NumberedRequest;
 import lockkeeper.v1.ReleaseRequest;
 
 /**
- * The state behind one {@link Held}, which the session keeps even if the program drops that. The
- * session's monitor guards the fields that are not volatile.
+ * One hold of a claim, which the session keeps even if the program drops its {@link Held}. It is
+ * released when its last user leaves, which is a handle or a transaction. The session's monitor
+ * guards the fields that are not volatile.
  */
 final class Grant {
+  static final String CLOSED = "its keeper was closed";
+
   final Session session;
   final AcquireRequest request;
   final AcquireResponse response;
   final long grantedMs = BootClock.nowMs();
-  final long maxHoldMs;
   final Listeners lost;
   final Listeners unsure;
   final Listeners releaseRequested;
@@ -32,8 +36,13 @@ final class Grant {
   /** A reentrant claim has several grants with one token. This is the one before, or null. */
   Grant older;
 
-  /** The grants of one token share this. It is set before the handle exists. */
-  Hold hold;
+  /**
+   * This has the users that are work, which outlasts the close of the keeper. Each has the thread
+   * that runs it, or null.
+   */
+  final Map<Object, Thread> work = new HashMap<>();
+
+  long maxHoldMs;
 
   /** These two count for the whole claim, also if only another of its grants has given them. */
   long lockDelayMs;
@@ -43,6 +52,10 @@ final class Grant {
   long cooldownAtCloseMs;
   long progressMs = grantedMs;
   CompletableFuture<NumberedReply> released;
+
+  /** It is set when the keeper is closed during the work, and completes when the hold ends. */
+  volatile CompletableFuture<Void> stopped;
+
   volatile String releaseNote;
   volatile boolean isLost;
 
@@ -54,13 +67,14 @@ final class Grant {
   /** This is the reason if the claim has ended without a release: by a loss, or with its keeper. */
   volatile String revocation;
 
-  /** This is set while the client runs work under the claim. */
-  volatile boolean isWorking;
+  /** The work of {@link Once} has ended, and its result is being stored. */
+  volatile boolean isRecording;
 
   /** This thread is unparked at a revocation. */
   volatile Thread supervisor;
 
   private volatile boolean hasEnded;
+  private int users = 1;
   private boolean isWorkWatched;
   private boolean hasBegun;
 
@@ -80,8 +94,8 @@ final class Grant {
     releaseRequested = new Listeners(session.threads);
   }
 
-  Held newHandle() {
-    handle = new Held(this);
+  Held newHandle(LocalOptions options) {
+    handle = new Held(List.of(this), request, token(), options);
     return handle;
   }
 
@@ -103,7 +117,7 @@ final class Grant {
 
   boolean isRevoked() {
     synchronized (session) {
-      return !isHeld() && (revocation != null || !hasEnded);
+      return isHeld() ? stopped != null : revocation != null || !hasEnded;
     }
   }
 
@@ -112,12 +126,39 @@ final class Grant {
     return isLost || !hasEnded;
   }
 
-  /** Throws unless the work of {@link Once} may begin. */
-  void begin() {
-    synchronized (session) {
-      if (!isHeld()) throw error(Outcome.NOT_DONE);
-      hasBegun = true;
+  void addUser() {
+    users++;
+  }
+
+  boolean hasOneUser() {
+    return users == 1;
+  }
+
+  /** The thread may be null. */
+  void addWork(Object user, Thread thread) {
+    work.put(user, thread);
+    hasBegun = true;
+  }
+
+  /** Releases the claim unless it is still needed. A cooldown starts with the release. */
+  void leave(Object user, long wantedCooldownMs) {
+    work.remove(user);
+    if (user instanceof Held) {
+      handle = null;
+      weakHandle = null;
     }
+    cooldownMs = Math.max(cooldownMs, wantedCooldownMs);
+    if (--users == 0 || (stopped != null && work.isEmpty())) {
+      var unused = release(0);
+    }
+  }
+
+  /** Tells the work that its keeper is closed, and keeps the claim. */
+  void stop() {
+    stopped = new CompletableFuture<>();
+    revocation = CLOSED;
+    LockSupport.unpark(supervisor);
+    lost.fire();
   }
 
   /** A release or the end of its session would make such a key unknown. */
@@ -145,8 +186,13 @@ final class Grant {
         // Nobody would release the claim.
         throw session.fail(error);
       }
-      return released != null ? released : CompletableFuture.completedFuture(null);
+      return releaseReply();
     }
+  }
+
+  /** It is complete if no release was sent. */
+  CompletableFuture<NumberedReply> releaseReply() {
+    return released != null ? released : CompletableFuture.completedFuture(null);
   }
 
   private CompletableFuture<NumberedReply> withdraw() {
@@ -187,17 +233,17 @@ final class Grant {
 
   /** Forgets the grant last, so that the session can call this again after a lack of memory. */
   void revoke(String reason) {
-    if (revocation == null) revocation = reason;
+    if (revocation == null || (stopped != null && !hasEnded)) revocation = reason;
     hasEnded = true;
     LockSupport.unpark(supervisor);
     lost.fire();
-    if (isWorking && !isWorkWatched) watchWork();
+    if (!work.isEmpty() && !isWorkWatched) watchWork();
     session.grants.forget(this);
   }
 
   /** Returns true once, after the garbage collector has found that nobody can release this. */
   boolean checkDropped() {
-    if (request.getMode() == ClaimMode.CLAIM_MODE_MEMBER) return false;
+    if (request.getMode() == ClaimMode.CLAIM_MODE_MEMBER || !work.isEmpty()) return false;
     if (handle != null) weakHandle = new WeakReference<>(handle);
     handle = null;
     if (weakHandle == null || !weakHandle.refersTo(null)) return false;
@@ -238,7 +284,9 @@ final class Grant {
             session.settings.ttlMs(), MILLISECONDS, session.threads.reporter)
         .execute(
             () -> {
-              if (!isWorking) return;
+              synchronized (session) {
+                if (work.isEmpty() || isRecording) return;
+              }
               Reports.warn(
                   "the work for %s still runs %s after it was lost: %s"
                       .formatted(

@@ -5,7 +5,7 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
 import lockkeeper.internal.Reports;
 import lockkeeper.v1.AcquireRequest;
 import lockkeeper.v1.AcquireResponse;
@@ -43,15 +43,27 @@ final class Grants {
     this.session = session;
   }
 
-  /** Leaves no claim unless it returns one. */
-  Reply acquire(AcquireRequest wanted, LocalOptions options, long limitMs)
+  /**
+   * Leaves no claim unless it returns one. After each {@code limitMs} without a reply, the wait
+   * fails with the error that the supplier returns, or goes on if that is null.
+   */
+  Reply acquire(
+      AcquireRequest wanted,
+      LocalOptions options,
+      long limitMs,
+      Supplier<LockkeeperException> atLimit)
       throws InterruptedException {
     try {
-      return await(submit(wanted, options), limitMs);
+      return await(submit(wanted, options), limitMs, atLimit);
     } catch (Error error) {
       // Nobody would release the claim.
       throw session.fail(error);
     }
+  }
+
+  Reply acquire(AcquireRequest wanted, LocalOptions options, long limitMs)
+      throws InterruptedException {
+    return acquire(wanted, options, limitMs, () -> noReply(limitMs));
   }
 
   Requests.Request submit(AcquireRequest wanted, LocalOptions options) {
@@ -74,14 +86,21 @@ final class Grants {
     }
   }
 
-  private Reply await(Requests.Request request, long limitMs) throws InterruptedException {
+  private Reply await(Requests.Request request, long limitMs, Supplier<LockkeeperException> atLimit)
+      throws InterruptedException {
     try {
-      if (!session.await(session.wakeups.of(request.granted), limitMs)) giveUp(request, limitMs);
+      var wakeup = session.wakeups.of(request.granted);
+      while (!session.await(wakeup, limitMs)) {
+        var error = atLimit.get();
+        if (error == null) continue;
+        cancel(request, error);
+        break;
+      }
     } catch (InterruptedException interrupt) {
-      cancel(request, "the caller was interrupted");
+      cancel(request, LockkeeperException.unavailable("the caller was interrupted"));
       var reply = request.granted;
       if (!reply.isCompletedExceptionally() && reply.join().held() != null)
-        reply.join().held().release();
+        reply.join().held().abandon();
       throw interrupt;
     }
     return resultOf(request);
@@ -99,14 +118,15 @@ final class Grants {
     }
   }
 
-  void giveUp(Requests.Request request, long limitMs) {
-    cancel(request, "no reply within " + limitMs + " ms" + session.route.describeFailures());
+  LockkeeperException noReply(long limitMs) {
+    return LockkeeperException.unavailable(
+        "no reply within " + limitMs + " ms" + session.route.describeFailures());
   }
 
   /** Afterwards the request has its reply or has failed, whichever came first. */
-  void cancel(Requests.Request request, String reason) {
+  void cancel(Requests.Request request, LockkeeperException reason) {
     synchronized (session) {
-      session.requests.cancel(request, LockkeeperException.unavailable(reason));
+      session.requests.cancel(request, reason);
     }
   }
 
@@ -116,7 +136,6 @@ final class Grants {
       if (response.getAskAgain()) return new Reply(null, null);
       var grant = new Grant(session, wanted, response, options.maxHoldMs());
       grant.older = byToken.put(grant.token(), grant);
-      grant.hold = grant.older == null ? Holds.create(session, grant.token()) : grant.older.hold;
       if (grant.older != null) {
         grant.lockDelayMs = Math.max(grant.lockDelayMs, grant.older.lockDelayMs);
         grant.cooldownMs = grant.older.cooldownMs;
@@ -124,7 +143,7 @@ final class Grants {
       session.maxHolds.onChanged(grant, true);
       var notice = earlyNotices.get(grant.token());
       if (notice != null) tell(grant, notice);
-      return new Reply(grant.newHandle(), null);
+      return new Reply(grant.newHandle(options), null);
     } catch (Error error) {
       throw session.fail(error);
     }
@@ -177,6 +196,7 @@ final class Grants {
       }
     }
     session.maxHolds.onChanged(grant, false);
+    if (grant.stopped != null) grant.stopped.complete(null);
   }
 
   void reportDropped(long nowMs) {
@@ -198,31 +218,39 @@ final class Grants {
     for (var grant : all()) grant.lose(reason);
   }
 
+  boolean isEmpty() {
+    return byToken.isEmpty();
+  }
+
   /**
-   * Ends all handles and waits. The result completes when nothing but the end of the session is
-   * left to send.
+   * Ends all waits, and notifies all holders. Returns the grants that it has kept for their work.
+   * If there are none, the end of the session frees the names.
    */
-  CompletableFuture<Void> releaseAll() {
-    synchronized (session) {
-      isClosing = true;
-      if (!session.isOver()) {
-        session.requests.cancelAcquires(LockkeeperException.closed());
-        session.maxHolds.expireDue(BootClock.nowMs());
-      }
-      for (long token : List.copyOf(byToken.keySet())) {
-        var grants = withToken(token);
-        long cooldownMs = 0;
-        for (var grant : grants)
-          cooldownMs = Math.max(cooldownMs, Math.max(grant.cooldownMs, grant.cooldownAtCloseMs));
-        for (var grant : grants) {
-          if (cooldownMs > 0 || grant.isUnusedKey()) {
-            var unused = grant.release(cooldownMs);
-          }
-          grant.revoke("its keeper was closed");
-        }
-      }
-      return CompletableFuture.allOf(
-          session.requests.allAnswered(), session.maxHolds.allReleased());
+  List<Grant> stopAll() {
+    if (isClosing) return List.of();
+    isClosing = true;
+    if (!session.isOver()) {
+      session.requests.cancelAcquires(LockkeeperException.closed());
+      session.maxHolds.expireDue(BootClock.nowMs());
     }
+    var working = all().stream().filter(grant -> !grant.work.isEmpty()).toList();
+    for (long token : List.copyOf(byToken.keySet())) {
+      var grants = withToken(token);
+      long cooldownMs = 0;
+      for (var grant : grants)
+        cooldownMs = Math.max(cooldownMs, Math.max(grant.cooldownMs, grant.cooldownAtCloseMs));
+      for (var grant : grants) {
+        grant.cooldownMs = cooldownMs;
+        if (!grant.work.isEmpty()) {
+          grant.stop();
+          continue;
+        }
+        if (cooldownMs > 0 || grant.isUnusedKey() || !working.isEmpty()) {
+          var unused = grant.release(0);
+        }
+        grant.revoke(Grant.CLOSED);
+      }
+    }
+    return working;
   }
 }

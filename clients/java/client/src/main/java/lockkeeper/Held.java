@@ -6,7 +6,10 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
+import java.util.function.Function;
+import lockkeeper.v1.AcquireRequest;
 import lockkeeper.v1.ClaimMode;
 import lockkeeper.v1.NumberedReply;
 import lockkeeper.v1.ReleaseRequest;
@@ -29,23 +32,38 @@ public final class Held implements AutoCloseable {
     RELEASED
   }
 
-  final Grant grant;
-  private final Session session;
-  private volatile boolean isEndReported;
+  /** There are several if a transaction has kept some of the names, but not in one claim. */
+  final List<Grant> grants;
 
-  Held(Grant grant) {
-    this.grant = grant;
+  /** This is the first of them. */
+  final Grant grant;
+
+  final AcquireRequest request;
+  final LocalOptions options;
+  private final long token;
+  private final Session session;
+  private volatile boolean hasLeft;
+
+  /** The handle is released, and its names stay held for another user of its grants. */
+  private volatile boolean isOutlived;
+
+  Held(List<Grant> grants, AcquireRequest request, long token, LocalOptions options) {
+    this.grants = grants;
+    this.request = request;
+    this.token = token;
+    this.options = options;
+    grant = grants.get(0);
     session = grant.session;
   }
 
   /** Returns the fencing token, which is greater than all that the cluster has granted before. */
   public long token() {
-    return grant.token();
+    return token;
   }
 
   /** Returns the names that were granted. */
   public List<String> names() {
-    return grant.request.getNamesList();
+    return request.getNamesList();
   }
 
   /**
@@ -58,21 +76,28 @@ public final class Held implements AutoCloseable {
 
   /** Returns true for a shared lock and a membership, whose tokens cannot fence writes. */
   public boolean isShared() {
-    return grant.request.getMode() == ClaimMode.CLAIM_MODE_SHARED
-        || grant.request.getMode() == ClaimMode.CLAIM_MODE_MEMBER;
+    return request.getMode() == ClaimMode.CLAIM_MODE_SHARED
+        || request.getMode() == ClaimMode.CLAIM_MODE_MEMBER;
   }
 
   /** Returns the state. It reads the clock, so it is right even just after a long pause. */
   public State state() {
     synchronized (session) {
-      if (!grant.isHeld()) return grant.wasLost() ? State.LOST : State.RELEASED;
-      return session.isUnsure() ? State.UNSURE : State.HELD;
+      if (isHeld()) return session.isUnsure() ? State.UNSURE : State.HELD;
+      for (int k = 0; k < grants.size() && !isOutlived; k++) {
+        if (!grants.get(k).isHeld() && grants.get(k).wasLost()) return State.LOST;
+      }
+      return State.RELEASED;
     }
   }
 
   /** Returns true if the state is {@code HELD} or {@code UNSURE}. */
   public boolean isHeld() {
-    return grant.isHeld();
+    // This also works while the heap is full, so it takes no iterator.
+    for (int k = 0; k < grants.size(); k++) {
+      if (!grants.get(k).isHeld() || grants.get(k).stopped != null) return false;
+    }
+    return !hasLeft;
   }
 
   /**
@@ -80,7 +105,7 @@ public final class Held implements AutoCloseable {
    * that it prevents.
    */
   public void assertHeld() {
-    if (!isHeld()) throw grant.error(Outcome.NOT_DONE);
+    if (!isHeld()) throw error(Outcome.NOT_DONE);
   }
 
   /**
@@ -90,14 +115,14 @@ public final class Held implements AutoCloseable {
   public void reportProgress() {
     synchronized (session) {
       assertHeld();
-      session.maxHolds.onProgress(grant);
+      grants.forEach(session.maxHolds::onProgress);
     }
   }
 
   /** Calls the listener when the names are lost, or the keeper is closed while they are held. */
   public void onLost(Consumer<LockkeeperException> listener) {
     Arguments.present("the listener", listener);
-    listen(grant.lost, () -> listener.accept(grant.error(Outcome.UNKNOWN)));
+    listen(each -> each.lost, each -> listener.accept(each.error(Outcome.UNKNOWN)));
   }
 
   /**
@@ -106,25 +131,24 @@ public final class Held implements AutoCloseable {
    */
   public void onUnsure(Runnable listener) {
     Arguments.present("the listener", listener);
-    listen(grant.unsure, listener);
+    listen(each -> each.unsure, each -> listener.run());
   }
 
   /** Calls the listener with the note of somebody who asks this holder to release. */
   public void onReleaseRequested(Consumer<String> listener) {
     Arguments.present("the listener", listener);
-    listen(grant.releaseRequested, () -> listener.accept(grant.releaseNote));
+    listen(each -> each.releaseRequested, each -> listener.accept(each.releaseNote));
   }
 
   /**
    * Releases the names, and returns {@code LOST} if they were lost before, or else {@code
    * RELEASED}. It waits for the reply for at most one TTL, also in an interrupted thread. The
-   * keeper goes on with the release after that.
+   * keeper goes on with the release after that. A Spring transaction that may write keeps an
+   * exclusive lock until it has ended.
    */
   public State release() {
-    isEndReported = true;
-    Holds.onReleasing(this);
-    var reply = grant.release(0);
-    Waits.isDoneDespiteInterrupts(session.wakeups.of(reply), session.settings.ttlMs());
+    session.acquirer.onReleasing(this, 0);
+    abandon();
     return state();
   }
 
@@ -135,16 +159,14 @@ public final class Held implements AutoCloseable {
    */
   public State release(Duration cooldown) {
     long cooldownMs = cooldownMs(cooldown);
-    if (cooldownMs == 0 || !isHeld()) return release();
-    Holds.onReleasing(this);
+    if (cooldownMs == 0 || hasLeft || !grant.isHeld()) return release();
+    session.acquirer.onReleasing(this, cooldownMs);
     CompletableFuture<NumberedReply> reply;
     synchronized (session) {
-      reply = grant.sendRelease(ReleaseRequest.newBuilder().setCooldownMs(cooldownMs));
-      // After the maximum hold, the release that is on its way must remain the last.
-      if (!grant.isLost) {
-        grant.released =
-            reply.exceptionallyCompose(refusal -> grant.submit(ReleaseRequest.newBuilder()));
-      }
+      reply =
+          grants.size() == 1 && grant.hasOneUser()
+              ? sendCooldown(cooldownMs)
+              : leave(cooldownMs).thenApply(nothing -> null);
     }
     if (release() == State.LOST) return State.LOST;
     var cause =
@@ -160,23 +182,22 @@ public final class Held implements AutoCloseable {
 
   /** Is like {@link #release()}, but returns at once. */
   public CompletableFuture<State> releaseAsync() {
-    isEndReported = true;
-    Holds.onReleasing(this);
-    return grant
-        .release(0)
+    session.acquirer.onReleasing(this, 0);
+    return leave(0)
         .handle((reply, failure) -> true)
         .completeOnTimeout(false, session.settings.ttlMs(), MILLISECONDS)
         .thenApplyAsync(isAnswered -> state());
   }
 
   /**
-   * Keeps everybody out for this long if the keeper is closed while the names are held, which
-   * starts no lock delay. Throws {@link ErrorCode#LOCK_LOST} if it is too late for that.
+   * Keeps everybody out for this long if the keeper is closed while the names are held. That frees
+   * a handle at once, and starts no lock delay. Throws {@link ErrorCode#LOCK_LOST} if it is too
+   * late for that.
    */
   public void coolDownAtClose(Duration cooldown) {
     synchronized (session) {
       assertHeld();
-      grant.cooldownAtCloseMs = cooldownMs(cooldown);
+      for (var each : grants) each.cooldownAtCloseMs = cooldownMs(cooldown);
     }
   }
 
@@ -186,23 +207,100 @@ public final class Held implements AutoCloseable {
    */
   @Override
   public void close() {
-    if (isEndReported) return;
+    if (hasLeft) return;
     release();
-    if (grant.revocation != null || grant.wasLost()) throw grant.error(Outcome.UNKNOWN);
+    if (isRevoked()) throw error(Outcome.UNKNOWN);
   }
 
   @Override
   public String toString() {
-    return grant.toString();
+    return String.join(", ", names()) + " with token " + token;
+  }
+
+  /**
+   * Declares that work runs under the handle until it is released, in this thread or in no certain
+   * one if that is null. Returns false if it is too late for that.
+   */
+  boolean beginWork(Thread thread) {
+    synchronized (session) {
+      if (!isHeld()) return false;
+      for (var each : grants) each.addWork(this, thread);
+      return true;
+    }
+  }
+
+  /** Declares that the work goes on in no certain thread. */
+  void continueElsewhere() {
+    synchronized (session) {
+      for (var each : grants) each.work.replace(this, null);
+    }
+  }
+
+  /** Releases a handle, whatever transaction its thread has. */
+  void abandon() {
+    Waits.isDoneDespiteInterrupts(session.wakeups.of(leave(0)), session.settings.ttlMs());
+  }
+
+  boolean hasLeft() {
+    return hasLeft;
+  }
+
+  /** Returns true if the names were lost, or the keeper was closed, before the release. */
+  boolean isRevoked() {
+    for (var each : grants) {
+      if (each.isRevoked()) return true;
+    }
+    return false;
+  }
+
+  LockkeeperException error(Outcome outcome) {
+    return grants.stream().filter(Grant::isRevoked).findFirst().orElse(grant).error(outcome);
+  }
+
+  /** Returns the replies to the releases, which may have been sent before. */
+  private CompletableFuture<Void> leave(long cooldownMs) {
+    synchronized (session) {
+      try {
+        if (!hasLeft) {
+          hasLeft = true;
+          boolean wasHeld = grants.stream().allMatch(Grant::isHeld);
+          for (var each : grants) each.leave(this, cooldownMs);
+          isOutlived = wasHeld && grants.stream().anyMatch(Grant::isHeld);
+        }
+        return CompletableFuture.allOf(
+            grants.stream().map(Grant::releaseReply).toArray(CompletableFuture<?>[]::new));
+      } catch (Error error) {
+        // Nobody would release the claim.
+        throw session.fail(error);
+      }
+    }
+  }
+
+  private CompletableFuture<NumberedReply> sendCooldown(long cooldownMs) {
+    var reply = grant.sendRelease(ReleaseRequest.newBuilder().setCooldownMs(cooldownMs));
+    // After the maximum hold, the release that is on its way must remain the last.
+    if (!grant.isLost) {
+      grant.released =
+          reply.exceptionallyCompose(refusal -> grant.submit(ReleaseRequest.newBuilder()));
+    }
+    return reply;
   }
 
   private static long cooldownMs(Duration cooldown) {
     return Arguments.millis("the cooldown", cooldown, 0, Arguments.DELAY_MS_MAX);
   }
 
-  private void listen(Listeners event, Runnable listener) {
+  private void listen(Function<Grant, Listeners> event, Consumer<Grant> listener) {
+    var hasRun = new AtomicBoolean();
     synchronized (session) {
-      event.add(listener);
+      for (var each : grants) {
+        event
+            .apply(each)
+            .add(
+                () -> {
+                  if (!isOutlived && !hasRun.getAndSet(true)) listener.accept(each);
+                });
+      }
     }
   }
 }

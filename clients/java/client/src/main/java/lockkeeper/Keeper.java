@@ -1,15 +1,15 @@
 package lockkeeper;
 
 import java.time.Duration;
+import java.util.Collections;
 import java.util.Optional;
+import java.util.Set;
+import java.util.WeakHashMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
-import lockkeeper.internal.Access;
-import lockkeeper.internal.HoldObserver;
+import lockkeeper.internal.Holds;
 import lockkeeper.v1.AcquireRequest;
-import lockkeeper.v1.ClaimMode;
-import lockkeeper.v1.RefusalCode;
 
 /**
  * The connection of a program to a cluster. All threads can share one. It renews its session in
@@ -35,15 +35,16 @@ public final class Keeper implements AutoCloseable {
   }
 
   static {
-    Access.set(new Holds());
+    Holds.set(new HoldsOfClient());
   }
 
-  final HoldObserver observer = HoldObserver.load();
+  final Acquirer acquirer = new Acquirer(this);
   final Settings.Chosen settings;
   final Threads threads = new Threads();
   private final Object monitor = new Object();
   private final Route route;
   private final Skips skips = new Skips();
+  private final Set<Call<?>> watches = Collections.newSetFromMap(new WeakHashMap<>());
   private Session session;
   private boolean isClosed;
 
@@ -102,8 +103,7 @@ public final class Keeper implements AutoCloseable {
    * first.
    */
   public Held acquire(Claim claim) throws InterruptedException {
-    return Holds.onAcquired(
-        send(Arguments.present("the claim", claim).request, claim.options).held());
+    return acquirer.acquire(Arguments.present("the claim", claim).request, claim.options);
   }
 
   /** Takes the claim if it can be granted now. */
@@ -116,9 +116,9 @@ public final class Keeper implements AutoCloseable {
    * outage throws.
    */
   public Optional<Held> tryAcquire(Claim claim, Duration wait) throws InterruptedException {
-    var held = send(limited(claim, wait), claim.options).held();
+    var held = acquirer.acquire(limited(claim, wait), claim.options);
     if (held == null && claim.options.reportsSkips()) skips.onSkipped(session(), claim.request);
-    return Optional.ofNullable(Holds.onAcquired(held));
+    return Optional.ofNullable(held);
   }
 
   /** Runs the work under an exclusive lock: see {@link #withLock(Claim, Work)}. */
@@ -132,18 +132,39 @@ public final class Keeper implements AutoCloseable {
    * lock was lost during the work. What the work throws is thrown as it is, unless it would say
    * that nothing was done: an {@link InterruptedException} or an error with {@link
    * Outcome#NOT_DONE} becomes the cause of one with {@link Outcome#UNKNOWN}.
+   *
+   * <p>If the work returns a {@link CompletionStage}, the lock is held until that has completed.
+   * This call does not wait for it, and returns a stage that completes after the release.
    */
   public <T, E extends Exception> T withLock(Claim claim, Work<T, E> work)
       throws E, InterruptedException {
     Arguments.present("the work", work);
-    try (var held = acquire(claim)) {
-      held.grant.isWorking = true;
-      try {
-        held.assertHeld();
-        return run(work, held);
-      } finally {
-        held.grant.isWorking = false;
-      }
+    try (var scope = new Scope(acquire(claim))) {
+      var held = scope.held;
+      if (!held.beginWork(Thread.currentThread())) throw held.error(Outcome.NOT_DONE);
+      return scope.endWith(run(work, held));
+    }
+  }
+
+  /** Releases its lock, unless the work goes on in a stage. */
+  private static final class Scope implements AutoCloseable {
+    final Held held;
+    private CompletionStage<?> rest;
+
+    Scope(Held held) {
+      this.held = held;
+    }
+
+    @SuppressWarnings("unchecked") // The rest has the class of the result.
+    <T> T endWith(T result) {
+      if (result instanceof CompletionStage<?> stage)
+        rest = AsyncAcquire.holdUntilComplete(held, stage);
+      return rest == null ? result : (T) rest;
+    }
+
+    @Override
+    public void close() {
+      if (rest == null) held.close();
     }
   }
 
@@ -247,16 +268,28 @@ public final class Keeper implements AutoCloseable {
         LocalOptions.NONE);
   }
 
-  /** Releases everything, and ends the keeper's threads. Stop the work under its locks first. */
+  /**
+   * Notifies all holders, and releases their handles. The names of work that the keeper runs, as in
+   * {@link #withLock}, stay held until that work has ended. This call waits for it for up to two
+   * seconds.
+   */
   @Override
   public void close() {
     Session last;
     synchronized (monitor) {
       isClosed = true;
       last = session;
+      for (var watch : watches) watch.fail(LockkeeperException.closed());
     }
-    if (last != null) last.close();
-    threads.awaitEnd("", settings.connectTimeoutMs());
+    if (last == null || last.close()) threads.awaitEnd(settings.connectTimeoutMs());
+  }
+
+  /** The session and its connection may outlast the close. */
+  void endAtClose(Call<?> watch) {
+    synchronized (monitor) {
+      if (isClosed) throw LockkeeperException.closed();
+      watches.add(watch);
+    }
   }
 
   static AcquireRequest limited(Claim claim, Duration wait) {
@@ -269,24 +302,16 @@ public final class Keeper implements AutoCloseable {
 
   /** The cluster ends a limited wait. The client gives up only if that reply is missing. */
   long limitMs(AcquireRequest request) {
-    boolean isLimited = request.getIfAvailable() || request.getWaitMs() > 0;
-    return isLimited ? request.getWaitMs() + settings.connectTimeoutMs() : Waits.FOREVER_MS;
-  }
-
-  Grants.Reply send(AcquireRequest request) throws InterruptedException {
-    return send(request, LocalOptions.NONE);
-  }
-
-  Grants.Reply send(AcquireRequest request, LocalOptions options) throws InterruptedException {
-    if (Thread.interrupted()) throw new InterruptedException();
-    return session().grants.acquire(request, options, limitMs(request));
+    return Acquirer.isLimited(request)
+        ? request.getWaitMs() + settings.connectTimeoutMs()
+        : Waits.FOREVER_MS;
   }
 
   Session session() {
     synchronized (monitor) {
       if (isClosed) throw LockkeeperException.closed();
       if (session == null || session.isOver()) {
-        var next = new Session(settings, route, threads, observer);
+        var next = new Session(settings, route, threads, acquirer);
         next.start();
         session = next;
       }

@@ -45,6 +45,13 @@ final class MaxHolds {
     setDeadline(grant.token());
   }
 
+  /** A kept lock was taken again, with this maximum hold. If that is 0, it keeps its own. */
+  void restart(Grant grant, long maxHoldMs) {
+    if (maxHoldMs > 0) grant.maxHoldMs = maxHoldMs;
+    onChanged(grant, true);
+    onProgress(grant);
+  }
+
   void expireDue(long nowMs) {
     if (limited.isEmpty()) return;
     limited.stream().filter(grant -> nowMs >= grant.deadlineMs).toList().forEach(this::expireIfDue);

@@ -55,6 +55,7 @@ record Reads(Keeper keeper, String name) {
         if (connection.history != history) request.clearAfterRevision();
         history = connection.history;
         try (var call = start(connection, "Watch", request.build(), WatchResponse.parser())) {
+          keeper.endAtClose(call);
           while (true) {
             var response = call.next(Waits.FOREVER_MS);
             outage = null;

@@ -1,5 +1,6 @@
 package lockkeeper;
 
+import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
@@ -7,7 +8,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Future;
 import java.util.concurrent.locks.LockSupport;
-import lockkeeper.internal.HoldObserver;
 import lockkeeper.v1.AttachResponse;
 import lockkeeper.v1.ClientHello;
 import lockkeeper.v1.CloseSessionRequest;
@@ -25,6 +25,9 @@ import lockkeeper.v1.Topology;
  * application waits or does I/O in that monitor, and no code of the application runs in it.
  */
 final class Session {
+  /** A close gives the work that it has notified this long to end. */
+  private static final long WORK_ENDS_MS = 2_000;
+
   static {
     // A class that is first used while the heap is full stays unusable, so these are loaded early.
     var unused =
@@ -41,7 +44,7 @@ final class Session {
   final Settings.Chosen settings;
   final Threads threads;
   final Route route;
-  final HoldObserver observer;
+  final Acquirer acquirer;
   final Requests requests = new Requests(this::send);
   final Wakeups wakeups = new Wakeups(this);
   final Grants grants = new Grants(this);
@@ -65,13 +68,14 @@ final class Session {
   private int leaderToTry;
   private volatile Thread renewer;
   private volatile Throwable failure;
+  private CompletableFuture<NumberedReply> closeReply;
   private boolean isCleanedUp;
 
-  Session(Settings.Chosen settings, Route route, Threads threads, HoldObserver observer) {
+  Session(Settings.Chosen settings, Route route, Threads threads, Acquirer acquirer) {
     this.settings = settings;
     this.route = route;
     this.threads = threads;
-    this.observer = observer;
+    this.acquirer = acquirer;
     longWaits = new LongWaits(this, settings.ttlMs());
     var credentials = SessionCredentials.newBuilder().setKey(SessionKeys.draw());
     hello =
@@ -175,19 +179,46 @@ final class Session {
     return CompletableFuture.completedFuture(current.connection);
   }
 
+  /** Returns false if work still runs. The session then ends after the last release. */
+  boolean close() {
+    List<CompletableFuture<Void>> ofOtherThreads = new ArrayList<>();
+    synchronized (this) {
+      for (var grant : grants.stopAll()) {
+        if (!grant.work.containsValue(Thread.currentThread())) ofOtherThreads.add(grant.stopped);
+        var unused = grant.stopped.thenRunAsync(this::endIfUnused, threads.closer);
+      }
+    }
+    Waits.isDoneDespiteInterrupts(
+        CompletableFuture.allOf(ofOtherThreads.toArray(CompletableFuture<?>[]::new)), WORK_ENDS_MS);
+    return endIfUnused();
+  }
+
   /**
    * Releases may carry a result or a cooldown, so the session is closed only after their replies.
    * Otherwise it expires.
    */
-  void close() {
-    var released = grants.releaseAll();
-    threads.awaitEnd("term", settings.connectTimeoutMs());
-    if (isOpen() && Waits.isDoneDespiteInterrupts(released, settings.connectTimeoutMs())) {
-      var closing =
-          NumberedRequest.newBuilder().setCloseSession(CloseSessionRequest.getDefaultInstance());
-      Waits.isDoneDespiteInterrupts(submit(closing), settings.connectTimeoutMs());
+  private boolean endIfUnused() {
+    boolean isUnused;
+    CompletableFuture<Void> released;
+    synchronized (this) {
+      isUnused = grants.isEmpty();
+      released = CompletableFuture.allOf(requests.allAnswered(), maxHolds.allReleased());
     }
+    boolean isReleased =
+        isOpen() && Waits.isDoneDespiteInterrupts(released, settings.connectTimeoutMs());
+    if (!isUnused) return false;
+    if (isReleased) Waits.isDoneDespiteInterrupts(sendClose(), settings.connectTimeoutMs());
     end(LockkeeperException.closed());
+    return true;
+  }
+
+  private synchronized CompletableFuture<NumberedReply> sendClose() {
+    if (closeReply == null)
+      closeReply =
+          submit(
+              NumberedRequest.newBuilder()
+                  .setCloseSession(CloseSessionRequest.getDefaultInstance()));
+    return closeReply;
   }
 
   synchronized CompletableFuture<NumberedReply> submit(NumberedRequest.Builder request) {

@@ -1,16 +1,17 @@
 package lockkeeper;
 
-import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 
 /**
- * Owns the threads of one keeper. They are daemons, and belong to no pool that the application
- * could fill.
+ * Owns the threads of one keeper. They belong to no pool that the application could fill, and all
+ * but the closer are daemons.
  */
 final class Threads {
   static final long RETRY_MS = 20;
+  private static final String CLOSER = "closer";
 
   /** Calls the logger, which may block. */
   final Lane reporter = new Lane(this, "reporter");
@@ -18,20 +19,22 @@ final class Threads {
   /** Asks the cluster for the cause of a report. */
   final Lane inspector = new Lane(this, "inspector");
 
+  /** Keeps the process alive until the release that follows a close has its reply. */
+  final Lane closer = new Lane(this, CLOSER);
+
   private final Lane notifier = new Lane(this, "notifier");
 
-  /** Code of the application may rename its thread, so the job is kept here. */
-  private final Map<Thread, String> jobs = new ConcurrentHashMap<>();
+  private final Set<Thread> started = ConcurrentHashMap.newKeySet();
 
   Thread start(String job, Runnable task) {
-    jobs.keySet().removeIf(thread -> thread.getState() == Thread.State.TERMINATED);
+    started.removeIf(thread -> thread.getState() == Thread.State.TERMINATED);
     var thread = new Thread(null, task, "lockkeeper-" + job, 0, false);
-    thread.setDaemon(true);
-    jobs.put(thread, job);
+    thread.setDaemon(!job.equals(CLOSER));
+    started.add(thread);
     try {
       thread.start();
     } catch (OutOfMemoryError full) {
-      jobs.remove(thread);
+      started.remove(thread);
       throw full;
     }
     return thread;
@@ -70,7 +73,7 @@ final class Threads {
 
   /** Returns false if a task still waits for its thread. */
   boolean resumeLanes() {
-    return notifier.resume() && reporter.resume() && inspector.resume();
+    return notifier.resume() && reporter.resume() && inspector.resume() && closer.resume();
   }
 
   /** Waits until the time has passed or the thread is unparked. It allocates nothing. */
@@ -79,20 +82,12 @@ final class Threads {
     LockSupport.parkNanos(ms * 1_000_000);
   }
 
-  /**
-   * Waits for the threads of a job, or for all if it is empty. Some run code of the application, so
-   * there is a limit.
-   */
-  void awaitEnd(String job, long limitMs) {
+  /** Some threads run code of the application, so there is a limit. */
+  void awaitEnd(long limitMs) {
     long endMs = BootClock.nowMs() + limitMs;
-    jobs.remove(Thread.currentThread());
+    started.remove(Thread.currentThread());
     while (BootClock.nowMs() < endMs) {
-      var running =
-          jobs.entrySet().stream()
-              .filter(entry -> job.isEmpty() || entry.getValue().equals(job))
-              .map(Map.Entry::getKey)
-              .filter(Thread::isAlive)
-              .findAny();
+      var running = started.stream().filter(Thread::isAlive).findAny();
       if (running.isEmpty()) break;
       join(running.get(), endMs);
     }

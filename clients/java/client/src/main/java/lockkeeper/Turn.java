@@ -7,6 +7,7 @@ import java.util.function.Function;
 import java.util.function.Supplier;
 import lockkeeper.v1.AcquireRequest;
 import lockkeeper.v1.FinishRequest;
+import lockkeeper.v1.NumberedReply;
 import lockkeeper.v1.NumberedRequest;
 import lockkeeper.v1.RefusalCode;
 import lockkeeper.v1.ReleaseRequest;
@@ -43,7 +44,7 @@ final class Turn {
         held = reply.held();
         if (held != null) {
           if (Thread.interrupted()) throw new InterruptedException();
-          held.grant.begin();
+          if (!held.beginWork(Thread.currentThread())) throw held.error(Outcome.NOT_DONE);
           return null;
         }
         isReserved = true;
@@ -76,14 +77,11 @@ final class Turn {
   /** Returns the result as JSON. */
   String run(Once.Work work, Function<String, String> toJson) {
     String result;
-    held.grant.isWorking = true;
     try {
       result = work.run(held);
     } catch (Throwable error) {
-      held.grant.isWorking = false;
       throw recorded(() -> failed(error));
     }
-    held.grant.isWorking = false;
     return recorded(() -> succeeded(result, toJson));
   }
 
@@ -92,13 +90,13 @@ final class Turn {
     try {
       return recording.get();
     } catch (Error error) {
-      if (held.isHeld()) held.grant.session.fail(error);
+      if (held.grant.isHeld()) held.grant.session.fail(error);
       throw error;
     }
   }
 
   private String succeeded(String result, Function<String, String> toJson) {
-    boolean wasHeld = held.isHeld();
+    boolean wasHeld = held.grant.isHeld();
     var json = result == null ? "" : Json.sendable(toJson.apply(result));
     boolean fits =
         json.getBytes(UTF_8).length <= Arguments.DATA_BYTES_MAX
@@ -146,6 +144,7 @@ final class Turn {
    */
   private boolean finish(String text, long waitMs) {
     var finished = new CompletableFuture<Boolean>();
+    if (held != null) held.grant.isRecording = true;
     keeper.threads.startVital(
         "store",
         () -> {
@@ -177,13 +176,18 @@ final class Turn {
     if (text == null) finish.setNotDone(true);
     else finish.setResult(text).setTtlMs(request.getTtlMs());
     var failures = new Failures("storing the result of", finish.getKey(), keeper.settings.ttlMs());
-    boolean wasHeld = held != null && held.grant.end();
+    boolean wasHeld = false;
     do {
       try {
         var current = session.isOver() ? keeper.session() : session;
         // The acquire may still arrive.
         if (!current.equals(session) && held == null) finish.setAfterSession(session.id());
-        var reply = current.submit(NumberedRequest.newBuilder().setFinish(finish));
+        CompletableFuture<NumberedReply> reply;
+        // A closed keeper ends its session when it has neither a grant nor a request.
+        synchronized (current) {
+          if (held != null && current.equals(session)) wasHeld |= held.grant.end();
+          reply = current.submit(NumberedRequest.newBuilder().setFinish(finish));
+        }
         current.await(reply, Waits.FOREVER_MS);
         return Waits.resultNow(reply).getFinish().getRecorded();
       } catch (LockkeeperException error) {

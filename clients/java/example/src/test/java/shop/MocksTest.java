@@ -21,7 +21,7 @@ import org.springframework.boot.test.context.TestConfiguration;
 import org.springframework.context.annotation.Bean;
 import org.springframework.test.context.bean.override.mockito.MockitoBean;
 
-/** A strict application can be tested with mocks instead of a node. */
+/** An application can be tested with mocks instead of a node. */
 @SpringBootTest({"spring.datasource.url=jdbc:h2:mem:mocks", "billing.cron=-"})
 class MocksTest {
   @TestConfiguration

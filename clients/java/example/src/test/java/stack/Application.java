@@ -68,8 +68,7 @@ class Application {
     return context.getBean(type);
   }
 
-  /** This keeper is not a bean, so lockkeeper.strict does not apply to it. */
-  static Keeper newLenientKeeper() throws InterruptedException {
+  static Keeper newKeeper() throws InterruptedException {
     var minute = Duration.ofMinutes(1);
     return Keeper.settings().ttl(minute).connectTimeout(minute).connect();
   }

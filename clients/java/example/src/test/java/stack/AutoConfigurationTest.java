@@ -33,7 +33,6 @@ import org.springframework.context.annotation.AnnotationConfigApplicationContext
 import org.springframework.context.support.DefaultLifecycleProcessor;
 import org.springframework.core.env.SystemEnvironmentPropertySource;
 import org.springframework.integration.support.locks.LockRegistry;
-import org.springframework.orm.jpa.support.OpenEntityManagerInViewInterceptor;
 import org.springframework.scheduling.concurrent.ThreadPoolTaskScheduler;
 
 @Timeout(240)
@@ -125,41 +124,12 @@ class AutoConfigurationTest {
   }
 
   @Test
-  void warnsAtTheStartOnlyIfOpenInViewIsOn() {
-    var view = Application.bean(OpenEntityManagerInViewInterceptor.class);
-    try (var warnings = new Warnings()) {
-      start(Map.of()).close();
-      assertEquals(0, warnings.count("open-in-view"));
-      start(Map.of(), beans -> beans.getBeanFactory().registerSingleton("view", view)).close();
-      assertEquals(1, warnings.count("open-in-view"));
-    }
-  }
-
-  @Test
-  void isStrictOnlyIfAskedAndRefusesAValueThatIsNotABoolean() {
-    Consumer<Map<String, Object>> unlockEarly =
-        variables -> {
-          try (var context = start(variables)) {
-            var lock = context.getBean(LockRegistry.class).obtain("unlocked early");
-            assertTrue(lock.tryLock());
-            Application.transactions().executeWithoutResult(tx -> lock.unlock());
-          }
-        };
-    unlockEarly.accept(Map.of());
-    unlockEarly.accept(Map.of("LOCKKEEPER_STRICT", "false"));
-    assertThrows(
-        LockkeeperException.class, () -> unlockEarly.accept(Map.of("LOCKKEEPER_STRICT", "true")));
-    assertThrows(RuntimeException.class, () -> start(Map.of("LOCKKEEPER_STRICT", "ture")));
-  }
-
-  @Test
   void hasMetadataForItsProperties() throws Exception {
     var jar = LockkeeperAutoConfiguration.class.getProtectionDomain().getCodeSource().getLocation();
     var file = URI.create("jar:" + jar + "!/META-INF/spring-configuration-metadata.json");
     try (var json = file.toURL().openStream()) {
       var text = new String(json.readAllBytes(), UTF_8);
       assertTrue(text.contains("lockkeeper.guard.idle-timeout") && text.contains("may be idle"));
-      assertTrue(text.contains("lockkeeper.strict"));
     }
   }
 

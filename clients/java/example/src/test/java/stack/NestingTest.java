@@ -12,15 +12,14 @@ import java.sql.Connection;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 import javax.sql.DataSource;
-import lockkeeper.Claim;
 import lockkeeper.ErrorCode;
 import lockkeeper.Keeper;
 import lockkeeper.LockkeeperException;
 import lockkeeper.Outcome;
 import lockkeeper.jdbc.PostgresGuard;
-import lockkeeper.spring.KeeperLockRegistry;
 import lockkeeper.spring.TransactionFence;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -44,7 +43,7 @@ class NestingTest {
 
   @BeforeEach
   void connect() throws InterruptedException {
-    keeper = Application.newLenientKeeper();
+    keeper = Application.newKeeper();
   }
 
   @AfterEach
@@ -62,17 +61,6 @@ class NestingTest {
 
   private int clear() {
     return Application.jdbc().update("update accounts set balance = 0 where id = ?", id);
-  }
-
-  private boolean isFree() {
-    var lock = keeper.tryAcquireAsync(Claim.exclusive(name), Duration.ZERO).join();
-    lock.ifPresent(held -> held.release());
-    return lock.isPresent();
-  }
-
-  private void lockAndUnlock(KeeperLockRegistry registry) {
-    assertTrue(registry.obtain(name).tryLock());
-    registry.obtain(name).unlock();
   }
 
   @Test
@@ -109,7 +97,7 @@ class NestingTest {
     Supplier<Integer> late =
         () -> {
           fence.join(old);
-          old.release();
+          CompletableFuture.runAsync(old::release, task -> new Thread(task).start()).join();
           return clear();
         };
     assertEquals(ErrorCode.LOCK_LOST, refusal(() -> inTransaction(late)).code());
@@ -277,44 +265,5 @@ class NestingTest {
       }
     }
     assertEquals(1000, Application.balance(id));
-  }
-
-  @Test
-  void warnsOfAnUnlockBeforeTheCommitButNotAfterIt() {
-    var registry = new KeeperLockRegistry(keeper);
-    try (var warnings = new Warnings()) {
-      transactions()
-          .executeWithoutResult(
-              tx -> {
-                assertTrue(registry.obtain(name).tryLock());
-                TransactionSynchronizationManager.registerSynchronization(
-                    new TransactionSynchronization() {
-                      @Override
-                      public void afterCommit() {
-                        registry.obtain(name).unlock();
-                      }
-                    });
-              });
-      assertEquals(0, warnings.count("inside a transaction"));
-      transactions().executeWithoutResult(tx -> lockAndUnlock(registry));
-      assertEquals(1, warnings.count("inside a transaction"));
-    }
-  }
-
-  @Test
-  void keepsALockUntilItsTransactionHasEndedIfAsked() {
-    var registry = new KeeperLockRegistry(keeper).holdingUntilTransactionEnds();
-    for (boolean commits : new boolean[] {true, false}) {
-      transactions()
-          .executeWithoutResult(
-              tx -> {
-                lockAndUnlock(registry);
-                lockAndUnlock(registry);
-                assertThrows(IllegalMonitorStateException.class, registry.obtain(name)::unlock);
-                assertFalse(isFree());
-                if (!commits) tx.setRollbackOnly();
-              });
-      assertTrue(isFree());
-    }
   }
 }

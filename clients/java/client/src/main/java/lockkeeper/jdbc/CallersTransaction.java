@@ -4,7 +4,7 @@ import java.sql.Connection;
 import java.sql.SQLException;
 import lockkeeper.Held;
 import lockkeeper.LockkeeperException;
-import lockkeeper.internal.Hold;
+import lockkeeper.internal.Holds;
 
 /**
  * Fences a transaction that the application has begun and will end.
@@ -34,9 +34,11 @@ record CallersTransaction(Connection connection, Held held, Limits limits) {
                     + "; a rollback to a savepoint may have undone that"));
   }
 
-  /** The inner handle of a reentrant claim may end before the commit. */
+  /**
+   * A handle may end before the commit while its claim stays, as for a transaction that keeps it.
+   */
   private void assertTokenHeld() {
-    if (!Hold.of(held).isHeld()) held.assertHeld();
+    if (!Holds.isClaimed(held)) held.assertHeld();
   }
 
   private void runOrForbidCommit(String failure, Runnable assertHeld, Step step) {

@@ -5,7 +5,7 @@ import java.util.Optional;
 import lockkeeper.Claim;
 import lockkeeper.Held;
 import lockkeeper.Keeper;
-import lockkeeper.internal.Hold;
+import lockkeeper.internal.Holds;
 
 /**
  * Tells the cluster that a run may take longer than it has said at first. The lock delay of a claim
@@ -20,13 +20,13 @@ final class Extension {
 
   Extension(Keeper keeper, String name, Duration firstDelay) {
     this.keeper = keeper;
-    claim = Claim.shared(name + "#extended").withSkipReports();
+    claim = Holds.unobserved(Claim.shared(name + "#extended").withSkipReports());
     delay = firstDelay;
   }
 
   /** Returns whether it is certain that no extension of a lost host is in force. */
   boolean admits() throws InterruptedException {
-    var probe = take(claim);
+    var probe = keeper.tryAcquire(claim);
     probe.ifPresent(Held::release);
     return probe.isPresent();
   }
@@ -34,18 +34,13 @@ final class Extension {
   /** Returns whether a loss now keeps other runs out for at least this long. */
   boolean record(Duration wanted) throws InterruptedException {
     if (wanted.compareTo(delay) <= 0) return true;
-    var longer = take(claim.withLockDelay(wanted));
+    var longer = keeper.tryAcquire(claim.withLockDelay(wanted));
     if (longer.isEmpty()) return false;
+    Holds.beginWork(longer.get());
     release();
     held = longer;
     delay = wanted;
     return true;
-  }
-
-  private Optional<Held> take(Claim wanted) throws InterruptedException {
-    var taken = keeper.tryAcquire(wanted);
-    taken.map(Hold::of).ifPresent(Hold::ignore);
-    return taken;
   }
 
   void releaseAsync() {

@@ -8,11 +8,12 @@ import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.Future;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
 import lockkeeper.ErrorCode;
 import lockkeeper.Held;
 import lockkeeper.LockkeeperException;
-import lockkeeper.spring.internal.OpenTransaction;
+import lockkeeper.internal.Holds;
 import lockkeeper.spring.internal.TransactionObserver;
 import net.javacrumbs.shedlock.core.LockConfiguration;
 import net.javacrumbs.shedlock.support.LockException;
@@ -45,6 +46,9 @@ final class JobRun {
   /** The job has ended, and the transaction of this thread keeps its lock. */
   private volatile Thread keptBy;
 
+  /** Each is the job itself, or a transaction in which it has ended. */
+  private final AtomicInteger users = new AtomicInteger(1);
+
   /** It runs when the lock is released or lost, and is null afterwards. */
   private final AtomicReference<Runnable> onFreed;
 
@@ -55,8 +59,6 @@ final class JobRun {
     this.minHold = minHold;
     this.extension = extension;
     atMost = job.getLockAtMostFor();
-    // Spring may close the keeper while the job still runs.
-    held.coolDownAtClose(delayOf(job));
   }
 
   static Duration delayOf(LockConfiguration job) {
@@ -71,7 +73,8 @@ final class JobRun {
     }
     held.onLost(
         error -> {
-          if (end()) cleanUpAfterLoss(error.getMessage());
+          // The close of the keeper calls this too, but keeps the lock.
+          if (!Holds.isClaimed(held) && end()) cleanUpAfterLoss(error.getMessage());
         });
   }
 
@@ -92,11 +95,6 @@ final class JobRun {
   /** Returns false if the run has ended during the wait for the cluster. */
   private synchronized boolean moveLimits(LockConfiguration job) {
     if (!isInForce()) return false;
-    try {
-      held.coolDownAtClose(delayOf(job));
-    } catch (LockkeeperException lostJustNow) {
-      return false;
-    }
     atMost = age().plus(job.getLockAtMostFor());
     atLeast = Collections.max(List.of(atLeast, age().plus(job.getLockAtLeastFor())));
     scheduleExpiry();
@@ -105,19 +103,22 @@ final class JobRun {
 
   /** Spring may put a writing transaction around a job's lock, which then stays to its end. */
   void unlock() {
-    var transaction = TransactionObserver.HAS_TRANSACTIONS ? OpenTransaction.watch() : null;
-    if (transaction == null || transaction.isReadOnly()) {
-      finish();
-      return;
-    }
-    keptBy = Thread.currentThread();
-    transaction.unlockAtEnd(this::finish);
+    var transaction = TransactionObserver.current();
+    if (transaction != null || users.get() > 1) keptBy = Thread.currentThread();
+    if (transaction == null) leave();
+    else transaction.keep(() -> {}, this::leave);
   }
 
-  /** A transaction that runs a job twice skips it only during its minimum hold. */
-  void yieldToOwnThread() {
-    if (!Thread.currentThread().equals(keptBy)) return;
-    if (timeUntil(minHold).isZero() && timeUntil(atLeast).isZero()) finish();
+  boolean isKeptByThisThread() {
+    return Thread.currentThread().equals(keptBy) && held.isHeld();
+  }
+
+  /** Runs the job again under the lock that a transaction keeps, unless its minimum hold lasts. */
+  boolean resume(LockConfiguration job) {
+    if (!timeUntil(minHold).isZero() || !timeUntil(atLeast).isZero() || !extend(job)) return false;
+    users.incrementAndGet();
+    keptBy = null;
+    return true;
   }
 
   /** A thread would wait in vain for the end of its own transaction. The lock stays. */
@@ -126,7 +127,8 @@ final class JobRun {
   }
 
   /** A failure is only logged, because an error would take the place of the job's own result. */
-  private void finish() {
+  private void leave() {
+    if (users.decrementAndGet() > 0) return;
     end();
     extension.release();
     try {
@@ -165,7 +167,7 @@ final class JobRun {
   }
 
   private synchronized boolean isInForce() {
-    return !hasEnded && held.isHeld() && !timeUntil(atMost).isZero();
+    return !hasEnded && Holds.isClaimed(held) && !timeUntil(atMost).isZero();
   }
 
   /** Returns false if the run had ended before. */

@@ -11,7 +11,7 @@ import java.util.concurrent.locks.Lock;
 import lockkeeper.Claim;
 import lockkeeper.Held;
 import lockkeeper.Keeper;
-import lockkeeper.spring.internal.OpenTransaction;
+import lockkeeper.internal.Holds;
 
 /**
  * A lock of a {@link KeeperLockRegistry}. As Spring requires, it is reentrant and belongs to a
@@ -22,17 +22,12 @@ public final class KeeperLock implements Lock {
   private static final long FOREVER_NS = Long.MAX_VALUE;
   private static final long WAIT_NS_MAX = DAYS.toNanos(1);
 
-  /** Spring closes the keeper without waiting for every thread, and the process ends only then. */
-  private static final Duration EXIT_TIME = Duration.ofSeconds(10);
-
   private final Keeper keeper;
   private final String name;
   private final Claim claim;
   private final LocalLocks locals;
-  private final boolean holdsUntilTransactionEnds;
 
-  KeeperLock(Keeper keeper, String name, LocalLocks locals, boolean holdsUntilTransactionEnds) {
-    this.holdsUntilTransactionEnds = holdsUntilTransactionEnds;
+  KeeperLock(Keeper keeper, String name, LocalLocks locals) {
     this.keeper = keeper;
     this.name = name;
     this.locals = locals;
@@ -64,73 +59,52 @@ public final class KeeperLock implements Lock {
 
   @Override
   public boolean tryLock(long time, TimeUnit unit) throws InterruptedException {
-    long endNs = System.nanoTime() + Math.max(0, unit.toNanos(time));
+    if (Thread.interrupted()) throw new InterruptedException();
     var local = locals.join(name);
     boolean isLocked = false;
     try {
-      if (!local.lock.tryLock(0, unit)) {
-        if (time <= 0) return false;
-        locals.watchWait(name, local, keeper.ttl().toMillis());
-        if (!local.lock.tryLock(time, unit)) return false;
+      if (local.lock.isHeldByCurrentThread()) {
+        local.held.assertHeld();
+        isLocked = local.lock.tryLock();
+      } else if (time > 0 || !local.lock.isLocked()) {
+        isLocked = enter(local, Math.max(0, unit.toNanos(time)));
       }
-      try {
-        if (local.lock.getHoldCount() > 1) local.held.assertHeld();
-        else local.held = acquire(endNs).orElse(null);
-        if (local.held != null && local.sinceNs == 0) local.sinceNs = System.nanoTime();
-        isLocked = local.held != null;
-        return isLocked;
-      } finally {
-        if (!isLocked) local.lock.unlock();
-      }
+      return isLocked;
     } finally {
       if (!isLocked) locals.leave(name);
     }
   }
 
   /**
+   * Threads wait in the cluster, which sees their deadlocks. The local lock is then free, unless
+   * its owner has lost the name.
+   */
+  private boolean enter(LocalLocks.Local local, long waitNs) throws InterruptedException {
+    long endNs = System.nanoTime() + waitNs;
+    var held = waitNs == FOREVER_NS ? keeper.acquire(claim) : acquire(endNs).orElse(null);
+    if (held == null) return false;
+    boolean isLocked = false;
+    try {
+      Holds.beginWork(held);
+      isLocked = local.lock.tryLock() || local.lock.tryLock(endNs - System.nanoTime(), NANOSECONDS);
+      if (isLocked) local.held = held;
+      return isLocked;
+    } finally {
+      if (!isLocked) held.release();
+    }
+  }
+
+  /**
    * Unlocks, also in an interrupted thread. The outermost call then throws {@code LOCK_LOST} if the
-   * lock was lost meanwhile. Inside a Spring transaction, that is a mistake unless the registry is
-   * {@linkplain KeeperLockRegistry#holdingUntilTransactionEnds holding until that ends}.
+   * lock was lost meanwhile. A Spring transaction that may write keeps the name until it has ended.
    */
   @Override
   public void unlock() {
     var local = locals.owned(name);
-    if (local.lock.getHoldCount() > 1) {
-      leave(local);
-      return;
-    }
-    if (local.isKept) throw new IllegalMonitorStateException("this thread has unlocked " + name);
-    var transaction = OpenTransaction.watch();
-    if (transaction != null && holdsUntilTransactionEnds && local.held.isHeld()) {
-      transaction.require(local.held);
-      transaction.unlockAtEnd(() -> endKept(local));
-      local.isKept = true;
-      return;
-    }
-    try {
-      local.held.close();
-    } finally {
-      local.sinceNs = 0;
-      leave(local);
-    }
-  }
-
-  /** The thread may have locked again meanwhile, and then keeps the lock. */
-  private void endKept(LocalLocks.Local local) {
-    local.isKept = false;
-    try {
-      if (local.lock.getHoldCount() == 1) {
-        local.sinceNs = 0;
-        local.held.release();
-      }
-    } finally {
-      leave(local);
-    }
-  }
-
-  private void leave(LocalLocks.Local local) {
+    var last = local.lock.getHoldCount() == 1 ? local.held : null;
     local.lock.unlock();
     locals.leave(name);
+    if (last != null) last.close();
   }
 
   /** Always throws an {@link UnsupportedOperationException}. */
@@ -148,7 +122,6 @@ public final class KeeperLock implements Lock {
     while (true) {
       long leftNs = Math.max(0, endNs - System.nanoTime());
       var held = keeper.tryAcquire(claim, Duration.ofNanos(Math.min(leftNs, WAIT_NS_MAX)));
-      held.ifPresent(lock -> lock.coolDownAtClose(EXIT_TIME));
       if (held.isPresent() || leftNs <= WAIT_NS_MAX) return held;
     }
   }

@@ -1,6 +1,7 @@
 package lockkeeper.spring;
 
 import java.time.Duration;
+import java.time.Instant;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
@@ -11,8 +12,8 @@ import lockkeeper.ErrorCode;
 import lockkeeper.Held;
 import lockkeeper.Keeper;
 import lockkeeper.LockkeeperException;
-import lockkeeper.internal.Hold;
-import lockkeeper.internal.Reports;
+import lockkeeper.internal.Holds;
+import lockkeeper.spring.internal.TransactionObserver;
 import net.javacrumbs.shedlock.core.AbstractSimpleLock;
 import net.javacrumbs.shedlock.core.ExtensibleLockProvider;
 import net.javacrumbs.shedlock.core.LockConfiguration;
@@ -72,18 +73,12 @@ public final class KeeperLockProvider implements ExtensibleLockProvider, AutoClo
 
   /**
    * Begins no more runs, and waits for those in progress for at most the shutdown timeout. Spring
-   * calls this before it closes the keeper, so a job that ends in time leaves its lock free. A
-   * second call waits for up to 2 s more.
+   * calls this before it closes the keeper. A second call waits for up to 2 s more.
    */
   @Override
   public void close() {
     runs.values().forEach(JobRun::excuseFromShutdown);
-    int left = running.close(shutdownTimeout);
-    if (left > 0) {
-      Reports.warn(
-          "%d jobs or their transactions still run %s after the shutdown began; if the keeper is closed first, all hosts skip them for lockAtMostFor"
-              .formatted(left, Reports.duration(shutdownTimeout.toMillis())));
-    }
+    running.close(shutdownTimeout);
   }
 
   /**
@@ -92,8 +87,6 @@ public final class KeeperLockProvider implements ExtensibleLockProvider, AutoClo
    */
   @Override
   public Optional<SimpleLock> lock(LockConfiguration job) {
-    var previous = runs.get(job.getName());
-    if (previous != null) previous.yieldToOwnThread();
     if (!running.enter())
       throw new LockException("the job " + job.getName() + " was not run: the provider is closed");
     boolean hasBegun = false;
@@ -101,14 +94,18 @@ public final class KeeperLockProvider implements ExtensibleLockProvider, AutoClo
     var minHold = minHoldOf(job);
     try (var turn = turns.take(job, minHold)) {
       if (turn == null) return Optional.empty();
+      var kept = runs.get(job.getName());
+      if (kept != null && kept.isKeptByThisThread()) return resume(kept, job, minHold, turn);
       var claim =
           Claim.exclusive(prefix + job.getName())
               .withSkipReports()
               .withMinHold(minHold)
               .withLockDelay(JobRun.delayOf(job));
       var extension = new Extension(keeper, prefix + job.getName(), JobRun.delayOf(job));
-      held = keeper.tryAcquire(claim);
+      held = keeper.tryAcquire(Holds.unobserved(claim));
       if (held.isEmpty() || !extension.admits()) return Optional.empty();
+      Holds.beginWork(held.get());
+      TransactionObserver.refreshEntities(held.get());
       var lock = start(new JobRun(held.get(), extension, job, minHold, running::leave), job);
       hasBegun = true;
       turn.begin();
@@ -118,7 +115,6 @@ public final class KeeperLockProvider implements ExtensibleLockProvider, AutoClo
       throw new LockException("the job " + job.getName() + " was not run: " + error, error);
     } finally {
       if (!hasBegun) {
-        held.map(Hold::of).ifPresent(Hold::ignore);
         held.ifPresent(Held::release);
         running.leave();
       }
@@ -145,6 +141,16 @@ public final class KeeperLockProvider implements ExtensibleLockProvider, AutoClo
   private Duration minHoldOf(LockConfiguration job) {
     var raised = Collections.min(List.of(minAtLeast, job.getLockAtMostFor()));
     return Collections.max(List.of(raised, job.getLockAtLeastFor()));
+  }
+
+  private static Optional<SimpleLock> resume(
+      JobRun run, LockConfiguration job, Duration minHold, Turns.Attempt turn) {
+    TransactionObserver.refreshEntities(run.held);
+    var raised =
+        new LockConfiguration(Instant.now(), job.getName(), job.getLockAtMostFor(), minHold);
+    if (!run.resume(raised)) return Optional.empty();
+    turn.begin();
+    return Optional.of(new JobLock(run, job));
   }
 
   private SimpleLock start(JobRun run, LockConfiguration job) {

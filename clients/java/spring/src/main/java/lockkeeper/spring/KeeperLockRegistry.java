@@ -12,8 +12,7 @@ import org.springframework.integration.support.locks.LockRegistry;
 public final class KeeperLockRegistry implements LockRegistry<KeeperLock> {
   private final Keeper keeper;
   private final String prefix;
-  private final LocalLocks locals;
-  private final boolean holdsUntilTransactionEnds;
+  private final LocalLocks locals = new LocalLocks();
 
   /** Creates a registry whose locks have their keys as names. */
   public KeeperLockRegistry(Keeper keeper) {
@@ -22,24 +21,8 @@ public final class KeeperLockRegistry implements LockRegistry<KeeperLock> {
 
   /** Creates a registry that puts a prefix, such as {@code orders/}, before each key. */
   public KeeperLockRegistry(Keeper keeper, String prefix) {
-    this(keeper, prefix, new LocalLocks(), false);
-  }
-
-  private KeeperLockRegistry(
-      Keeper keeper, String prefix, LocalLocks locals, boolean holdsUntilTransactionEnds) {
-    this.locals = locals;
-    this.holdsUntilTransactionEnds = holdsUntilTransactionEnds;
     this.keeper = Errors.present("the keeper", keeper);
     this.prefix = Errors.present("the prefix", prefix);
-  }
-
-  /**
-   * Returns a registry that keeps a lock which is unlocked inside a Spring transaction until that
-   * has ended. So the next holder sees what was committed, if it has the isolation level read
-   * committed and has read nothing before its lock. With JPA, lock around the transaction instead.
-   */
-  public KeeperLockRegistry holdingUntilTransactionEnds() {
-    return new KeeperLockRegistry(keeper, prefix, locals, true);
   }
 
   /**
@@ -50,7 +33,7 @@ public final class KeeperLockRegistry implements LockRegistry<KeeperLock> {
   public KeeperLock obtain(Object key) {
     if (Errors.present("the key", key) instanceof Enum<?> constant) return obtain(constant.name());
     if (key instanceof CharSequence || key instanceof Number || key instanceof UUID)
-      return new KeeperLock(keeper, prefix + key, locals, holdsUntilTransactionEnds);
+      return new KeeperLock(keeper, prefix + key, locals);
     throw Errors.refusal(
         ErrorCode.INVALID,
         "the key " + key + " is not a string, a number, a UUID or an enum constant");

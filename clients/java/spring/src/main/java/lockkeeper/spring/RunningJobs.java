@@ -29,8 +29,8 @@ final class RunningJobs {
     if (endNs == null) endNs = System.nanoTime() + limit.toNanos();
   }
 
-  /** Returns how many runs are left. An interrupt ends the wait, and is kept. */
-  synchronized int close(Duration limit) {
+  /** An interrupt ends the wait, and is kept. */
+  synchronized void close(Duration limit) {
     setDeadline(limit);
     if (isClosed && endNs - System.nanoTime() < LAST_WAIT.toNanos())
       endNs = System.nanoTime() + LAST_WAIT.toNanos();
@@ -41,6 +41,5 @@ final class RunningJobs {
     } catch (InterruptedException interrupt) {
       Thread.currentThread().interrupt();
     }
-    return count;
   }
 }

@@ -11,9 +11,11 @@ import lockkeeper.ErrorCode;
 import lockkeeper.Held;
 import lockkeeper.LockkeeperException;
 import lockkeeper.Outcome;
+import lockkeeper.internal.Holds;
 import lockkeeper.jdbc.PostgresGuard;
 import lockkeeper.spring.internal.ManagedConnections;
 import lockkeeper.spring.internal.OpenTransaction;
+import lockkeeper.spring.internal.TransactionObserver;
 import org.springframework.jdbc.datasource.ConnectionHolder;
 import org.springframework.jdbc.datasource.TransactionAwareDataSourceProxy;
 import org.springframework.transaction.TransactionTimedOutException;
@@ -41,11 +43,11 @@ public final class TransactionFence {
   }
 
   /**
-   * Makes the commit of the current transaction depend on the lock. Call it before the first read:
-   * entities that were loaded earlier are not protected. It throws {@link ErrorCode#LOCK_LOST} if
-   * the lock is lost or a later holder has used the database, and the transaction then cannot
-   * commit. The commit also fails if the token is no longer held by then. The wait for an earlier
-   * holder ends with the timeout of the transaction.
+   * Makes the commit of the current transaction depend on the lock. Call it before the first read.
+   * It refreshes the entities that were loaded earlier, but not the values that you have taken from
+   * them. It throws {@link ErrorCode#LOCK_LOST} if the lock is lost or a later holder has used the
+   * database, and the transaction then cannot commit. The commit also fails if the token is no
+   * longer held by then. The wait for an earlier holder ends with the timeout of the transaction.
    */
   public void join(Held lock) {
     Errors.present("the lock", lock);
@@ -55,8 +57,11 @@ public final class TransactionFence {
     try {
       refuseToWaitForOuter(check);
       fenceInTime(lock, holder);
-      var transaction = OpenTransaction.watch();
-      if (transaction != null) transaction.onJoined(lock, source);
+      for (var each : TransactionSynchronizationManager.getSynchronizations()) {
+        if (each instanceof Check earlier && earlier.lock.token() < lock.token())
+          earlier.isOvertaken |= earlier.locksRowsOf(lock, source);
+      }
+      TransactionObserver.refreshEntities(lock);
     } catch (RuntimeException error) {
       check.refusal = error;
       throw error;
@@ -113,6 +118,9 @@ public final class TransactionFence {
     RuntimeException refusal;
     boolean isEnding;
 
+    /** A later claim of this transaction shares a kept name, and has raised its token. */
+    boolean isOvertaken;
+
     Check(Held lock, Connection connection) {
       this.lock = lock;
       this.connection = connection;
@@ -144,7 +152,7 @@ public final class TransactionFence {
     @Override
     public void beforeCommit(boolean readOnly) {
       if (refusal != null) throw refusal;
-      guard.assertFenced(lock, connection);
+      if (!isOvertaken || !Holds.isClaimed(lock)) guard.assertFenced(lock, connection);
     }
   }
 }

@@ -12,7 +12,7 @@ import lockkeeper.Claim;
 import lockkeeper.Held;
 import lockkeeper.Keeper;
 import lockkeeper.LockkeeperException;
-import lockkeeper.internal.Hold;
+import lockkeeper.internal.Holds;
 import net.javacrumbs.shedlock.core.LockConfiguration;
 
 /**
@@ -48,9 +48,8 @@ final class Turns {
       var turn = HELD.get(key);
       if (turn != null && turn.lock.isHeld()) return new Attempt(turn.use(), time);
     }
-    var lock = keeper.tryAcquire(Claim.exclusive(key.name())).orElse(null);
+    var lock = keeper.tryAcquire(Holds.unobserved(Claim.exclusive(key.name()))).orElse(null);
     if (lock == null) return null;
-    Hold.of(lock).ignore();
     var turn = new Turn(key, lock);
     synchronized (HELD) {
       HELD.put(key, turn);

@@ -22,7 +22,6 @@ import org.springframework.boot.sql.init.dependency.DependsOnDatabaseInitializat
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
-import org.springframework.context.annotation.Import;
 import org.springframework.context.annotation.Lazy;
 import org.springframework.integration.support.locks.LockRegistry;
 
@@ -37,7 +36,6 @@ import org.springframework.integration.support.locks.LockRegistry;
     })
 @ConditionalOnProperty(name = "lockkeeper.enabled", havingValue = "true")
 @EnableConfigurationProperties(LockkeeperProperties.class)
-@Import(StrictAutoConfiguration.class)
 public final class LockkeeperAutoConfiguration {
   static final String KEEPER = "lockkeeperKeeper";
   static final String PROVIDER = "lockkeeperLockProvider";
@@ -51,11 +49,6 @@ public final class LockkeeperAutoConfiguration {
   @Bean
   static KeeperClosesLast lockkeeperClosesLast() {
     return new KeeperClosesLast();
-  }
-
-  @Bean
-  OpenInViewWarning lockkeeperOpenInViewWarning(ConfigurableApplicationContext context) {
-    return new OpenInViewWarning(context);
   }
 
   @Bean(KEEPER)
@@ -124,14 +117,7 @@ public final class LockkeeperAutoConfiguration {
     @Bean
     @ConditionalOnMissingBean(LockRegistry.class)
     KeeperLockRegistry lockkeeperLockRegistry(Keeper keeper, LockkeeperProperties properties) {
-      return of(keeper, properties.registry());
-    }
-
-    static KeeperLockRegistry of(Keeper keeper, LockkeeperProperties.Registry properties) {
-      var registry = new KeeperLockRegistry(keeper, properties.prefix());
-      return properties.holdUntilTransactionEnds()
-          ? registry.holdingUntilTransactionEnds()
-          : registry;
+      return new KeeperLockRegistry(keeper, properties.registry().prefix());
     }
   }
 
@@ -144,7 +130,7 @@ public final class LockkeeperAutoConfiguration {
     @ConditionalOnMissingBean
     @SuppressWarnings({"rawtypes", "UnnecessaryMethodReference"})
     LockRegistry lockkeeperLockRegistry(Keeper keeper, LockkeeperProperties properties) {
-      return Registry.of(keeper, properties.registry())::obtain;
+      return new KeeperLockRegistry(keeper, properties.registry().prefix())::obtain;
     }
   }
 

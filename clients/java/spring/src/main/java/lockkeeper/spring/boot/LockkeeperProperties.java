@@ -68,9 +68,6 @@ public record LockkeeperProperties(
    * The properties {@code lockkeeper.registry.*}.
    *
    * @param prefix Text before each key.
-   * @param holdUntilTransactionEnds Whether a lock that is unlocked inside a transaction is kept
-   *     until that has ended. This is not recommended with JPA.
    */
-  public record Registry(
-      @DefaultValue("") String prefix, @DefaultValue("false") boolean holdUntilTransactionEnds) {}
+  public record Registry(@DefaultValue("") String prefix) {}
 }

@@ -1,7 +1,6 @@
 package lockkeeper.spring.internal;
 
-import java.sql.Connection;
-import java.sql.SQLException;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import javax.sql.DataSource;
@@ -11,10 +10,6 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
 
 /** Finds the connections that the transaction managers of this thread will commit. */
 public final class ManagedConnections {
-  private interface Condition {
-    boolean holdsFor(ConnectionHolder holder) throws SQLException;
-  }
-
   private ManagedConnections() {}
 
   /**
@@ -29,34 +24,12 @@ public final class ManagedConnections {
     return Optional.empty();
   }
 
-  /** The level may be the default of the pool or the database, which Spring does not know. */
-  static boolean mayReadSnapshot() {
-    return any(
-        each ->
-            each.getConnection().getTransactionIsolation() > Connection.TRANSACTION_READ_COMMITTED);
-  }
-
-  static boolean exist() {
-    return any(each -> true);
-  }
-
-  static boolean mayWriteOutside(DataSource source) {
-    var own = TransactionSynchronizationManager.getResource(source);
-    return any(each -> !each.equals(own) && !each.getConnection().isReadOnly());
-  }
-
-  /** A connection that does not answer counts as a match. */
-  private static boolean any(Condition condition) {
-    try {
-      for (var key : List.copyOf(TransactionSynchronizationManager.getResourceMap().keySet())) {
-        if (!(key instanceof DataSource source)) continue;
-        var holder = of(source);
-        if (holder.isPresent() && condition.holdsFor(holder.get())) return true;
-      }
-      return false;
-    } catch (SQLException broken) {
-      return true;
+  static List<ConnectionHolder> all() {
+    List<ConnectionHolder> holders = new ArrayList<>();
+    for (var key : List.copyOf(TransactionSynchronizationManager.getResourceMap().keySet())) {
+      if (key instanceof DataSource source) of(source).ifPresent(holders::add);
     }
+    return holders;
   }
 
   /** Spring answers this question only to a subclass. */

@@ -29,9 +29,9 @@ final class ResourcelessTransaction {
   /** A mere query binds a connection or a persistence context too. */
   private static boolean mayCommit(Object resource) {
     if (TransactionObserver.HAS_JDBC && resource instanceof ConnectionHolder)
-      return ManagedConnections.exist();
+      return !ManagedConnections.all().isEmpty();
     if (TransactionObserver.HAS_HIBERNATE && resource instanceof EntityManagerHolder context)
-      return OldEntities.isInTransaction(context);
+      return Entities.isInTransaction(context);
     return resource instanceof ResourceHolder;
   }
 }

@@ -1,67 +1,43 @@
 package lockkeeper.spring.internal;
 
-import java.util.Set;
-import java.util.concurrent.ConcurrentHashMap;
 import lockkeeper.Held;
-import lockkeeper.Keeper;
-import lockkeeper.internal.Hold;
 import lockkeeper.internal.HoldObserver;
-import lockkeeper.internal.Reports;
 
 /**
- * Passes the holds of one keeper to the transaction of their thread, and knows how that keeper
- * treats a mistake. It is also loaded in programs without Spring.
+ * Shows a keeper the transactions and entities of the calling thread. It is also loaded in programs
+ * without Spring.
  */
 public final class TransactionObserver implements HoldObserver {
-  public static final boolean HAS_TRANSACTIONS =
+  static final boolean HAS_TRANSACTIONS =
       isPresent("org.springframework.transaction.support.TransactionSynchronizationManager");
   static final boolean HAS_JDBC = isPresent("org.springframework.jdbc.datasource.ConnectionHolder");
   static final boolean HAS_HIBERNATE =
       isPresent("org.springframework.orm.jpa.EntityManagerHolder")
           && isPresent("org.hibernate.Session");
 
-  /** This serves a keeper whose class loader does not find the services of this module. */
-  private static final TransactionObserver FALLBACK = new TransactionObserver();
-
-  private final Set<Mistake> reported = ConcurrentHashMap.newKeySet();
-  private volatile boolean isStrict;
-
-  public static void makeStrict(Keeper keeper) {
-    boolean isMock = HoldObserver.of(keeper) == null;
-    if (isMock) return;
-    if (!(HoldObserver.of(keeper) instanceof TransactionObserver observer)) {
-      throw new IllegalStateException(
-          "lockkeeper.strict cannot be enforced; load lockkeeper-client and lockkeeper-spring with"
-              + " one class loader, and keep META-INF/services of the latter");
-    }
-    observer.isStrict = true;
+  /** Returns the transaction of this thread if that keeps locks, or else null. */
+  public static Transaction current() {
+    return HAS_TRANSACTIONS ? OpenTransaction.current() : null;
   }
 
-  static TransactionObserver of(Held lock) {
-    return Hold.of(lock).observer() instanceof TransactionObserver observer ? observer : FALLBACK;
+  /** Throws if that would undo a change of the application. */
+  public static void refreshEntities(Held lock) {
+    if (HAS_HIBERNATE) Entities.refresh(lock);
   }
 
-  boolean isStrict() {
-    return isStrict;
-  }
-
-  void warnOnce(Mistake mistake, Held lock) {
-    if (reported.add(mistake)) Reports.warn(mistake.describe(lock));
+  @Override
+  public Transaction transaction() {
+    return current();
   }
 
   @Override
   public void onAcquired(Held lock) {
-    if (!HAS_TRANSACTIONS) return;
-    var transaction = OpenTransaction.watch();
-    if (transaction == null) OldEntities.onAcquired(lock);
-    else transaction.onAcquired(lock);
+    refreshEntities(lock);
   }
 
   @Override
-  public void onReleasing(Held lock) {
-    if (!HAS_TRANSACTIONS) return;
-    var transaction = OpenTransaction.watch();
-    if (transaction != null) transaction.onReleasing(lock);
+  public void onReleasing() {
+    if (HAS_HIBERNATE) Entities.refreshSaved();
   }
 
   private static boolean isPresent(String className) {

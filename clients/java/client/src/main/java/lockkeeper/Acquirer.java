@@ -1,0 +1,168 @@
+package lockkeeper;
+
+import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
+import lockkeeper.internal.HoldObserver;
+import lockkeeper.internal.HoldObserver.Transaction;
+import lockkeeper.internal.Reports;
+import lockkeeper.v1.AcquireRequest;
+import lockkeeper.v1.ClaimMode;
+
+/** Acquires the claims of a keeper with regard to the transactions of the calling thread. */
+final class Acquirer {
+  /** A wait that may be a part of a deadlock which the cluster cannot see ends after this time. */
+  private static final long SUSPECT_WAIT_MS = 20_000;
+
+  private final Keeper keeper;
+  private final HoldObserver observer = HoldObserver.load();
+
+  @SuppressWarnings("ThreadLocalUsage") // A program has few keepers.
+  private final ThreadLocal<KeptLocks> keptByThread = new ThreadLocal<>();
+
+  Acquirer(Keeper keeper) {
+    this.keeper = keeper;
+  }
+
+  /** Returns null if the claim was not granted within its limit. */
+  Held acquire(AcquireRequest wanted, LocalOptions options) throws InterruptedException {
+    if (Thread.interrupted()) throw new InterruptedException();
+    var session = keeper.session();
+    var transaction = options.isObserved() ? observer.transaction() : null;
+    var kept = options.isObserved() ? keptLocks(transaction != null) : null;
+    if (kept == null)
+      return deliver(
+          session.grants.acquire(wanted, options, keeper.limitMs(wanted)).held(), null, null);
+    if (!isLock(wanted)) return send(wanted, options, kept, null);
+    long beganMs = BootClock.nowMs();
+    if (!awaitOwnHandles(wanted, kept)) return null;
+    var missing = kept.missing(wanted);
+    Held rest = null;
+    if (!missing.isEmpty()) {
+      var request = wanted.toBuilder().clearNames().addAllNames(missing);
+      if (wanted.getWaitMs() > 0)
+        request.setWaitMs(Math.max(1, wanted.getWaitMs() - (BootClock.nowMs() - beganMs)));
+      if (isExclusive(wanted) && wanted.getOwner().isEmpty() && !wanted.getReentrant())
+        request.setOwner(kept.owner);
+      rest = send(request.build(), options, kept, transaction);
+      if (rest == null) return null;
+      requireNoSnapshot(rest, transaction);
+      if (missing.size() == wanted.getNamesCount()) return deliver(rest, kept, transaction);
+    }
+    Held held;
+    try {
+      held = kept.takeAgain(session, wanted, options, rest);
+    } finally {
+      if (rest != null) rest.abandon();
+    }
+    return deliver(held, kept, transaction);
+  }
+
+  /** Returns a handle if this thread keeps all the names and may have them now, or else null. */
+  Held takeIfKept(Session session, AcquireRequest wanted, LocalOptions options) {
+    var kept = keptLocks(false);
+    if (kept == null || !isLock(wanted) || !kept.missing(wanted).isEmpty() || kept.excludes(wanted))
+      return null;
+    return kept.takeAgain(session, wanted, options, null);
+  }
+
+  /** A transaction also keeps a lock that was taken before it began, or by another thread. */
+  void onReleasing(Held held, long cooldownMs) {
+    if (!held.options.isObserved() || !isExclusive(held.request) || held.hasLeft()) return;
+    try {
+      if (!held.grant.isHeld()) return;
+      observer.onReleasing();
+      var transaction = observer.transaction();
+      var kept = keptLocks(transaction != null);
+      if (transaction != null) kept.keep(transaction, held);
+      if (kept != null) kept.coolDown(held, cooldownMs);
+    } catch (Error error) {
+      // Nobody would release the claim.
+      throw held.grant.session.fail(error);
+    }
+  }
+
+  /** Returns null if the thread keeps no lock, unless it is about to. */
+  private KeptLocks keptLocks(boolean isNeeded) {
+    var kept = keptByThread.get();
+    if (kept != null && !kept.isEmpty()) return kept;
+    if (isNeeded) keptByThread.set(new KeptLocks());
+    else if (kept != null) keptByThread.remove();
+    return keptByThread.get();
+  }
+
+  /** Another thread may release the handle, as at the end of a stage. */
+  private boolean awaitOwnHandles(AcquireRequest wanted, KeptLocks kept)
+      throws InterruptedException {
+    long endMs = BootClock.nowMs() + (isLimited(wanted) ? wanted.getWaitMs() : SUSPECT_WAIT_MS);
+    while (kept.excludes(wanted)) {
+      if (BootClock.nowMs() < endMs) Thread.sleep(Threads.RETRY_MS);
+      else if (isLimited(wanted)) return false;
+      else throw deadlock(wanted, "a transaction of this thread holds it");
+    }
+    return true;
+  }
+
+  private Held send(
+      AcquireRequest wanted, LocalOptions options, KeptLocks kept, Transaction transaction)
+      throws InterruptedException {
+    var grants = keeper.session().grants;
+    if (isLimited(wanted)) return grants.acquire(wanted, options, keeper.limitMs(wanted)).held();
+    long endMs = BootClock.nowMs() + SUSPECT_WAIT_MS * 3 / 4;
+    BooleanSupplier mayBlockRows = transaction == null ? () -> false : transaction.watchRows();
+    Supplier<LockkeeperException> atLimit =
+        () -> {
+          boolean isSuspect = kept.hasReleasedLock() || mayBlockRows.getAsBoolean();
+          if (!isSuspect || BootClock.nowMs() < endMs) return null;
+          return deadlock(wanted, "its holder may wait for a row or a lock of this transaction");
+        };
+    return grants.acquire(wanted, options, SUSPECT_WAIT_MS / 2, atLimit).held();
+  }
+
+  /** The first grant of a reentrant claim has been checked, or was taken around the transaction. */
+  private static void requireNoSnapshot(Held held, Transaction transaction) {
+    if (transaction == null || !isExclusive(held.request)) return;
+    synchronized (held.grant.session) {
+      if (held.grant.older != null) return;
+    }
+    orAbandon(held, () -> transaction.requireNoSnapshot(held));
+  }
+
+  private Held deliver(Held held, KeptLocks kept, Transaction transaction) {
+    if (held == null || !held.options.isObserved() || !isLock(held.request)) return held;
+    orAbandon(
+        held,
+        () -> {
+          observer.onAcquired(held);
+          if (transaction != null && isExclusive(held.request)) kept.keep(transaction, held);
+        });
+    return held;
+  }
+
+  private static void orAbandon(Held held, Runnable step) {
+    try {
+      step.run();
+    } catch (RuntimeException | Error error) {
+      held.abandon();
+      throw error;
+    }
+  }
+
+  private static LockkeeperException deadlock(AcquireRequest wanted, String cause) {
+    return new LockkeeperException(
+        ErrorCode.DEADLOCK,
+        "the lock %s was not granted within %s, and %s; take all names in one claim around the transaction, or give the wait a limit"
+            .formatted(Json.quote(wanted.getNames(0)), Reports.duration(SUSPECT_WAIT_MS), cause));
+  }
+
+  static boolean isLimited(AcquireRequest request) {
+    return request.getIfAvailable() || request.getWaitMs() > 0;
+  }
+
+  private static boolean isExclusive(AcquireRequest request) {
+    return request.getMode() == ClaimMode.CLAIM_MODE_EXCLUSIVE;
+  }
+
+  private static boolean isLock(AcquireRequest request) {
+    return isExclusive(request) || request.getMode() == ClaimMode.CLAIM_MODE_SHARED;
+  }
+}
