@@ -58,11 +58,8 @@ export class JobProcesses {
   }
 
   #search(leader: JobLeader | undefined): JobProcess[] {
-    const all = listProcesses(this.platform)
-      .filter(
-        ({ pid, startedAt }) =>
-          startedAt >= this.plan.startedAt && ![process.pid, leader?.shell].includes(pid),
-      )
+    const all = listProcesses(this.platform, this.plan.startedAt)
+      .filter(({ pid }) => pid !== process.pid && pid !== leader?.shell)
       .map((each) => ({
         ...each,
         environment: this.platform === 'linux' ? environmentOfProcess(each.pid) : '',

@@ -2,6 +2,9 @@ import { spawnSync } from 'node:child_process'
 import { readdirSync, readFileSync } from 'node:fs'
 import { constants } from 'node:os'
 
+/** Matches that field of /proc/PID/stat, so that older processes need not be parsed. */
+const STARTED_AT = /\) (?:[^ )]+ ){19}(\d+)[^)]*$/
+
 export interface ListedProcess {
   readonly pid: number
   readonly name: string
@@ -29,12 +32,11 @@ export interface ProcessStat extends ListedProcess {
 
 /** Undefined if the process is gone, or the system has no /proc. */
 export function processStat(pid: number | 'self'): ProcessStat | undefined {
-  let line: string
-  try {
-    line = readFileSync(`/proc/${pid}/stat`, 'latin1')
-  } catch {
-    return undefined
-  }
+  const line = readOfProcess(pid, 'stat')
+  return line === '' ? undefined : parseStat(line)
+}
+
+function parseStat(line: string): ProcessStat {
   // The name before these fields may contain spaces and parentheses.
   const fields = line.slice(line.lastIndexOf(')') + 2).split(' ')
   const {
@@ -68,19 +70,25 @@ export function processStat(pid: number | 'self'): ProcessStat | undefined {
   }
 }
 
-/** Lists the processes of this machine, or none if the system does not show them. */
-export function listProcesses(platform: NodeJS.Platform): ListedProcess[] {
-  if (platform !== 'linux') return listedByPs()
+/** Lists the processes of this machine from this `startedAt` on, or none if the system does not show them. */
+export function listProcesses(platform: NodeJS.Platform, startedFrom = 0): ListedProcess[] {
+  if (platform !== 'linux') return listedByPs().filter(({ startedAt }) => startedAt >= startedFrom)
   // There is no /proc, or it has the ids of another PID namespace.
   if (processStat('self')?.pid !== process.pid) return []
   const pids = readdirSync('/proc').map(Number).filter(Number.isInteger)
-  return pids.flatMap((pid) => processStat(pid) ?? [])
+  const lines = pids.map((pid) => readOfProcess(pid, 'stat'))
+  return lines.filter((line) => Number(STARTED_AT.exec(line)?.[1]) >= startedFrom).map(parseStat)
 }
 
 /** The variables that a process was started with, separated by NUL. It is empty if they can't be read. */
 export function environmentOfProcess(pid: number | 'self'): string {
+  return readOfProcess(pid, 'environ')
+}
+
+/** The end of each job waits for a listing, and Node.js reads UTF-8 several times as fast as other encodings. */
+function readOfProcess(pid: number | 'self', file: string): string {
   try {
-    return readFileSync(`/proc/${pid}/environ`, 'utf8')
+    return readFileSync(`/proc/${pid}/${file}`, 'utf8')
   } catch {
     return ''
   }

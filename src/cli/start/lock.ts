@@ -1,5 +1,4 @@
 import { addLock } from '../commands/lock.js'
-import { programWith } from '../root-command.js'
-import { runAndExit } from './run-and-exit.js'
+import { jobCommand } from './job-command.js'
 
-await runAndExit((args) => programWith(addLock, args).parseAsync(args, { from: 'user' }))
+export const start = jobCommand(addLock)

@@ -1,5 +1,4 @@
 import { addOnce } from '../commands/once.js'
-import { programWith } from '../root-command.js'
-import { runAndExit } from './run-and-exit.js'
+import { jobCommand } from './job-command.js'
 
-await runAndExit((args) => programWith(addOnce, args).parseAsync(args, { from: 'user' }))
+export const start = jobCommand(addOnce)

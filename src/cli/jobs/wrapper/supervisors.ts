@@ -25,6 +25,21 @@ export class NoSupervisorError extends CliError {
   }
 }
 
+let startedEarly: SupervisorProcess | undefined
+
+/** Offers a supervisor that runs no hooks to the first job of `run`, and ends it if that has none. */
+export async function withEarlySupervisor(
+  process: SupervisorProcess | undefined,
+  run: () => Promise<unknown>,
+): Promise<void> {
+  startedEarly = process
+  try {
+    await run()
+  } finally {
+    await startedEarly?.dismiss()
+  }
+}
+
 /** Keeps one supervisor for all jobs and hooks of a wrapper. It is started before the wait for the lock, during which an upgrade may remove its files. */
 export class Supervisors implements AsyncDisposable {
   readonly #flags: JobFlags
@@ -32,6 +47,7 @@ export class Supervisors implements AsyncDisposable {
 
   constructor(flags: JobFlags) {
     this.#flags = flags
+    if (flags.onLost === undefined) [this.#process, startedEarly] = [startedEarly, undefined]
   }
 
   /** Starts the process, unless it runs. */
