@@ -18,6 +18,7 @@ import { bodyOf, ENCODINGS, encodingOf, isRebound, REQUEST_BYTES_MAX, REQUEST_MS
 import { errorResponse, type HttpResponse, readiness, text } from './responses.js'
 
 const SERVICE_PATH = '/lockkeeper.v1.Lockkeeper/'
+const NO_CONTENT = 204
 const JSON_TYPE = 'application/json'
 const FORMATS: readonly string[] = [JSON_TYPE, 'application/proto']
 const METRICS_TYPE = 'text/plain; version=0.0.4; charset=utf-8'
@@ -44,6 +45,7 @@ export class AdminServer {
   readonly #otherNodes: readonly AdminNode[]
   readonly #origins: ReadonlySet<string>
   readonly #hostNames: ReadonlySet<string>
+  readonly #securityPolicy: string
   #codec: Promise<typeof import('./message-codec.js')> | undefined
   #waiting = 0
 
@@ -53,6 +55,7 @@ export class AdminServer {
     this.#otherNodes = adminNodesOf(config.nodes.filter(({ id }) => id !== config.id))
     this.#origins = originsOf(this.#otherNodes)
     this.#hostNames = hostNamesOf(config.nodes)
+    this.#securityPolicy = securityPolicy(this.#otherNodes)
     const clients = new WeakMap<Socket, Pick<HttpExchange, 'accepted' | 'connection'>>()
     // It never listens: connections are passed to it.
     const server = createServer({ requireHostHeader: false }, (request, response) => {
@@ -90,15 +93,14 @@ export class AdminServer {
     // The idle time of the connection begins now.
     accepted.retain()
     accepted.release()
-    const headers = {
+    response.writeHead(status, {
       'content-type': contentType,
       'cache-control': 'no-store',
-      'content-security-policy': securityPolicy(this.#otherNodes),
+      'content-security-policy': this.#securityPolicy,
       'x-content-type-options': 'nosniff',
+      ...(status !== NO_CONTENT && { 'content-length': Buffer.byteLength(body) }),
       ...sharingHeaders(this.#origins, request.headers.origin),
-    }
-    response.statusCode = status
-    response.setHeaders(new Map(Object.entries(headers)))
+    })
     response.end(body)
     accepted.onBuffered(body.length)
   }
@@ -107,7 +109,7 @@ export class AdminServer {
     const { url = '', method } = exchange.request
     const [path = '', query] = url.split('?', 2)
     // Before it talks to another node, a browser asks whether it may.
-    if (method === 'OPTIONS') return text(204, '')
+    if (method === 'OPTIONS') return text(NO_CONTENT, '')
     if (path.startsWith(SERVICE_PATH)) return await this.#call(path.slice(SERVICE_PATH.length), exchange)
     if (method !== 'GET' && method !== 'HEAD') return text(405, 'only GET is allowed here\n')
     switch (path) {

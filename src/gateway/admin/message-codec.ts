@@ -6,13 +6,14 @@ import { RefusalError } from '../../protocol/refusal.js'
 
 const registry = createFileRegistry(fromBinary(FileDescriptorSetSchema, readFileSync(DESCRIPTORS)))
 const { method: METHODS } = registry.getService('lockkeeper.v1.Lockkeeper')!
+/** It drops a byte order mark. */
+const DECODER = new TextDecoder()
 
 /** Converts JSON, as protobuf maps messages to it, to an encoded request. @throws RefusalError */
 export function requestFromJson(method: string, body: Buffer): Uint8Array {
   const { input } = METHODS[method]!
   try {
-    // The decoder drops a byte order mark.
-    return toBinary(input, fromJsonString(input, new TextDecoder().decode(body).trim() || '{}'))
+    return toBinary(input, fromJsonString(input, DECODER.decode(body).trim() || '{}'))
   } catch (error) {
     throw new RefusalError('INVALID', `the request is not a ${input.typeName}: ${(error as Error).message}`)
   }

@@ -25,11 +25,17 @@ export function isRebound(
   // Other programs than browsers send no origin, and may know the node by any name.
   const site = headers.origin ?? (isLocal ? `http://${headers.host}` : undefined)
   if (site === undefined) return false
-  if (!URL.canParse(site)) return true
-  const { hostname } = new URL(site)
-  return (
-    hostname !== 'localhost' && isIP(hostname.replace(/^\[(.*)\]$/, '$1')) === 0 && !hostNames.has(hostname)
-  )
+  if (site !== lastSite.site) lastSite = { site, name: nameIn(site) }
+  return lastSite.name !== undefined && !hostNames.has(lastSite.name)
+}
+
+/** Most requests have the site of the one before, and parsing it is a twentieth of their cost. */
+let lastSite: { readonly site?: string; readonly name?: string | undefined } = {}
+
+/** Undefined for an IP address and for localhost. It is empty if the site is no URL. */
+function nameIn(site: string): string | undefined {
+  const hostname = URL.canParse(site) ? new URL(site).hostname : ''
+  return hostname === 'localhost' || isIP(hostname.replace(/^\[(.*)\]$/, '$1')) > 0 ? undefined : hostname
 }
 
 export function encodingOf({ headers }: IncomingMessage): string {
@@ -51,23 +57,23 @@ export async function bodyOf(request: IncomingMessage): Promise<Buffer | undefin
   }
 }
 
-async function receivedBody(request: IncomingMessage): Promise<Buffer | undefined> {
-  const timeout = setTimeout(() => request.destroy(), REQUEST_MS_MAX)
-  const pieces: Buffer[] = []
-  let bytes = 0
-  try {
-    // If the request were destroyed, its client would not learn that it is too large.
-    for await (const piece of request.iterator({ destroyOnReturn: false })) {
-      bytes += piece.length
-      if (bytes > REQUEST_BYTES_MAX) return undefined
-      pieces.push(piece)
+function receivedBody(request: IncomingMessage): Promise<Buffer | undefined> {
+  return new Promise((resolve) => {
+    const timeout = setTimeout(() => request.destroy(), REQUEST_MS_MAX)
+    let pieces: Buffer[] = []
+    let bytes = 0
+    const end = (body?: Buffer): void => {
+      clearTimeout(timeout)
+      pieces = []
+      resolve(body)
     }
-    return Buffer.concat(pieces)
-  } catch {
-    return undefined
-  } finally {
-    clearTimeout(timeout)
-    // Drops the rest: the next request of the connection comes after it.
-    request.resume()
-  }
+    // The rest of a large body is dropped. If the request were destroyed, its client would not learn that it is too large.
+    request.on('data', (piece: Buffer) => {
+      bytes += piece.length
+      if (bytes > REQUEST_BYTES_MAX) end()
+      else pieces.push(piece)
+    })
+    request.on('end', () => end(pieces.length === 1 ? pieces[0] : Buffer.concat(pieces)))
+    request.on('close', end)
+  })
 }
