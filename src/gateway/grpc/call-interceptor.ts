@@ -1,68 +1,130 @@
-import { ServerInterceptingCall, type ServerInterceptor, type ServerListener } from '@grpc/grpc-js'
+import {
+  type Metadata,
+  ServerInterceptingCall,
+  type ServerInterceptingCallInterface,
+  type ServerInterceptor,
+} from '@grpc/grpc-js'
 import { LockkeeperService } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import type { PacedFlow } from '../admission/call-pacer.js'
 import type { CallRelay } from '../admission/relay.js'
-import type { ConnectionOfCall } from './contract-service.js'
+import type { GrpcConnection } from './grpc-connection.js'
 import { purposeOfPath } from './path-purpose.js'
 
 /** Each stream of a paused connection may still send a few frames of the size of a renewal: another one may be the cause. */
 const WHILE_PAUSED = { framesMax: 32, bytesMax: 64 } as const
 
+type GrpcMethod = Parameters<ServerInterceptor>[0]
+type GrpcListener = Parameters<ServerInterceptingCallInterface['start']>[0]
+
+/** `connections`: by address and port, as gRPC names the peer of a call. */
+export function callInterceptor(
+  connections: ReadonlyMap<string, GrpcConnection>,
+  relay: CallRelay,
+): ServerInterceptor {
+  return (method, call) => new AccountedCall(method, call, connections, relay)
+}
+
 /**
  * Does for a connection what the handlers of its calls can't. It counts incomplete messages and all cancellations, also of
  * calls whose request has not arrived. And it applies backpressure to `Attach`: a stream that is merely paused reads 16
  * further requests, which may have 64 MiB.
+ *
+ * gRPC passes on a request or the end of the requests only when its handler asks for one, so a delay keeps their order.
  */
-export function callInterceptor(connectionOf: ConnectionOfCall, { pacers }: CallRelay): ServerInterceptor {
-  return ({ path, requestStream }, call) => {
-    const connection = connectionOf(call)
-    const isAttach = path === LockkeeperService.attach.path
-    let expectsRequest = true
-    let framesWhilePaused = 0
-    let endedBy: 'client' | 'node' | undefined
-    const expectNoMore = (): void => {
-      if (expectsRequest) connection?.incomplete.expect(-1)
-      expectsRequest = false
-    }
-    connection?.incomplete.expect(1)
-    const listener: ServerListener = {
-      onReceiveMetadata: (metadata, deliver) => {
-        connection?.writeDeadlines.set(metadata, connection.client.relay.deadlines.next())
-        connection?.incomplete.onDelivered(Object.entries(metadata.getMap()).join().length)
-        // Each method is a flow of its own, so that a renewal does not wait behind the releases of its client.
-        const flow: PacedFlow = { id: call.getPeer() + path, protocol: 'grpc' }
-        const pacer = pacers[purposeOfPath(path)]
-        if (pacer.admits(flow)) deliver(metadata)
-        else pacer.wait(flow, () => endedBy === undefined && deliver(metadata))
-      },
-      onReceiveMessage: (request, deliver) => {
-        // Only the small requests of health and reflection have no length.
-        connection?.incomplete.onDelivered(request.length ?? 0)
-        if (!requestStream) expectNoMore()
-        framesWhilePaused = connection?.isPaused ? framesWhilePaused + 1 : 0
-        const isSpared =
-          request.length <= WHILE_PAUSED.bytesMax && framesWhilePaused <= WHILE_PAUSED.framesMax
-        if (isAttach && !isSpared) connection?.admit(request, () => deliver(request))
-        else deliver(request)
-      },
-      // A client on Node.js ends its requests before it cancels, and the node may then be first to end the call.
-      onReceiveHalfClose: (deliver) => {
-        if (expectsRequest) endedBy ??= 'client'
-        deliver()
-      },
-      // gRPC calls this at the end of every call.
-      onCancel: () => {
-        expectNoMore()
-        if (endedBy !== 'node') connection?.onCancelled()
-        endedBy ??= 'client'
-      },
-    }
-    return new ServerInterceptingCall(call, {
-      start: (next) => next(listener),
-      sendStatus: (status, next) => {
-        endedBy ??= 'node'
-        next(status)
-      },
-    })
+class AccountedCall extends ServerInterceptingCall implements GrpcListener {
+  readonly #method: GrpcMethod
+  readonly #call: ServerInterceptingCallInterface
+  readonly #relay: CallRelay
+  readonly #peer: string
+  readonly #connection: GrpcConnection | undefined
+  /** It is dropped at the end. An ended stream of HTTP/2 often lasts until a full collection, with all that it refers to. */
+  #handler: GrpcListener | undefined
+  #expectsRequest = true
+  #framesWhilePaused = 0
+  #endedBy: 'client' | 'node' | undefined
+
+  constructor(
+    method: GrpcMethod,
+    call: ServerInterceptingCallInterface,
+    connections: ReadonlyMap<string, GrpcConnection>,
+    relay: CallRelay,
+  ) {
+    super(call)
+    this.#method = method
+    this.#call = call
+    this.#relay = relay
+    this.#peer = call.getPeer()
+    this.#connection = connections.get(this.#peer)
+    this.#connection?.incomplete.expect(1)
   }
+
+  override getPeer(): string {
+    return this.#peer
+  }
+
+  override start(handler: GrpcListener): void {
+    this.#handler = handler
+    this.#call.start(this)
+  }
+
+  override sendMessage(message: unknown, onSent: () => void): void {
+    this.#call.sendMessage(message, onSent)
+  }
+
+  override sendStatus(status: Parameters<ServerInterceptingCallInterface['sendStatus']>[0]): void {
+    this.#endedBy ??= 'node'
+    this.#call.sendStatus(status)
+  }
+
+  onReceiveMetadata(metadata: Metadata): void {
+    const { path } = this.#method
+    this.#connection?.writeDeadlines.set(metadata, this.#relay.deadlines.next())
+    this.#connection?.incomplete.onDelivered(lengthOf(metadata))
+    // Each method is a flow of its own, so that a renewal does not wait behind the releases of its client.
+    const flow: PacedFlow = { id: this.#peer + path, protocol: 'grpc' }
+    const pacer = this.#relay.pacers[purposeOfPath(path)]
+    if (pacer.admits(flow)) this.#handler?.onReceiveMetadata(metadata)
+    else pacer.wait(flow, () => this.#endedBy === undefined && this.#handler?.onReceiveMetadata(metadata))
+  }
+
+  onReceiveMessage(request: Buffer): void {
+    const connection = this.#connection
+    // Only the small requests of health and reflection have no length.
+    connection?.incomplete.onDelivered(request.length ?? 0)
+    if (!this.#method.requestStream) this.#expectNoMore()
+    this.#framesWhilePaused = connection?.isPaused ? this.#framesWhilePaused + 1 : 0
+    const isSpared =
+      request.length <= WHILE_PAUSED.bytesMax && this.#framesWhilePaused <= WHILE_PAUSED.framesMax
+    if (this.#method.path === LockkeeperService.attach.path && !isSpared)
+      connection?.admit(request, () => this.#handler?.onReceiveMessage(request))
+    else this.#handler?.onReceiveMessage(request)
+  }
+
+  /** A client on Node.js ends its requests before it cancels, and the node may then be first to end the call. */
+  onReceiveHalfClose(): void {
+    if (this.#expectsRequest) this.#endedBy ??= 'client'
+    this.#handler?.onReceiveHalfClose()
+  }
+
+  /** gRPC calls this at the end of every call. */
+  onCancel(): void {
+    const handler = this.#handler
+    this.#handler = undefined
+    this.#expectNoMore()
+    if (this.#endedBy !== 'node') this.#connection?.onCancelled()
+    this.#endedBy ??= 'client'
+    handler?.onCancel()
+  }
+
+  #expectNoMore(): void {
+    if (this.#expectsRequest) this.#connection?.incomplete.expect(-1)
+    this.#expectsRequest = false
+  }
+}
+
+function lengthOf(metadata: Metadata): number {
+  const headers = metadata.getMap()
+  let length = 0
+  for (const name in headers) length += name.length + headers[name]!.length + 2
+  return length
 }

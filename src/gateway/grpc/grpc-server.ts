@@ -34,7 +34,7 @@ export class GrpcServer {
     const connectionOf: ConnectionOfCall = (call) => this.#connections.get(call.getPeer())
     // It sends no pings: one that is due after a GOAWAY fails, and gRPC then ends the calls in progress. TCP has keepalive.
     this.#server = new Server({
-      interceptors: [callInterceptor(connectionOf, relay)],
+      interceptors: [callInterceptor(this.#connections, relay)],
       // Otherwise it counts every message, for statistics that are not used.
       'grpc.enable_channelz': 0,
       'grpc.max_concurrent_streams': grpcCallsMax + spareCalls + REFUSALS_PER_CONNECTION,
