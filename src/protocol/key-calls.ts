@@ -9,7 +9,7 @@
  * writes. If the reply is `changed`, it evaluates the command again, against the keys in that reply.
  *
  * - To take a lock, assume that the key is `ABSENT`: one call, which writes nothing to the log if the name is taken.
- * - To release or extend one, use an unconfirmed read, or the state that was returned when it was taken.
+ * - To release or extend one, use an unconfirmed read, the state that was returned when it was taken, or a tentative swap.
  * - A command that writes nothing may reply only from a confirmed read, or from the keys of `changed`.
  *
  * Revisions are those of the whole cluster. The fencing token of a grant is its revision, so a revision at which a key
@@ -46,6 +46,8 @@ export const ABSENT = 0
  * waiters or a stored result, is in cooldown, or is suspended. The revisions of keys that exist are 2 or more.
  */
 export const TAKEN = 1
+/** In a tentative swap, a key that is seen as this must exist, with whatever revision the node knows of it. */
+export const PRESENT = Number.MAX_SAFE_INTEGER
 
 /** A 64-bit integer other than 0, in decimal, without leading zeros. It is unique in the cluster, and not a secret. */
 export type LeaseId = string
@@ -207,6 +209,11 @@ export interface SwapRequest extends TimedWrite {
   readonly label: string
   /** How many requests count toward the user's rate; 1 by default. */
   readonly requests?: number
+  /**
+   * The adapter has read nothing. If this node's state or policy gives any reason against the swap, the reply is `changed`
+   * at once, without a revision and without keys.
+   */
+  readonly isTentative?: boolean
 }
 
 export interface WrittenKey {
@@ -272,6 +279,8 @@ export interface LeaseDetails extends LeaseResponse {
 const STRUCTURES = [
   ['keys', 'label', 'deadlineMs'],
   ['keys', 'label', 'deadlineMs', 'requests'],
+  ['keys', 'label', 'isTentative', 'deadlineMs'],
+  ['keys', 'label', 'isTentative', 'deadlineMs', 'requests'],
   ['name', 'key', 'seen', 'write'],
   ['kind'],
   ['kind', 'ttlMs'],

@@ -1,9 +1,16 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Fifo } from '../../collections/fifo.js'
-import { KEY_CALLS, type KeysSnapshot, type WatchKeysRequest } from '../../protocol/key-calls.js'
+import { systemClock } from '../../platform/clock.js'
+import {
+  KEY_CALLS,
+  type KeysSnapshot,
+  type SwapRequest,
+  type WatchKeysRequest,
+} from '../../protocol/key-calls.js'
 import type { RequestTo, ResponseOf, UnaryMethod } from '../../protocol/methods.js'
 import { NODE_LIMITS } from '../../protocol/node-limits.js'
 import { CALLER_LEFT, RefusalError } from '../../protocol/refusal.js'
+import { MergedSwaps } from '../admission/merged-swaps.js'
 import type { GrpcConnection } from '../grpc/grpc-connection.js'
 import { ETCD_ERRORS, isRefusedAs } from './etcd-error.js'
 import type { KeyCore } from './key-core.js'
@@ -16,6 +23,9 @@ const TOO_MANY_WATCHES = new RefusalError(
 )
 
 const WRITES: ReadonlySet<UnaryMethod> = new Set(['swap', 'grantLease', 'revokeLease'] as const)
+
+/** A merged swap has no deadline. The core answers it in time for a call that has this much left. */
+const MERGED_TIMEOUT_MS_MIN = 15_000
 
 /** The mean pause of `keepTrying`. It varies, because thousands of waiters may have failed together. */
 const RETRY_MS = 1_000
@@ -38,6 +48,8 @@ interface EtcdCallTerms {
  */
 class CallTurns {
   watches = 0
+  /** These are the acquires and releases with the token of the last one. */
+  merged: { readonly authorization: string; readonly swaps: MergedSwaps } | undefined
   #calls = 0
   readonly #waiting = new Fifo<() => void>()
 
@@ -121,10 +133,25 @@ export class ConnectedCore implements KeyCore {
       if (turn !== undefined) await turn
       if (accepted.socket.destroyed && !this.#terms.outlastsClient) throw CALLER_LEFT
       const timed = WRITES.has(method) ? { ...request, deadlineMs: this.#deadlineMs } : request
-      return await client.call(method, timed, this.#authorization, this.#terms.timeoutMs())
+      const timeoutMs = this.#terms.timeoutMs()
+      if ((timed as SwapRequest).isTentative && (timeoutMs === 0 || timeoutMs >= MERGED_TIMEOUT_MS_MIN))
+        return (await this.#mergedSwaps.swap(timed as SwapRequest)) as ResponseOf<M>
+      return await client.call(method, timed, this.#authorization, timeoutMs)
     } finally {
       this.#turns.end()
     }
+  }
+
+  get #mergedSwaps(): MergedSwaps {
+    const [{ client }, turns, authorization] = [this.#connection, this.#turns, this.#authorization]
+    if (turns.merged?.authorization !== authorization) {
+      const swaps = new MergedSwaps(
+        (request) => client.call('swap', request, authorization),
+        systemClock.soon,
+      )
+      turns.merged = { authorization, swaps }
+    }
+    return turns.merged.swaps
   }
 
   async *watch(query: WatchKeysRequest, signal: AbortSignal): AsyncGenerator<KeysSnapshot, never> {

@@ -1,4 +1,4 @@
-import { KEY_LIMITS, type KeyState, type QueueQuery } from '../../protocol/key-calls.js'
+import { KEY_LIMITS, type KeyState, PRESENT, type QueueQuery } from '../../protocol/key-calls.js'
 import { checkCompare, isTrueOf } from './compare.js'
 import { ETCD_ERRORS, notServed } from './etcd-error.js'
 import type { KeyCore } from './key-core.js'
@@ -8,11 +8,26 @@ import { type KeyReading, TxnKey } from './txn-key.js'
 import { oldestKeys } from './view.js'
 import type { EtcdOperation, EtcdPutRequest, EtcdRangeRequest, EtcdTxnRequest } from './wire/etcd.js'
 
+/** A release does not look at the key that it removes. */
+const SOME_KEY: Omit<KeyState, 'key'> = {
+  modRevision: PRESENT,
+  createRevision: PRESENT,
+  version: 1,
+  value: undefined,
+  isGranted: false,
+  token: 0,
+  lease: '',
+  ttlLeftMs: undefined,
+  isOwn: false,
+}
+
 /** Checks a Txn, and collects what it reads and writes in either branch. The constructor throws an `EtcdError`. */
 export class TxnKeys {
   readonly prefixes = new Map<EtcdRangeRequest, QueueQuery>()
   hasWrites = false
-  readonly #byText = new Map<string | undefined, TxnKey>()
+  readonly #byBytes = new Map<string, TxnKey>()
+  /** Those of all claims. */
+  readings: readonly KeyReading[]
   /** Raw keys and queue keys. */
   readonly claims: readonly TxnKey[]
   readonly gates: readonly TxnKey[]
@@ -28,14 +43,11 @@ export class TxnKeys {
     }
     this.#addBranch(success)
     this.#addBranch(failure)
-    const keys = [...this.#byText.values()].filter(({ id }) => id !== undefined)
+    const keys = [...this.#byBytes.values()].filter(({ id }) => id !== undefined)
     this.claims = keys.filter(({ id }) => id!.key !== GATE)
     this.gates = keys.filter(({ id }) => id!.key === GATE)
+    this.readings = this.claims.flatMap(({ readings }) => readings)
     if (this.readings.length > KEY_LIMITS.keysMax) throw ETCD_ERRORS.tooManyOperations
-  }
-
-  get readings(): KeyReading[] {
-    return this.claims.flatMap(({ readings }) => readings)
   }
 
   /** The queries for the prefixes, and then for the gates. */
@@ -44,13 +56,30 @@ export class TxnKeys {
   }
 
   get(bytes: Buffer): TxnKey {
-    const text = textOf(bytes)
-    let key = this.#byText.get(text)
+    const id = bytes.toString('latin1')
+    let key = this.#byBytes.get(id)
     if (key === undefined) {
-      key = new TxnKey(text)
-      this.#byText.set(text, key)
+      key = new TxnKey(textOf(bytes))
+      this.#byBytes.set(id, key)
     }
     return key
+  }
+
+  /**
+   * Guesses where a read would be needed: that a contender's new key is absent, or that a key which is simply deleted exists
+   * in its first reading. Returns false for any other Txn.
+   */
+  assumeUsual({ compares, success }: EtcdTxnRequest): boolean {
+    const { claims, readings } = this
+    const only = compares.length === 0 && success.length === 1 ? success[0]!.request : undefined
+    if (only?.$case === 'delete' && !only.value.prevKv && claims.length === 1) {
+      this.assume([{ ...SOME_KEY, key: readings[0]!.id.key }])
+      return true
+    }
+    const isUsual =
+      this.hasWrites && readings.length > claims.length && claims.every(({ hasGuess }) => hasGuess)
+    if (isUsual) this.assume([])
+    return isUsual
   }
 
   /** A role need not cover both readings of a key. Drops those that the client may not see, and guesses the others. */
@@ -68,6 +97,7 @@ export class TxnKeys {
       // Otherwise the core refuses the next call, and says why.
       if (kept.length > 0) key.readings = kept
     }
+    this.readings = claims.flatMap((key) => key.readings)
   }
 
   assume(states: readonly KeyState[], readings: readonly KeyReading[] = this.readings): void {

@@ -2,9 +2,17 @@
  * The KV service. Range, Put and DeleteRange are Txns of one operation.
  *
  * A Txn is evaluated against a guess. If it writes, one swap carries the writes together with all that the guess has
- * assumed. If the guess was wrong, it is evaluated again. Anything else that a client gets comes from a confirmed state.
+ * assumed. If the guess was wrong, it is evaluated again. The first guess for the usual acquire or release needs no read.
+ * Anything else that a client gets comes from a confirmed state.
  */
-import type { KeysSnapshot, KeyWrite, QueueQuery, WrittenKey } from '../../protocol/key-calls.js'
+import type {
+  KeysSnapshot,
+  KeyWrite,
+  QueueQuery,
+  SwapRequest,
+  SwapResponse,
+  WrittenKey,
+} from '../../protocol/key-calls.js'
 import { STATUS } from '../../protocol/refusal.js'
 import { isTrueOf } from './compare.js'
 import { ETCD_ERRORS, EtcdError, lockkeeperError, notServed } from './etcd-error.js'
@@ -56,9 +64,15 @@ export async function txn(
   request: EtcdTxnRequest,
   meansQueueKeys = false,
 ): Promise<EtcdTxnResponse> {
-  const keys = new TxnKeys(request)
+  let keys = new TxnKeys(request)
+  const isTried = keys.assumeUsual(request)
+  if (isTried) {
+    const response = await new TxnEvaluation(core, request, keys).attempt()
+    if (response !== undefined) return response
+    keys = new TxnKeys(request)
+  }
   await keys.dropHiddenReadings(core)
-  return await new TxnEvaluation(core, request, keys).run(meansQueueKeys)
+  return await new TxnEvaluation(core, request, keys).run(meansQueueKeys, isTried)
 }
 
 export async function range(core: KeyCore, value: EtcdRangeRequest): Promise<EtcdRangeResponse> {
@@ -91,15 +105,26 @@ class TxnEvaluation {
     this.#keys = keys
   }
 
-  async run(meansQueueKeys: boolean): Promise<EtcdTxnResponse> {
+  /** Resolves with undefined unless the keys are as assumed, and the client may see all their readings. */
+  async attempt(): Promise<EtcdTxnResponse | undefined> {
+    const plan = this.#plan()
+    if (plan instanceof EtcdError || plan.writes.size === 0) return undefined
+    const reply = await this.#swap(plan, { isTentative: true })
+    return reply.outcome === 'applied' ? this.#respondToSwap(plan, reply) : undefined
+  }
+
+  /** `isCounted`: an attempt has counted toward the user's rate. */
+  async run(meansQueueKeys: boolean, isCounted: boolean): Promise<EtcdTxnResponse> {
     const { hasWrites, claims } = this.#keys
     if (!hasWrites) await this.#read(true)
     else if (claims.some(({ hasGuess }) => !hasGuess)) await this.#read(false)
     for (let swaps = 0; swaps < SWAPS_MAX; ) {
       const plan = !meansQueueKeys && this.#isAmbiguous() ? TWO_LOCKS : this.#plan()
       if (!(plan instanceof EtcdError) && plan.writes.size > 0) {
-        const response = await this.#swap(plan)
-        if (response !== undefined) return response
+        const reply = await this.#swap(plan, isCounted && swaps === 0 ? { requests: 0 } : {})
+        if (reply.outcome === 'applied') return this.#respondToSwap(plan, reply)
+        this.#keys.assume(reply.keys)
+        this.#confirmed = this.#keys.prefixes.size === 0 ? { ...reply, queues: [] } : undefined
         swaps++
       } else if (this.#confirmed === undefined) await this.#read(true)
       else if (plan instanceof EtcdError) throw plan
@@ -147,22 +172,20 @@ class TxnEvaluation {
     return isAtomic || writes.size === 0 ? { succeeded, operations, writes } : NOT_ATOMIC
   }
 
-  /** Undefined if a key was not as assumed. */
-  async #swap(plan: TxnPlan): Promise<EtcdTxnResponse | undefined> {
-    const { readings, prefixes } = this.#keys
-    const keys = readings.map((reading) => {
+  #swap(plan: TxnPlan, terms: Pick<SwapRequest, 'isTentative' | 'requests'>): Promise<SwapResponse> {
+    const keys = this.#keys.readings.map((reading) => {
       const { key, id } = reading
-      return { ...id, seen: seenOf(reading), write: id === key.id ? plan.writes.get(key) : undefined }
+      const write = id === key.id ? plan.writes.get(key) : undefined
+      return { name: id.name, key: id.key, seen: seenOf(reading), write }
     })
-    const reply = await this.#core.call('swap', { keys, label: this.#core.label })
-    if (reply.outcome === 'applied') {
-      const written = new Map<TxnKey, WrittenKey>()
-      for (const [k, { key, id }] of readings.entries()) if (id === key.id) written.set(key, reply.keys[k]!)
-      return this.#respond(plan, reply.revision, written)
-    }
-    this.#keys.assume(reply.keys)
-    this.#confirmed = prefixes.size === 0 ? { ...reply, queues: [] } : undefined
-    return undefined
+    return this.#core.call('swap', { keys, label: this.#core.label, ...terms })
+  }
+
+  #respondToSwap(plan: TxnPlan, reply: SwapResponse & { outcome: 'applied' }): EtcdTxnResponse {
+    const written = new Map<TxnKey, WrittenKey>()
+    for (const [k, { key, id }] of this.#keys.readings.entries())
+      if (id === key.id) written.set(key, reply.keys[k]!)
+    return this.#respond(plan, reply.revision, written)
   }
 
   /** Performs the operations on the keys, in order. `written` is empty if there was no swap. */

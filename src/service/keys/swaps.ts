@@ -3,7 +3,13 @@ import { validateCommand } from '../../machine/commands/validate.js'
 import { checkKeyTtls } from '../../machine/commands/validate-swap.js'
 import { denialOfSteps } from '../../machine/keys/key-permissions.js'
 import { createsKey, SEEN } from '../../machine/keys/steps.js'
-import { KEY_CALLS, type SwapRequest, type SwapResponse } from '../../protocol/key-calls.js'
+import {
+  KEY_CALLS,
+  PRESENT,
+  type SwappedKey,
+  type SwapRequest,
+  type SwapResponse,
+} from '../../protocol/key-calls.js'
 import { RefusalError } from '../../protocol/refusal.js'
 import type { Caller } from '../access/caller.js'
 import type { EndAudit } from '../audit-log/audit.js'
@@ -15,6 +21,7 @@ import { snapshotOf, toStep } from './key-messages.js'
 const NOTHING = Buffer.alloc(0)
 const ANY_NUMBERS = { session: 1, key: 1, slot: 0, seq: 1 } as const
 const encoded = KEY_CALLS.swap.responseSerialize
+const NOT_TRIED: SwapResponse = { outcome: 'changed', revision: 0, keys: [] }
 
 /** The call `swap`. One that would fail is answered by a confirmed read, so clients that poll write nothing to the log. */
 export class Swaps {
@@ -29,11 +36,12 @@ export class Swaps {
   }
 
   readonly swap = async (request: SwapRequest, caller: Caller): Promise<Buffer> => {
-    const { keys, label } = request
-    const steps = keys.map(toStep)
+    const { keys, label, isTentative } = request
+    const steps = keys.map((key) => toStep(key.seen === PRESENT ? this.#asKnown(key) : key))
     const problem = validateCommand({ op: 'swap', ...ANY_NUMBERS, steps, label, notAfter: undefined })
-    if (problem !== undefined) throw RefusalError.of(problem)
-    if (!this.#mayApply(steps, caller)) {
+    if (problem !== undefined || !this.#mayApply(steps, caller)) {
+      if (isTentative) return encoded(NOT_TRIED)
+      if (problem !== undefined) throw RefusalError.of(problem)
       const response = await beforeProposing(this.#reads.read(caller, () => this.#withoutLog(steps, caller)))
       if (response !== NOTHING) return response
     }
@@ -46,6 +54,11 @@ export class Swaps {
       for (const end of audits) end(error instanceof RefusalError ? error.code : 'INTERNAL')
       throw error
     }
+  }
+
+  #asKnown(key: SwappedKey): SwappedKey {
+    const seen = this.#servedClients.context.replica.machine.keys.modRevisionOf(key.name, key.key)
+    return seen > SEEN.taken ? { ...key, seen } : key
   }
 
   async #propose(steps: readonly KeyStep[], request: SwapRequest, caller: Caller): Promise<SwapResponse> {

@@ -11,12 +11,12 @@ import {
 } from '../../../protocol/key-calls.js'
 import type { RequestTo, ResponseOf } from '../../../protocol/methods.js'
 import { internalRefusal, RefusalError } from '../../../protocol/refusal.js'
+import { MergedSwaps } from '../../admission/merged-swaps.js'
 import { errorOfRefusal, NodeBusyError, notForLocks, overLimit } from '../errors.js'
 import { REDIS_LIMITS } from '../limits.js'
 import { RespError, type RespReply, sizeOfReply } from '../resp/reply.js'
 import type { TimeSlice } from '../time-slice.js'
 import type { KeyOperation } from './key-commands.js'
-import { MergedSwaps } from './merged-swaps.js'
 import { type KnownKey, Overlay } from './overlay.js'
 
 const { attemptsMax, rememberedKeysMax, rememberedValueBytesMax, replyBytesMax } = REDIS_LIMITS
@@ -78,7 +78,7 @@ export class KeyAccess {
   constructor(options: KeyAccessOptions, authorization: string) {
     this.#options = options
     this.#authorization = authorization
-    this.#swaps = new MergedSwaps((request) => options.calls.swap(request, authorization))
+    this.#swaps = new MergedSwaps((request) => options.calls.swap(request, authorization), queueMicrotask)
   }
 
   /** Rejects with a `RespError` if the core refuses. All attempts share the deadline. */

@@ -85,6 +85,32 @@ describe('the etcd adapter', () => {
     assert.deepEqual(await older(), [])
   })
 
+  it('gives each of many simultaneous requests the reply that it would get alone', async () => {
+    using own = new WireClient(cluster.addresses)
+    const lease = await own.grant()
+    const keys = Array.from({ length: 40 }, (_, k) => keyOf(`together/n${k}`, lease))
+    const created = await Promise.all(keys.map((key) => own.create(key, lease)))
+    const { token } = (await keeper.get('together/n7')).holders[0]!
+    const found = await Promise.all(keys.map((key) => own.range({ key })))
+    assert.deepEqual(
+      created.map(({ header }) => header!.revision),
+      found.map(({ kvs }) => kvs[0]!.createRevision),
+    )
+    assert.equal(created[7]!.header!.revision, token)
+    const deleted = await Promise.all(
+      [keyOf('together/absent', lease), ...keys].map((key) => own.delete(key)),
+    )
+    assert.deepEqual(deleted, [0, ...keys.map(() => 1)])
+    const leases = keys.map((_, k) => (k === 7 ? '1234' : lease))
+    const outcomes = await Promise.all(
+      leases.map((each, k) => failureOf(own.create(keyOf(`again/n${k}`, each), each))),
+    )
+    assert.deepEqual(
+      outcomes.map((outcome) => outcome === 'OK'),
+      leases.map((each) => each === lease),
+    )
+  })
+
   it('shows the gate while a name is suspended, and reports its deletion at the grant', async () => {
     await keeper.suspend('closed')
     const lease = await client.grant()

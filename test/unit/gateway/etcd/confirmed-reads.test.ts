@@ -2,8 +2,9 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { leader as electedLeader } from '../../../../src/gateway/etcd/election-service.js'
 import type { KeyCore } from '../../../../src/gateway/etcd/key-core.js'
+import { grantLease } from '../../../../src/gateway/etcd/leases.js'
 import { lock, unlock } from '../../../../src/gateway/etcd/lock-service.js'
-import { range, txn } from '../../../../src/gateway/etcd/txn.js'
+import { deleteRange, range, txn } from '../../../../src/gateway/etcd/txn.js'
 import * as wire from '../../../../src/gateway/etcd/wire/etcd.js'
 import { message, operation } from '../../../compatibility/etcd/wire-client.js'
 import type { HandDrivenNode } from '../../replica/hand-driven.js'
@@ -22,6 +23,8 @@ const READS: Record<string, (core: KeyCore) => Promise<unknown>> = {
       success: [operation('range', KEY)],
       failure: [operation('delete', KEY)],
     }),
+  'the deletion of a key that it does not have': (core) =>
+    deleteRange(core, message(wire.EtcdDeleteRequest, { key: 'door/2a' })),
   'the Leader of an election': (core) => electedLeader(core, { name: Buffer.from('door') }),
 }
 
@@ -29,6 +32,25 @@ function coreOf(node: HandDrivenNode): KeyCore {
   const served = new ServedNode(node)
   return { label: '', call: (method, request) => served.call(method, request) } as KeyCore
 }
+
+it('a mutex of etcd takes one call to the core for its acquire, and one for its release', async () => {
+  const cluster = await HandDrivenCluster.start(3)
+  const leader = await cluster.leader()
+  const served = coreOf(leader)
+  await cluster.until('keys are served', () => leader.machine.level >= 3)
+  await grantLease(served, message(wire.EtcdGrantRequest, { id: '42', ttl: '60' }))
+  const calls: string[] = []
+  const core = {
+    ...served,
+    call: (method, request) => calls.push(method) && served.call(method, request),
+  } as KeyCore
+  const key = 'door/2a'
+  const compares = [message(wire.EtcdCompare, { key, target: wire.EtcdCompared.CREATE })]
+  const success = [operation('put', { key, lease: '42' }), operation('range', { ...CONTENDERS, limit: '1' })]
+  assert.ok((await txn(core, { compares, success, failure: [operation('range', { key })] })).succeeded)
+  assert.equal((await deleteRange(core, message(wire.EtcdDeleteRequest, { key }))).deleted, 1)
+  assert.deepEqual(calls, ['swap', 'swap'])
+})
 
 describe('the etcd adapter of a node that is cut off, and has missed a release (P9)', () => {
   for (const [what, read] of Object.entries(READS))

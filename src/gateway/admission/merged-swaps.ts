@@ -1,5 +1,5 @@
-import { ABSENT, type SwapRequest, type SwapResponse, wasNotDone } from '../../../protocol/key-calls.js'
-import type { RefusalError } from '../../../protocol/refusal.js'
+import { ABSENT, type SwapRequest, type SwapResponse, wasNotDone } from '../../protocol/key-calls.js'
+import type { RefusalError } from '../../protocol/refusal.js'
 
 const MERGED_MAX = 64
 /** So that the values of a merged swap stay far below its limit. */
@@ -10,34 +10,45 @@ interface WaitingSwap {
   readonly resolve: (response: SwapResponse | Promise<SwapResponse>) => void
 }
 
+/** The swaps of one kind, and the names of their keys. */
+class SwapBatch {
+  readonly swaps: WaitingSwap[] = []
+  readonly names = new Set<string>()
+}
+
 /**
- * Sends the swaps of one pipeline together: those that take one key each in one swap, and those that remove one in another. That costs
+ * Sends the swaps of one client together: those that take one key each in one swap, and those that remove one in another. That costs
  * the cluster little more than one of them. A swap performs all of its writes or none, so if it has not been applied, each is sent alone.
  */
 export class MergedSwaps {
   readonly #send: (request: SwapRequest) => Promise<SwapResponse>
-  /** By the name of the key. Removals are apart, because they pass rate limits and shortages. */
-  readonly #waiting = { take: new Map<string, WaitingSwap>(), remove: new Map<string, WaitingSwap>() }
+  readonly #later: (flush: () => void) => void
+  /** Removals are apart, because they pass rate limits and shortages. */
+  readonly #waiting = { take: new SwapBatch(), remove: new SwapBatch() }
   #wasRefused = false
 
-  constructor(send: (request: SwapRequest) => Promise<SwapResponse>) {
+  /** Swaps are gathered until `later` calls back. All must be tentative, or none. */
+  constructor(send: (request: SwapRequest) => Promise<SwapResponse>, later: (flush: () => void) => void) {
     this.#send = send
+    this.#later = later
   }
 
-  /** Settles as if the request was sent alone, except that the `revision` of the response may be that of a later write. */
+  /** Settles as if the request was sent alone. */
   swap(request: SwapRequest): Promise<SwapResponse> {
     const kind = this.#wasRefused ? undefined : kindOf(request)
     if (kind === undefined) return this.#send(request)
-    const waiting = this.#waiting[kind]
-    const { name } = request.keys[0]!
-    if (waiting.has(name) || waiting.size === MERGED_MAX) this.#flush(kind)
-    if (this.#waiting[kind].size === 0) queueMicrotask(() => this.#flush(kind))
-    return new Promise((resolve) => this.#waiting[kind].set(name, { request, resolve }))
+    const earlier = this.#waiting[kind]
+    if (earlier.swaps.length === MERGED_MAX || request.keys.some(({ name }) => earlier.names.has(name)))
+      this.#flush(kind)
+    const { swaps, names } = this.#waiting[kind]
+    if (swaps.length === 0) this.#later(() => this.#flush(kind))
+    for (const { name } of request.keys) names.add(name)
+    return new Promise((resolve) => swaps.push({ request, resolve }))
   }
 
   #flush(kind: 'take' | 'remove'): void {
-    const swaps = [...this.#waiting[kind].values()]
-    this.#waiting[kind] = new Map()
+    const { swaps } = this.#waiting[kind]
+    this.#waiting[kind] = new SwapBatch()
     if (swaps.length > 1) void this.#sendTogether(swaps)
     else this.#sendEach(swaps)
   }
@@ -49,16 +60,11 @@ export class MergedSwaps {
   }
 
   async #sendTogether(swaps: readonly WaitingSwap[]): Promise<void> {
-    const keys = swaps.map(({ request }) => request.keys[0]!)
+    const keys = swaps.flatMap(({ request }) => request.keys)
     const deadlineMs = Math.min(...swaps.map(({ request }) => request.deadlineMs ?? Number.POSITIVE_INFINITY))
     let response: SwapResponse
     try {
-      response = await this.#send({
-        keys,
-        label: swaps[0]!.request.label,
-        deadlineMs,
-        requests: swaps.length,
-      })
+      response = await this.#send({ ...swaps[0]!.request, keys, deadlineMs, requests: swaps.length })
     } catch (error) {
       // Without a leader, each would only wait for one again.
       if (!wasNotDone(error) || (error as RefusalError).code === 'NOT_LEADER') {
@@ -70,15 +76,18 @@ export class MergedSwaps {
       return this.#sendEach(swaps, (error as RefusalError).code !== 'BUSY')
     }
     if (response.outcome === 'changed') return this.#sendEach(swaps, true)
-    const { revision, keys: written } = response
-    for (const [k, { resolve }] of swaps.entries())
-      resolve({ outcome: 'applied', revision, keys: [written[k]!] })
+    let at = 0
+    for (const { request, resolve } of swaps) {
+      const written = response.keys.slice(at, at + request.keys.length)
+      at += written.length
+      resolve({ outcome: 'applied', revision: written[0]!.revision, keys: written })
+    }
   }
 }
 
-/** Undefined if it is sent alone. An extension is: it has the lane for renewals. */
+/** Undefined if it is sent alone. An extension is: it has the lane for renewals. A second key may be compared. */
 function kindOf({ keys }: SwapRequest): 'take' | 'remove' | undefined {
-  if (keys.length !== 1) return undefined
+  if (keys.length === 0 || keys.length > 2 || keys[1]?.write !== undefined) return undefined
   const { seen, write } = keys[0]!
   if (write?.kind === 'remove') return 'remove'
   return seen === ABSENT && write !== undefined && (write.value?.length ?? 0) <= VALUE_BYTES_MAX
