@@ -51,7 +51,7 @@ async function renewerSource(): Promise<string> {
     entryPoints: ['dist/src/client/lifecycle/thread-main.js'],
     format: 'cjs',
     bundle: true,
-    minifyWhitespace: true,
+    minify: true,
     write: false,
   })
   return outputFiles[0]!.text
