@@ -71,6 +71,8 @@ describe('an operator', () => {
 
   /** Does what the manual says, after which no gauge is raised. */
   async function repair(): Promise<void> {
+    // A close keeps the name of work that hangs.
+    for (const { name, holders } of await names()) if (holders.length > 0) await operator.forceRelease(name)
     for (const { name, suspension, cooldownLeftMs, storedResult } of await names()) {
       if (suspension !== undefined) await operator.resume(name)
       if (storedResult?.data === '(unknown)') await cli('settle', name, '--not-done', '--note', 'a')
