@@ -81,7 +81,7 @@ nodes:
 #   renewalsPerSecondMax: 15000
 #   mayProfile: false
 #
-# Optional. Accepts JSON web tokens (JWT) of one issuer as the identity of clients. See docs/operate/tokens.md.
+# Optional. Accepts JSON web tokens (JWT) of one issuer as the identity of clients. See docs/operate/access-control.md.
 #
 # auth:
 #   jwt:
@@ -91,7 +91,7 @@ nodes:
 #     nameClaim: sub                      # has the name of the client
 #     rolesClaim: roles                   # has its roles, if there is such a claim
 #
-# Optional. Records who has intervened, and who was refused. See docs/operate/audit.md.
+# Optional. Records who has intervened, and who was refused. See docs/operate/access-control.md.
 #
 # audit:
 #   directory: /var/log/lockkeeper   # each node writes to a directory in it, named after its number

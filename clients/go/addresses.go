@@ -16,7 +16,7 @@ var (
 	srvAddress    = regexp.MustCompile(`^srv:(_[\w-]+\._tcp\.([\w.-]+))$`)
 )
 
-// parseAddresses reads a list as people write it: see docs/reference/input.md.
+// parseAddresses reads a list as people write it: see docs/reference/configuration.md.
 func parseAddresses(text string) ([]string, error) {
 	addresses := listItem.FindAllString(bracketedList.ReplaceAllString(unquote(text), "$1"), -1)
 	if len(addresses) == 0 {

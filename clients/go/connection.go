@@ -14,7 +14,7 @@ import (
 	"lockkeeper/internal/wire"
 )
 
-// The framing is in docs/reference/native-protocol.md.
+// The framing is in docs/internals/writing-a-client.md.
 const (
 	frameOpen byte = iota + 1
 	frameMessage

@@ -1,4 +1,4 @@
--- Lockkeeper's check of a fencing token, for MySQL and MariaDB. See docs/use/fencing-procedure.md.
+-- Lockkeeper's check of a fencing token, for MySQL and MariaDB. See docs/use/fencing.md.
 -- These are three statements. They can run again, and then replace the procedure. The command mysql needs --delimiter=@@@
 create table if not exists lockkeeper_fences (name varbinary(528) primary key, token bigint not null) engine = InnoDB;
 

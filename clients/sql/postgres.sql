@@ -1,4 +1,4 @@
--- Lockkeeper's check of a fencing token, for PostgreSQL. See docs/use/fencing-procedure.md.
+-- Lockkeeper's check of a fencing token, for PostgreSQL. See docs/use/fencing.md.
 -- This is one statement. It can run again, also in two processes at once, and then replaces the procedure and the function.
 -- To use another schema, replace every "public." in this file.
 do $install$

@@ -77,7 +77,7 @@ groups:
           runbook: docs/operate/troubleshooting.md#lockkeeperlowdisk
       - alert: LockkeeperLowMemory
         # In a small heap, new keys of once are refused before the first condition holds. The second one warns ahead of that,
-        # if results take a sixteenth of the heap. See docs/reference/reserves.md for the figures.
+        # if results take a sixteenth of the heap. See docs/reference/limits.md for the figures.
         expr: |
           lockkeeper_free_bytes{resource="memory"} < 1.2 * lockkeeper_reserve_bytes
           or (

@@ -15,7 +15,7 @@ groups:
           severity: critical
         annotations:
           summary: "No sidecar leads the election {{ $labels.election }}."
-          runbook: docs/reference/sidecar.md#metrics-and-alerts
+          runbook: docs/use/sidecar.md#metrics-and-alerts
       - alert: LockkeeperSidecarDemotionFailed
         expr: lockkeeper_sidecar_demotion_failed == 1
         for: 1m
@@ -23,4 +23,4 @@ groups:
           severity: critical
         annotations:
           summary: "--on-lost has failed on {{ $labels.instance }}, which may still act as the leader of {{ $labels.election }}."
-          runbook: docs/reference/sidecar.md#metrics-and-alerts
+          runbook: docs/use/sidecar.md#metrics-and-alerts

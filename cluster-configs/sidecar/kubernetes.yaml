@@ -1,4 +1,4 @@
-# A Service that selects only the leader of two pods: see docs/use/sidecar-recipes.md.
+# A Service that selects only the leader of two pods: see docs/use/sidecar.md.
 apiVersion: v1
 kind: ServiceAccount
 metadata:

@@ -1,5 +1,5 @@
 -- Deletes the rows of old orders from lockkeeper_fences in MySQL or MariaDB. Run it regularly, on a connection of its own.
--- A holder that pauses for less than a week stays fenced. Read docs/reference/guards.md before you change the prefix.
+-- A holder that pauses for less than a week stays fenced. Read docs/use/guards.md before you change the prefix.
 set @prefix = cast('shop/orders/' as binary);
 
 create table if not exists lockkeeper_prunings (

@@ -1,5 +1,5 @@
 -- Deletes the rows of old orders from lockkeeper_fences. Run it regularly, as one query or with psql -f.
--- A holder that pauses for less than pause_max stays fenced. Read docs/reference/guards.md before you change the prefix.
+-- A holder that pauses for less than pause_max stays fenced. Read docs/use/guards.md before you change the prefix.
 do $$
 declare
   pruned_prefix constant text := 'shop/orders/';

@@ -1,4 +1,4 @@
-/** A shop that charges each order once, and pays out each night. docs/use/shop.md explains it. */
+/** A shop that charges each order once, and pays out each night. examples/shop/README.md explains it. */
 import { readFile } from 'node:fs/promises'
 import type { ServerResponse } from 'node:http'
 import { Server } from 'node:net'

@@ -1,6 +1,6 @@
 /**
  * The framing of the native protocol, and of the link between the gateway and the core: see
- * docs/reference/native-protocol.md. A frame is the length of its payload (4 bytes), its type (1 byte), the number of its
+ * docs/internals/writing-a-client.md. A frame is the length of its payload (4 bytes), its type (1 byte), the number of its
  * call (4 bytes), and the payload. Numbers are big-endian.
  */
 import { readUnsigned, writeUnsigned } from './schema/big-endian.js'

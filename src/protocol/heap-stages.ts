@@ -1,4 +1,4 @@
-/** At which use of its heap a node refuses what. Nodes act on these figures, and `status` warns by them. See docs/reference/reserves.md. */
+/** At which use of its heap a node refuses what. Nodes act on these figures, and `status` warns by them. See docs/reference/limits.md. */
 
 const BYTES_PER_MIB = 1024 * 1024
 

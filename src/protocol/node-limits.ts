@@ -1,5 +1,5 @@
 /**
- * What clients may cost one node, in its gateway and its core: see docs/reference/overload.md. The limits that all nodes
+ * What clients may cost one node, in its gateway and its core: see docs/reference/limits.md. The limits that all nodes
  * apply alike are in `src/machine/commands/limits.ts`. Those with a `totalBytes` are shared as `BytePool` describes.
  */
 import assert from 'node:assert/strict'

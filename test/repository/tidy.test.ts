@@ -52,12 +52,12 @@ describe('tidy', () => {
   })
 
   it('each feature in the comparison links to its test', () => {
-    const [table] = /^\|(?:.*\n\|)*.*/m.exec(readText('docs/reference/comparison.md'))!
+    const [table] = /^\| +\| Lockkeeper(?:.*\n\|)*.*/m.exec(readText('docs/use/which-lock.md'))!
     const rows = table.split('\n').slice(2)
     const untested = rows.filter((row) => !row.split('|')[2]!.includes('](../../test/'))
     none(
       untested.map(
-        (row) => `comparison.md has "${row.split('|')[1]!.trim()}"; link to its test in the second column`,
+        (row) => `the comparison has "${row.split('|')[1]!.trim()}"; link to its test in the second column`,
       ),
     )
   })

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
-import { readdirSync, readFileSync } from 'node:fs'
-import { dirname } from 'node:path'
+import { readFileSync } from 'node:fs'
 
 /** All tests that run a page of the manual read it with this file. */
 
@@ -59,13 +58,6 @@ export function blocksOf(page: string, only: { heading?: string; language?: stri
     .filter(({ language }) => language === (only.language ?? language))
   assert.ok(blocks.length > 0, `${page} has no code that matches ${JSON.stringify(only)}`)
   return blocks
-}
-
-/** Returns the page and then those that continue it, such as `fencing.md` and `fencing-sql.md`. */
-export function withSubpages(page: string): string[] {
-  const folder = dirname(page)
-  const paths = readdirSync(new URL(`../../../${folder}`, import.meta.url)).map((name) => `${folder}/${name}`)
-  return [page, ...paths.filter((path) => path.startsWith(page.replace(/\.md$/, '-'))).sort()]
 }
 
 export function commandsIn({ code }: CodeBlock): ShownCommand[] {

@@ -28,43 +28,29 @@ const TOTALS: readonly (readonly [what: string, max: number])[] = [
   ['nodes', LIMITS.membersMax],
 ]
 
-export function limitsPage(): string {
-  const requests = Object.entries(COMMAND.variants).filter(
-    ([name, { base }]) =>
-      name === 'openSession' || name === 'keepAliveSessions' || base?.name === 'RequestId',
-  )
-  const fields = requests.flatMap(fieldRows)
+/** The other requests have fields of the same names and limits. */
+const REQUESTS = ['openSession', 'acquire', 'release', 'acquireAny']
+
+export function limitsPart(): string {
+  const fields = Object.entries(COMMAND.variants)
+    .filter(([name]) => REQUESTS.includes(name))
+    .flatMap(fieldRows)
   const totals = TOTALS.map(([what, max]) => [what, count(max)])
-  const { cycleLooksMin, cycleLooksMax, cycleDebtMax, deadlockLooksPerEntryMax, passingLooks } = LIMITS
-  return `# Limits
-
-\`npm run generate\` writes this page from \`src/machine/commands/definitions.ts\`. A request beyond a limit is refused with
-\`INVALID\` or \`LIMIT\`, and the message says which limit it is.
-
-## The cluster
+  return `## The cluster
 
 ${table(['what', 'at most'], totals)}
 
-These are the numbers at which the state machine refuses more, not what a cluster can sustain. [Performance](performance.md#capacity) has
-the measured capacity, and [Overload](overload.md) has the limits of a node.
-
 ## The search for deadlocks
 
-The search for one acquire takes up to ${count(cycleLooksMax)} steps. One step passes ${1 / passingLooks} claims that wait in no other queue, so even the longest queue of those
-hides nothing. A claim that also waits elsewhere takes two steps, and one more for each name. Steps count about twice if the cycle has a
-semaphore. A deadlock beyond that is not found, and ends with a wait limit.
-
-Searches of more than ${count(cycleLooksMin)} steps share a budget of ${count(cycleDebtMax)} steps, to which each log entry returns ${count(deadlockLooksPerEntryMax)}. While it is used up, an
-acquire that needs such a search is refused with \`BUSY\`, and the client libraries repeat it.
+The search for one acquire takes up to ${count(LIMITS.cycleLooksMax)} steps, and even the longest queue of claims that wait nowhere else hides nothing. A deadlock beyond that
+is not found, and ends with a wait limit. Long searches share a budget. While it is used up, an acquire that needs one is refused with \`BUSY\`.
 
 ## Requests
 
-The names are those of [lockkeeper.proto](../../src/protocol/lockkeeper/v1/lockkeeper.proto), in camel case. Texts are
-counted in bytes of UTF-8. Only data and results may have control characters. \`swap\` and \`grantLease\` are what
-the commands of other protocols become; the values of one swap have at most ${count(LIMITS.swapValueBytesMax)} bytes together.
+Texts are counted in bytes of UTF-8, and only data and results may have control characters. A session lasts for up to a day without a renewal, and a
+cooldown or a result for up to 31 days.
 
-${table(['request', 'field', 'limit'], fields)}
-`
+${table(['request', 'field', 'limit'], fields)}`
 }
 
 /** Exported for tests. */

@@ -1,51 +1,31 @@
 import type { Command } from 'commander'
 import { createProgram } from '../../../src/cli/program.js'
 
-/** The page lists these once, with the options of the program. */
-const COMMON_FLAGS = ['--connect', '--help']
-
 export function commandLinePage(): string {
   const program = createProgram([])
+  const help = program.createHelp()
+  const options = help.visibleOptions(program).map((each) => itemOf(each.flags, help.optionDescription(each)))
   return `# Command line
 
-\`npm run generate\` writes this page from \`src/cli/commands\`. \`lockkeeper help COMMAND\` adds examples, details and the exit codes of
-each command.
+\`lockkeeper help COMMAND\` has the options, examples and exit codes of each command. \`npm run generate\` writes this page from \`src/cli/commands\`.
 
-Except for \`--version\`, these options work anywhere before \`--\`. [Input](input.md) has the forms of durations, addresses and paths.
+Except for \`--version\`, these options work anywhere before \`--\`. The configuration says [how values are written](configuration.md#how-values-are-written).
 
-${termsOf(program, []).join('\n')}
+${options.join('\n')}
 
-${sectionsOf(program, 'lockkeeper').join('\n\n')}
+## Commands
+
+${commandsOf(program, 'lockkeeper').join('\n')}
 `
 }
 
-function sectionsOf(parent: Command, prefix: string): string[] {
+function commandsOf(parent: Command, prefix: string): string[] {
   return parent.commands.flatMap((command) => {
     const name = `${prefix} ${command.name()}`
-    const level = '#'.repeat(name.split(' ').length)
-    const usage = `\`${name} ${command.usage()}\``
-    const parts = [
-      `${level} ${name}`,
-      usage,
-      escaped(command.description()),
-      termsOf(command, COMMON_FLAGS).join('\n'),
-    ]
-    return [parts.filter(Boolean).join('\n\n'), ...sectionsOf(command, name)]
+    return [itemOf(name, command.description()), ...commandsOf(command, name)]
   })
 }
 
-/** Returns a list item for each argument and option. */
-function termsOf(command: Command, omittedFlags: readonly string[]): string[] {
-  const help = command.createHelp()
-  const options = help.visibleOptions(command).filter(({ long }) => !omittedFlags.includes(long!))
-  return [
-    ...help
-      .visibleArguments(command)
-      .map((each) => [`<${each.name()}>`, help.argumentDescription(each)] as const),
-    ...options.map((each) => [each.flags, help.optionDescription(each)] as const),
-  ].map(([term, description]) => `- \`${term}\`: ${escaped(description)}`)
-}
-
-function escaped(text: string): string {
-  return text.replace(/\s+/g, ' ').replace(/[*<]/g, '\\$&')
+function itemOf(term: string, description: string): string {
+  return `- \`${term}\`: ${description.replace(/\s+/g, ' ').replace(/[*<]/g, '\\$&')}`
 }

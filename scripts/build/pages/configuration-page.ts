@@ -4,26 +4,12 @@ import { type Cells, count, table } from '../generate/markdown.js'
 
 type KeySchema = z.core.JSONSchema.JSONSchema
 
-export function configurationPage(): string {
+export function configurationPart(): string {
   const schema = z.toJSONSchema(clusterSchema, { io: 'input' })
   const sections = keysOf(schema).map(
     ([name, section]) => `## ${name}\n\n${table(['key', 'value', 'default', 'meaning'], rowsOf(section))}`,
   )
-  return `# Configuration
-
-\`npm run generate\` writes this page from \`src/platform/config/config-schema.ts\`.
-
-A node reads one YAML file when it starts: \`lockkeeper serve --config FILE --node ID\`. All nodes can have the same file, and
-[three.yaml](../../cluster-configs/three.yaml) is an example. An unknown key or an invalid value stops the node with exit code 78, and
-with the line and the remedy. \`lockkeeper config check FILE\` does the same checks, and prints the effective configuration.
-
-- Only \`cluster\` and \`nodes\` are required. \`nodes\` is a list, and a new cluster has 1, 3, 5 or 7 of them.
-- \`timing\` must be the same on all nodes. \`storage\` and \`clients\` may differ.
-- Relative paths start at the directory in which the node is started, so use absolute ones in production.
-- Values can have [variables, \`~\` and units](input.md).
-
-${sections.join('\n\n')}
-`
+  return sections.join('\n\n')
 }
 
 /** The keys of a list are those of its items. */

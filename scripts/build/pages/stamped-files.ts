@@ -24,7 +24,7 @@ const COPIES: Readonly<Record<string, Readonly<Record<string, RegExp>>>> = {
   'cluster-configs/helm/values.yaml': { version: /(?<=repository: lockkeeper\n {2}tag: ).*/g },
   'cluster-configs/kubernetes.yaml': { version: /(?<=image: lockkeeper:).*/g },
   'cluster-configs/sidecar/kubernetes.yaml': { version: /(?<=image: lockkeeper:).*/g },
-  'docs/operate/kubernetes-changes.md': { version: /(?<=image\.tag=)[\w.-]+/g },
+  'docs/operate/kubernetes.md': { version: /(?<=image\.tag=)[\w.-]+/g },
   'docs/use/java.md': {
     group: new RegExp(`${POM.group.source}|[\\w.-]+(?=:lockkeeper-client:)`, 'g'),
     version: new RegExp(`${POM.version.source}|(?<=:lockkeeper-client:|/lockkeeper-java-)[\\w.-]+(?=")`, 'g'),

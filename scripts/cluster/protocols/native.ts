@@ -9,7 +9,7 @@ import { CANCELLED, CallFailure, DEADLINE, DISCONNECTED } from './lock-client.js
 
 const FRAME_BYTES_MAX = 64 * 1024 * 1024
 
-/** A connection of the native protocol, as docs/reference/native-protocol.md describes it. A call reconnects if need be. */
+/** A connection of the native protocol, as docs/internals/writing-a-client.md describes it. A call reconnects if need be. */
 export class NativeWire implements Wire {
   readonly #endpoint: Endpoint
   readonly #calls = new Map<number, WireListener<Buffer>>()

@@ -14,7 +14,7 @@ Examples:
   lockkeeper audit verify /var/log/lockkeeper/1
 
 A node writes an audit log if its configuration has "audit": see
-docs/operate/audit.md.
+docs/operate/access-control.md.
 
 ${exitCodes({})}`
 

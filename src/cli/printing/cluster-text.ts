@@ -103,7 +103,7 @@ function resultHeapWarning(reports: readonly Report[], rows: readonly NodeRow[])
         ]
       : []),
   ]
-  return lines.length === 0 ? [] : [...lines, '  Size both as docs/operate/checklist.md says.']
+  return lines.length === 0 ? [] : [...lines, '  Size both as docs/operate/install.md says.']
 }
 
 function slowDiskWarning(rows: readonly NodeRow[]): string[] {
@@ -112,7 +112,7 @@ function slowDiskWarning(rows: readonly NodeRow[]): string[] {
       ? []
       : `The disk of node ${memberName(id!)} is slow: a write has taken ${(status.slowWriteMs / 1_000).toFixed(1)} s.`,
   )
-  return lines.length === 0 ? [] : [...lines, '  See "A disk stalls" in docs/operate/no-leader.md.']
+  return lines.length === 0 ? [] : [...lines, '  See "A disk stalls" in docs/operate/troubleshooting.md.']
 }
 
 /** The leader raises the level only when it knows the version of every member. */

@@ -26,7 +26,7 @@ import {
 const TICK_MS = 1_000
 const CALL_NUMBER_MAX = 2 ** 32 - 1
 
-/** The native protocol, after the prefaces: see docs/reference/native-protocol.md. */
+/** The native protocol, after the prefaces: see docs/internals/writing-a-client.md. */
 export class NativeTransport implements CallTransport {
   readonly isDirect = true
   readonly #socket: Socket

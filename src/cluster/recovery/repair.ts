@@ -15,7 +15,7 @@ const ELECTION_MS = 5_000
 /** Before the leader is asked again. */
 const RETRY_MS = 500
 
-const NO_LEADER = 'the other nodes have no leader that this node could rejoin: see docs/operate/disks.md'
+const NO_LEADER = 'the other nodes have no leader that this node could rejoin: see docs/operate/disasters.md'
 
 /** Whether the node has lost acknowledged data: it must not vote as the same member. */
 export function isIdentityLost(error: unknown): boolean {

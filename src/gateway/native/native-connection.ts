@@ -25,7 +25,7 @@ const PING_BYTES_MAX = 8
 /** For the client to read why its connection is closed. */
 const LINGER_MS = 1_000
 
-/** A connection that speaks the native protocol: see docs/reference/native-protocol.md. */
+/** A connection that speaks the native protocol: see docs/internals/writing-a-client.md. */
 export class NativeConnection {
   readonly #accepted: AcceptedConnection
   readonly #connection: ClientConnection

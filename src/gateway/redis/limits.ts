@@ -1,4 +1,4 @@
-/** Everything that a Redis client can make grow, and how far. docs/reference/redis.md lists those that users can reach. */
+/** Everything that a Redis client can make grow, and how far. docs/use/redis.md lists those that users can reach. */
 export const REDIS_LIMITS = {
   /** One command as it is sent, or all that are queued after MULTI. */
   commandBytesMax: 64 * 1024,

@@ -113,7 +113,7 @@ const node = section(
     leaderPriority: between(0, 100, PRIORITY)
       .optional()
       .describe(
-        'The healthy node with the highest one [becomes the leader](../operate/leader.md). None counts as 1.',
+        'The healthy node with the highest one [becomes the leader](../operate/requirements.md#prefer-a-leader). None counts as 1.',
       ),
   },
   'id, peer, client and data of a node, and admin, redis, tls, listen and leaderPriority if it has them',

@@ -14,7 +14,7 @@ const LATE_BUCKETS = [0.005, 0.01, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5]
 const DISK_BOUNDS_MS = [0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1_000, 2_500]
 const CHECKPOINT_BUCKETS = [0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60]
 
-/** The metrics of one node, in a registry of its own. docs/reference/metrics.md lists them. */
+/** The metrics of one node, in a registry of its own. docs/operate/metrics.md lists them. */
 export class NodeMetrics {
   readonly registry = new Registry()
   readonly #locks: LockMetrics

@@ -56,7 +56,7 @@ export class OnCall {
 
   /** Lists the failed payouts, and closes the open attempts, with the statements of the page. No payment may be in progress. */
   async closeAttempts(): Promise<void> {
-    const [list, close, listPayouts] = blocksOf('docs/use/shop.md', { language: 'sql' }).map(
+    const [list, close, listPayouts] = blocksOf('examples/shop/README.md', { language: 'sql' }).map(
       ({ code }) => code,
     )
     for (const { due } of (await this.pool.query(listPayouts!)).rows)

@@ -134,7 +134,7 @@ async function acquired(cluster: LocalCluster, prefix: string, count: number): P
   return Math.max(...locks.map(({ token }) => token))
 }
 
-/** Follows "A node's disk has died" in docs/operate/disks.md. */
+/** Follows "A node's disk has died" in docs/operate/disasters.md. */
 async function replaceDisk(cluster: LocalCluster, id: number): Promise<void> {
   await cluster.node(id).stop()
   await rm(cluster.dataDirectory(id), { recursive: true })

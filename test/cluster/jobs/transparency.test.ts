@@ -36,7 +36,7 @@ describe('a job under a lock', { skip: needsLinux('/proc') || needs('script'), c
   }
 
   it('has the differences that the manual lists', () => {
-    const section = readFileSync('docs/reference/jobs.md', 'utf8').split('\n## ')[1]!
+    const section = readFileSync('docs/use/scripts.md', 'utf8').split('\n## How a job differs')[1]!
     const subjects = [...section.matchAll(/^\| (.*?) +\|/gm)].map(([, subject]) => subject)
     assert.deepEqual(subjects.slice(2), Object.keys(DIFFERENCES))
   })

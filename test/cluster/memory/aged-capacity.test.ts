@@ -7,7 +7,7 @@ import { connect } from '../../../src/client/index.js'
 import { effort } from '../../support/full-run.js'
 import { agedCluster } from '../../support/harness/aged-cluster.js'
 
-const PAGE = new URL('../../../../docs/reference/reserves.md', import.meta.url)
+const PAGE = new URL('../../../../docs/reference/limits.md', import.meta.url)
 const TAKERS = 200
 const WAIT_MS = 30_000
 const TIMEOUT = { timeout: 240_000 }

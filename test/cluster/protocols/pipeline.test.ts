@@ -6,9 +6,10 @@ import { needs } from '../../support/needs.js'
 import { PageProject } from '../../support/page-project.js'
 import { blocksOf } from '../../support/pages.js'
 
-const PAGE = 'docs/use/pipelines.md'
+const PAGE = 'docs/use/other-languages.md'
 const [TAKE, CHECK, CLOSE] = [1, 2, 3].map(
-  (number) => blocksOf(PAGE).find(({ step }) => step === number)!.code,
+  (number) =>
+    blocksOf(PAGE, { heading: 'Hold a lock across a CI pipeline' }).find(({ step }) => step === number)!.code,
 )
 const LOCK = 'deploy/"a" \'b\' $(echo c) `echo d` \\n %s * ü'
 const REFUSED = /the lock is lost, or cannot be checked/

@@ -10,7 +10,7 @@ import { blocksOf } from '../../support/pages.js'
 import { script } from '../../unit/client/script.js'
 import { Served } from '../../unit/client/served.js'
 
-const [{ code: RECIPE }] = blocksOf('docs/use/typescript.md', { heading: 'Shutdown' })
+const [{ code: RECIPE }] = blocksOf('docs/use/shutdown.md', { heading: 'A service in TypeScript' })
 const LARGE = 8 * 2 ** 20
 /** The buffers of a socket hold less, so this response has ended but is not sent until its client reads. */
 const UNREAD = 32 * 2 ** 20

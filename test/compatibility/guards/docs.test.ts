@@ -2,17 +2,14 @@ import assert from 'node:assert/strict'
 import { after, before, beforeEach, describe, it } from 'node:test'
 import { LEFT_TO_FULL_RUN } from '../../support/full-run.js'
 import { PageProject } from '../../support/page-project.js'
-import { blocksOf, withSubpages } from '../../support/pages.js'
+import { blocksOf } from '../../support/pages.js'
 import { Served } from '../../unit/client/served.js'
 import { DatabaseServer, NO_MARIADB, NO_POSTGRES, NO_REDIS, NO_S3 } from './database-server.js'
 import { SQL_LIBRARIES } from './sql-libraries.js'
 
-const PAGES = [...withSubpages('docs/use/fencing.md'), 'docs/use/idempotency.md', 'docs/reference/guards.md']
 // The tests in ../sql run the page on the procedure.
-const BLOCKS = PAGES.filter((page) => !page.endsWith('-procedure.md'))
-  .flatMap((page) => blocksOf(page))
-  .filter(({ language }) => language !== 'mermaid')
-  .map(({ code }) => code)
+const PAGES = ['docs/use/guards.md', 'docs/use/fencing-stores.md', 'docs/use/idempotency.md']
+const BLOCKS = PAGES.flatMap((page) => blocksOf(page)).map(({ code }) => code)
 const unused = new Set(BLOCKS)
 
 /** The one block of the pages that has this text. */
@@ -190,7 +187,7 @@ const EXAMPLES: Record<string, { readonly server?: keyof typeof SKIPS; readonly 
 
 it('every block of code in the pages on guards is part of a test', () => assert.deepEqual([...unused], []))
 
-describe('docs/use/fencing.md', { skip: NO_POSTGRES }, () => {
+describe('the pages on guards', { skip: NO_POSTGRES }, () => {
   const served = new Served()
   let postgres: DatabaseServer
   let project: PageProject

@@ -62,7 +62,7 @@ describe('a guard', { concurrency: true }, () => {
 
       await billing.guard().raise(claim(5, ['a']))
       await refunds.guard().raise(claim(7, ['a', 'b']))
-      await owner.run(blocksOf('docs/reference/guards.md').find(({ code }) => code.includes('refunds'))!.code)
+      await owner.run(blocksOf('docs/use/guards.md').find(({ code }) => code.includes('refunds'))!.code)
       await using restarted = await as('refunds')
       await restarted.guard().install()
       await restarted.guard().raise(claim(9, ['c']))

@@ -54,7 +54,7 @@ export class BalancedServers implements AsyncDisposable {
   /** Runs the command of the page. */
   async startSidecar(name: HostName): Promise<void> {
     const { server, sidecar } = this.#addresses[name]
-    const { code } = blocksOf('docs/use/sidecar-recipes.md', { heading: 'HAProxy' })[0]!
+    const { code } = blocksOf('docs/use/sidecar.md', { heading: 'HAProxy' })[0]!
     const line = code.replace('--http 10.0.0.4:8008', '').replaceAll('10.0.0.4:8080', server)
     const words = [...line.matchAll(/'(.*?)'|[^\s\\]+/g)].map(([word, quoted]) => quoted ?? word)
     const env = { LOCKKEEPER_ADDRESSES: this.#cluster.addresses }

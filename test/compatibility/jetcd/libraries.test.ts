@@ -50,15 +50,15 @@ async function nodeBehind(balancer: string, cluster: LocalCluster) {
   return cluster.nodes[index] ?? assert.fail(reply)
 }
 
-it('the libraries of docs/use/jetcd.md, behind HAProxy', {
+it('the Java libraries of the pages on etcd and Redis, behind HAProxy', {
   skip:
     needs('haproxy') ||
     (!existsSync(`${JARS}/installed`) && 'needs the libraries of test/compatibility/jetcd/install'),
   timeout: 500_000,
 }, async (t) => {
-  using project = new PageProject('docs/use/jetcd.md')
+  using project = new PageProject('docs/use/etcd.md', 'docs/use/redis.md')
   const classPath = ['-cp', `${project.directory}:${JARS}/*`]
-  const sources = [...project.files.keys(), resolve('test/compatibility/jetcd/programs/Holders.java')]
+  const sources = ['EtcdLease.java', 'Locks.java', resolve('test/compatibility/jetcd/programs/Holders.java')]
   await project.run('javac', `-J${QUICK_START}`, '-proc:none', ...classPath, '-d', '.', ...sources)
   await using cluster = await LocalCluster.start({ hasRedis: true })
   await cluster.settled()

@@ -11,7 +11,6 @@ import { MAIN } from '../../support/harness/cli.js'
 import { DevNode } from '../../support/harness/dev-node.js'
 import { needs } from '../../support/needs.js'
 import { PageProject } from '../../support/page-project.js'
-import { withSubpages } from '../../support/pages.js'
 import { NO_POSTGRES, NO_REDIS } from '../guards/database-server.js'
 import {
   CLASS_PATH,
@@ -64,7 +63,7 @@ function commandOf(file: string): string[] {
 }
 
 describe('docs/use/migrating.md', () => {
-  const project = new PageProject(...withSubpages('docs/use/migrating.md'))
+  const project = new PageProject('docs/use/migrating.md')
   const node = new DevNode()
   let lockkeeper: NodeJS.ProcessEnv
   before(async () => {

@@ -202,6 +202,8 @@ describe('unmodified Redis libraries', {
     t.after(() => silent.close())
     const env = { REDIS_URL: `redis://${first}`, REDIS_NODES: `${down},${frozen},${cluster.redisAddresses}` }
     await using keeper = await connect(cluster.addresses)
+    // The tests of the Java libraries run this one.
+    project.files.delete('Locks.java')
     assert.equal(project.files.size, 6)
     for (const file of project.files.keys())
       await t.test(file, async () => {

@@ -9,7 +9,7 @@ import { needs } from '../../support/needs.js'
 import { DatabaseServer, NO_MARIADB, NO_MYSQL, NO_POSTGRES } from '../guards/database-server.js'
 import { SQL_LIBRARIES } from '../guards/sql-libraries.js'
 
-export const PAGE = 'docs/use/fencing-procedure.md'
+export const PAGE = 'docs/use/fencing.md'
 export const STEP_MS_MAX = 120_000
 
 export interface Engine {

@@ -10,9 +10,7 @@ import { NO_PROMETHEUS } from './prometheus.js'
 const ALERTS = readFileSync('cluster-configs/monitoring/alerts.yaml', 'utf8')
 const OPTIONAL_ALERTS = readFileSync('cluster-configs/monitoring/optional-alerts.yaml', 'utf8')
 const DASHBOARD = readFileSync('cluster-configs/monitoring/dashboard.json', 'utf8')
-const METRICS = ['docs/operate/metrics.md', 'docs/reference/metrics.md']
-  .map((page) => readFileSync(page, 'utf8'))
-  .join('\n')
+const METRICS = readFileSync('docs/operate/metrics.md', 'utf8')
 
 /** The names of our metrics, without what Prometheus adds to those of a histogram. */
 function namesIn(text: string): Set<string> {

@@ -64,7 +64,7 @@ it('the alerts for sidecars fire if nobody leads, and if a demotion has failed',
     ruleTest([failed, await scrape(b, '0 0 0')], ['DemotionFailed', 'NoLeader']),
   ]
   const file = join(cluster.directory, 'rules.yaml')
-  const [{ code }] = blocksOf('docs/reference/sidecar.md', { heading: 'Metrics and alerts' })
+  const [{ code }] = blocksOf('docs/use/sidecar.md', { heading: 'Metrics and alerts' })
   const ofPage = join(cluster.directory, 'absent.yaml')
   const rules = parse(code.replace('db/primary', 'the \\"db\\"'))
   writeFileSync(ofPage, JSON.stringify({ groups: [{ name: 'page', rules }] }))

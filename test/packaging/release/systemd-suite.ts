@@ -7,7 +7,7 @@ import { needsSystemd, SystemdMachine } from './systemd-machine.js'
 const SET_UP = `
 scp() { cp /release/lockkeeper-*-linux-*.tar.gz "$1"; }
 ssh() { sh -c "$2"; }
-${blocksOf('docs/operate/packages.md', { heading: 'The archive' })[1]!.code}
+${blocksOf('docs/operate/install.md', { heading: 'The archive' })[1]!.code}
 install_node 1
 sed 's|\\./data/secure|/var/lib/lockkeeper|; s|\\./certs|/etc/certs|' /opt/lockkeeper-*/cluster-configs/secure.yaml >/etc/lockkeeper.yaml
 lockkeeper certs init --config /etc/lockkeeper.yaml --directory /etc/certs

@@ -32,7 +32,7 @@ export function repeatedTypes(files: readonly TextFile[]): string[] {
     .map(([name, paths]) => `${name} is declared in ${paths.join(', ')}; one type, one name`)
 }
 
-/** The faults that consensus and storage must survive (docs/internals/faults.md), by the numbers that tests name in their titles. */
+/** The faults that consensus and storage must survive (test/faults.md), by the numbers that tests name in their titles. */
 const FAULTS = 32
 
 export function untestedFaults(files: readonly TextFile[]): string[] {

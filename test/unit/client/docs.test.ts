@@ -7,20 +7,16 @@ import { Served } from './served.js'
 
 const PAGES = [
   'use/typescript',
-  'use/times',
-  'use/hangs',
   'use/lost-locks',
+  'use/shutdown',
   'use/once',
-  'use/leaders',
+  'use/primitives',
   'use/schedules',
-  'use/semaphores',
-  'reference/typescript',
 ].map((page) => `docs/${page}.md`)
 
 /** What each complete program prints. A service runs until it gets SIGTERM. */
 const PROGRAMS: Readonly<Record<string, { prints: RegExp; isService?: true }>> = {
   'order.mjs': { prints: /^shipped with token \d+$/ },
-  'long-job.mjs': { prints: /^still mine$/ },
   'export.mjs': { prints: /^exported$/ },
   'loss.mjs': { prints: /^the lock was lost, but the invoice was sent$/ },
   'charge.mjs': { prints: /^r-17$/ },

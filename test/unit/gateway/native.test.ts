@@ -10,7 +10,7 @@ import { OneNode, until } from '../service/one-node.js'
 import { acquire, helloOf, newKey } from '../service/raw-stream.js'
 
 // This client is written from the page alone, without the code of the framing.
-const PAGE = readFileSync('docs/reference/native-protocol.md', 'utf8')
+const PAGE = readFileSync('docs/internals/writing-a-client.md', 'utf8')
 const PREFACE = 'LOCKKEEPER/1\r\n\r\n'
 const [OPEN, MESSAGE, END, RESUME, PING, PONG] = [1, 2, 3, 4, 5, 6]
 

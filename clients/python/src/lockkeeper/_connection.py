@@ -1,4 +1,4 @@
-"""The native protocol: see docs/reference/native-protocol.md."""
+"""The native protocol: see docs/internals/writing-a-client.md."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Checks arguments, and reads values as people write them: see docs/reference/input.md."""
+"""Checks arguments, and reads values as people write them: see docs/reference/configuration.md."""
 
 from __future__ import annotations
 

@@ -40,7 +40,7 @@ export function SignIn({ problem, onToken }: SignInProps) {
           </button>
         </form>
         <p class="note">
-          Or import a certificate for clients into your browser: see docs/operate/web-page.md.
+          Or import a certificate for clients into your browser: see docs/operate/metrics.md.
         </p>
       </main>
     </>
