@@ -152,3 +152,22 @@ def test_gevent_may_patch_a_child_whose_parent_has_connected(program):
             os.wait()
     """
     assert program(script).communicate() == ("held\n", "")
+
+
+def test_a_renewal_that_is_late_again_during_a_pause_does_not_hang_a_profiled_program(program):
+    script = """
+        import cProfile
+        from lockkeeper import _background
+        priority = _background.worker().priority
+        def give_way():
+            del priority.give_way
+            priority.report(1)
+            priority.give_way()
+            print("paused")
+        priority.give_way = give_way
+        with cProfile.Profile():
+            priority.report(1)
+            while "give_way" in vars(priority):
+                time.sleep(0.01)
+    """
+    assert program(script).communicate(timeout=60) == ("paused\n", "")

@@ -54,6 +54,8 @@ class RenewalPriority:
         self._pause = 0
 
     def __bool__(self) -> bool:
-        self._is_pending = False
-        self.give_way()
+        try:
+            self.give_way()
+        finally:  # Under a profiler or a debugger, Python 3.11 hangs if a call becomes pending during another.
+            self._is_pending = False
         return False  # A pending call returns 0 for success.
