@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -33,7 +34,7 @@ type handle struct {
 
 	// session.mu guards these.
 	hold           *hold
-	older          *handle // is the next handle of a reentrant lock
+	older, newer   *handle // link the handles of a reentrant lock
 	maxHold        time.Duration
 	progressAt     time.Duration
 	final          State
@@ -52,9 +53,14 @@ func (s *session) newHandle(r *request, g grant) *handle {
 		requested: make(chan struct{}),
 	}
 	l.ctx, l.cancel = context.WithCancelCause(context.WithoutCancel(r.values))
-	s.locks[l.token] = l
+	if s.locks[l.token] = l; l.older != nil {
+		l.older.newer = l
+	}
 	if l.owner != "" || l.maxHold > 0 {
 		l.hold = s.holdOf(l)
+	}
+	if l.maxHold > 0 {
+		l.hold.limited = append(l.hold.limited, l)
 	}
 	if l.maxHold > 0 && l.maxHold < s.tickInterval() {
 		s.checkTime.notify()
@@ -115,13 +121,15 @@ func (l *handle) end(state State, cause error) {
 		l.final, l.cause = state, cause
 		l.cancel(cause)
 	}
-	locks := l.session.locks
-	switch newer := locks[l.token]; {
-	case newer != l:
-		for newer.older != l {
-			newer = newer.older
-		}
-		newer.older = l.older
+	if l.maxHold > 0 {
+		l.hold.limited = slices.DeleteFunc(l.hold.limited, func(each *handle) bool { return each == l })
+	}
+	if l.older != nil {
+		l.older.newer = l.newer
+	}
+	switch locks := l.session.locks; {
+	case l.newer != nil:
+		l.newer.older = l.older
 	case l.older != nil:
 		locks[l.token] = l.older
 	default:

@@ -17,6 +17,8 @@ type hold struct {
 	names     []string
 	owner     string
 	lockDelay time.Duration
+	// limited has the handles with a maximum hold.
+	limited []*handle
 	// unanswered counts the requests in progress that change how often the claim is held.
 	unanswered int
 	// overdue is the cause of the loss once a limit has passed. From then on, owed counts the releases that are
@@ -36,8 +38,10 @@ func (l *Lock) ReportProgress() error {
 	if !l.isLive() {
 		return l.cause
 	}
-	for each := range l.session.handlesOf(l.token) {
-		each.progressAt = now()
+	if l.hold != nil {
+		for _, each := range l.hold.limited {
+			each.progressAt = now()
+		}
 	}
 	return nil
 }
@@ -69,10 +73,7 @@ func (s *session) checkLimits() time.Duration {
 // checkLimit ends the hold if the limit of one of its handles has passed. Otherwise it returns the time that is left.
 func (s *session) checkLimit(h *hold) time.Duration {
 	left := time.Duration(math.MaxInt64)
-	for l := range s.handlesOf(h.token) {
-		if l.maxHold == 0 {
-			continue
-		}
+	for _, l := range h.limited {
 		if left = min(left, l.progressAt+l.maxHold-now()); left <= 0 {
 			reason := fmt.Errorf("%w of %v", ErrMaxHold, l.maxHold)
 			s.keeper.reports.add(slog.LevelWarn, fmt.Sprintf("%s was lost: %v", quoted(h.names), reason))
@@ -86,13 +87,14 @@ func (s *session) checkLimit(h *hold) time.Duration {
 // endOverdue loses all handles of the hold, also those whose grant is on its way, and frees the claim.
 func (s *session) endOverdue(h *hold, reason error) {
 	h.overdue, h.freed = lossOf(h.names, h.token, reason), make(chan struct{})
-	s.overdueHolds[h] = struct{}{}
+	s.overdueHolds.add(h.owner, h)
+	h.limited = nil
 	for l := range s.handlesOf(h.token) {
 		l.lose(reason)
 		h.owed++
 	}
-	if h.owner != "" {
-		for _, r := range s.slots.pending {
+	for _, name := range h.names {
+		for r := range s.slots.reentrant[entry{h.owner, name}] {
 			if r.hold == nil && h.isReenteredBy(r.claim) {
 				h.await(r)
 				s.withdraw(r, h.overdue)
@@ -122,8 +124,7 @@ func (s *session) advance(h *hold) {
 		}
 	case s.locks[h.token] == nil:
 		delete(s.holds, h.token)
-		if _, isOverdue := s.overdueHolds[h]; isOverdue {
-			delete(s.overdueHolds, h)
+		if s.overdueHolds.remove(h.owner, h) {
 			close(h.freed)
 		}
 	}

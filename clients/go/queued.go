@@ -78,10 +78,8 @@ var errReleaseAhead = errors.New("it has not accepted an earlier release of this
 // overdueAhead keeps an owner from taking a lost claim again, and from a deadlock with it.
 func (s *session) overdueAhead(message *wire.NumberedRequest) (ahead []chan struct{}) {
 	if owner := message.GetAcquire().GetOwner(); owner != "" {
-		for h := range s.overdueHolds {
-			if h.owner == owner {
-				ahead = append(ahead, h.freed)
-			}
+		for h := range s.overdueHolds[owner] {
+			ahead = append(ahead, h.freed)
 		}
 	}
 	return ahead

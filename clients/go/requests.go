@@ -65,7 +65,14 @@ type slots struct {
 	seqs    []uint64 // the last seq of each slot, from slot 1
 	free    []uint32
 	taken   uint64
+	// reentrant has the pending acquires that may take a claim again.
+	reentrant index[entry, *request]
 }
+
+// entry is the owner and the first name of a reentrant acquire.
+type entry struct{ owner, name string }
+
+func entryOf(claim *wire.AcquireRequest) entry { return entry{claim.Owner, claim.Names[0]} }
 
 func (s *slots) take(r *request) {
 	if len(s.free) == 0 {
@@ -78,9 +85,15 @@ func (s *slots) take(r *request) {
 	s.taken++
 	r.message.Slot, r.message.Seq, r.order = slot, s.seqs[slot-1], s.taken
 	s.pending[slot] = r
+	if r.claim.GetReentrant() {
+		s.reentrant.add(entryOf(r.claim), r)
+	}
 }
 
 func (s *slots) give(slot uint32) {
+	if r := s.pending[slot]; r.claim.GetReentrant() {
+		s.reentrant.remove(entryOf(r.claim), r)
+	}
 	delete(s.pending, slot)
 	s.free = append(s.free, slot)
 }

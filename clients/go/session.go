@@ -45,7 +45,7 @@ type session struct {
 	ownSeq          uint64             // numbers the requests of slot 0: renewals and the closing
 	locks           map[uint64]*handle // has the newest handle of each token
 	holds           map[uint64]*hold
-	overdueHolds    map[*hold]struct{}    // have passed their limit, and are not yet freed
+	overdueHolds    index[string, *hold]  // has, by owner, those that have passed their limit and are not yet freed
 	heldBack        map[*request]struct{} // stand for acquires that wait for a release before they are sent
 	longWaits       longWaits
 	queued          map[*handle]chan struct{} // each is closed when the release is answered
@@ -72,10 +72,10 @@ func startSession(k *Keeper) *session {
 		checkTime:    newWakeup(),
 		linkChanged:  make(chan struct{}),
 		unsure:       make(chan struct{}),
-		slots:        slots{pending: map[uint32]*request{}},
+		slots:        slots{pending: map[uint32]*request{}, reentrant: index[entry, *request]{}},
 		locks:        map[uint64]*handle{},
 		holds:        map[uint64]*hold{},
-		overdueHolds: map[*hold]struct{}{},
+		overdueHolds: index[string, *hold]{},
 		heldBack:     map[*request]struct{}{},
 		queued:       map[*handle]chan struct{}{},
 	}
