@@ -12,7 +12,19 @@ from typing import Any
 import pytest
 
 import lockkeeper
-from lockkeeper import _attach, _background, _claim, _connection, _listeners, _long_waits, _selector, _session, aio
+from lockkeeper import (
+    _attach,
+    _background,
+    _claim,
+    _connection,
+    _listeners,
+    _long_waits,
+    _loops,
+    _requests,
+    _selector,
+    _session,
+    aio,
+)
 from lockkeeper import _wire_pb2 as wire
 from lockkeeper._background import Job
 from lockkeeper._hold import Claims
@@ -206,8 +218,8 @@ def fail_once(monkeypatch: pytest.MonkeyPatch, owner: object, step: str) -> thre
     ("owner", "step"),
     [
         (_selector.Selector, "select"),
-        (_background.Worker, "_enqueue"),
-        (_background.Worker, "_run_some"),
+        (_loops.Inbox, "_run_turn"),
+        (_requests.Request, "resolve"),
         (_background.Job, "_begin"),
         (_connection.Connection, "_flush"),
         (_connection.Connection, "_dispatch"),

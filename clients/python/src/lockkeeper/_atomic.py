@@ -8,9 +8,8 @@ from __future__ import annotations
 
 import asyncio
 import itertools
-import threading
 import time
-from collections.abc import Callable, Coroutine
+from collections.abc import Callable
 from typing import Any, NamedTuple, TypeVar
 
 from . import _django
@@ -116,7 +115,7 @@ class Transaction:
 
     def _keep(self, core: Core, claim: Claim, names: list[str], min_hold: float) -> None:
         kept = self._kept.setdefault((claim.session, claim.token), claim)
-        kept.kept_by = threading.get_ident()
+        kept.enter_transaction()
         for name in names:
             self._uses[core, name] = _Use(claim, kept, now() + min_hold)
 
@@ -130,7 +129,7 @@ class Transaction:
         if self._open:
             return
         for claim in self._kept.values():
-            claim.kept_by = 0
+            claim.is_kept = False
         if ended := [claim for claim in self._kept.values() if not claim.has_work and claim.has_ended]:
             Job(lambda: _release(ended), fallback=ignore).block()
 
@@ -139,14 +138,8 @@ def _is_limited(request: wire.AcquireRequest) -> bool:
     return request.if_available or request.wait_ms > 0
 
 
-def _release(claims: list[Claim]) -> Coroutine[Any, Any, None]:
-    """Sends all releases at once, so that they go on if the caller is interrupted."""
-    releases = [(claim, claim.release_soon()) for claim in claims]
-
-    async def confirm() -> None:
-        await asyncio.gather(*(claim.confirm(release) for claim, release in releases))
-
-    return confirm()
+def _release(claims: list[Claim]) -> asyncio.Future[Any]:
+    return asyncio.gather(*(claim.confirm(claim.release_soon()) for claim in claims), return_exceptions=True)
 
 
 def current() -> Transaction | None:

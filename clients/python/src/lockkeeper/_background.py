@@ -7,11 +7,9 @@ with its callers, and a caller waits only while the thread shows that it runs.
 from __future__ import annotations
 
 import asyncio
-import contextvars
 import os
 import sys
 import time
-from collections import deque
 from collections.abc import Callable, Coroutine, Iterator
 from contextlib import closing, suppress
 from typing import Any, Generic, NoReturn, Protocol, TypeVar
@@ -19,6 +17,7 @@ from typing import Any, Generic, NoReturn, Protocol, TypeVar
 from ._errors import UnavailableError
 from ._gil import RenewalPriority
 from ._lease import now
+from ._loops import Inbox
 from ._reports import report_always, write_soon
 from ._selector import Selector
 from ._threads import AsyncWakeup, Wakeup, note_main_hub, start_native_thread, thread_id, unpatched
@@ -26,8 +25,6 @@ from ._waiting import spawn
 
 T = TypeVar("T")
 
-# A renewal takes several turns of the loop. They must stay short when a program makes thousands of calls at once.
-_CALLS_PER_TURN = 32
 # Callers count probes instead of time, because a freeze of the whole process is not a stall of the thread.
 _PROBES_MAX = 8
 _PROBE_INTERVAL = 0.5
@@ -53,27 +50,22 @@ class Worker:
     def __init__(self) -> None:
         self.priority = RenewalPriority()
         self.thread_id = 0
-        self.turns = 0
         self.sessions: set[Losable] = set()
         self.failures = 0
         self._failure: BaseException | None = None
         self._is_stopped = False
         self._pid = os.getpid()
-        self._waiting: deque[Callable[[], object]] = deque()
         self._loop = _Loop(Selector(self.priority.report))
         self._loop.set_exception_handler(self._handle_exception)
+        self.inbox = Inbox(self._loop)
         start_native_thread(self._run)
-
-    def call_soon(self, callback: Callable[[], object]) -> None:
-        """Runs callbacks in the background thread, in order."""
-        self._loop.call_soon_threadsafe(self._enqueue, callback, context=contextvars.Context())
 
     def stop(self) -> None:
         def stop_loop() -> None:
             self._is_stopped = True
             self._loop.stop()
 
-        self.call_soon(stop_loop)
+        self.inbox.add(stop_loop)
 
     def _run(self) -> None:
         self.thread_id = thread_id()
@@ -107,23 +99,10 @@ class Worker:
         reason = f"the background thread of the client has failed with {self._failure!r}"
         for session in list(self.sessions):
             session.lose(reason)
-        self._loop.call_soon(self._run_some)
+        self.inbox.resume()
         report_always(reason)
         self._failure = None
         self.failures += 1
-
-    def _enqueue(self, callback: Callable[[], object]) -> None:
-        if not self._waiting:
-            self._loop.call_soon(self._run_some)
-        self._waiting.append(callback)
-
-    def _run_some(self) -> None:
-        self.turns += 1
-        for _ in range(min(len(self._waiting), _CALLS_PER_TURN)):
-            self._loop.call_soon(self._waiting[0])
-            self._waiting.popleft()
-        if self._waiting:
-            self._loop.call_soon(self._run_some)
 
 
 # The key is the process id, because not every fork runs hooks. A child must not finalize the worker of its parent.
@@ -145,9 +124,9 @@ def worker() -> Worker:
 
 
 def call_soon(callback: Callable[[], object]) -> None:
-    """Does nothing if the background thread will never run."""
+    """Runs callbacks in the background thread, in order. Does nothing if that thread will never run."""
     with suppress(UnavailableError):
-        worker().call_soon(callback)
+        worker().inbox.add(callback)
 
 
 def _fail(error: UnavailableError) -> NoReturn:
@@ -161,14 +140,14 @@ def ignore(_: UnavailableError) -> None:
 class Job(Generic[T]):
     """Work for the background thread, whose result either reaches the caller or is undone.
 
-    `start` is called in that thread, even if the caller leaves at once. When the caller leaves, the coroutine is
-    cancelled; if it has already returned, `undo` gets its result. A caller that can't wait for the thread leaves
-    too, with what `fallback` returns or raises.
+    `start` is called in that thread, even if the caller leaves at once. When the caller leaves, its coroutine or
+    future is cancelled; if that has already ended, `undo` gets its result. A caller that can't wait for the
+    thread leaves too, with what `fallback` returns or raises.
     """
 
     def __init__(
         self,
-        start: Callable[[], Coroutine[Any, Any, T]],
+        start: Callable[[], Coroutine[Any, Any, T] | asyncio.Future[T]],
         undo: Callable[[T], object] | None = None,
         fallback: Callable[[UnavailableError], T] = _fail,
     ) -> None:
@@ -176,7 +155,7 @@ class Job(Generic[T]):
         self._undo = undo
         self._fallback = fallback
         self._worker: Worker | None = None
-        self._task: asyncio.Task[T] | None = None
+        self._task: asyncio.Future[T] | None = None
         self._problem: UnavailableError | None = None
 
     def block(self) -> T:
@@ -209,7 +188,7 @@ class Job(Generic[T]):
             await self.wait()
 
     def detach(self) -> None:
-        call_soon(lambda: spawn(self._start()))
+        call_soon(lambda: self._begin(lambda: None))
 
     def _waits(self, notify: Callable[[], None]) -> Iterator[float]:
         """Starts the job, and yields how long to wait for `notify` until there is a result or a problem."""
@@ -217,20 +196,20 @@ class Job(Generic[T]):
             self._worker = thread = worker()
             note_main_hub()
             failures = thread.failures
-            thread.call_soon(lambda: self._begin(notify))
+            thread.inbox.add(lambda: self._begin(notify))
             if thread.thread_id == thread_id():
                 raise UnavailableError("a finalizer that runs in the background thread can only release and close")
             interval, probes = _PROBE_INTERVAL, 0
             while probes < _PROBES_MAX:
-                turns = thread.turns
+                turns = thread.inbox.turns
                 if probes:
-                    thread.call_soon(lambda: None)
+                    thread.inbox.add(lambda: None)
                 yield _PROBE_INTERVAL if probes else interval
                 if self._task and self._task.done():
                     return
                 if thread.failures != failures and self._task is None:
                     raise StalledError("the background thread of the client has failed; try again")
-                probes = probes + 1 if thread.turns == turns else 0
+                probes = probes + 1 if thread.inbox.turns == turns else 0
                 interval = min(2 * interval, _PROBE_INTERVAL_MAX)
             raise StalledError("the background thread does not run; look for a finalizer that blocks it")
         except UnavailableError as problem:
@@ -246,11 +225,15 @@ class Job(Generic[T]):
     def _leave(self) -> None:
         if thread := self._worker:
             self._worker = None
-            thread.call_soon(self._abandon)
+            thread.inbox.add(self._abandon)
 
     def _begin(self, notify: Callable[[], None]) -> None:
-        self._task = spawn(self._start())
-        self._task.add_done_callback(lambda _: notify())
+        started = self._start()
+        if isinstance(started, asyncio.Future):
+            started.add_done_callback(lambda _: notify())
+            self._task = started
+        else:
+            self._task = spawn(started, notify)
 
     def _abandon(self) -> None:
         task = self._task

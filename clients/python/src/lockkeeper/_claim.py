@@ -4,10 +4,8 @@ import asyncio
 import logging
 import math
 import os
-import threading
 import weakref
 from collections.abc import Callable, Iterable
-from contextvars import ContextVar
 from typing import NamedTuple, Protocol
 
 from . import _wire_pb2 as wire
@@ -17,6 +15,7 @@ from ._errors import LockkeeperError, LockLostError, MaxHoldError, Outcome
 from ._lease import State, now
 from ._reports import duration, log_soon, quoted, report_always, report_leak
 from ._requests import Request
+from ._scopes import enter_scope, scopes
 from ._session_view import SessionView
 
 
@@ -31,9 +30,6 @@ class _End(NamedTuple):
 
 _EXPIRED = _End("lost", "no renewal was acknowledged in time")
 _INHERITED = _End("lost", "it belongs to the parent of this forked process")
-
-# The running code is inside the `with` blocks, or the work of `once`, of these claims.
-_blocks: ContextVar[tuple[Claim, ...]] = ContextVar("lockkeeper.blocks", default=())
 
 
 class ClaimSession(SessionView, Protocol):
@@ -66,8 +62,8 @@ class Claim:
         """The application's handle. A finalizer would swallow a KeyboardInterrupt, so the session looks instead."""
         self.is_working = False
         """True from the beginning of the work of `once` until its outcome is sent."""
-        self.kept_by = 0
-        """The thread whose transaction keeps the name, or 0."""
+        self.is_kept = False
+        """True while a transaction keeps the name."""
         self.release: Request | None = None
         self.withdrawal: wire.FinishRequest | None = None
         """A close sends this if strict work has not begun. A release would make the key unknown."""
@@ -100,7 +96,7 @@ class Claim:
 
     @property
     def has_work(self) -> bool:
-        return self.is_in_block or self.is_working or self.kept_by != 0
+        return self.is_in_block or self.is_working or self.is_kept
 
     @property
     def _has_name(self) -> bool:
@@ -117,7 +113,7 @@ class Claim:
 
     def report_progress(self) -> None:
         self.assert_held()
-        for claim in self.hold.claims if self.hold else ():
+        for claim in self.hold.limited if self.hold else ():
             claim._progress_at = now()
 
     def changes_at(self) -> float:
@@ -150,26 +146,19 @@ class Claim:
     def enter_block(self) -> None:
         self.is_in_block = True
         self._block_owner = caller()
-        self._enter()
+        enter_scope(self)
 
     def enter_work(self) -> None:
         self.is_working = True
-        self._enter()
+        enter_scope(self)
 
-    def _enter(self) -> None:
-        _blocks.set((*(each for each in _blocks.get() if each.is_in_block or each.is_working), self))
-
-    def is_work_of_caller(self) -> bool:
-        """True if the work can't end while the caller waits."""
-        return self.kept_by == threading.get_ident() or (self.has_work and self in _blocks.get())
+    def enter_transaction(self) -> None:
+        if not self.is_kept:
+            self.is_kept = True
+            enter_scope(self)
 
     def is_called_by_block(self) -> bool:
-        return self in _blocks.get() and not is_in_signal_handler()
-
-    def is_called_by_holder(self) -> bool:
-        if self.is_in_block:
-            return self.is_called_by_block()
-        return self.listening == caller() and not is_in_signal_handler()
+        return (self._block_owner == caller() or self in scopes()) and not is_in_signal_handler()
 
     def end(self, state: State, reason: str, *, is_unexpected: bool = False, keeps_name: bool = False) -> None:
         self._check_limit()
@@ -240,21 +229,23 @@ class Claim:
         self.end("released", "it was released")
         self.session.forget(self)
         effects.token = self.token
-        return self.session.requests.submit(wire.NumberedRequest(release=effects))
+        return self.session.requests.submit(wire.NumberedRequest(release=effects), self.token if self.hold else 0)
 
     def release_soon(self) -> Request | None:
-        if self.kept_by or self.is_inherited or self.session.is_over() or not self.session.forget(self):
+        if self.is_kept or self.is_inherited or self.session.is_over() or not self.session.forget(self):
             return None
-        self.release = self.release_with(wire.ReleaseRequest())
-        self.release.outcome.add_done_callback(lambda outcome: self._check_release(outcome.result()))
-        return self.release
+        self.release = release = self.release_with(wire.ReleaseRequest())
+        release.then(lambda: self._check_release(release.outcome))
+        return release
 
-    async def confirm(self, release: Request | None) -> None:
-        if release is None:
-            return
-        await asyncio.wait([release.outcome], timeout=self.session.settings.connect_timeout)
+    def confirm(self, release: Request | None) -> asyncio.Future[None]:
+        if release:
+            return release.answered(self.session.settings.connect_timeout)
+        nothing: asyncio.Future[None] = asyncio.get_running_loop().create_future()
+        nothing.set_result(None)
+        return nothing
 
-    def _check_release(self, outcome: wire.NumberedReply | LockkeeperError) -> None:
+    def _check_release(self, outcome: wire.NumberedReply | LockkeeperError | None) -> None:
         if isinstance(outcome, LockkeeperError) and outcome.code == "NOT_HELD":
             self._correct_to_lost(str(outcome))
 
@@ -279,25 +270,43 @@ class Hold:
         self._on_overdue = on_overdue
         self.session, self.token, self.names = first.session, first.token, first.names
         self.owner, self.lock_delay_ms = first.owner, first.lock_delay_ms
-        self.claims: tuple[Claim, ...] = ()
-        """Those that the background thread has not released."""
+        self.claims: set[Claim] = set()
+        """The background thread has not released these, and no other thread reads them."""
+        self.limited: tuple[Claim, ...] = ()
+        """Has the claims with a maximum hold."""
         self.overdue = ""
         """The reason for the loss, once a limit has passed."""
         self.was_idle = False
 
+    def add(self, claim: Claim) -> None:
+        self.claims.add(claim)
+        if claim.max_hold:
+            self.limited += (claim,)
+
+    def remove(self, claim: Claim) -> None:
+        self.claims.discard(claim)
+        if claim.max_hold:
+            self.limited = tuple(each for each in self.limited if each is not claim)
+
+    def clear(self) -> None:
+        self.claims, self.limited = set(), ()
+
     def limit_at(self) -> float:
-        return min((claim.limit_at for claim in self.claims), default=math.inf)
+        return min((claim.limit_at for claim in self.limited), default=math.inf)
 
     def is_overdue(self) -> bool:
         """Asks the clock, because a timer may be late. Any thread may call this."""
-        for claim in self.claims:
+        for claim in self.limited:
             if not self.overdue and now() >= claim.limit_at and self.session.lease.state() != "lost":
                 self.overdue = f"it was held for longer than its maximum hold of {duration(claim.max_hold)}"
                 call_soon(lambda: self._on_overdue(self))
         return bool(self.overdue)
 
-    def is_changed_by(self, request: Request) -> bool:
-        """True if the request may change how often the claim is held."""
-        if wanted := request.wanted:
-            return wanted.reentrant and wanted.owner == self.owner and set(wanted.names) <= set(self.names)
-        return request.message.release.token == self.token
+    def changes(self) -> list[Request]:
+        """Returns the unanswered requests that may change how often the claim is held."""
+        requests, names = self.session.requests, set(self.names)
+        entries = (each for name in names for each in requests.about((self.owner, name)))
+        return [
+            *requests.about(self.token),
+            *(each for each in entries if each.wanted and set(each.wanted.names) <= names),
+        ]

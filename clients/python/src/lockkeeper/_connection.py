@@ -23,6 +23,7 @@ M = TypeVar("M", bound=Message)
 OPEN, MESSAGE, END, RESUME = 1, 2, 3, 4
 _HEADER = struct.Struct(">IBI")
 _PAYLOAD_BYTES_MAX = 64 << 20
+_READ_BYTES = 64 << 10
 _PREFACE = b"LOCKKEEPER/1\r\n\r\n"
 _TLS_ALERT = b"\x15\x03"
 _CERT_HAS_EXPIRED = 10  # OpenSSL has this code for a failed verification.
@@ -61,11 +62,12 @@ async def dial(settings: Settings, address: str) -> Connection:
     raise UnavailableError(problem)
 
 
-class Connection(asyncio.Protocol):
+class Connection(asyncio.BufferedProtocol):
     """Carries calls to one node."""
 
     def __init__(self, authorization: str) -> None:
         self._authorization = authorization
+        self._buffer = memoryview(bytearray(_READ_BYTES))  # Without it, each read would map and unmap memory.
         self._input = bytearray()
         self._output = bytearray()
         self._preface: asyncio.Future[bytes] = asyncio.get_running_loop().create_future()
@@ -138,8 +140,11 @@ class Connection(asyncio.Protocol):
         if hasattr(self, "_transport"):
             self.close()
 
-    def data_received(self, data: bytes) -> None:
-        self._input += data
+    def get_buffer(self, sizehint: int) -> memoryview:
+        return self._buffer
+
+    def buffer_updated(self, nbytes: int) -> None:
+        self._input += self._buffer[:nbytes]
         if not self._preface.done():
             if len(self._input) < len(_PREFACE) and _PREFACE.startswith(self._input):
                 return

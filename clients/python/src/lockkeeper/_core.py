@@ -7,10 +7,12 @@ from typing import Any, NoReturn
 
 from . import _wire_pb2 as wire
 from ._background import Job, ignore
+from ._caller import caller, is_in_signal_handler
 from ._claim import Claim
 from ._errors import ClosedError, UnavailableError
 from ._exit import unclosed
 from ._route import Route
+from ._scopes import scopes
 from ._session import Session
 from ._settings import Settings
 from ._threads import note_main_hub
@@ -71,10 +73,12 @@ class Core:
 
     def close(self, *, is_exiting: bool = False) -> Job[object]:
         """Ends the locks in the calling thread, so that their holders know before the cluster does."""
-        claims = self._claims()
-        own = {claim for claim in claims if claim.is_work_of_caller()}
+        own, closer = {each for each in scopes() if isinstance(each, Claim)}, caller()
+        claims = [] if self.is_closed else self._claims()
+        is_interrupting = bool(claims) and not is_exiting and is_in_signal_handler()
         for claim in claims:
-            claim.end_by_close(is_unexpected=not (is_exiting or claim.is_called_by_holder()))
+            is_holder = claim in own if claim.is_in_block else claim.listening == closer
+            claim.end_by_close(is_unexpected=not is_exiting and (is_interrupting or not is_holder))
 
         def start() -> Coroutine[Any, Any, object]:
             self.is_closed = True

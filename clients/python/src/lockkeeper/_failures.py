@@ -28,11 +28,12 @@ class Failures:
         return any(isinstance(each, LockkeeperError) and each._step_outcome != "not done" for each in self._all(error))
 
     def _all(self, error: BaseException) -> list[BaseException]:
-        found = [error]
+        found, seen = [error], {id(error)}
         for each in found:
             grouped = getattr(each, "exceptions", ())
             context = None if each.__context__ is self._earlier else each.__context__
             for inner in (each.__cause__, context, *(grouped if isinstance(grouped, tuple) else ())):
-                if isinstance(inner, BaseException) and all(inner is not seen for seen in found):
+                if isinstance(inner, BaseException) and id(inner) not in seen:
+                    seen.add(id(inner))
                     found.append(inner)
         return found

@@ -26,6 +26,7 @@ class Claims:
         self._holds: dict[int, Hold] = {}
         self.freeing: dict[Hold, asyncio.Task[None]] = {}
         """The holds whose limit has passed, until the cluster has confirmed their end."""
+        self._freeing_by_owner: dict[str, set[Hold]] = {}
 
     def all(self) -> list[Claim]:
         """Any thread may call this."""
@@ -33,7 +34,7 @@ class Claims:
 
     def of(self, token: int) -> tuple[Claim, ...]:
         if hold := self._holds.get(token):
-            return hold.claims
+            return tuple(hold.claims)
         return (self._plain[token],) if token in self._plain else ()
 
     def add(self, claim: Claim) -> None:
@@ -43,7 +44,7 @@ class Claims:
         elif (hold := self._hold_of(claim)) in self.freeing:
             claim.end_overdue()
         else:
-            hold.claims += (claim,)
+            hold.add(claim)
             self.held.add(claim)
 
     def _hold_of(self, claim: Claim) -> Hold:
@@ -54,7 +55,7 @@ class Claims:
         """Returns True if the caller must release the claim, and False if it was released or lost before."""
         if hold := claim.hold:
             self.enforce(hold)
-            hold.claims = tuple(each for each in hold.claims if each is not claim)
+            hold.remove(claim)
         else:
             self._plain.pop(claim.token, None)
         was_held = claim in self.held
@@ -65,16 +66,17 @@ class Claims:
         self.held.clear()
         self._plain.clear()
         for hold in self._holds.values():
-            hold.claims = ()
+            hold.clear()
 
     def release_unclaimed(self, token: int) -> None:
         """Releases a grant that has come for a caller who has left."""
         if self._holds.get(token) not in self.freeing:
-            self._session.requests.submit(wire.NumberedRequest(release=wire.ReleaseRequest(token=token)))
+            self._session.requests.submit(wire.NumberedRequest(release=wire.ReleaseRequest(token=token)), token)
 
     def ahead_of(self, message: wire.NumberedRequest) -> list[asyncio.Future[Any]]:
         """Keeps an owner from taking a lost claim again, and from a deadlock with it."""
-        return [task for hold, task in self.freeing.items() if hold.owner and hold.owner == message.acquire.owner]
+        owner = self.freeing and message.acquire.owner
+        return [self.freeing[hold] for hold in self._freeing_by_owner.get(owner, ())] if owner else []
 
     def check_limits(self) -> float:
         """Returns when the next limit passes."""
@@ -85,11 +87,8 @@ class Claims:
 
     def forget_idle(self) -> None:
         """A hold outlasts its last release by a tick, because a reentrant grant may be about to join it."""
-        if not self._holds:
-            return
-        releasing = {request.message.release.token for request in self._session.requests.pending.values()}
         for token, hold in list(self._holds.items()):
-            is_idle = not hold.claims and token not in releasing and hold not in self.freeing
+            is_idle = not hold.claims and not self._session.requests.about(token) and hold not in self.freeing
             if is_idle and hold.was_idle:
                 del self._holds[token]
             hold.was_idle = is_idle
@@ -103,13 +102,14 @@ class Claims:
         for claim in hold.claims:
             claim.end_overdue()
             self.held.discard(claim)
-        hold.claims = ()
+        hold.clear()
         self.freeing[hold] = spawn(self._free(hold))
+        self._freeing_by_owner.setdefault(hold.owner, set()).add(hold)
 
     async def _free(self, hold: Hold) -> None:
         """Only the last release of a claim starts a cooldown, so these wait for each request that could pass them."""
         session, rounds = self._session, itertools.count()
-        while hold.owner and (others := list(filter(hold.is_changed_by, session.requests.pending.values()))):
+        while hold.owner and (others := hold.changes()):
             for request in others:
                 if request.acquires:
                     loss = MaxHoldError(f"{quoted(*hold.names)} is no longer held: {hold.overdue}")
@@ -120,6 +120,9 @@ class Claims:
             await asyncio.sleep(cooldown_ms / 1000)  # The claim itself keeps others out in place of the cooldown.
             await self._release(hold, 0)
         del self.freeing[hold]
+        self._freeing_by_owner[hold.owner].remove(hold)
+        if not self._freeing_by_owner[hold.owner]:
+            del self._freeing_by_owner[hold.owner]
         session.close_if_drained()
 
     async def _release(self, hold: Hold, cooldown_ms: int) -> bool:

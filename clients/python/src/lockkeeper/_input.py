@@ -30,14 +30,14 @@ def to_seconds(duration: Duration | None) -> float | None:
 
 def to_ms(what: str, duration: Duration, least: float, most: float) -> int:
     seconds = to_seconds(duration)
-    if isinstance(seconds, bool) or not isinstance(seconds, int | float) or not least <= seconds <= most:
+    if isinstance(seconds, bool) or not isinstance(seconds, (int, float)) or not least <= seconds <= most:
         raise InvalidError(f"{what} is {duration!r}; give from {least} to {most} seconds, as a number or a timedelta")
     return math.ceil(seconds * 1000)
 
 
 def checked_text(what: str, text: str, bytes_max: int) -> str:
     """A node would end the whole stream for a request that is much too large."""
-    if not isinstance(text, str) or re.search("[\ud800-\udfff]", text):
+    if not isinstance(text, str) or (not text.isascii() and re.search("[\ud800-\udfff]", text)):
         raise InvalidError(f"{what} is {text!r:.80}; give a str of valid Unicode")
     if len(text.encode()) > bytes_max:
         raise InvalidError(f"{what} has {len(text.encode())} bytes; give at most {bytes_max}")
@@ -49,7 +49,7 @@ def checked_name(name: str) -> str:
 
 
 def _checked_names(names: Names, most: int) -> list[str]:
-    listed = [names] if isinstance(names, str | bytes) or not isinstance(names, Iterable) else names
+    listed = [names] if isinstance(names, (str, bytes)) or not isinstance(names, Iterable) else names
     unique = list(dict.fromkeys(map(checked_name, listed)))
     if not 1 <= len(unique) <= most:
         raise InvalidError(f"the lock has {len(unique)} names; give from 1 to {most}")

@@ -8,13 +8,15 @@ State = Literal["held", "unsure", "lost", "released"]
 
 # freezegun replaces the function in every module that has it as an attribute.
 _MONOTONIC = (time.monotonic,)
+if sys.platform != "win32":
+    _CLOCK: int = getattr(time, "CLOCK_BOOTTIME", time.CLOCK_MONOTONIC)
 
 
 def now() -> float:
     """Reads a monotonic clock that continues while the machine is suspended, as the TTL does."""
     if sys.platform == "win32":
         return _MONOTONIC[0]()
-    return time.clock_gettime(getattr(time, "CLOCK_BOOTTIME", time.CLOCK_MONOTONIC))
+    return time.clock_gettime(_CLOCK)
 
 
 class Lease:
@@ -30,11 +32,8 @@ class Lease:
         self._is_lost = False
         self._awake_at = now()
         self._longest_gap = 0.0
-
-    @property
-    def margin(self) -> float:
+        self.margin = min(max(0.05, ttl / 20), ttl / 3)
         """Allows for late timers, and for clocks that run at different rates."""
-        return min(max(0.05, self._ttl / 20), self._ttl / 3)
 
     @property
     def deadline(self) -> float:

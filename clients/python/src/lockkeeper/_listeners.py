@@ -16,6 +16,7 @@ from functools import partial
 
 from ._claim import Claim
 from ._lease import now
+from ._loops import Timer, shared
 from ._reports import report_always
 from ._threads import Wakeup, call_in
 from ._waiting import spawn_callback
@@ -40,21 +41,36 @@ class Listener:
         return True
 
 
-def listen_in_loop(listener: Listener) -> None:
-    loop = asyncio.get_running_loop()
-    timer: asyncio.TimerHandle | None = None
+class InLoop:
+    """Calls a listener in the running loop, from its next turn on."""
 
-    def check() -> None:
-        nonlocal timer
-        if timer:
-            timer.cancel()
-        if (at := listener.claim.changes_at()) < math.inf:
-            timer = loop.call_later(at - now(), check)
-        if listener.is_due() and inspect.isawaitable(started := listener.callback()):
+    def __init__(self, listener: Listener, *, may_be_due: bool = True) -> None:
+        self._listener, self._shared = listener, shared()
+        self._timer: Timer | None = None
+        listener.claim.wakeups.add(self._check_soon)
+        if may_be_due or not self._wait():
+            self._shared.loop.call_soon(self._check)
+
+    def stop(self) -> None:
+        self._listener.claim.wakeups.discard(self._check_soon)
+        if self._timer:
+            self._timer.cancel()
+
+    def _check_soon(self) -> None:
+        call_in(self._shared.loop, self._check)
+
+    def _wait(self) -> bool:
+        """Returns False if the claim has ended."""
+        if self._timer:
+            self._timer.cancel()
+        at = self._listener.claim.changes_at()
+        self._timer = Timer(self._shared, at - now(), self._check) if at < math.inf else None
+        return self._timer is not None
+
+    def _check(self) -> None:
+        self._wait()
+        if self._listener.is_due() and inspect.isawaitable(started := self._listener.callback()):
             spawn_callback(_finish(started))
-
-    listener.claim.wakeups.add(partial(call_in, loop, check))
-    loop.call_soon(check)
 
 
 def listen_in_thread(listener: Listener) -> None:

@@ -96,7 +96,7 @@ class BaseLock(ABC):
             self._claim.wakeups.discard(notify)
 
     def _release(self) -> Job[None]:
-        claim, is_kept = self._claim, self._claim.kept_by != 0
+        claim, is_kept = self._claim, self._claim.is_kept
         if claim.is_in_block and not claim.is_called_by_block():
             claim.end("released", "it was released from outside its block", is_unexpected=True, keeps_name=is_kept)
         else:

@@ -49,7 +49,7 @@ class LongWaits:
         """One request speaks for all that wait for a name. It is a candidate only if all are."""
         long_before = now() - self._session.settings.ttl
         requests = (*self._session.requests.pending.values(), *self.held_back)
-        long = [each for each in requests if each.since <= long_before and not each.outcome.done()]
+        long = [each for each in requests if each.since <= long_before and each.outcome is None]
         long.sort(key=lambda each: (each.is_candidate, each.since), reverse=True)
         return {name: request for request in long if request.wanted for name in request.wanted.names}
 
@@ -71,7 +71,7 @@ class LongWaits:
             except LockkeeperError as error:
                 wait.is_denied = error.code == "PERMISSION_DENIED"
                 outage = "" if wait.is_denied else str(error)
-            if not request.outcome.done():
+            if request.outcome is None:
                 own = [claim for claim in older[name].values() if self._claims.of(claim.token)]
                 self._report(name, request, own, state, outage)
 

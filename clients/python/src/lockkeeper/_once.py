@@ -112,7 +112,7 @@ class Turn:
         if is_unknown and isinstance(error, LockkeeperError):
             error.outcome = error._step_outcome = "unknown"
 
-        def start() -> Coroutine[Any, Any, object]:
+        def start() -> Coroutine[Any, Any, object] | asyncio.Future[Any]:
             if not (self._strict or is_unknown):
                 claim.is_working = False
                 return claim.confirm(claim.release_soon())

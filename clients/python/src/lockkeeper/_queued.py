@@ -43,11 +43,11 @@ class QueuedReleases:
             could_deadlock = wanted.owner and wanted.owner == claim.owner
             if claim.release and (is_in_the_way or could_deadlock or names & held_back):
                 held_back.update(names)
-                ahead.append(claim.release.outcome)
+                ahead.append(claim.release.answered())
         return ahead
 
     def _send(self, claim: Claim) -> None:
         if release := claim.release_soon():
-            release.outcome.add_done_callback(lambda _: self._claims.pop(claim, None))
+            release.answered().add_done_callback(lambda _: self._claims.pop(claim, None))
         else:
             self._claims.pop(claim, None)

@@ -2,13 +2,13 @@ from __future__ import annotations
 
 import asyncio
 import copy
-import itertools
-from collections.abc import Callable
-from dataclasses import dataclass, field
+from collections import OrderedDict
+from collections.abc import Callable, Collection
 
 from . import _wire_pb2 as wire
 from ._errors import TRANSIENT, LockkeeperError, RefusedError
 from ._lease import now
+from ._loops import Timer, shared
 
 # This leaves some of a session's 65,536 slots for releases.
 _ACQUIRES_MAX = 64_512
@@ -16,33 +16,68 @@ _ACQUIRES_MAX = 64_512
 _PROBES_MAX = 32
 
 
-@dataclass(eq=False)
+Subject = int | tuple[str, str]
+"""The token of a release, or the owner and the first name of a reentrant acquire."""
+
+
 class Request:
-    message: wire.NumberedRequest
-    outcome: asyncio.Future[wire.NumberedReply | LockkeeperError]
+    outcome: wire.NumberedReply | LockkeeperError | None = None
     wanted: wire.AcquireRequest | None = None
     """It stays when the acquire is withdrawn."""
-    is_candidate: bool = False
-    since: float = field(default_factory=now)
-    is_postponed: bool = False
-    refusal: str = ""
+    subject: Subject = 0
+    is_candidate = False
+    is_postponed = False
+    refusal = ""
     """Why the request was last postponed."""
-    refused_at: float = 0
+    refused_at = 0.0
+
+    def __init__(self, message: wire.NumberedRequest) -> None:
+        self.message = message
+        self.since = now()
+        self._callbacks: list[Callable[[], object]] = []
 
     @property
     def acquires(self) -> bool:
         return self.message.WhichOneof("operation") in ("acquire", "acquire_any")
 
     def resolve(self, outcome: wire.NumberedReply | LockkeeperError) -> None:
-        if not self.outcome.done():
-            self.outcome.set_result(outcome)
+        if self.outcome is None:
+            self.outcome = outcome
+        for callback in self._callbacks:
+            callback()
+        self._callbacks.clear()  # After a failure, the end of the session calls them again.
+
+    def then(self, callback: Callable[[], object]) -> None:
+        """Calls back as soon as there is an outcome. The callback must not submit a request."""
+        if self.outcome is None:
+            self._callbacks.append(callback)
+        else:
+            callback()
+
+    def answered(self, timeout: float | None = None) -> asyncio.Future[None]:
+        """Ends with the outcome or the timeout. The request goes on if this is cancelled."""
+        of_loop = shared()
+        future: asyncio.Future[None] = of_loop.loop.create_future()
+
+        def end() -> None:
+            if timer:
+                timer.cancel()
+            if not future.done():
+                future.set_result(None)
+
+        timer = None if timeout is None else Timer(of_loop, timeout, end)
+        self.then(end)
+        return future
+
+    def result(self) -> wire.NumberedReply:
+        assert self.outcome is not None
+        if isinstance(self.outcome, LockkeeperError):
+            raise copy.copy(self.outcome)
+        return self.outcome
 
     async def reply(self) -> wire.NumberedReply:
-        """The request goes on if the caller is cancelled."""
-        outcome = await asyncio.shield(self.outcome)
-        if isinstance(outcome, LockkeeperError):
-            raise copy.copy(outcome)
-        return outcome
+        await self.answered()
+        return self.result()
 
 
 class Requests:
@@ -53,12 +88,14 @@ class Requests:
         self._release = release
         self._free: list[tuple[int, int]] = []
         self._end: LockkeeperError | None = None
-        self._need_room: dict[int, Request] = {}
+        self._need_room: OrderedDict[int, Request] = OrderedDict()
+        self._by_subject: dict[Subject, set[Request]] = {}
         self.pending: dict[int, Request] = {}
         """By slot, in the order of sending, which is the order in the queues."""
 
-    def submit(self, message: wire.NumberedRequest) -> Request:
-        request = Request(message, asyncio.get_running_loop().create_future())
+    def submit(self, message: wire.NumberedRequest, subject: Subject = 0) -> Request:
+        """Give a `subject` if the request may change how often an owner holds a claim."""
+        request = Request(message)
         if self._end:
             request.resolve(self._end)
         elif len(self.pending) >= _ACQUIRES_MAX and request.acquires:
@@ -66,18 +103,24 @@ class Requests:
         else:
             message.slot, message.seq = self._free.pop() if self._free else (len(self.pending) + 1, 1)
             self.pending[message.slot] = request
+            if subject:
+                request.subject = subject
+                self._by_subject.setdefault(subject, set()).add(request)
             self._send(message)
         return request
 
+    def about(self, subject: Subject) -> Collection[Request]:
+        return self._by_subject.get(subject, ())
+
     def withdraw(self, request: Request, cause: LockkeeperError) -> None:
         """Undoes an acquire, whether it waits, was granted, or has yet to arrive."""
-        if not request.outcome.done():
+        if request.outcome is None:
             request.resolve(cause)
             request.message.cancel.SetInParent()
             self._send(request.message)
         elif request.message.acquire.run and not request.message.acquire.repeatable:
             return  # A release would make the key of strict work unknown, so its caller withdraws it.
-        elif isinstance(reply := request.outcome.result(), wire.NumberedReply):
+        elif isinstance(reply := request.outcome, wire.NumberedReply):
             for token in filter(None, [reply.acquire.token, *(grant.token for grant in reply.acquire_any.grants)]):
                 self._release(token)
 
@@ -93,6 +136,10 @@ class Requests:
         elif request.message.HasField("cancel") == reply.HasField("cancel"):  # Ignore replies to a withdrawn acquire.
             request.resolve(refusal or reply)
             del self.pending[reply.slot]
+            if request.subject:
+                self._by_subject[request.subject].remove(request)
+                if not self._by_subject[request.subject]:
+                    del self._by_subject[request.subject]
             self._free.append((reply.slot, reply.seq + 1))
             if request.refusal:  # There may be room for more, so the number of probes doubles.
                 self._probe(2)
@@ -109,8 +156,8 @@ class Requests:
         self._probe(_PROBES_MAX)
 
     def _probe(self, count: int) -> None:
-        for slot in list(itertools.islice(self._need_room, count)):
-            self._repeat(self._need_room.pop(slot))
+        for _ in range(min(count, len(self._need_room))):
+            self._repeat(self._need_room.popitem(last=False)[1])
 
     def _repeat(self, request: Request) -> None:
         request.is_postponed = False
@@ -121,3 +168,4 @@ class Requests:
         for request in self.pending.values():
             request.resolve(cause)
         self.pending.clear()
+        self._by_subject.clear()

@@ -4,9 +4,17 @@ import math
 import select
 from collections.abc import Callable
 from selectors import EVENT_READ, EVENT_WRITE, SelectorKey, SelectSelector
+from typing import TYPE_CHECKING, Any
 
 from ._lease import now
 from ._threads import is_under_eventlet, unpatched
+
+if TYPE_CHECKING:
+    from _typeshed import FileDescriptorLike
+
+
+# Each system call hands the GIL to the application. So a loop that has more to do looks at its sockets less often.
+_BUSY_INTERVAL = 0.002
 
 
 class Selector(SelectSelector):
@@ -19,13 +27,30 @@ class Selector(SelectSelector):
         super().__init__()
         self._report = report
         self._due_at = math.inf
+        has_poll = hasattr(select, "POLLIN") and not is_under_eventlet()
+        self._polled: Any = unpatched("select", "poll")() if has_poll else None
 
     def select(self, timeout: float | None = None) -> list[tuple[SelectorKey, int]]:
+        if timeout == 0 and 0 <= now() - self._due_at < _BUSY_INTERVAL:
+            return []
         self._expect_in(math.inf if timeout is None else timeout)
-        has_poll = hasattr(select, "POLLIN") and not is_under_eventlet()
-        ready = self._poll(timeout) if has_poll else self._select_ready(timeout)
+        ready = self._poll(timeout) if self._polled and not is_under_eventlet() else self._select_ready(timeout)
         self._expect_in(0)
         return ready
+
+    def register(self, fileobj: FileDescriptorLike, events: int, data: Any = None) -> SelectorKey:
+        key = super().register(fileobj, events, data)
+        if self._polled:
+            self._polled.register(
+                key.fd, (events & EVENT_READ and select.POLLIN) | (events & EVENT_WRITE and select.POLLOUT)
+            )
+        return key
+
+    def unregister(self, fileobj: FileDescriptorLike) -> SelectorKey:
+        key = super().unregister(fileobj)
+        if self._polled:
+            self._polled.unregister(key.fd)
+        return key
 
     def _expect_in(self, seconds: float) -> None:
         at = now()
@@ -41,11 +66,9 @@ class Selector(SelectSelector):
         return [(keys[fd], EVENT_READ) for fd in readable] + [(keys[fd], EVENT_WRITE) for fd in {*writable, *failed}]
 
     def _poll(self, timeout: float | None) -> list[tuple[SelectorKey, int]]:
-        poll, keys = unpatched("select", "poll")(), self.get_map()
-        for _, fd, events, _ in keys.values():
-            poll.register(fd, (events & EVENT_READ and select.POLLIN) | (events & EVENT_WRITE and select.POLLOUT))
+        keys = self.get_map()
         # An error or a hang-up wakes both the reader and the writer.
         return [
             (keys[fd], (flags & ~select.POLLOUT and EVENT_READ) | (flags & ~select.POLLIN and EVENT_WRITE))
-            for fd, flags in poll.poll(None if timeout is None else math.ceil(timeout * 1000))
+            for fd, flags in self._polled.poll(None if timeout is None else math.ceil(timeout * 1000))
         ]

@@ -123,29 +123,30 @@ class Session:
             await self._hold_back(ahead, timeout, wanted)
             ahead, timeout = [], None if timeout is None else timeout - (now() - began)
         self._assert_usable()
-        request = self.requests.submit(message)
+        request = self.requests.submit(message, (wanted.owner, wanted.names[0]) if wanted and wanted.reentrant else 0)
         request.wanted, request.is_candidate = wanted, is_candidate
         try:
-            await asyncio.wait([request.outcome], timeout=timeout)
-            if not request.outcome.done():
+            await request.answered(timeout)
+            if request.outcome is None:
                 raise self.route.outage()
             if self._closing and request.acquires:
                 raise _closed()
         except (asyncio.CancelledError, UnavailableError, ClosedError):
             self.requests.withdraw(request, self.route.outage())
             raise
-        return await request.reply()
+        return request.result()
 
     async def _hold_back(
         self, releases: list[asyncio.Future[Any]], timeout: float | None, wanted: wire.AcquireRequest | None
     ) -> None:
-        stand_in = Request(wire.NumberedRequest(), asyncio.get_running_loop().create_future(), wanted)
+        stand_in = Request(wire.NumberedRequest())
+        stand_in.wanted = wanted
         stand_in.is_postponed, stand_in.refusal = True, "it has not accepted an earlier release of this program"
         self._long_waits.held_back.add(stand_in)
         try:
             _, unanswered = await asyncio.wait(releases, timeout=timeout)
         finally:
-            stand_in.outcome.cancel()
+            stand_in.resolve(wire.NumberedReply())
             self._long_waits.held_back.remove(stand_in)
         self._assert_usable()
         if unanswered:

@@ -11,6 +11,8 @@ from contextlib import suppress
 from importlib import import_module
 from typing import Any
 
+from ._loops import Timer, shared
+
 _main_hub: Any = None
 
 
@@ -110,19 +112,25 @@ class AsyncWakeup:
     """Is a `Wakeup` for a task."""
 
     def __init__(self) -> None:
-        self._loop = asyncio.get_running_loop()
-        self._event = asyncio.Event()
+        self._shared = shared()
+        self._woken: asyncio.Future[None] = self._shared.loop.create_future()
 
     def notify(self) -> None:
-        call_in(self._loop, self._event.set)
+        if not self._shared.loop.is_closed():
+            with suppress(RuntimeError):  # The loop is closed just now.
+                self._shared.inbox.add(self._wake)
 
     async def wait(self, seconds: float) -> None:
-        timer = self._loop.call_later(seconds, self._event.set)
+        timer = Timer(self._shared, seconds, self._wake)
         try:
-            await self._event.wait()
+            await self._woken
         finally:
             timer.cancel()
-            self._event.clear()
+        self._woken = self._shared.loop.create_future()
+
+    def _wake(self) -> None:
+        if not self._woken.done():
+            self._woken.set_result(None)
 
 
 def call_in(loop: asyncio.AbstractEventLoop, callback: Callable[[], object]) -> None:

@@ -11,29 +11,31 @@ from ._threads import call_in, start_or_run
 T = TypeVar("T")
 
 # The event loop has only weak references to its tasks.
-_tasks: set[asyncio.Task[Any]] = set()
+_tasks: dict[asyncio.Task[Any], Callable[[], None] | None] = {}
 
 
-def spawn(work: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
+def spawn(work: Coroutine[Any, Any, T], on_end: Callable[[], None] | None = None) -> asyncio.Task[T]:
     """Starts a task of the background thread. The worker learns at once if it fails in a way that is not foreseen."""
     task = asyncio.create_task(work)
-    _tasks.add(task)
+    _tasks[task] = on_end
     task.add_done_callback(_finished)
     return task
 
 
 def _finished(task: asyncio.Task[Any]) -> None:
-    _tasks.discard(task)
+    on_end = _tasks.pop(task)
     error = None if task.cancelled() else task.exception()
     if error is not None and not isinstance(error, LockkeeperError):
         task.get_loop().call_exception_handler({"message": "a task has failed", "exception": error, "task": task})
+    if on_end:
+        on_end()
 
 
 def spawn_callback(work: Coroutine[Any, Any, object]) -> None:
     """Starts a task in the application's loop, which reports its exception as usual."""
     task = asyncio.create_task(work)
-    _tasks.add(task)
-    task.add_done_callback(_tasks.discard)
+    _tasks[task] = None
+    task.add_done_callback(_tasks.pop)
 
 
 def backoff(failures: int) -> float:

@@ -32,7 +32,7 @@ from ._input import (
     resize_request,
 )
 from ._lazy import assert_no_generator, eager
-from ._listeners import Listener, listen_in_loop
+from ._listeners import InLoop, Listener
 from ._lock import BaseLock
 from ._once import Turn
 from ._reads import Holder, LeaderWatch, MemberWatch, holders
@@ -79,6 +79,7 @@ class Lock(BaseLock):
     """
 
     _block: AsyncBlock | None = None
+    _watch: InLoop | None = None
 
     async def wait_ended(self, timeout: Duration | None = None) -> bool:
         """Returns True as soon as the lock is lost or released, or False after `timeout`."""
@@ -96,10 +97,13 @@ class Lock(BaseLock):
     async def __aenter__(self) -> Lock:
         self._begin_block()
         self._block = AsyncBlock()
-        self._listen(Listener(self._claim, lambda: self._claim.has_ended, self._block.cancel))
+        claim = self._claim
+        self._watch = InLoop(Listener(claim, lambda: claim.has_ended, self._block.cancel), may_be_due=False)
         return self
 
     async def __aexit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
+        if self._watch:
+            self._watch.stop()
         is_cancelled_by_us = self._block and self._block.end(error)
         if release := self._end_block():
             await release.clean_up(error)
@@ -108,7 +112,7 @@ class Lock(BaseLock):
         self._check_block(error)
 
     def _listen(self, listener: Listener) -> None:
-        listen_in_loop(listener)
+        InLoop(listener)
 
 
 def _hold(acquiring: Job[Claim], wait_for_release: bool = True) -> Entering[Lock]:

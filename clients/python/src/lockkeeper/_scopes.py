@@ -1,0 +1,43 @@
+"""Knows under which claims the calling code works: in a block, in the work of `once`, or in a transaction."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextvars import ContextVar
+from typing import NamedTuple, Protocol
+
+
+class Scope(Protocol):
+    @property
+    def has_work(self) -> bool: ...
+
+
+class _Chain(NamedTuple):
+    """Is immutable, because tasks inherit it. Scopes that have ended stay in it until it has doubled."""
+
+    scope: Scope
+    outer: _Chain | None
+    room: int
+
+
+_chain: ContextVar[_Chain | None] = ContextVar("lockkeeper.scopes", default=None)
+
+
+def enter_scope(scope: Scope) -> None:
+    outer = _chain.get()
+    while outer and not outer.scope.has_work:
+        outer = outer.outer
+    if outer and outer.room == 0:
+        live, outer = list(scopes()), None
+        for k, each in enumerate(reversed(live)):
+            outer = _Chain(each, outer, 2 * len(live) - k)
+    _chain.set(_Chain(scope, outer, outer.room - 1 if outer else 8))
+
+
+def scopes() -> Iterator[Scope]:
+    """Begins with the innermost."""
+    link = _chain.get()
+    while link:
+        if link.scope.has_work:
+            yield link.scope
+        link = link.outer
