@@ -2,7 +2,7 @@ import { type AcquireRequest, ClaimMode } from '../../protocol/lockkeeper/v1/loc
 import { assertFits } from '../connection/outbox.js'
 import { RefusedError } from '../errors.js'
 import { toKeptMs, toWholeMs } from '../options.js'
-import type { ClaimPurpose } from './claim-purpose.js'
+import type { ClaimPurpose, LockOrigin } from './claim-purpose.js'
 import type { WaitOptions } from './wait-options.js'
 
 /** Options of every claim. */
@@ -46,8 +46,7 @@ export type ScopedRequest = AcquireRequest & {
   usualHoldMs?: number
   /** By default it follows from the mode: see `purposeOf`. */
   purpose?: ClaimPurpose
-  /** The request was made by work that ran under another lock. */
-  isOfWork?: true
+  origin?: LockOrigin
   /**
    * Called if strict work may count as begun although its caller has not got the claim. The request was made in the session `afterSession`,
    * and `answered` resolves when it is no longer in progress there.

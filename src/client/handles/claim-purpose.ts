@@ -1,12 +1,13 @@
 import { ClaimMode } from '../../protocol/lockkeeper/v1/lockkeeper.js'
+import type { WorkRun } from './work-run.js'
 
 /** What a claim is for. Permits count as a `lock`. `once` takes a `strictKey`, or a `key` for work that may repeat. */
 export type ClaimPurpose = 'lock' | 'leadership' | 'membership' | 'key' | 'strictKey'
 
-/** The contexts of the locks from whose work a call stems. A timer or a listener keeps them after that work is over. */
-export type LockOrigin = readonly { readonly isOver: boolean }[] | undefined
+/** The work from which a call stems. It may have ended since. */
+export type LockOrigin = readonly WorkRun[] | undefined
 
-/** A claim that is not granted yet. A handle does not keep its origin, because it would then keep all handles that it stems from. */
+/** A claim that is not granted yet. */
 export interface WantedClaim {
   readonly purpose: ClaimPurpose
   readonly origin: LockOrigin

@@ -31,6 +31,7 @@ import {
 import type { Held, LockState, ReleaseOptions, ReleaseOutcome } from './held.js'
 import { type OnLimit, type ReleaseEffects, UNNUMBERED } from './operations.js'
 import type { RunningWork, WorkKind } from './running-work.js'
+import type { WorkRun } from './work-run.js'
 
 /** Exactly one of these is called, once. */
 export interface AcquireHandlers<H> {
@@ -346,9 +347,9 @@ export class HeldClaim implements Held {
     return this.#handleState
   }
 
-  /** See `ScopedRequest.isOfWork`. */
-  get isOfWork(): boolean {
-    return this.request.isOfWork ?? false
+  /** The work under other locks that has taken this one, and still runs. */
+  get takers(): WorkRun[] {
+    return this.request.origin?.filter(({ isRunning }) => isRunning) ?? []
   }
 
   get isFreedByClose(): boolean {

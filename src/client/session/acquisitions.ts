@@ -124,7 +124,7 @@ export class Acquisitions {
   ): Pending {
     const claim = { purpose: purposeOf(request), origin }
     if (!this.#session.keeper.shutdown.admits(claim)) throw new KeeperClosedError()
-    if (origin?.some(({ isOver }) => !isOver)) request.isOfWork = true
+    if (origin !== undefined) request.origin = origin
     const handlers = { onResult, onFailed, claim }
     const after = this.#releases.queued.aheadOf(request)
     return this.#requests.submit(operation, handlers, limit?.atMs, limit?.onLimit, after)

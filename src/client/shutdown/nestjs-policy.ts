@@ -12,7 +12,7 @@ export const NESTJS_POLICY: ShutdownPolicy = {
   awaitsReleaseOf: (purpose) => purpose !== 'leadership' && purpose !== 'membership',
 
   admits({ purpose, origin }, keeper) {
-    if (origin?.some(({ isOver }) => !isOver)) return true
+    if (origin?.some(({ isRunning }) => isRunning)) return true
     return purpose === 'lock' && keeper.awaitsLockWithoutContext()
   },
 

@@ -112,7 +112,8 @@ export class Shutdown {
 
   /** For a process that exits during the shutdown: see `Ports.sendAtExit`. */
   freeAtExit(): (() => boolean) | undefined {
-    const last = this.#keeper.session()?.lastRequests(this.#keeps()) ?? 'none'
+    this.#countHandlesAsWork()
+    const last = this.#keeper.session()?.lastRequests((held) => this.work.isAwaited(held)) ?? 'none'
     if (last === 'none') return undefined
     return last === 'must expire' ? () => false : this.#ports.sendAtExit?.(last)
   }
@@ -135,7 +136,7 @@ export class Shutdown {
   /** Work must not wait for its own end. After that end, a caller may be about to exit, so it waits for the release. */
   #closeAgain({ ended }: CloseCall): Promise<void> {
     const callers = callerTokens()
-    if (this.#working.some(({ token }) => callers.includes(token))) return Promise.resolve()
+    if (this.#working.some((held) => this.#belongsTo(callers, held))) return Promise.resolve()
     if (this.#kept === undefined) return ended
     const { isRunning, ended: closed } = this.#kept
     return ended.then(() => (isRunning() ? undefined : this.#within(WAIT_MS, closed)))
@@ -179,7 +180,7 @@ export class Shutdown {
       await call.policy.yieldToWork(clock)
       const session = this.#keeper.session()
       this.#countHandlesAsWork()
-      const own = this.#working.filter(({ token }) => call.callers.includes(token))
+      const own = this.#working.filter((held) => this.#belongsTo(call.callers, held))
       const running = this.work.endedExcept(own) ?? session?.answered()
       if (running === undefined) over.abort()
       else await Promise.race([running, limit])
@@ -199,9 +200,10 @@ export class Shutdown {
       options.waitMs !== undefined ||
       options.waitFor === 'release' ||
       held.isListenedTo ||
+      held.takers.length > 0 ||
       this.work.runsUnder(held, 'context')
-    const awaited = working.filter((held) => !callers.includes(held.token) && mayStop(held))
-    session.keepOnly(this.#keeps())
+    const awaited = working.filter((held) => !this.#belongsTo(callers, held) && mayStop(held))
+    session.keepOnly((held) => this.work.isAwaited(held))
     this.#abortSignals(new KeeperClosedError())
     // The work's last step, such as storing the result of `once`, is sent before the session ends.
     const recordedAfter = async (handles: readonly HeldClaim[], limitMs: number): Promise<void> => {
@@ -223,15 +225,20 @@ export class Shutdown {
     return this.#keeper.session()?.handles.filter((held) => this.work.isAwaited(held)) ?? []
   }
 
-  /** Returns the verdict on handles at this moment. What running work has acquired, it may still use. */
-  #keeps(): (held: HeldClaim) => boolean {
-    const isWorking = this.#working.length > 0
-    return (held) => this.work.isAwaited(held) || (isWorking && held.isOfWork)
+  /** True if the work under one of these tokens runs under this handle, or has taken it for its own use. */
+  #belongsTo(callers: readonly number[], held: HeldClaim): boolean {
+    const takers = this.work.runsUnder(held, 'context') ? [] : held.takers
+    return [held, ...takers].some(({ token }) => callers.includes(token))
   }
 
+  /** Work may use what it has taken until it ends, also after it has released or lost its own lock. */
   #countHandlesAsWork(): void {
+    // Work under a lock of another keeper closes this one in order to free what it has taken.
+    const closers = this.#working.length === 0 ? (this.#call?.callers ?? []) : []
     for (const held of this.#keeper.session()?.handles ?? [])
       if (this.#awaitsReleaseOf(held)) held.beginWork('block')
+      else if (!this.work.isAwaited(held) && !held.isReleasing && !this.#belongsTo(closers, held))
+        for (const run of held.takers) run.onEnd(held.beginWork('block'))
   }
 
   async #within(limitMs: number, promise: Promise<unknown> | undefined): Promise<void> {
@@ -244,8 +251,7 @@ export class Shutdown {
   }
 
   #awaitsReleaseOf({ purpose }: HeldClaim): boolean {
-    const { options, policy } = this.#call!
-    return options.waitFor === 'release' && policy.awaitsReleaseOf(purpose)
+    return this.#call?.options.waitFor === 'release' && this.#call.policy.awaitsReleaseOf(purpose)
   }
 
   /** A claim may have been admitted only for work that then ends. Returns a function that stops this. */

@@ -32,6 +32,23 @@ describe('a keeper that is closed', () => {
       await using permit = await keeper.semaphore('job', { capacity: 1 }).acquire()
       await work(permit)
     },
+    'an upgrade': (keeper, work) =>
+      keeper.withLock('job', { mode: 'shared' }, async (reader) => {
+        const writer = await reader.upgrade()
+        await work(writer).finally(() => writer.release())
+      }),
+    'a lock whose taker has released its own': (keeper, work) =>
+      keeper.withLock('parent', async (parent) => {
+        const child = await keeper.lock('job')
+        await parent.release()
+        await work(child)
+      }),
+    'a lock whose taker has lost its own': (keeper, work) =>
+      keeper.withLock('parent', async () => {
+        const child = await keeper.lock('job')
+        await keeper.forceRelease('parent')
+        await work(child)
+      }),
     finally: async (keeper, work) => {
       const lock = await keeper.lock('job')
       await work(lock).finally(() => lock.release())
@@ -80,6 +97,15 @@ describe('a keeper that is closed', () => {
       seen.push(await t.secondsOf(second.close()), await t.holders('job'))
     }
     assert.deepEqual([...seen, await t.holders('job')], [0, 1, 0, 1, 0])
+  })
+
+  it('frees at once what the work of another keeper has taken, if that work closes it', async () => {
+    await using t = await setUp()
+    await t.other.withLock('parent', async () => {
+      await t.keeper.lock('job')
+      assert.equal(await t.secondsOf(t.keeper.close()), 0)
+      assert.equal(await t.holders('job'), 0)
+    })
   })
 
   it('frees the lock of hung work at its maximum hold, and reports that work before', async () => {
