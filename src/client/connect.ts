@@ -1,4 +1,5 @@
 import { freshRandom } from '../platform/fresh-random.js'
+import { anchored } from '../platform/input/paths.js'
 import { random } from '../platform/random.js'
 import { bearerTokenOf, createConnector, isGrpc, tokenFileOfEnvironment } from './connection/connector.js'
 import { Keeper } from './keeper.js'
@@ -32,7 +33,7 @@ export async function connect(
 
 /** The real clocks, network and threads. Throws a `CredentialsError`. */
 export function processPorts(options: Pick<ConnectOptions, 'tls' | 'token' | 'protocol'>): Ports {
-  const { tls = process.env.LOCKKEEPER_TLS ?? '' } = options
+  const tls = anchored(options.tls ?? process.env.LOCKKEEPER_TLS ?? '')
   const protocol = isGrpc(options.protocol) ? 'grpc' : 'auto'
   const token = bearerTokenOf(options.token)
   const tokenFile = options.token === undefined ? tokenFileOfEnvironment() : ''

@@ -1,3 +1,4 @@
+import { anchored } from '../../platform/input/paths.js'
 import { unquoted } from '../../platform/input/text.js'
 import { plainToken, readTokenFile } from '../../platform/input/tokens.js'
 import { RefusedError } from '../errors.js'
@@ -42,5 +43,5 @@ export function bearerTokenOf(given: BearerToken | undefined): BearerToken {
 /** Returns '' if there is none. */
 export function tokenFileOfEnvironment(): string {
   const file = process.env.LOCKKEEPER_AUTH_TOKEN_FILE ?? ''
-  return unquoted(file) === '' ? '' : file
+  return unquoted(file) === '' ? '' : anchored(file)
 }

@@ -1,15 +1,15 @@
-import { Worker } from 'node:worker_threads'
+import type { Worker } from 'node:worker_threads'
 import { messageOf } from '../../platform/error-message.js'
 import { shareValue } from '../copies.js'
 import type { BackgroundRenewal, RenewalConfig } from '../ports.js'
 import { bootTimeMs } from '../time/boot-time.js'
-import { RENEWER_SCRIPT } from './background-renewer-script.js'
 import type {
   RenewerCredentials,
   RenewerMessage,
   RenewerNews,
   RenewerThreadData,
 } from './renewer-messages.js'
+import { startWorker } from './start-worker.js'
 
 /** How old a token that may soon expire is in the thread, in ms. Nodes accept a token for ten seconds beyond its expiry. */
 const TOKEN_AGE_MS_MAX = 5_000
@@ -72,13 +72,7 @@ function workerForSession(onFailure: (problem: string) => void): Worker | undefi
 
 function startThread(fail: (error: unknown) => void): RenewerThread {
   const sessionCount = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT)).fill(1)
-  // The program's own flags (loaders, a debugger, --input-type) are not meant for this thread.
-  const worker = new Worker(RENEWER_SCRIPT, {
-    eval: typeof RENEWER_SCRIPT === 'string',
-    workerData: { sessionCount } satisfies RenewerThreadData,
-    execArgv: [],
-    env: { ...process.env, NODE_OPTIONS: '' },
-  })
+  const worker = startWorker({ sessionCount } satisfies RenewerThreadData)
   // Earlier times have waited for the thread to start.
   worker.once('online', () => tell(worker)).on('error', fail)
   worker.once(

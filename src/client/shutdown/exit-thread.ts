@@ -1,5 +1,4 @@
-import { Worker } from 'node:worker_threads'
-import { RENEWER_SCRIPT } from '../renewal/background-renewer-script.js'
+import { startWorker } from '../renewal/start-worker.js'
 import { EXIT_MS_MAX, EXIT_OUTCOME, type ExitThreadData } from './exit-thread-data.js'
 
 /**
@@ -10,8 +9,7 @@ export function startExitThread(data: Omit<ExitThreadData, 'outcome'>): () => bo
   const untilMs = performance.now() + EXIT_MS_MAX
   const outcome = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT))
   try {
-    const workerData: ExitThreadData = { ...data, outcome }
-    new Worker(RENEWER_SCRIPT, { eval: typeof RENEWER_SCRIPT === 'string', workerData, execArgv: [] })
+    startWorker({ ...data, outcome } satisfies ExitThreadData)
   } catch {
     return () => false
   }

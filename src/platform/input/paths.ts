@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs'
 import { homedir } from 'node:os'
+import { resolve } from 'node:path'
 import { InputError } from './input-error.js'
 import { unquoted } from './text.js'
 import { expandVariables } from './variables.js'
@@ -20,4 +21,9 @@ export function expandPath(written: string): string {
 /** True if `expandPath` leaves this path alone only because it exists. */
 export function isTakenLiterally(written: string): boolean {
   return /^~|\$[{(A-Z_]/.test(written) && existsSync(written)
+}
+
+/** Returns a path that leads to the same file after the program has changed its directory. One that leads nowhere stays as it is. */
+export function anchored(written: string): string {
+  return existsSync(written) ? resolve(written) : written
 }

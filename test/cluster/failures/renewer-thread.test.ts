@@ -1,14 +1,15 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { script } from '../../unit/client/script.js'
 import { Served } from '../../unit/client/served.js'
 
 describe('the thread that renews for a blocked program', { concurrency: true }, () => {
   const served = new Served()
 
-  async function outputOf(code: string) {
+  async function outputOf(code: string, addresses = served.address) {
     await using program = script(
-      served.address,
+      addresses,
       `import { once } from 'node:events'
       import { connect } from 'lockkeeper'
       const threads = []
@@ -32,6 +33,32 @@ describe('the thread that renews for a blocked program', { concurrency: true }, 
       await Promise.all(keepers.map((keeper) => keeper.close()))
       console.log(threads.length)`)
     assert.equal(stdout, '0\nlost,held,held held\n1\n')
+  })
+
+  it('finds certificates with a relative path after the program has changed its directory', async () => {
+    await using cluster = await LocalCluster.start({ nodes: 1, isSecure: true })
+    const code = `
+      process.chdir(${JSON.stringify(cluster.tls)})
+      const keeper = await open({ ttlMs: 6_000, tls: '.' })
+      process.chdir('/')
+      const lock = await keeper.lock('moved')
+      block(8_000)
+      console.log(lock.state)
+      await keeper.close()`
+    assert.equal((await outputOf(code, cluster.addresses)).stdout, 'held\n')
+  })
+
+  it('starts with 400 MB of address space to spare', { skip: process.platform !== 'linux' }, async () => {
+    const output = await outputOf(`
+      import { execSync } from 'node:child_process'
+      import { readFileSync } from 'node:fs'
+      const keeper = await open()
+      const usedKb = /VmSize:\\s*(\\d+)/.exec(readFileSync('/proc/self/status', 'utf8'))[1]
+      execSync('prlimit --core=0 --as=' + (usedKb * 1_024 + 400e6) + ' --pid ' + process.pid)
+      const online = once(process, 'worker').then(([worker]) => once(worker, 'online'))
+      await keeper.withLock('limited', () => online)
+      await keeper.close()`)
+    assert.equal(output.stderr, '')
   })
 
   it('ends without sessions, and starts again with the next grant', async () => {

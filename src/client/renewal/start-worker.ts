@@ -1,0 +1,17 @@
+import { Worker } from 'node:worker_threads'
+import { RENEWER_SCRIPT } from './background-renewer-script.js'
+
+/** By default a thread reserves so much address space for its code that Node.js 20 aborts the process under `ulimit -v`. */
+const CODE_RANGE_MIB = 16
+
+/** Starts a thread of the client. Throws if the runtime allows none. */
+export function startWorker(workerData: object): Worker {
+  // The program's own flags (loaders, a debugger, --input-type) are not meant for this thread.
+  return new Worker(RENEWER_SCRIPT, {
+    eval: typeof RENEWER_SCRIPT === 'string',
+    workerData,
+    execArgv: [],
+    env: { ...process.env, NODE_OPTIONS: '' },
+    resourceLimits: { codeRangeSizeMb: CODE_RANGE_MIB },
+  })
+}
