@@ -1,11 +1,11 @@
 import { ClaimMode } from '../../protocol/lockkeeper/v1/lockkeeper.js'
-import type { WorkRun } from './work-run.js'
+import type { Taker } from './taker.js'
 
 /** What a claim is for. Permits count as a `lock`. `once` takes a `strictKey`, or a `key` for work that may repeat. */
 export type ClaimPurpose = 'lock' | 'leadership' | 'membership' | 'key' | 'strictKey'
 
 /** The work from which a call stems. It may have ended since. */
-export type LockOrigin = readonly WorkRun[] | undefined
+export type LockOrigin = readonly Taker[] | undefined
 
 /** A claim that is not granted yet. */
 export interface WantedClaim {

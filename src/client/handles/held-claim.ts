@@ -31,7 +31,7 @@ import {
 import type { Held, LockState, ReleaseOptions, ReleaseOutcome } from './held.js'
 import { type OnLimit, type ReleaseEffects, UNNUMBERED } from './operations.js'
 import type { RunningWork, WorkKind } from './running-work.js'
-import type { WorkRun } from './work-run.js'
+import type { Taker } from './taker.js'
 
 /** Exactly one of these is called, once. */
 export interface AcquireHandlers<H> {
@@ -348,7 +348,7 @@ export class HeldClaim implements Held {
   }
 
   /** The work under other locks that has taken this one, and still runs. */
-  get takers(): WorkRun[] {
+  get takers(): Taker[] {
     return this.request.origin?.filter(({ isRunning }) => isRunning) ?? []
   }
 

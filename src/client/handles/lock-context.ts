@@ -5,7 +5,7 @@ import type { LockOrigin } from './claim-purpose.js'
 import type { Held } from './held.js'
 import { HeldClaim, REPORT_PROGRESS } from './held-claim.js'
 import { assertNotLazy } from './lazy-results.js'
-import { WorkRun } from './work-run.js'
+import { Taker } from './taker.js'
 
 /** What work needs of the lock that protects it. Every handle has this. */
 export type CurrentLock = Pick<Held, 'name' | 'names' | 'token' | 'signal' | 'assertHeld'>
@@ -25,7 +25,7 @@ interface LockScope {
   readonly lock: CurrentLock
   isOver: boolean
   /** Is defined once the work has asked for another lock. */
-  run: WorkRun | undefined
+  taker: Taker | undefined
 }
 
 /** The innermost scope first. */
@@ -39,7 +39,7 @@ export async function runInLockContext<L extends CurrentLock, T>(
   lock: L,
   work: (lock: L) => T | Promise<T>,
 ): Promise<T> {
-  const scope: LockScope = { lock, isOver: false, run: undefined }
+  const scope: LockScope = { lock, isOver: false, taker: undefined }
   // Work that starts its next round with a timer would otherwise inherit the locks of all earlier rounds.
   const outer = storage.getStore()?.filter(({ isOver }) => !isOver) ?? []
   const endWork = lock instanceof HeldClaim ? lock.beginWork('context') : undefined
@@ -49,7 +49,7 @@ export async function runInLockContext<L extends CurrentLock, T>(
     return result
   } finally {
     scope.isOver = true
-    scope.run?.end()
+    scope.taker?.end()
     endWork?.()
   }
 }
@@ -67,7 +67,7 @@ export function callerTokens(): number[] {
 /** The work that has not ended, and has led to the running code. */
 export function currentOrigin(): LockOrigin {
   const scopes = storage.getStore()?.filter(({ isOver }) => !isOver)
-  return scopes?.map((scope) => (scope.run ??= new WorkRun(scope.lock.token)))
+  return scopes?.map((scope) => (scope.taker ??= new Taker(scope.lock.token)))
 }
 
 /** The innermost lock that the caller runs under, or the innermost with this name. It may have been lost or released. */

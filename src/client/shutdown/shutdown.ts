@@ -238,7 +238,7 @@ export class Shutdown {
     for (const held of this.#keeper.session()?.handles ?? [])
       if (this.#awaitsReleaseOf(held)) held.beginWork('block')
       else if (!this.work.isAwaited(held) && !held.isReleasing && !this.#belongsTo(closers, held))
-        for (const run of held.takers) run.onEnd(held.beginWork('block'))
+        for (const taker of held.takers) taker.onEnd(held.beginWork('block'))
   }
 
   async #within(limitMs: number, promise: Promise<unknown> | undefined): Promise<void> {

@@ -1,5 +1,5 @@
 /** One run of a function under a lock, as the handles that it has taken see it. A reference to that lock would keep all that it stems from. */
-export class WorkRun {
+export class Taker {
   /** That of its lock. */
   readonly token: number
   #listeners: (() => void)[] | undefined = []
