@@ -71,7 +71,7 @@ describe('a job with a maximum hold or a hook', { skip: needsLinux('/proc'), con
       ...[
         '--import',
         `data:text/javascript,${encodeURIComponent(REFUSES_COOLDOWNS)}`,
-        'dist/src/cli/start/once.js',
+        'dist/src/cli/start/any-command.js',
       ],
       ...job('once refused --no-strict --ttl 1h --max-hold 500ms', 'sleep 100'),
     ])

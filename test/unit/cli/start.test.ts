@@ -28,7 +28,7 @@ test('the command line starts with the libraries of the client, and without thos
 })
 
 test('the client, the guards, the command line and the core of a node load gRPC only to fall back to it', async () => {
-  const client = ['client/index', 'client/guards/index', 'client/renewal/background-renewer-worker']
+  const client = ['client/index', 'client/guards/index', 'client/lifecycle/thread-main']
   const start = [...client, 'cli/start/any-command', 'server/node']
   assert.ok(!(await librariesOf(start, /^(?!.*grpc-transport)/)).includes('@grpc/grpc-js'))
   assert.ok((await librariesOf(client, /./)).includes('@grpc/grpc-js'))
