@@ -13,10 +13,10 @@ import { needsLinux } from '../../support/needs.js'
 const HANGS = 'trap "" TERM; echo $$; exec sleep 100'
 /** It stands for a cluster that already has its million cooldowns. */
 const REFUSES_COOLDOWNS = `
-import { HeldClaim } from '${import.meta.resolve('../../../src/client/handles/held-claim.js')}'
-const { releaseWith } = HeldClaim.prototype
-HeldClaim.prototype.releaseWith = function (effects, ...rest) {
-  return effects?.cooldownMs ? Promise.reject(new Error('LIMIT')) : releaseWith.call(this, effects, ...rest)
+import { ClientSession } from '${import.meta.resolve('../../../src/client/session/session.js')}'
+const { release } = ClientSession.prototype
+ClientSession.prototype.release = function (held, effects, ...rest) {
+  return effects?.cooldownMs ? Promise.reject(new Error('LIMIT')) : release.call(this, held, effects, ...rest)
 }`
 const runs = (pid: string): boolean => processStat(Number(pid))?.isZombie === false
 const job = (wrapper: string, script: string, ...more: string[]): string[] => [
