@@ -8,6 +8,7 @@ import { whyText } from '../../../src/cli/printing/why.js'
 import { connect, type Keeper, type NameInfo } from '../../../src/client/index.js'
 import { runCli } from '../../support/harness/cli.js'
 import { eventually } from '../../support/harness/eventually.js'
+import { failsAtItsSignal } from '../../support/harness/interrupted.js'
 import { needs } from '../../support/needs.js'
 import { ClientDriver, STEP_MS_MAX } from '../driver.js'
 import { emptyFolder } from '../tools.js'
@@ -150,7 +151,7 @@ describe('an operator', () => {
     await operator.once('key/done', () => 1, options)
     await assert.rejects(operator.once('key/failed', () => assert.fail(), options))
     const closing = await open('closing')
-    await new Promise((begun) => closing.once('key/lost', () => new Promise(begun), options))
+    await new Promise((begun) => closing.once('key/lost', failsAtItsSignal(begun), options).catch(String))
     await closing.close()
     await cluster.node(1).stop()
     await cluster.node(1).start()

@@ -6,6 +6,7 @@ import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect, type Keeper, LockLostError } from '../../../src/client/index.js'
 import { DESCRIPTION } from '../../../src/client/primitives/once/description.js'
 import { runCli } from '../../support/harness/cli.js'
+import { failsAtItsSignal } from '../../support/harness/interrupted.js'
 import { hardToRead, overflowing } from './page-checks.js'
 
 const SOON_MS = 15_000
@@ -120,7 +121,7 @@ describe('the web page', { skip: NO_BROWSER, timeout: 240_000 }, () => {
     const begin = (keeper: Keeper, digit: string, description: string) => {
       const options = { ttl: '1h', [DESCRIPTION]: description } as const
       return new Promise((begun) =>
-        keeper.once(`keys/${digit.repeat(64)}`, () => new Promise(begun), options),
+        keeper.once(`keys/${digit.repeat(64)}`, failsAtItsSignal(begun), options).catch(String),
       )
     }
     await Promise.all([begin(anna, 'a', 'order 17'), begin(lost, 'b', '<b>order/18')])
