@@ -170,7 +170,7 @@ export interface KnownCluster {
 export interface RenewalConfig extends RouteNews {
   readonly session: SessionCredentials
   readonly addresses: readonly string[]
-  /** Of the lease: see its constructor. */
+  /** The thread builds the same `Lease` as its owner from these fields. */
   readonly ttlMs: number
   readonly lostMarginMs: number | undefined
   readonly memory: SharedArrayBuffer

@@ -1,6 +1,6 @@
 /** One run of a function under a lock, as the handles that it has taken see it. A reference to that lock would keep all that it stems from. */
 export class Taker {
-  /** That of its lock. */
+  /** The token of the lock under which this work runs. */
   readonly token: number
   #listeners: (() => void)[] | undefined = []
 

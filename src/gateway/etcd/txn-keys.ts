@@ -26,7 +26,7 @@ export class TxnKeys {
   readonly prefixes = new Map<EtcdRangeRequest, QueueQuery>()
   hasWrites = false
   readonly #byBytes = new Map<string, TxnKey>()
-  /** Those of all claims. */
+  /** The readings of all claims. */
   readings: readonly KeyReading[]
   /** Raw keys and queue keys. */
   readonly claims: readonly TxnKey[]
