@@ -188,9 +188,11 @@ function contract(
     it(`loses no update while holders overtake each other (${isolation})`, async () => {
       let token = 0
       let committed = 0
+      // At this level, the database may end the transaction of the newest holder for a conflict with a stale one.
+      const retries = isolation === 'serializable' ? 9 : 0
       const race = async (each: SqlLibrary): Promise<void> => {
         while (token < (isFirst ? 24 : 6))
-          await sqlWithdraw(each.guard({ isolation }))(claim(++token), 1).then(
+          await sqlWithdraw(each.guard({ isolation, retries }))(claim(++token), 1).then(
             () => committed++,
             (error) => assert.ok(error instanceof StaleTokenError, error),
           )
