@@ -188,6 +188,7 @@ describe('a cron schedule', () => {
       ['0 2 * * *', 'BST', "'Europe/London'"],
       ['0 2 * * *', 'est', "'America/New_York'"],
       ['0 2 * * *', 'CEST', "'Europe/Berlin'"],
+      ['0 2 * * *', 'AST', 'give your place'],
     ])
       assert.throws(
         () => new CronTimes(cron, timeZone, 0),
@@ -196,6 +197,12 @@ describe('a cron schedule', () => {
       )
     for (const cron of ['0 0 12 1 * ?', '0 0 12 ? * FRI#2', '0 12 ? * MON-FRI', '0 12 * * 1-5'])
       for (const timeZone of ['GMT', 'utc', 'Japan']) assert.ok(new CronTimes(cron, timeZone, 0).after(0) > 0)
+  })
+
+  it('accepts a short name of a zone that has one meaning, and follows its summer time', () => {
+    const hourIn = (zone: string): number =>
+      new Date(new CronTimes('0 12 * * *', zone, 0).after(Date.UTC(2030, 6, 1))).getUTCHours()
+    assert.deepEqual(['WET', 'CET', 'EET', 'HST', 'PRC', 'UCT'].map(hourIn), [11, 10, 9, 22, 4, 12])
   })
 
   it('runs on the days that match either day field, even if one has a step', () => {

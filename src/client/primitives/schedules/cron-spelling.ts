@@ -4,6 +4,8 @@ import { RefusedError } from '../../errors.js'
 const WEEKDAYS = ['SUN', 'MON', 'TUE', 'WED', 'THU', 'FRI', 'SAT']
 /** A number that is not a step or a count, as the 2 of `FRI#2` is. */
 const WEEKDAY_NUMBER = /(?<![#/\d])\d+/g
+/** These look like abbreviations, but are zones of the IANA database that have one meaning, and follow the summer time of their region. */
+const PLAIN_ZONES = /^(UTC|UCT|GMT|[CEMW]ET|HST|PRC|RO[CK])$/i
 /** A place that people often mean by each abbreviation. */
 const PLACES: readonly (readonly [RegExp, string])[] = [
   [/^E[SD]T$/i, 'America/New_York'],
@@ -11,6 +13,7 @@ const PLACES: readonly (readonly [RegExp, string])[] = [
   [/^M[SD]T$/i, 'America/Denver'],
   [/^P[SD]T$/i, 'America/Los_Angeles'],
   [/^BST$/i, 'Europe/London'],
+  [/^CEST$/i, 'Europe/Berlin'],
   [/^IST$/i, 'Asia/Kolkata'],
   [/^JST$/i, 'Asia/Tokyo'],
   [/^AE[SD]?T$/i, 'Australia/Sydney'],
@@ -20,11 +23,13 @@ const PLACES: readonly (readonly [RegExp, string])[] = [
 export function assertUnambiguous(expression: string, timeZone: string): void {
   const problem = problemOfFields(expression.trim().split(/\s+/))
   if (problem !== undefined) throw new RefusedError('INVALID', `cron '${expression}' ${problem}`)
-  if (!/^([a-z]{3}|[a-z]{2}[sd]t)$/i.test(timeZone) || /^(UTC|GMT)$/i.test(timeZone)) return
-  const place = PLACES.find(([abbreviation]) => abbreviation.test(timeZone))?.[1] ?? 'Europe/Berlin'
+  if (!/^([a-z]{3}|[a-z]{2}[sd]t)$/i.test(timeZone) || PLAIN_ZONES.test(timeZone)) return
+  const place = PLACES.find(([abbreviation]) => abbreviation.test(timeZone))?.[1]
+  const remedy =
+    place === undefined ? 'give your place in the form Continent/City' : `give a place, such as '${place}'`
   throw new RefusedError(
     'INVALID',
-    `the time zone '${timeZone}' is an abbreviation, which may stand for another place or ignore summer time; give a place, such as '${place}'`,
+    `the time zone '${timeZone}' is an abbreviation, which may stand for another place or ignore summer time; ${remedy}`,
   )
 }
 
