@@ -1,6 +1,7 @@
 import { anchored } from '../../platform/input/paths.js'
 import { unquoted } from '../../platform/input/text.js'
 import { plainToken, readTokenFile } from '../../platform/input/tokens.js'
+import { CredentialsError } from '../../platform/tls/credential-files.js'
 import { RefusedError } from '../errors.js'
 import type { BearerToken, ConnectOptions } from '../options.js'
 import { processConnections } from './connections.js'
@@ -16,6 +17,11 @@ export function createConnector(
   protocol?: ConnectOptions['protocol'],
   connections = processConnections,
 ): NodeConnector {
+  // The value is not shown, because it may contain a private key.
+  if (typeof tls !== 'string')
+    throw new CredentialsError(
+      "tls is not a string; give the directory with ca.crt, tls.crt and tls.key, or '' for no TLS",
+    )
   return new NodeConnector({
     connections,
     credentials: tls === '' ? undefined : connections.credentialsIn(tls),
