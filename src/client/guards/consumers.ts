@@ -18,6 +18,9 @@ import { digestOf } from './fingerprints.js'
 const DELAY_MS = 1_000
 /** Like an outage, these say nothing about the job. A keeper is closed when its process shuts down, and another worker takes over. */
 const TEMPORARY: readonly ErrorCode[] = ['TIMEOUT', 'UNREACHABLE', 'SESSION_EXPIRED', 'CLOSED']
+const OTHER_JOB =
+  'this attempt has not run, because its key belongs to another job, or to an earlier attempt that has called updateData. ' +
+  'Check that before you repeat the work under a new key, and give consumeOnce a fingerprint function if the data of a job may change'
 const POSTPONEMENTS = ['DelayedError', 'WaitingError', 'WaitingChildrenError', 'RateLimitError']
 
 export interface ConsumeOptions<Message> extends Omit<OnceOptions, 'fingerprint'> {
@@ -25,7 +28,7 @@ export interface ConsumeOptions<Message> extends Omit<OnceOptions, 'fingerprint'
   readonly key: (message: Message) => string
   /**
    * Identifies the content of a message, in at most 256 bytes. Another message under a used key is then refused with `CONFLICT`. For a job of
-   * BullMQ, the default is a digest of its name and data.
+   * BullMQ, the default is a digest of its name and data, so a job that calls `updateData` needs its own.
    */
   readonly fingerprint?: (message: Message) => string
   /** Gets the error of a message that was handled, but whose result could not be stored. `console.error` by default. */
@@ -102,9 +105,7 @@ function forBullmq(error: unknown, hasStarted: boolean, isStrict: boolean): unkn
   }
   if (error instanceof NoResultError) return unrecoverable(error)
   if (!(error instanceof LockkeeperError) || error.code !== 'CONFLICT') return error
-  const refusal = new Error(`the job has not run, because its key belongs to another job: ${error}`, {
-    cause: error,
-  })
+  const refusal = new Error(`${OTHER_JOB}: ${error}`, { cause: error })
   return withOutcome(Object.assign(refusal, { name: 'UnrecoverableError' }), 'notDone')
 }
 

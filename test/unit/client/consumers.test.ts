@@ -33,7 +33,7 @@ describe('consumeOnce', () => {
       await assert.rejects(handle(other), {
         name: 'UnrecoverableError',
         outcome: 'notDone',
-        message: /another job/,
+        message: /another job, or to an earlier attempt that has called updateData/,
       })
     assert.equal(runs, 1)
   })
