@@ -14,6 +14,7 @@ import {
   type Report,
   rivalsIn,
   rowsOf,
+  spansElection,
   statusJson,
 } from '../printing/cluster.js'
 import { statusText } from '../printing/cluster-text.js'
@@ -65,7 +66,7 @@ export function addStatus(program: Command): void {
       const connector = createConnector()
       const endMs = performance.now() + wait
       let reports = await askAll(connector, addressesOf(self))
-      while (!hasLeader(reports) && performance.now() < endMs) {
+      while ((!hasLeader(reports) || spansElection(reports)) && performance.now() < endMs) {
         await sleep(POLL_MS)
         reports = await askAll(connector, addressesOf(self))
       }

@@ -60,6 +60,12 @@ export function hasLeader(reports: readonly Report[]): boolean {
   return (leaderOf(reports) ?? followerOf(reports)) !== undefined
 }
 
+/** True if a node follows one that has replied in another role. The replies are then from before and after an election. */
+export function spansElection(reports: readonly Report[]): boolean {
+  const leaderId = leaderOf(reports) === undefined ? followerOf(reports)?.topology?.leaderId : undefined
+  return repliesIn(reports).some(({ status }) => status.nodeId === leaderId)
+}
+
 /** The replies of two nodes whose clusters have the same name, and are not the same; undefined if there are none. */
 export function rivalsIn(reports: readonly Report[]): readonly [StatusReport, StatusReport] | undefined {
   const replies = repliesIn(reports)

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { askAll } from '../../../src/cli/commands/status.js'
-import { leaderOf, type Report, statusJson } from '../../../src/cli/printing/cluster.js'
+import { leaderOf, type Report, spansElection, statusJson } from '../../../src/cli/printing/cluster.js'
 import { statusText } from '../../../src/cli/printing/cluster-text.js'
 import { healthOf } from '../../../src/cli/printing/health.js'
 import { type Connector, type NodeInfo, UnreachableError } from '../../../src/client/index.js'
@@ -149,6 +149,15 @@ describe('lockkeeper status', () => {
       /^Cluster three: node 2 is the leader \(term 7\), and can't be reached from here\.$/m,
     )
     assert.match(statusText(through(false)), /^There is no leader/)
+  })
+
+  it('tells replies from both sides of an election from a leader that cannot be reached', () => {
+    const follower = replied(1, 'follower', 1, { topology: { leaderId: 2, members: MEMBERS } })
+    const states = [replied(2, 'follower', 0), replied(2, 'leader', 1), silent(2)]
+    assert.deepEqual(
+      states.map((second) => spansElection([follower, second])),
+      [true, false, false],
+    )
   })
 
   it('warns of nodes without TLS that others can reach, and of certificates that expire soon', () => {
