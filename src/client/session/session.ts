@@ -379,6 +379,7 @@ export class ClientSession implements HandleSession {
   #beginDoze(): void {
     this.#doze = new Doze({
       clock: this.clock,
+      realTimeout: (delayMs) => this.#ports.realTimeout?.(delayMs),
       lease: this.#lease!,
       connectTimeoutMs: this.connectTimeoutMs,
       isIdle: () => this.address !== undefined && this.#requests.isEmpty,

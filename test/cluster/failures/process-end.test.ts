@@ -166,6 +166,19 @@ describe('a program that ends', () => {
     })
   }
 
+  it('is not kept running by work that never ends after close(), if a test has stopped its timers', async () => {
+    await using program = script(
+      served.address,
+      `import { connect } from 'lockkeeper'
+      globalThis.setTimeout = () => ({ ref() {}, unref() {} })
+      const keeper = await connect(addresses, { ttlMs: 600_000 })
+      await new Promise((begun) => keeper.withLock('stopped timers', () => new Promise(() => begun())))
+      await keeper.close()
+      console.log('closed')`,
+    )
+    assert.deepEqual(await program.ended(), { code: 0, stdout: 'closed\n', stderr: '' })
+  })
+
   it('keeps its exit code if it listens to the signal itself', async () => {
     await using program = await holding(
       'own',

@@ -6,6 +6,8 @@ const FIRST_WAKE_MS = 100
 
 export interface DozingSession {
   readonly clock: Clock
+  /** See `Ports.realTimeout`. */
+  realTimeout(delayMs: number): AbortSignal | undefined
   readonly lease: Lease
   readonly connectTimeoutMs: number
   /** True if it is attached, and no request waits for a reply. */
@@ -24,10 +26,15 @@ export class Doze {
   readonly #session: DozingSession
   #timer: Timer
   #isAwake = true
+  /** Is defined until the first timer is replaced or stopped. */
+  #firstWake: AbortSignal | undefined
 
   constructor(session: DozingSession) {
     this.#session = session
     this.#timer = session.clock.after(FIRST_WAKE_MS, () => this.#attempt(), true)
+    // Under fake timers, the stream would keep the test runner from ending.
+    this.#firstWake = session.realTimeout(FIRST_WAKE_MS)
+    this.#firstWake?.addEventListener('abort', () => this.#firstWake && this.#attempt())
   }
 
   /** A node has sent its welcome, or replies. */
@@ -44,6 +51,7 @@ export class Doze {
 
   /** The session stays as it is. */
   stop(): void {
+    this.#firstWake = undefined
     this.#timer.cancel()
   }
 
@@ -63,7 +71,7 @@ export class Doze {
 
   #at(atMs: number, action: () => void): void {
     const { clock } = this.#session
-    this.#timer.cancel()
+    this.stop()
     this.#timer = clock.after(Math.max(0, atMs - clock.nowMs()), action, true)
   }
 }
