@@ -54,7 +54,8 @@ describe('a program that ends', () => {
   for (const [how, handler, signals, code] of [
     ['its own handler', `process.on('SIGTERM', () => setTimeout(process.exit, 200, 3))`, 1, 3],
     ['a handler that exits at once', `process.once('SIGTERM', () => process.exit(4))`, 1, 4],
-    ['a second signal', '', 2, null],
+    // The listener for a second signal is added only after the handlers of the first have returned.
+    ['a second signal', `lock.signal.onabort = () => setImmediate(console.log, 'aborted')`, 2, null],
   ] as const)
     it(`frees only the names without work if ${how} cuts the work off`, async () => {
       await using program = await holding(
