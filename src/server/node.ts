@@ -473,6 +473,7 @@ function createServedClients(
     foundingId: () => knownFoundingId(served.replica.machine, identity) || emptyLog.awaitedFoundingId,
     levelProblem: () => featureLevel.problem(),
     selectorsInUse: async (member) => (await selectorsInUse?.(member)) ?? [],
+    isWaiting: () => emptyLog.isWaiting,
     fencedOff: () => fencing.reason,
     logger,
   })

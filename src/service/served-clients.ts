@@ -2,6 +2,7 @@ import type { ClusterMember } from '../cluster/membership/directory.js'
 import type { Topology } from '../protocol/lockkeeper/v1/lockkeeper.js'
 import { NODE_LIMITS } from '../protocol/node-limits.js'
 import { RefusalError } from '../protocol/refusal.js'
+import { EMPTY_NODE } from './access/catch-up.js'
 import { type ClientIdentity, revocationOf } from './access/client-identity.js'
 import { NodeBuffer } from './admission/buffered-bytes.js'
 import { LeaderOutlook } from './admission/leader-outlook.js'
@@ -148,14 +149,14 @@ export class ServedClients {
   /** The members, their addresses or the revocations have changed. A node that is no longer a member sends its clients away. */
   onMembers(): void {
     this.onStatus()
-    const { clock, directory, nodeId } = this.context
+    const { clock, directory } = this.context
     if (directory.revoked.size > 0) {
       this.#calls.refuse(({ principal }) => revocationOf(principal, this.context))
       this.#refuseStreams(({ principal }) => revocationOf(principal, this.context))
     }
     // The call that removed this node is answered first: that takes a promise, and so the end of this turn.
     clock.after(0, () => {
-      if (!directory.isMember) this.#refuseAll(notMemberRefusal(nodeId))
+      if (!directory.isMember) this.#refuseAll(notMemberRefusal(this.context))
     })
   }
 
@@ -212,8 +213,7 @@ export class ServedClients {
   /** Why this node does not serve such a call now; undefined if it does. */
   refusalOf({ isBrief }: Pick<OpenCall, 'isBrief'>): RefusalError | undefined {
     if (this.#phase === 'stopped' || (this.#phase === 'draining' && !isBrief)) return stoppingRefusal()
-    const { directory, nodeId } = this.context
-    return directory.isMember ? undefined : notMemberRefusal(nodeId)
+    return this.context.directory.isMember ? undefined : notMemberRefusal(this.context)
   }
 
   async #untilEmpty(open: { readonly size: number }, withinMs: number): Promise<void> {
@@ -246,7 +246,8 @@ function stoppingRefusal(): RefusalError {
   return new RefusalError('STOPPING', 'this node is stopping; repeat the request at another node')
 }
 
-function notMemberRefusal(node: number): RefusalError {
-  const message = `node ${node} is not a member of the cluster, as far as it knows; repeat the request at another node`
+function notMemberRefusal({ nodeId, isWaiting }: ServiceContext): RefusalError {
+  if (isWaiting()) return EMPTY_NODE
+  const message = `node ${nodeId} is not a member of the cluster, as far as it knows; repeat the request at another node`
   return new RefusalError('NO_LEADER', message)
 }

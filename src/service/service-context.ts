@@ -40,6 +40,8 @@ export interface ServiceContext {
   readonly levelProblem: () => string
   /** The selectors of the keys and the name that a member needs now. The list is empty without TLS, or if it does not reply. */
   readonly selectorsInUse: (member: ClusterMember) => Promise<readonly string[]>
+  /** True while this node has an empty data directory, and no permission to found a cluster. */
+  readonly isWaiting: () => boolean
   /** Why this node is fenced off; '' if it is not. */
   readonly fencedOff: () => string
   readonly logger: Logger

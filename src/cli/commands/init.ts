@@ -45,12 +45,14 @@ export function addInit(program: Command): void {
       const config = loadFounderConfig(file, node)
       const { id, clusterId, data, tls } = config
       await refuseOldDirectory(data)
-      await assertNoData(data)
+      // A node that waits has data as soon as the others have founded the cluster, which can be before its own `init`.
+      const [emptiness] = await Promise.allSettled([assertNoData(data)])
       await assertNodeRole(config)
       if ((await findCluster(config)) !== undefined)
         return print(
           `Cluster ${clusterId} exists already, so nothing was written. If node ${id} is a member, it receives its data when it runs. If it is new, add it with "lockkeeper members add".`,
         )
+      if (emptiness.status === 'rejected') throw emptiness.reason
       await permitFounding(config)
       print(`Node ${id} may found cluster ${clusterId} in ${data}.`)
       if (tls !== undefined) print(`Access control will be on. ${ADMINISTRATOR}.`)

@@ -22,6 +22,11 @@ export const NOT_CAUGHT_UP = new RefusalError(
   "this node has not caught up since its start, so it can't check the access policy and the revocations; use another node, or the role admin for its status",
 )
 
+export const EMPTY_NODE = new RefusalError(
+  'NO_LEADER',
+  'this node has an empty data directory, and waits; use another node, or see "lockkeeper status" for what to do',
+)
+
 /** A node that starts may have missed changes of the access policy, and revocations. It has them after its first confirmed read. */
 export class CatchUp {
   readonly #context: Pick<ServiceContext, 'replica' | 'clock'>

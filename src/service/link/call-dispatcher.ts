@@ -4,7 +4,7 @@ import type { Check } from '../../protocol/readiness.js'
 import { CALLER_LEFT, internalRefusal, RefusalError } from '../../protocol/refusal.js'
 import { atExpiry, type CredentialRules, identityOf } from '../access/authentication.js'
 import type { ConnectedClient } from '../access/caller.js'
-import { type CatchUp, NOT_CAUGHT_UP } from '../access/catch-up.js'
+import { type CatchUp, EMPTY_NODE, NOT_CAUGHT_UP } from '../access/catch-up.js'
 import { ANONYMOUS, type ClientIdentity, revocationOf } from '../access/client-identity.js'
 import type { Audit } from '../audit-log/audit.js'
 import type { CallTable } from '../calls/call-table.js'
@@ -88,12 +88,12 @@ export class CallDispatcher implements LinkServer {
 
   async #holdBack(call: LinkedCall, start: LinkedStart, principal: ClientIdentity): Promise<void> {
     const [, , method, timeoutMs] = start
-    const { catchUp, admin } = this.#parts
+    const { catchUp, admin, servedClients } = this.#parts
     await catchUp!.wait(timeoutMs || Number.POSITIVE_INFINITY)
     if (!call.isOpen) return
     if (!catchUp!.holdsBack(method, principal)) this.open(call, start)
     else if (method === 'metrics') respond(call, Buffer.from(await admin!.healthMetrics()))
-    else call.end(NOT_CAUGHT_UP)
+    else call.end(servedClients.context.isWaiting() ? EMPTY_NODE : NOT_CAUGHT_UP)
   }
 
   /** @throws RefusalError */

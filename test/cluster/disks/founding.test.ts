@@ -61,6 +61,8 @@ test(
     )
     const check = await site.run('members', 'sync', '--before-rollout', '--config', await site.file(1))
     assert.equal(check.code, 0, check.stderr)
+    const refused = await Promise.all([site.run('lock', 'payout', '--', 'true'), site.run('show', 'payout')])
+    for (const { stderr } of refused) assert.match(stderr, /empty data directory.*"lockkeeper status"/)
 
     assert.match((await onNode(site, 1, 'init')).stdout, /may found cluster site.*administrator.*"admin"/s)
     assert.match(await assertNoLeader(site, ...ALL), remedies)
@@ -72,8 +74,8 @@ test(
       assert.ok((await keeper.lock('payout')).token > least)
     }
     assert.equal((await site.run('transfer', '3')).code, 0, 'the forgotten node knows the members')
-    const again = await onNode(site, 1, 'init')
-    assert.deepEqual([again.code, /has the data of a node/.test(again.stderr)], [EXIT.fatal, true])
+    const late = await onNode(site, 3, 'init')
+    assert.deepEqual([late.code, /exists already, so nothing was written/.test(late.stdout)], [0, true])
 
     const names = readdirSync(data, { recursive: true, encoding: 'utf8' })
     assert.deepEqual(
@@ -95,6 +97,10 @@ test(
     assert.doesNotMatch((await site.run('status')).stdout, /Access control is off/)
     await site.run('auth', 'disable')
     assert.match((await site.run('status')).stdout, /Access control is off/)
+
+    await site.kill(...ALL)
+    const again = await onNode(site, 1, 'init')
+    assert.deepEqual([again.code, /has the data of a node/.test(again.stderr)], [EXIT.fatal, true])
   },
 )
 
