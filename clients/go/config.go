@@ -41,7 +41,9 @@ func (c *Config) complete() error {
 	c.Addresses = cmp.Or(c.Addresses, os.Getenv("LOCKKEEPER_ADDRESSES"), "127.0.0.1:7101,127.0.0.1:7102,127.0.0.1:7103")
 	c.TTL = cmp.Or(c.TTL, 10*time.Second)
 	c.ConnectTimeout = cmp.Or(c.ConnectTimeout, 5*time.Second)
-	c.TLS = cmp.Or(c.TLS, os.Getenv("LOCKKEEPER_TLS"))
+	if c.TLS = cmp.Or(c.TLS, os.Getenv("LOCKKEEPER_TLS")); c.TLS != "" {
+		c.TLS = absolute(expandPath(c.TLS))
+	}
 	c.Label = cmp.Or(c.Label, fmt.Sprintf("%.40s@%.64s:%d", filepath.Base(os.Args[0]), host, os.Getpid()))
 	if c.Token == nil {
 		c.Token = environmentToken()

@@ -24,8 +24,9 @@ var (
 
 func environmentToken() func(context.Context) (string, error) {
 	if file := os.Getenv("LOCKKEEPER_AUTH_TOKEN_FILE"); unquote(file) != "" {
+		path := absolute(expandPath(file))
 		return func(context.Context) (string, error) {
-			token, err := readText(expandPath(file))
+			token, err := readText(path)
 			return string(token), err
 		}
 	}
@@ -56,7 +57,7 @@ func (c *Config) loadTLS() (*tls.Config, error) {
 	if c.TLS == "" {
 		return nil, nil
 	}
-	directory := expandPath(c.TLS)
+	directory := c.TLS
 	config := &tls.Config{RootCAs: x509.NewCertPool(), NextProtos: []string{"lockkeeper/1", "h2"}}
 	authorities, err := readText(filepath.Join(directory, "ca.crt"))
 	if err != nil {
@@ -94,6 +95,19 @@ func readText(path string) ([]byte, error) {
 
 // unquote removes the white space and the quotes that "docker --env-file" passes on.
 func unquote(text string) string { return strings.Trim(text, " \t\r\n\"'“”‘’") }
+
+// absolute lets a file be read again after a change of directory. [filepath.Abs] would take ".." back through
+// a symbolic link, which the system does not.
+func absolute(path string) string {
+	directory, err := os.Getwd()
+	if err == nil {
+		directory, err = filepath.EvalSymlinks(directory)
+	}
+	if err != nil || filepath.IsAbs(path) {
+		return path
+	}
+	return filepath.Join(directory, path)
+}
 
 // expandPath does what a shell would have done. An unset variable stays, so that the error shows it.
 func expandPath(path string) string {
