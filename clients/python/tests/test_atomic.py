@@ -4,6 +4,7 @@ import os
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
+from unittest import mock
 
 import django.db
 import pytest
@@ -14,7 +15,7 @@ from psycopg.conninfo import conninfo_to_dict
 from test_stuck import HOUR, age
 
 import lockkeeper
-from lockkeeper import _atomic, guard
+from lockkeeper import _atomic, _django, guard
 
 
 @pytest.fixture(autouse=True)
@@ -172,6 +173,27 @@ def test_refuses_an_old_snapshot_before_the_work(keeper, name, is_free, level):
             execute("select 1")
 
 
+@pytest.mark.parametrize("has_read", [False, True])
+@pytest.mark.parametrize(
+    ("configured", "of_server", "uses_snapshot"),
+    [
+        ("repeatable read", None, True),
+        ("read committed", None, False),
+        (None, "REPEATABLE-READ", True),
+        (None, "READ-COMMITTED", False),
+    ],
+)
+def test_finds_an_old_snapshot_by_the_replies_of_mysql(monkeypatch, configured, of_server, uses_snapshot, has_read):
+    def reply(_, statement):
+        if statement.startswith("set transaction") and has_read:
+            raise django.db.OperationalError(1568, "a transaction is in progress")
+        return of_server if statement == "select @@transaction_isolation" else ""
+
+    monkeypatch.setattr(_django, "_run", reply)
+    mysql = mock.Mock(vendor="mysql", isolation_level=configured, mysql_is_mariadb=False)
+    assert _django.has_snapshot(mysql) == (uses_snapshot and has_read)
+
+
 def test_rolls_back_if_a_kept_lock_is_lost_before_the_commit(keeper, row, name):
     with pytest.raises(lockkeeper.MaxHoldError), transaction.atomic():
         with keeper.lock(f"{name}/inner", max_hold=HOUR) as lock:
@@ -194,3 +216,18 @@ def test_a_close_leaves_the_lock_to_its_transaction(name, is_free):
             pass
         assert not is_free(name)
     assert is_free(name)
+
+
+def test_takes_a_kept_lock_again_before_a_manual_commit(keeper, name, is_free):
+    transaction.set_autocommit(False)
+    with transaction.atomic(), keeper.lock(name):
+        execute("select 1")
+    keeper.lock(name, timeout=5).release()
+    assert not is_free(name)
+    transaction.commit()
+    assert is_free(name)
+
+
+def test_ignores_a_mock_of_django(keeper, name):
+    with mock.patch.dict("sys.modules", {"django": mock.MagicMock(), "django.db": mock.MagicMock()}):
+        assert keeper.lock(name).state == "held"

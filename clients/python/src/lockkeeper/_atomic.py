@@ -144,7 +144,7 @@ def _release(claims: list[Claim]) -> asyncio.Future[Any]:
 
 def current() -> Transaction | None:
     """Returns None unless the calling thread is inside a transaction that may write."""
-    writers = _django.writing_connections()
+    writers = _django.writing_connections(_by_connection)
     if not writers:
         return None
     transaction = next(filter(None, map(_by_connection.get, writers)), None) or Transaction()

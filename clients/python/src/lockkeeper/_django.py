@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Container
 from contextlib import closing, suppress
 from functools import partial
 from typing import Any, cast
@@ -15,12 +15,17 @@ _IDLE, _IN_TRANSACTION = 0, 2
 _MYSQL_TRANSACTION_IN_PROGRESS = 1568
 
 
-def writing_connections() -> list[Any]:
-    """Returns the connections of this thread that are inside `atomic`. Imports nothing."""
+def writing_connections(watched: Container[object]) -> list[Any]:
+    """Returns the connections of this thread that are inside `atomic`. Imports nothing.
+
+    Without autocommit, the transaction of a watched connection outlasts that block.
+    """
     handler = getattr(sys.modules.get("django.db"), "connections", None)
-    if handler is None or _OLDEST > sys.modules["django"].VERSION or not sys.modules["django.conf"].settings.configured:
+    version = getattr(sys.modules.get("django"), "VERSION", None)  # A test may have replaced the module with a mock.
+    if handler is None or not isinstance(version, tuple) or version < _OLDEST:
         return []
-    return [each for each in handler.all(initialized_only=True) if _is_atomic(each) and not _is_read_only(each)]
+    connections = handler.all(initialized_only=True) if sys.modules["django.conf"].settings.configured else []
+    return [each for each in connections if (_is_atomic(each) or each in watched) and not _is_read_only(each)]
 
 
 def _is_atomic(connection: Any) -> bool:
@@ -42,7 +47,7 @@ def has_snapshot(connection: Any) -> bool:
 
     Each database tells that by refusing a statement that must come first. The transaction stays usable.
     """
-    if connection.vendor == "mysql" and connection.isolation_level == "repeatable read":
+    if connection.vendor == "mysql" and _level_in_mysql(connection) == "repeatable read":
         error = _refusal(connection, "set transaction isolation level repeatable read")
         return error is not None and error.args[:1] == (_MYSQL_TRANSACTION_IN_PROGRESS,)
     if _state(connection) != _IN_TRANSACTION or _run(connection, "show transaction_isolation").startswith("read "):
@@ -52,6 +57,15 @@ def has_snapshot(connection: Any) -> bool:
     _run(connection, "rollback to savepoint lockkeeper")
     _run(connection, "release savepoint lockkeeper")
     return "before any query" in str(error)  # Otherwise it is refused for the savepoint, with the same SQLSTATE.
+
+
+def _level_in_mysql(connection: Any) -> str:
+    """Django may leave it to the server. A query without a table begins no transaction."""
+    if connection.isolation_level:
+        return str(connection.isolation_level)
+    is_old = connection.mysql_is_mariadb and connection.mysql_version < (11, 1)
+    level = _run(connection, "select @@tx_isolation" if is_old else "select @@transaction_isolation")
+    return level.lower().replace("-", " ")
 
 
 def _state(connection: Any) -> int | None:
