@@ -46,7 +46,12 @@ import lockkeeper.spring.KeeperLockProvider;
 import lockkeeper.spring.KeeperLockRegistry;
 import lockkeeper.spring.TransactionFence;
 import net.javacrumbs.shedlock.core.LockConfiguration;
+import org.hibernate.Session;
 import org.hibernate.SessionFactory;
+import org.hibernate.annotations.Filter;
+import org.hibernate.annotations.FilterDef;
+import org.hibernate.annotations.Formula;
+import org.hibernate.annotations.ParamDef;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -58,11 +63,15 @@ import stack.Requests.Step;
 @Timeout(240)
 class EntitiesTest {
   @Entity(name = "carts")
+  @FilterDef(name = "only", parameters = @ParamDef(name = "tag", type = String.class))
   static class Cart {
     @Id long id;
     int total;
     Instant seen;
     @Embedded Address address;
+
+    @Formula("(select count(*) from seats s where s.hall = -id)")
+    int seatCount;
 
     @Convert(converter = Notes.class)
     StringBuilder note;
@@ -72,6 +81,7 @@ class EntitiesTest {
 
     @ElementCollection
     @CollectionTable(name = "tags")
+    @Filter(name = "only", condition = "tags = :tag")
     Set<String> tags = new HashSet<>();
 
     @ElementCollection
@@ -289,6 +299,34 @@ insert into tags values (#, 'gift'); insert into prices values (#, 'tea', 3); in
     Step change = () -> cart().total++;
     request(transaction(save, entities::flush, change, lock), transaction(change, lock)).run();
     assertEquals(2, stored("total", "carts"));
+  }
+
+  @Test
+  void takesNoFilteredCollectionForAChange() throws Exception {
+    transaction(
+            () -> entities.unwrap(Session.class).enableFilter("only").setParameter("tag", "sale"),
+            () -> assertEquals(Set.of(), cart().tags),
+            () -> cart().total++,
+            lock)
+        .run();
+    assertEquals(1, stored("total", "carts"));
+  }
+
+  @Test
+  void savesAndRefreshesAChangedEntityIfOnlyAFormulaOrAnInverseCollectionDiffers()
+      throws Exception {
+    Step change = () -> cart().total++;
+    Step addSeat = () -> Application.jdbc().update("insert into seats values (?, 1, 0)", -id);
+    Step addItem = () -> Application.jdbc().update("insert into items values (?, 1, ?)", -id, id);
+    transaction(change, addSeat, locked(() -> assertEquals(1, cart().seatCount)), change).run();
+    transaction(
+            () -> assertEquals(1, cart().items.size()),
+            change,
+            addItem,
+            locked(() -> assertEquals(2, cart().items.size())))
+        .run();
+    assertEquals(3, stored("total", "carts"));
+    assertRefused(transaction(change, addSeat, rival("update carts set total = 9 where id = #"), lock));
   }
 
   @Test

@@ -21,6 +21,12 @@ final class Changes {
   /** The database does not have all of those changes. */
   boolean hasUnsavedChange;
 
+  /** An update of the entity would overwrite a change of the database. */
+  boolean mayOverwrite;
+
+  /** No update writes the property that is being compared, such as a formula. */
+  private boolean isDerived;
+
   private final Values values;
   private final boolean comparesRow;
   private final boolean comparesCollections;
@@ -41,6 +47,10 @@ final class Changes {
             : entity.entry().getLoadedState() == null ? copy.values() : copy.loadedValues();
     var names = entity.persister().getPropertyNames();
     for (int k = 0; k < types.length; k++) {
+      isDerived =
+          types[k] instanceof CollectionType collection
+              ? values.persisterOf(collection).isInverse()
+              : !entity.persister().getPropertyUpdateability()[k];
       if (!isSynthetic(names[k], types[k])) add(types[k], loaded[k], current[k], stored[k]);
     }
   }
@@ -50,6 +60,7 @@ final class Changes {
     var changes = new Changes(session, entity, copy);
     changes.isDeleted = copy == null;
     changes.isOutdated |= changes.isDeleted;
+    changes.mayOverwrite |= changes.isDeleted || entity.isRemoved();
     return changes;
   }
 
@@ -102,8 +113,11 @@ final class Changes {
   }
 
   private void note(Object loaded, Object current, Object stored) {
-    isOutdated |= !Objects.equals(loaded, stored);
+    boolean differs = !Objects.equals(loaded, stored);
+    isOutdated |= differs;
+    mayOverwrite |= differs && !isDerived;
     if (Objects.equals(loaded, current)) return;
+    mayOverwrite |= differs;
     isDirty = true;
     hasUnsavedChange |= !Objects.equals(current, stored);
   }

@@ -5,6 +5,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import org.hibernate.FlushMode;
 import org.hibernate.event.spi.EventSource;
 
 /** Refreshes those entities of one session whose rows have changed. It is used once. */
@@ -14,6 +15,7 @@ final class Refresh {
   private final List<Managed> all;
   private final Set<Managed> outdated = new HashSet<>();
   private final List<Managed> deleted = new ArrayList<>();
+  private boolean needsFlush;
 
   /**
    * The application saves the entities of a session that is never flushed through other sessions.
@@ -49,6 +51,7 @@ final class Refresh {
               }
             });
     if (conflict.isPresent()) return conflict;
+    if (needsFlush) session.flush();
     // Each entity is compared by itself. A cascade in memory would fail at one that is deleted.
     for (var each : outdated)
       session.refresh(
@@ -61,12 +64,23 @@ final class Refresh {
       var entity = entry.getKey();
       var changes = entry.getValue();
       if (!changes.isOutdated || (changes.isDeleted && entity.isRemoved())) continue;
-      if (isNeverFlushed ? changes.hasUnsavedChange : changes.isDirty)
-        return Optional.of("both this thread and another transaction have changed " + entity);
+      if (isNeverFlushed ? changes.hasUnsavedChange : changes.isDirty) {
+        if (changes.mayOverwrite || !mayFlush())
+          return Optional.of("both this thread and another transaction have changed " + entity);
+        // This transaction itself may have changed the formula or the inverse collection.
+        needsFlush = true;
+      }
       if (changes.isDeleted) deleted.add(entity);
       else outdated.add(entity);
     }
     return Optional.empty();
+  }
+
+  /** Returns true if any query could flush too. */
+  private boolean mayFlush() {
+    return !isNeverFlushed
+        && session.isTransactionInProgress()
+        && session.getHibernateFlushMode() == FlushMode.AUTO;
   }
 
   /** The query of a refresh also overwrites the entities to which it cascades. */

@@ -15,6 +15,7 @@ import org.hibernate.CacheMode;
 import org.hibernate.FlushMode;
 import org.hibernate.Session;
 import org.hibernate.engine.spi.SessionImplementor;
+import org.hibernate.internal.FilterImpl;
 
 /**
  * Loads copies of the entities of a session, in batches. It has a second session on the same
@@ -40,10 +41,27 @@ final class StoredEntities implements AutoCloseable {
             .openSession();
     reader.setHibernateFlushMode(FlushMode.MANUAL);
     reader.setCacheMode(CacheMode.IGNORE);
+    copyFilters();
     try {
       reader.setFetchBatchSize(BATCH_SIZE);
     } catch (NoSuchMethodError beforeHibernate63) {
       // Each collection then takes a query.
+    }
+  }
+
+  /** Without these, a filtered collection would look as if it had changed. */
+  private void copyFilters() {
+    var influencers = original.getLoadQueryInfluencers();
+    for (var name : influencers.getEnabledFilterNames()) {
+      var filter = reader.enableFilter(name);
+      ((FilterImpl) influencers.getEnabledFilter(name))
+          .getParameters()
+          .forEach(
+              (parameter, value) -> {
+                if (value instanceof Collection<?> list) filter.setParameterList(parameter, list);
+                else if (value instanceof Object[] array) filter.setParameterList(parameter, array);
+                else filter.setParameter(parameter, value);
+              });
     }
   }
 

@@ -14,6 +14,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.UUID;
 import org.hibernate.engine.spi.SessionFactoryImplementor;
+import org.hibernate.persister.collection.CollectionPersister;
 import org.hibernate.type.BasicType;
 import org.hibernate.type.CollectionType;
 import org.hibernate.type.ComponentType;
@@ -43,9 +44,13 @@ record Values(SessionFactoryImplementor factory) {
     return isPlain ? value : new Basic(type, value);
   }
 
+  CollectionPersister persisterOf(CollectionType type) {
+    return factory.getMappingMetamodel().getCollectionDescriptor(type.getRole());
+  }
+
   /** The snapshot of a set is a map of its elements. */
   Object ofCollection(CollectionType type, Object container) {
-    var persister = factory.getMappingMetamodel().getCollectionDescriptor(type.getRole());
+    var persister = persisterOf(type);
     var elementType = type.getElementType(factory);
     Map<Object, Integer> counts = new HashMap<>();
     if (persister.hasIndex() && container instanceof Map<?, ?> map) {
