@@ -29,10 +29,9 @@ final class Acquirer {
     var session = keeper.session();
     var transaction = options.isObserved() ? observer.transaction() : null;
     var kept = options.isObserved() ? keptLocks(transaction != null) : null;
-    if (kept == null)
-      return deliver(
-          session.grants.acquire(wanted, options, keeper.limitMs(wanted)).held(), null, null);
-    if (!isLock(wanted)) return send(wanted, options, kept, null);
+    var rows = options.isObserved() && isLock(wanted) ? observer.watchRows() : null;
+    if (kept == null || !isLock(wanted))
+      return deliver(send(session, wanted, options, kept, rows).held(), null, null);
     long beganMs = BootClock.nowMs();
     if (!awaitOwnHandles(wanted, kept)) return null;
     var missing = kept.missing(wanted);
@@ -43,7 +42,7 @@ final class Acquirer {
         request.setWaitMs(Math.max(1, wanted.getWaitMs() - (BootClock.nowMs() - beganMs)));
       if (isExclusive(wanted) && wanted.getOwner().isEmpty() && !wanted.getReentrant())
         request.setOwner(kept.owner);
-      rest = send(request.build(), options, kept, transaction);
+      rest = send(session, request.build(), options, kept, rows).held();
       if (rest == null) return null;
       requireNoSnapshot(rest, transaction);
       if (missing.size() == wanted.getNamesCount()) return deliver(rest, kept, transaction);
@@ -55,6 +54,12 @@ final class Acquirer {
       if (rest != null) rest.abandon();
     }
     return deliver(held, kept, transaction);
+  }
+
+  /** The work that has the key may wait for a lock or a row of this thread. */
+  Grants.Reply acquireKey(Session session, AcquireRequest wanted, LocalOptions options)
+      throws InterruptedException {
+    return send(session, wanted, options, keptLocks(false), observer.watchRows());
   }
 
   /** Returns a handle if this thread keeps all the names and may have them now, or else null. */
@@ -102,20 +107,26 @@ final class Acquirer {
     return true;
   }
 
-  private Held send(
-      AcquireRequest wanted, LocalOptions options, KeptLocks kept, Transaction transaction)
+  /** The last two arguments may be null. */
+  private Grants.Reply send(
+      Session session,
+      AcquireRequest wanted,
+      LocalOptions options,
+      KeptLocks kept,
+      BooleanSupplier mayBlockRows)
       throws InterruptedException {
-    var grants = keeper.session().grants;
-    if (isLimited(wanted)) return grants.acquire(wanted, options, keeper.limitMs(wanted)).held();
+    if (isLimited(wanted) || (kept == null && mayBlockRows == null))
+      return session.grants.acquire(wanted, options, keeper.limitMs(wanted));
     long endMs = BootClock.nowMs() + SUSPECT_WAIT_MS * 3 / 4;
-    BooleanSupplier mayBlockRows = transaction == null ? () -> false : transaction.watchRows();
     Supplier<LockkeeperException> atLimit =
         () -> {
-          boolean isSuspect = kept.hasReleasedLock() || mayBlockRows.getAsBoolean();
+          boolean isSuspect =
+              (kept != null && kept.hasReleasedLock())
+                  || (mayBlockRows != null && mayBlockRows.getAsBoolean());
           if (!isSuspect || BootClock.nowMs() < endMs) return null;
           return deadlock(wanted, "its holder may wait for a row or a lock of this transaction");
         };
-    return grants.acquire(wanted, options, SUSPECT_WAIT_MS / 2, atLimit).held();
+    return session.grants.acquire(wanted, options, SUSPECT_WAIT_MS / 2, atLimit);
   }
 
   /** The first grant of a reentrant claim has been checked, or was taken around the transaction. */
@@ -148,10 +159,14 @@ final class Acquirer {
   }
 
   private static LockkeeperException deadlock(AcquireRequest wanted, String cause) {
+    var message =
+        wanted.hasRun()
+            ? "the key %s was not granted within %s, and %s; call once outside of the transaction"
+            : "the lock %s was not granted within %s, and %s; take all names in one claim around the transaction, or give the wait a limit";
     return new LockkeeperException(
         ErrorCode.DEADLOCK,
-        "the lock %s was not granted within %s, and %s; take all names in one claim around the transaction, or give the wait a limit"
-            .formatted(Json.quote(wanted.getNames(0)), Reports.duration(SUSPECT_WAIT_MS), cause));
+        message.formatted(
+            Json.quote(wanted.getNames(0)), Reports.duration(SUSPECT_WAIT_MS), cause));
   }
 
   static boolean isLimited(AcquireRequest request) {

@@ -39,7 +39,7 @@ final class Turn {
       try {
         if (Thread.interrupted()) throw new InterruptedException();
         session = keeper.session();
-        var reply = session.grants.acquire(request, options, Waits.FOREVER_MS);
+        var reply = keeper.acquirer.acquireKey(session, request, options);
         if (reply.stored() != null) return reply.stored();
         held = reply.held();
         if (held != null) {

@@ -20,10 +20,12 @@ import static stack.Steps.with;
 
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CyclicBarrier;
+import java.util.concurrent.Future;
 import java.util.function.Function;
 import java.util.stream.Stream;
 import lockkeeper.Claim;
@@ -31,6 +33,7 @@ import lockkeeper.ErrorCode;
 import lockkeeper.Held;
 import lockkeeper.Keeper;
 import lockkeeper.LockkeeperException;
+import lockkeeper.Once;
 import lockkeeper.Outcome;
 import lockkeeper.spring.KeeperLockProvider;
 import lockkeeper.spring.KeeperLockRegistry;
@@ -307,6 +310,49 @@ class TransactionsTest {
     Thread.sleep(22_000);
     blocker.close();
     assertNull(patient.get());
+  }
+
+  @Test
+  @Tag("slow")
+  void endsAWaitWhoseSuspendedTransactionBlocksARowButNoOtherWait() throws Exception {
+    var lock = locked(name, () -> {});
+    var outside = with(PROPAGATION_NOT_SUPPORTED, lock);
+    var blocker = keeper.lock(name + "/other");
+    var patient =
+        start(
+            all(
+                transaction(with(PROPAGATION_NOT_SUPPORTED)),
+                with(PROPAGATION_NOT_SUPPORTED, locked(name + "/other", () -> {}))));
+    assertOneDeadlock(race(lock, this::deposit, this::deposit, outside), false);
+    Thread.sleep(2_000);
+    blocker.close();
+    assertNull(patient.get());
+  }
+
+  @Test
+  @Tag("slow")
+  void endsAWaitForAKeyWhoseWorkNeedsALockOrARowOfTheTransaction() throws Exception {
+    var barrier = new CyclicBarrier(4);
+    Step meet = () -> barrier.await(100, SECONDS);
+    List<Future<Exception>> waits = new ArrayList<>();
+    List<Future<Exception>> works = new ArrayList<>();
+    for (var need : List.of(locked(name, () -> {}), this::deposit)) {
+      var once = keeper.once(name + "/" + waits.size(), HOUR);
+      Once.Work work =
+          key -> {
+            all(meet, need).run();
+            return "first";
+          };
+      works.add(start(() -> assertEquals("first", once.run(work))));
+      waits.add(start(transaction(need, meet, () -> once.run(key -> "second"))));
+    }
+    for (var wait : waits) {
+      var error = (LockkeeperException) wait.get();
+      assertEquals(
+          List.of(ErrorCode.DEADLOCK, Outcome.NOT_DONE), List.of(error.code(), error.outcome()));
+    }
+    for (var work : works) assertNull(work.get());
+    assertEquals("first", keeper.once(name + "/0", HOUR).run(key -> "third"));
   }
 
   @Test

@@ -16,12 +16,6 @@ public interface HoldObserver {
 
     /** Throws if the transaction cannot see what an earlier holder of this lock has committed. */
     void requireNoSnapshot(Held lock);
-
-    /**
-     * Returns a function that a long wait for a lock calls now and then. That returns true if the
-     * holder may be waiting for a row of this thread.
-     */
-    BooleanSupplier watchRows();
   }
 
   /** Returns a new observer, which does nothing unless that module is present. */
@@ -33,6 +27,14 @@ public interface HoldObserver {
 
   /** Returns the transaction of this thread, or null. */
   default Transaction transaction() {
+    return null;
+  }
+
+  /**
+   * Returns a function that a long wait calls now and then. That returns true if the holder may be
+   * waiting for a row of this thread. It is null if no transaction of the thread can have one.
+   */
+  default BooleanSupplier watchRows() {
     return null;
   }
 

@@ -7,7 +7,9 @@ import lockkeeper.jdbc.PostgresGuard;
 import lockkeeper.spring.KeeperLockProvider;
 import lockkeeper.spring.KeeperLockRegistry;
 import lockkeeper.spring.TransactionFence;
+import lockkeeper.spring.internal.WatchedManagers;
 import net.javacrumbs.shedlock.core.LockProvider;
+import org.springframework.beans.factory.config.BeanPostProcessor;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnBean;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
@@ -49,6 +51,16 @@ public final class LockkeeperAutoConfiguration {
   @Bean
   static KeeperClosesLast lockkeeperClosesLast() {
     return new KeeperClosesLast();
+  }
+
+  @Bean
+  @ConditionalOnClass(
+      name = {
+        "org.springframework.transaction.TransactionExecutionListener",
+        "org.springframework.jdbc.datasource.ConnectionHolder"
+      })
+  static BeanPostProcessor lockkeeperWatchedManagers() {
+    return new WatchedManagers();
   }
 
   @Bean(KEEPER)

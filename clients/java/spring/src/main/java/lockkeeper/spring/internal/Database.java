@@ -4,8 +4,10 @@ import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.Collections;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Set;
 import java.util.function.BooleanSupplier;
+import org.springframework.jdbc.datasource.ConnectionHolder;
 
 /** Asks a database about the transaction of this thread, without giving that a snapshot. */
 final class Database {
@@ -36,9 +38,8 @@ final class Database {
    * Returns a function that says whether others may have been waiting for rows of this thread since
    * its last call.
    */
-  static BooleanSupplier watchRows() {
-    var databases =
-        ManagedConnections.all().stream().map(each -> new Database(each.getConnection())).toList();
+  static BooleanSupplier watchRows(List<ConnectionHolder> connections) {
+    var databases = connections.stream().map(each -> new Database(each.getConnection())).toList();
     return () ->
         databases.isEmpty() || databases.stream().filter(Database::mayBlockOthers).count() > 0;
   }
@@ -95,7 +96,7 @@ final class Database {
     }
   }
 
-  /** These may also wait for a suspended transaction of this thread, whose connection is hidden. */
+  /** These may also wait for a suspended transaction of this thread, or for its waiters. */
   private Set<String> findWaiters() throws SQLException {
     Set<String> found = new HashSet<>();
     try (var statement = connection.createStatement();

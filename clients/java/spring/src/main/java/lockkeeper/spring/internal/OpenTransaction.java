@@ -4,7 +4,6 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Queue;
-import java.util.function.BooleanSupplier;
 import lockkeeper.ErrorCode;
 import lockkeeper.Held;
 import lockkeeper.LockkeeperException;
@@ -61,11 +60,6 @@ public final class OpenTransaction implements TransactionSynchronization, HoldOb
         "the lock \"%s\" was taken after a statement of a transaction above read committed, which would not see what earlier holders have committed; lock around the transaction"
             .formatted(String.join("\", \"", lock.names()));
     throw new LockkeeperException(ErrorCode.INVALID, Outcome.NOT_DONE, message, null);
-  }
-
-  @Override
-  public BooleanSupplier watchRows() {
-    return TransactionObserver.HAS_JDBC ? Database.watchRows() : () -> true;
   }
 
   /** This comes first, so that the locks are free in the application's own afterCommit. */

@@ -1,5 +1,6 @@
 package lockkeeper.spring.internal;
 
+import java.util.function.BooleanSupplier;
 import lockkeeper.Held;
 import lockkeeper.internal.HoldObserver;
 
@@ -28,6 +29,15 @@ public final class TransactionObserver implements HoldObserver {
   @Override
   public Transaction transaction() {
     return current();
+  }
+
+  @Override
+  public BooleanSupplier watchRows() {
+    if (current() != null)
+      return HAS_JDBC ? Database.watchRows(ManagedConnections.all()) : () -> true;
+    if (!HAS_TRANSACTIONS || !HAS_JDBC) return null;
+    var suspended = Suspension.connections();
+    return suspended.isEmpty() ? null : Database.watchRows(suspended);
   }
 
   @Override

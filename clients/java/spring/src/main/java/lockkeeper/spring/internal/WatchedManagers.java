@@ -1,0 +1,32 @@
+package lockkeeper.spring.internal;
+
+import java.util.ArrayList;
+import org.springframework.beans.factory.config.BeanPostProcessor;
+import org.springframework.transaction.TransactionExecution;
+import org.springframework.transaction.TransactionExecutionListener;
+import org.springframework.transaction.support.AbstractPlatformTransactionManager;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
+
+/** Listens to all transaction managers, because Spring hides a transaction once it is suspended. */
+public final class WatchedManagers implements BeanPostProcessor {
+  @Override
+  public Object postProcessBeforeInitialization(Object bean, String name) {
+    if (bean instanceof AbstractPlatformTransactionManager manager) {
+      var listeners = new ArrayList<>(manager.getTransactionExecutionListeners());
+      listeners.add(new Listener());
+      manager.setTransactionExecutionListeners(listeners);
+    }
+    return bean;
+  }
+
+  private static final class Listener implements TransactionExecutionListener {
+    @Override
+    public void afterBegin(TransactionExecution execution, Throwable failure) {
+      if (failure == null
+          && execution.isNewTransaction()
+          && !execution.isReadOnly()
+          && OpenTransaction.isActive())
+        TransactionSynchronizationManager.registerSynchronization(new Suspension());
+    }
+  }
+}
