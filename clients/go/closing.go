@@ -23,11 +23,13 @@ const (
 // session.mu guards it.
 type closing struct {
 	workEndsBy time.Duration
-	// kept has the handles whose work still runs, and idle the tokens that are yet to be released.
-	kept       map[*handle]struct{}
-	idle       []uint64
-	progress   chan struct{} // is closed and replaced at each step
-	isReported bool
+	// kept has the handles whose names stay held. The client has called work under those in working,
+	// and inner has the bare handles that each such work has taken.
+	kept, working map[*handle]struct{}
+	inner         map[*handle][]*handle
+	idle          []uint64      // has the tokens that are yet to be released
+	progress      chan struct{} // is closed and replaced at each step
+	isReported    bool
 }
 
 // close leaves the session open while work runs. The caller is itself inside of ownWork calls of work.
@@ -40,9 +42,9 @@ func (s *session) close(ownWork int) (isOver bool) {
 			s.beginClosing()
 		}
 		c := s.closing
-		s.awaitClosing(c.workEndsBy, func() bool { return len(c.kept) <= ownWork })
+		s.awaitClosing(c.workEndsBy, func() bool { return len(c.working) <= ownWork })
 		s.awaitClosing(now()+closeReplyTimeout, func() bool { return len(c.kept) > 0 && s.isDrained() })
-		if len(c.kept) > ownWork {
+		if len(c.working) > ownWork {
 			s.reportKept()
 		}
 		if len(c.kept) > 0 {
@@ -56,11 +58,17 @@ func (s *session) close(ownWork int) (isOver bool) {
 func (s *session) beginClosing() {
 	closed := notDone(ErrClosed)
 	s.checkLimits()
-	c := &closing{workEndsBy: now() + closeWorkTimeout, kept: map[*handle]struct{}{}, progress: make(chan struct{})}
+	c := &closing{
+		workEndsBy: now() + closeWorkTimeout, progress: make(chan struct{}),
+		kept: map[*handle]struct{}{}, working: map[*handle]struct{}{}, inner: map[*handle][]*handle{},
+	}
 	s.closing = c
 	for token := range s.locks {
 		for l := range s.handlesOf(token) {
 			if l.hasBegun {
+				c.working[l] = struct{}{}
+			}
+			if l.hasBegun || c.keepForOuterWork(l) {
 				l.final, l.cause = Released, closed
 				l.cancel(closed)
 				c.kept[l] = struct{}{}
@@ -82,6 +90,40 @@ func (s *session) beginClosing() {
 			s.withdraw(r, closed)
 		}
 	}
+	s.closeIfDrained()
+}
+
+// outerKey finds the handle whose context, or that of whose work, a caller has passed on.
+type outerKey struct{}
+
+// keepForOuterWork reports whether a bare handle was taken by work that still runs.
+func (c *closing) keepForOuterWork(l *handle) bool {
+	for outer := l.outer; outer != nil && l.claim.GetRun() == 0; outer = outer.outer {
+		if outer.session == l.session && outer.isWorking.Load() {
+			c.inner[outer] = append(c.inner[outer], l)
+			return true
+		}
+	}
+	return false
+}
+
+// endWork releases the bare handles that a close has kept only for this work.
+func (l *Lock) endWork() {
+	s := l.session
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	l.isWorking.Store(false)
+	c := s.closing
+	if c == nil || s.isOver() {
+		return
+	}
+	for _, each := range c.inner[l.handle] {
+		if each.isKept() && !c.keepForOuterWork(each) {
+			each.end(Released, errReleased)
+			c.idle = append(c.idle, each.token)
+		}
+	}
+	delete(c.inner, l.handle)
 	s.closeIfDrained()
 }
 

@@ -86,3 +86,30 @@ func TestCloseDoesNotWaitForTheWorkThatCallsItAndItsMaximumHoldStays(t *testing.
 	}, MaxHold(time.Hour), LockDelay(time.Hour))
 	f.expect(err, ErrMaxHold)
 }
+
+func TestCloseKeepsABareHandleThatRunningWorkHasTaken(t *testing.T) {
+	f, other := setUp(t, Config{TTL: time.Minute}), setUp(t, Config{})
+	take := func(ctx context.Context, name string) *Lock {
+		lock, err := f.Lock(ctx, f.name+name)
+		f.expect(err, nil)
+		return lock
+	}
+	f.WithLock(f.ctx, f.name, func(ctx context.Context, _ *Lock) error { return take(ctx, "/old").Err() })
+	_, err := Once(f.ctx, f.Keeper, f.name+"/once", OnceOptions{TTL: time.Hour}, func(ctx context.Context, key *Lock) (int, error) {
+		released := take(ctx, "/released")
+		f.WithLock(key.Context(), f.name, func(ctx context.Context, _ *Lock) error { return take(ctx, "/left").Err() })
+		if f.Close(); now() >= f.current.closing.workEndsBy {
+			t.Error("Close has waited for its caller")
+		}
+		f.expect(released.Err(), ErrClosed)
+		other.tryName(f.name+"/old", nil)
+		other.tryName(f.name+"/released", ErrLocked)
+		f.expect(released.Release(), nil)
+		other.tryName(f.name+"/released", nil)
+		other.tryName(f.name+"/left", ErrLocked)
+		return 0, nil
+	})
+	f.expect(err, nil)
+	f.until("the end of the session", func() bool { return f.current.ctx.Err() != nil })
+	other.tryName(f.name+"/left", nil)
+}

@@ -22,6 +22,7 @@ type handle struct {
 	grant
 	session   *session
 	claim     *wire.AcquireRequest // is nil after TryLockAny
+	outer     *handle              // has lent the context in which this one was taken, or is nil
 	owner     string
 	lockDelay time.Duration
 	grantedAt time.Duration
@@ -46,13 +47,13 @@ type handle struct {
 func (s *session) newHandle(r *request, g grant) *handle {
 	wanted, at := r.message.GetAcquireAny(), now()
 	l := &handle{
-		grant: g, session: s, claim: r.claim, older: s.locks[g.token],
+		grant: g, session: s, claim: r.claim, outer: r.outer, older: s.locks[g.token],
 		owner:     cmp.Or(r.claim.GetOwner(), wanted.GetOwner()),
 		lockDelay: time.Duration(cmp.Or(r.claim.GetLockDelayMs(), wanted.GetLockDelayMs())) * time.Millisecond,
 		grantedAt: at, progressAt: at, maxHold: r.maxHold,
 		requested: make(chan struct{}),
 	}
-	l.ctx, l.cancel = context.WithCancelCause(context.WithoutCancel(r.values))
+	l.ctx, l.cancel = context.WithCancelCause(context.WithValue(context.WithoutCancel(r.values), outerKey{}, l))
 	if s.locks[l.token] = l; l.older != nil {
 		l.older.newer = l
 	}
@@ -114,6 +115,7 @@ func lossOf(names []string, token uint64, reason error) error {
 func (l *handle) end(state State, cause error) {
 	if l.isKept() {
 		delete(l.session.closing.kept, l)
+		delete(l.session.closing.working, l)
 	} else if l.final != "" {
 		return
 	}

@@ -54,9 +54,10 @@ func Connect(ctx context.Context, config Config) (*Keeper, error) {
 
 // Close ends all waits, cancels the contexts of all locks, and releases those that no work runs under.
 //
-// The work of [Keeper.WithLock], [Election.Lead] and [Once] keeps its names until it returns. Close waits for it
-// for up to two seconds, unless that work is the caller, and as long for the cluster. If the process ends first,
-// the locks expire after the TTL. The keeper's goroutines end with the last work. The error is always nil.
+// The work of [Keeper.WithLock], [Election.Lead] and [Once] keeps its names, and the locks that were taken with
+// its context, until it returns. Close waits for it for up to two seconds, unless that work is the caller, and as
+// long for the cluster. If the process ends first, the locks expire after the TTL. The keeper's goroutines end with
+// the last work. The error is always nil.
 func (k *Keeper) Close() error {
 	k.mu.Lock()
 	k.cancel()

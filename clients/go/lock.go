@@ -116,10 +116,10 @@ func (l *Lock) releaseIfHeld() *request {
 
 // bind returns a context for work that ends with ctx, and with the lock. Call the function when the work has returned.
 func (l *Lock) bind(ctx context.Context) (context.Context, func()) {
-	bound, cancel := context.WithCancelCause(ctx)
+	bound, cancel := context.WithCancelCause(context.WithValue(ctx, outerKey{}, l.handle))
 	stop := context.AfterFunc(l.ctx, func() { cancel(context.Cause(l.ctx)) })
 	return bound, func() {
-		l.isWorking.Store(false)
+		l.endWork()
 		stop()
 		cancel(errReleased)
 	}

@@ -69,7 +69,7 @@ func Once[T any](ctx context.Context, k *Keeper, key string, options OnceOptions
 	var value T
 	callWork(func() { value, err = work(working, t.lock) })
 	hasReturned = true
-	t.lock.isWorking.Store(false)
+	t.lock.endWork()
 	loss := t.lock.Err()
 	if err != nil {
 		hasOutcome = true

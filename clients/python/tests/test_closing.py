@@ -116,3 +116,36 @@ def test_an_exit_leaves_the_lock_of_a_daemon_thread_to_expire(keeper, name, prog
     assert program(script).communicate() == ("", "")
     assert keeper.try_lock(name) is None
     assert keeper.try_lock(f"{name}/bare")
+
+
+@pytest.mark.parametrize("closer", ["the work", "another thread"])
+def test_keeps_a_bare_handle_that_running_work_has_taken(keeper, closed, name, patience, closer):
+    patience(HOUR if closer == "the work" else 0.1)
+    with closed.lock(f"{name}/ended"):
+        closed.lock(f"{name}/old")
+
+    def work(_):
+        with closed.lock(f"{name}/ended"):
+            released, left = closed.lock(f"{name}/released"), closed.try_lock_any([f"{name}/left"])
+        with ThreadPoolExecutor(1) as pool:
+            closed.close() if closer == "the work" else pool.submit(closed.close).result()
+        assert released.state == left[0].state == "released"
+        assert keeper.try_lock(f"{name}/old")
+        assert keeper.try_lock_any([f"{name}/released", f"{name}/left"]) == []
+        released.release()
+        assert keeper.try_lock(f"{name}/released")
+
+    closed.once(name, work, ttl=600)
+    keeper.lock(f"{name}/left", timeout=60)
+
+
+def test_a_child_that_was_forked_inside_a_block_frees_its_bare_handle_at_its_exit(keeper, name, program):
+    script = """
+        import multiprocessing
+        with keeper.lock(name):
+            child = multiprocessing.get_context("fork").Process(target=keeper.lock, args=[name + "/bare"])
+            child.start()
+            child.join()
+    """
+    assert program(script).wait() == 0
+    assert keeper.try_lock(f"{name}/bare")

@@ -287,8 +287,9 @@ class Keeper:
     def close(self) -> None:
         """Tells all holders, and releases what no work runs under, as a normal exit does.
 
-        A block, the work of `once` or `lead`, and a transaction keep their names until they end. This waits for them
-        for up to two seconds, and as long for the cluster. If the process ends first, the locks expire.
+        A block, the work of `once` or `lead`, and a transaction keep their names, and those that they have taken,
+        until they end. This waits for them for up to two seconds, and as long for the cluster. If the process ends
+        first, the locks expire.
         """
         self._core.close().block()
 

@@ -15,7 +15,7 @@ from ._errors import LockkeeperError, LockLostError, MaxHoldError, Outcome
 from ._lease import State, now
 from ._reports import duration, log_soon, quoted, report_always, report_leak
 from ._requests import Request
-from ._scopes import enter_scope, scopes
+from ._scopes import Chain, enter_scope, scopes
 from ._session_view import SessionView
 
 
@@ -64,6 +64,8 @@ class Claim:
         """True from the beginning of the work of `once` until its outcome is sent."""
         self.is_kept = False
         """True while a transaction keeps the name."""
+        self.taken_in: Chain | None = None
+        """The scopes around the call that has taken a bare handle. A close keeps its names for their work."""
         self.release: Request | None = None
         self.withdrawal: wire.FinishRequest | None = None
         """A close sends this if strict work has not begun. A release would make the key unknown."""
@@ -146,6 +148,7 @@ class Claim:
     def enter_block(self) -> None:
         self.is_in_block = True
         self._block_owner = caller()
+        self.taken_in = None  # Otherwise blocks that overlap would keep each other in memory.
         enter_scope(self)
 
     def enter_work(self) -> None:

@@ -12,6 +12,7 @@ from ._errors import ClosedError, UnavailableError
 from ._hold import Claims
 from ._lease import now
 from ._reports import quoted, report
+from ._scopes import Scope, running
 from ._session_view import SessionView
 from ._waiting import within
 
@@ -29,6 +30,9 @@ class Closing:
         self._session, self._claims = session, claims
         self._work_ends_by = now() + _WORK_TIMEOUT
         self._idle: list[Claim] = []
+        self._inner: dict[Claim, Scope] = {}
+        """Has the bare handles that running work has taken, each with that work."""
+        self._outer: list[Scope] = []
         self._progress = asyncio.Event()
         self._is_reported = False
 
@@ -41,7 +45,7 @@ class Closing:
             if request.acquires:
                 requests.withdraw(request, cause)
         # Work announces itself before it checks its claim, so none can begin under these any more.
-        self._idle = [claim for claim in claims.all() if not claim.has_work]
+        self._sort([claim for claim in claims.all() if not claim.has_work])
         if len(self._idle) == len(claims.held):  # The end of the session frees them all at once.
             for claim in self._idle:
                 if not claim.withdrawal:
@@ -51,6 +55,10 @@ class Closing:
     def advance(self) -> bool:
         """Returns True if nothing is left but to end the session."""
         self._progress.set()
+        while self._outer and not self._outer[-1].has_work:
+            self._outer.pop()
+        if self._inner and not self._outer:
+            self._sort([claim for claim in self._inner if claim in self._claims.held])
         while self._idle and len(self._session.requests.pending) < _RELEASES_MAX:
             self._free(self._idle.pop())
         return self._is_drained() and not self._claims.held
@@ -58,6 +66,7 @@ class Closing:
     async def wait(self, own: set[Claim]) -> bool:
         """Returns True if work still runs. The caller is itself the work of the claims in `own`."""
         held = self._claims.held
+        own = own | {claim for claim, work in self._inner.items() if work in own}
         await self._until(lambda: held <= own, self._work_ends_by)
         await self._until(lambda: bool(held) and self._is_drained(), now() + _REPLY_TIMEOUT)
         if not self._is_reported and (names := sorted({name for claim in held - own for name in claim.names})):
@@ -65,6 +74,12 @@ class Closing:
             more = f" and {len(names) - _NAMES_REPORTED} more" if len(names) > _NAMES_REPORTED else ""
             report(f"the keeper is closed, but keeps {quoted(*names[:_NAMES_REPORTED])}{more} until the work has ended")
         return not held <= set(self._idle)
+
+    def _sort(self, bare: list[Claim]) -> None:
+        chains = ((claim, running(claim.taken_in)) for claim in bare)
+        self._inner = {claim: chain.scope for claim, chain in chains if chain and not chain.scope.is_inherited}
+        self._outer = list(self._inner.values())
+        self._idle += [claim for claim in bare if claim not in self._inner]
 
     def _free(self, claim: Claim) -> None:
         if not claim.withdrawal:

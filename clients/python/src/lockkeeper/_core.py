@@ -12,7 +12,7 @@ from ._claim import Claim
 from ._errors import ClosedError, UnavailableError
 from ._exit import unclosed
 from ._route import Route
-from ._scopes import scopes
+from ._scopes import current_chain, scopes
 from ._session import Session
 from ._settings import Settings
 from ._threads import note_main_hub
@@ -46,7 +46,14 @@ class Core:
         return Job(attached)
 
     def hold(self, request: wire.AcquireRequest, max_hold: float = 0, *, is_candidate: bool = False) -> Job[Claim]:
-        return Job(lambda: self.acquire(request, max_hold, is_candidate=is_candidate), Claim.release_soon)
+        chain = current_chain()
+
+        async def acquire() -> Claim:
+            claim = await self.acquire(request, max_hold, is_candidate=is_candidate)
+            claim.taken_in = chain
+            return claim
+
+        return Job(acquire, Claim.release_soon)
 
     async def acquire(self, request: wire.AcquireRequest, max_hold: float = 0, *, is_candidate: bool = False) -> Claim:
         claim = await self.session().acquire(request, max_hold, is_candidate=is_candidate)
@@ -54,8 +61,13 @@ class Core:
         return claim
 
     def hold_any(self, request: wire.AcquireAnyRequest, max_hold: float) -> Job[list[Claim]]:
+        chain = current_chain()
+
         async def acquire() -> list[Claim]:
-            return await self.session().acquire_any(request, max_hold)
+            claims = await self.session().acquire_any(request, max_hold)
+            for claim in claims:
+                claim.taken_in = chain
+            return claims
 
         return Job(acquire, lambda claims: [claim.release_soon() for claim in claims])
 

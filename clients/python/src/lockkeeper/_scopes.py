@@ -10,28 +10,39 @@ from typing import NamedTuple, Protocol
 class Scope(Protocol):
     @property
     def has_work(self) -> bool: ...
+    @property
+    def is_inherited(self) -> bool: ...
 
 
-class _Chain(NamedTuple):
+class Chain(NamedTuple):
     """Is immutable, because tasks inherit it. Scopes that have ended stay in it until it has doubled."""
 
     scope: Scope
-    outer: _Chain | None
+    outer: Chain | None
     room: int
 
 
-_chain: ContextVar[_Chain | None] = ContextVar("lockkeeper.scopes", default=None)
+_chain: ContextVar[Chain | None] = ContextVar("lockkeeper.scopes", default=None)
+
+
+def running(chain: Chain | None) -> Chain | None:
+    """Skips the innermost scopes that have ended."""
+    while chain and not chain.scope.has_work:
+        chain = chain.outer
+    return chain
+
+
+def current_chain() -> Chain | None:
+    return running(_chain.get())
 
 
 def enter_scope(scope: Scope) -> None:
-    outer = _chain.get()
-    while outer and not outer.scope.has_work:
-        outer = outer.outer
+    outer = current_chain()
     if outer and outer.room == 0:
         live, outer = list(scopes()), None
         for k, each in enumerate(reversed(live)):
-            outer = _Chain(each, outer, 2 * len(live) - k)
-    _chain.set(_Chain(scope, outer, outer.room - 1 if outer else 8))
+            outer = Chain(each, outer, 2 * len(live) - k)
+    _chain.set(Chain(scope, outer, outer.room - 1 if outer else 8))
 
 
 def scopes() -> Iterator[Scope]:

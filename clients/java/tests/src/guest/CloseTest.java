@@ -132,6 +132,42 @@ class CloseTest {
     Lines.until(() -> KeeperTest.ownThreads().isEmpty());
   }
 
+  @Test
+  void keepsABareHandleThatRunningWorkHasTaken() throws Exception {
+    try (var other = connect()) {
+      for (var kind : List.of("lock", "once")) {
+        var name = prefix + kind;
+        var keeper = connect();
+        keeper.lock(name + "/old");
+        Keeper.Action<InterruptedException> work =
+            outer -> {
+              var released = keeper.lock(name + "/released");
+              var left = keeper.lock(name + "/left");
+              keeper.close();
+              assertFalse(left.isHeld());
+              assertTrue(other.tryLock(name + "/old").isPresent());
+              assertFalse(other.tryLock(name + "/released").isPresent());
+              released.release();
+              assertTrue(other.tryLock(name + "/released").isPresent());
+              assertFalse(other.tryLock(name + "/left").isPresent());
+            };
+        if (kind.equals("lock")) {
+          assertThrows(LockkeeperException.class, () -> keeper.runWithLock(name, work));
+        } else {
+          keeper
+              .once(name, HOUR)
+              .run(
+                  key -> {
+                    work.run(key);
+                    return null;
+                  });
+        }
+        assertTrue(other.tryLock(name + "/left", Duration.ofSeconds(30)).isPresent());
+      }
+    }
+    Lines.until(() -> KeeperTest.ownThreads().isEmpty());
+  }
+
   /** One stage never ends, and the other ends just before this program. */
   public static void main(String[] names) throws InterruptedException {
     var last = new CompletableFuture<String>();

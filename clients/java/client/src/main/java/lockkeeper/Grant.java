@@ -3,6 +3,7 @@ package lockkeeper;
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
 
 import java.lang.ref.WeakReference;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -41,6 +42,12 @@ final class Grant {
    * that runs it, or null.
    */
   final Map<Object, Thread> work = new HashMap<>();
+
+  /** This thread of the application has asked for the lock. It may be null. */
+  Thread taker;
+
+  /** A close has kept these bare handles for the work under this one. It is null until then. */
+  private List<Grant> inner;
 
   long maxHoldMs;
 
@@ -148,8 +155,23 @@ final class Grant {
       weakHandle = null;
     }
     cooldownMs = Math.max(cooldownMs, wantedCooldownMs);
+    if (work.isEmpty()) releaseInner();
     if (--users == 0 || (stopped != null && work.isEmpty())) {
       var unused = release(0);
+    }
+  }
+
+  void addInner(Grant bare) {
+    if (inner == null) inner = new ArrayList<>();
+    inner.add(bare);
+    bare.addWork(this, bare.taker);
+  }
+
+  void releaseInner() {
+    synchronized (session) {
+      while (inner != null && !inner.isEmpty()) {
+        var unused = inner.remove(inner.size() - 1).release(0);
+      }
     }
   }
 

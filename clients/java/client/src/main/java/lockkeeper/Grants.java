@@ -80,8 +80,10 @@ final class Grants {
       request.acquire = wanted;
       request.isCampaign = options.isCampaign();
       request.sinceMs = BootClock.nowMs();
+      var taker = options.isObserved() && !wanted.hasRun() ? Thread.currentThread() : null;
       request.granted =
-          request.reply.thenApply(answer -> onAcquired(wanted, options, answer.getAcquire()));
+          request.reply.thenApply(
+              answer -> onAcquired(wanted, options, taker, answer.getAcquire()));
       return request;
     }
   }
@@ -130,11 +132,13 @@ final class Grants {
     }
   }
 
-  private Reply onAcquired(AcquireRequest wanted, LocalOptions options, AcquireResponse response) {
+  private Reply onAcquired(
+      AcquireRequest wanted, LocalOptions options, Thread taker, AcquireResponse response) {
     try {
       if (response.hasStoredResult()) return new Reply(null, response.getStoredResult());
       if (response.getAskAgain()) return new Reply(null, null);
       var grant = new Grant(session, wanted, response, options.maxHoldMs());
+      grant.taker = taker;
       grant.older = byToken.put(grant.token(), grant);
       if (grant.older != null) {
         grant.lockDelayMs = Math.max(grant.lockDelayMs, grant.older.lockDelayMs);
@@ -233,6 +237,7 @@ final class Grants {
       session.requests.cancelAcquires(LockkeeperException.closed());
       session.maxHolds.expireDue(BootClock.nowMs());
     }
+    keepForOuterWork();
     var working = all().stream().filter(grant -> !grant.work.isEmpty()).toList();
     for (long token : List.copyOf(byToken.keySet())) {
       var grants = withToken(token);
@@ -252,5 +257,21 @@ final class Grants {
       }
     }
     return working;
+  }
+
+  /** A bare handle belongs to the work that its thread was already running when it took that. */
+  private void keepForOuterWork() {
+    Map<Thread, Grant> outermost = new HashMap<>();
+    for (var grant : all()) {
+      for (var thread : grant.work.values()) {
+        if (thread != null && !grant.isRecording)
+          outermost.merge(thread, grant, (one, other) -> one.token() < other.token() ? one : other);
+      }
+    }
+    for (var grant : all()) {
+      var outer = outermost.get(grant.taker);
+      if (outer != null && grant.work.isEmpty() && outer.token() < grant.token())
+        outer.addInner(grant);
+    }
   }
 }

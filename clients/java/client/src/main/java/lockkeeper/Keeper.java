@@ -270,8 +270,8 @@ public final class Keeper implements AutoCloseable {
 
   /**
    * Notifies all holders, and releases their handles. The names of work that the keeper runs, as in
-   * {@link #withLock}, stay held until that work has ended. This call waits for it for up to two
-   * seconds.
+   * {@link #withLock}, and those that its thread has taken, stay held until that work has ended.
+   * This call waits for it for up to two seconds.
    */
   @Override
   public void close() {

@@ -144,7 +144,10 @@ final class Turn {
    */
   private boolean finish(String text, long waitMs) {
     var finished = new CompletableFuture<Boolean>();
-    if (held != null) held.grant.isRecording = true;
+    if (held != null) {
+      held.grant.isRecording = true;
+      held.grant.releaseInner();
+    }
     keeper.threads.startVital(
         "store",
         () -> {
