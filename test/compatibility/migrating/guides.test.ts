@@ -131,17 +131,19 @@ describe('docs/use/migrating.md', () => {
     assert.equal((await run().ended()).code, 75)
   })
 
-  it('shedlock-after.mjs runs on one host, and on another one if that fails', async () => {
+  it('shedlock-after.mjs runs on one host, and the others report it if that fails', async ({ mock }) => {
+    const onError = mock.method(console, 'error', () => undefined)
     const { scheduleNightly } = await import(join(project.directory, 'shedlock-after.mjs'))
     const t = await testCluster({ now: new Date('2026-01-01T01:59:59+01:00') })
     const runs: ScheduledRun[] = []
-    const charge = (run: ScheduledRun) => runs.push(run) > 1 || new Promise(() => undefined)
+    const charge = (run: ScheduledRun) => new Promise(() => runs.push(run))
     for (let host = 0; host < 3; host++) scheduleNightly(await t.connect(), charge)
     await t.advance('20s')
     assert.equal(runs.length, 1)
     t.freeze(runs[0]!)
     await t.advance('20s')
-    assert.equal(runs.length, 2)
+    assert.equal(runs.length, 1)
+    assert.ok(onError.mock.calls.some(({ arguments: [error] }) => error.outcome === 'unknown'))
   })
 
   it('names no program that is not run here', () => {
