@@ -1,9 +1,9 @@
 import { pause } from '../../../platform/pause.js'
-import { ScheduleMissedError } from '../../errors.js'
+import { LockTimeoutError, ScheduleMissedError } from '../../errors.js'
 import { type HeldClaim, releaseQuietly } from '../../handles/held-claim.js'
 import { outcomeOf } from '../../outcome.js'
 import { NotDoneError } from '../once/not-done.js'
-import { once } from '../once/once.js'
+import { type OnceOptions, once } from '../once/once.js'
 import { NoResultError } from '../once/stored-result.js'
 import type { WorkClaim } from '../once/work-claim.js'
 import { isOutage } from '../repeat.js'
@@ -35,6 +35,19 @@ class CutShort extends Error {}
 
 const NOT_REPEATED =
   'The run was interrupted, and no host repeats it; check what it has done, and start it yourself if need be. Give strict: false to a job that may repeat'
+
+type Waiting = Pick<OnceOptions, 'waitMs'>
+const AT_ONCE: Waiting = { waitMs: 0 }
+
+/** Waits without a limit only for a key that another host has. Otherwise a cluster that refuses new keys would stop the schedule in silence. */
+async function behindOtherHosts<T>(call: (waiting: Waiting) => Promise<T>): Promise<T> {
+  try {
+    return await call(AT_ONCE)
+  } catch (error) {
+    if (!(error instanceof LockTimeoutError)) throw error
+    return await call({})
+  }
+}
 
 /**
  * Runs a job at the times of a cron expression. Each time is work that is done once, with the key `name@time`: a host whose clock is
@@ -94,15 +107,15 @@ export class CronTurns {
   async #mark(key: string, ttlMs: number): Promise<'new' | 'earlier' | 'none'> {
     const { context, settings } = this.#job
     const options = { ttl: Math.max(1, ttlMs), lockDelayMs: 0, strict: false, signal: settings.over }
-    // A host that marks a key does not wait for another one that is doing the same.
-    const waiting = ttlMs > 0 ? { waitMs: 0 } : {}
     let mark: 'new' | 'earlier' = 'earlier'
     const store = (): boolean => {
       mark = 'new'
       return ttlMs > 0
     }
+    const call = (waiting: Waiting): Promise<boolean> => once(context, key, store, { ...options, ...waiting })
     try {
-      return (await once(context, key, store, { ...options, ...waiting })) ? mark : 'none'
+      // A host that marks a key does not wait for another one that is doing the same.
+      return (await (ttlMs > 0 ? call(AT_ONCE) : behindOtherHosts(call))) ? mark : 'none'
     } catch (error) {
       // A mark that the end of the schedule has cut short is not an error of the job.
       settings.over.throwIfAborted()
@@ -128,7 +141,9 @@ export class CronTurns {
     }
     let endedMs: unknown
     try {
-      endedMs = await once(context, key, work, options, this.#keptMs(dueMs))
+      endedMs = await behindOtherHosts((waiting) =>
+        once(context, key, work, { ...options, ...waiting }, this.#keptMs(dueMs)),
+      )
     } catch (error) {
       if (error instanceof StillDue) {
         if (error.problem === undefined) return false
