@@ -154,7 +154,7 @@ export function otherUse(name: string, use: string): Refused {
 export function missingId(key: string): Refused {
   return refuse(
     'INVALID',
-    `the key ${quoted(key)} ends as if its id were missing, so other work would count as done; end it with the id of this work`,
+    `the key ${quoted(key)} looks as if its id were missing, so other work would count as done; end it with the id of this work`,
   )
 }
 

@@ -136,9 +136,11 @@ describe('the names that release 0.9.0 has stored', () => {
   })
 })
 
-it('a key lacks its id only if it ends with what a language prints for none', () => {
+it('a key lacks its id only if it ends with what a language prints for none, or has an object', () => {
   const missing = ['a/', 'a:', 'undefined', 'a/null', 'a-None', 'a_NaN', 'a/<nil>', 'a [object Object]']
-  missing.push('invoice-', 'a/send_invoice_')
+  missing.push('invoice-', 'a/send_invoice_', 'a/nan', 'a/%!s(<nil>)', 'a/Optional.empty')
+  missing.push('a/[object Promise]', '[object Object]/charge', 'a/<coroutine object id_of at 0x7f2c1d0e5b40>')
   const present = ['a/annull', 'a/undefined-1', 'null/17', 'a/V1StGXR8_Z5jdHi6B-my-', 'a/none', 'a/0']
+  present.push('a/hernan', 'a/object 7')
   assert.deepEqual([...missing, ...present].filter(lacksId), missing)
 })

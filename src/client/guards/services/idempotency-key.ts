@@ -23,7 +23,7 @@ export function keyOf(request: MiddlewareRequest): KeyHeader {
     return {
       kind: 'invalid',
       problem:
-        'the Idempotency-Key header ends as if its id were missing; send a key of this request, such as a UUID',
+        'the Idempotency-Key header looks as if its id were missing; send a key of this request, such as a UUID',
     }
   if (key !== undefined && KEY.test(key)) return { kind: 'valid', key, spelling }
   return {

@@ -47,7 +47,7 @@ export enum ClaimMode {
   ONCE = 5,
   /**
    * WORK - Like ONCE, but the cluster records that the work has begun. Unless its outcome is recorded with Finish, later callers get the
-   * stored result `(unknown)`. Needs feature level 7. A new key is refused with INVALID if it ends as if its id were missing.
+   * stored result `(unknown)`. Needs feature level 7. A new key is refused with INVALID if it looks as if its id were missing.
    */
   WORK = 6,
 }
