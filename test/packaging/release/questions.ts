@@ -6,7 +6,7 @@ export const QUESTIONS: Readonly<Record<string, RegExp>> = {
   'how do I run a cron job on only one host': /lockkeeper lock/,
   'how do I avoid charging a card twice': /strict/,
   'the outcome of once is unknown': /lockkeeper settle/,
-  'how do I check the fencing token in PostgreSQL': /postgresGuard/,
+  'how do I check the fencing token in PostgreSQL': /call lockkeeper_fence/,
   'how do I try a lock without waiting': /tryLock|try_lock|TryLock/,
   'how do I elect a leader': /\.[Ll]ead\(/,
   'a lock is stuck': /lockkeeper show/,

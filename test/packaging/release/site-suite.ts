@@ -88,7 +88,7 @@ export function siteSuite(folder: string): void {
 
     it('draws diagrams, and fits a narrow screen', async () => {
       await page.setViewportSize({ width: 390, height: 800 })
-      await page.goto('docs/use/fencing.html')
+      await page.goto('docs/operate/install.html')
       await page.locator('.diagram svg').waitFor()
       assert.equal(await page.evaluate('document.documentElement.scrollWidth'), 390)
     })
