@@ -34,9 +34,10 @@ func (t *turn) take(ctx context.Context) (*wire.StoredResult, error) {
 		return nil, err
 	}
 	got := t.acquire(ctx)
-	if t.lock = got.lock; t.lock == nil {
+	if got.lock == nil { // A goroutine that withdraws the request may be reading t by now.
 		return got.stored, got.err
 	}
+	t.lock = got.lock
 	err := t.lock.begin(ctx)
 	if err != nil {
 		t.fail(ctx, false)
