@@ -51,6 +51,8 @@ function withClientOf({ directory }: ReleasedBuild): Edits {
     ["from 'lockkeeper/guards'", `from '${directory}/dist/src/client/guards/index.js'`],
     [/ {2}describe: .*\n/g, ''],
     [/finishMs: [^,]*, /g, ''],
+    ['strict: false, ', ''],
+    ['transfer, { ', 'transfer, { strict: true, '],
     ['{ due }: ScheduledRun', `{ due = new Date(Date.now() - (Date.now() % ${PAYOUT_EVERY_MS})) }`],
   ]
 }
