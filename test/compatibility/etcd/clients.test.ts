@@ -244,7 +244,7 @@ describe('the clients of etcd', () => {
       skip: needs('vault'),
     },
     async () => {
-      assert.deepEqual([...project.files.keys()], ['lock.sh', 'lock.go', 'vault.hcl'])
+      assert.deepEqual([...project.files.keys()], ['lock.sh', 'lock.go', 'vault.hcl', 'EtcdLease.java'])
       const urls = cluster.clientAddresses.map((address) => `http://${address}`).join()
       project.write('ha.hcl', project.files.get('vault.hcl')!.replace(/"http:.*"/, `"${urls}"`))
       const [one, two] = (await freeAddresses(2)) as [string, string]
