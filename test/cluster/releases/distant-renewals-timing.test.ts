@@ -34,10 +34,14 @@ async function startDistant(released: ReleasedBuild) {
     address: clients[1]!.address,
     connections: () => clients.map(({ accepted }) => accepted),
     async start() {
-      await Promise.all(
-        cluster.nodes.map((node) => (node.id === 3 ? node.start({}, released.main) : node.start())),
-      )
+      // Upgraded nodes would found the cluster on a level that node 3 does not know.
+      await Promise.all(cluster.nodes.map((node) => node.start({}, released.main)))
       await cluster.settled()
+      for (const node of cluster.others(3)) {
+        await node.kill('SIGTERM')
+        await node.start()
+        await cluster.settled()
+      }
       await using transfer = new Program(process.execPath, [
         released.main,
         '--connect',
