@@ -21,13 +21,8 @@ func TestOnceWithdrawsItsWaitThroughTheNextSession(t *testing.T) {
 		waited <- err
 	}()
 	holder.untilWaiters(1)
-	cutOff := *s.config
-	cutOff.Token = func(ctx context.Context) (string, error) {
-		<-ctx.Done()
-		return "", ctx.Err()
-	}
 	s.locked(func() {
-		s.config = &cutOff
+		s.clusterID = "another" // The node refuses to resume this session, so the withdrawal gets no reply.
 		s.setLink(nil)
 	})
 	giveUp()
