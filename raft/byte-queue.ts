@@ -13,7 +13,7 @@ export class ByteQueue {
   #end = 0
 
   append(bytes: Uint8Array): void {
-    for (let done = 0; done < bytes.length; ) {
+    for (let done = 0; done < bytes.length;) {
       const offset = this.#end % PAGE_BYTES
       if (offset === 0) this.#pages.push(this.#spare.pop() ?? new Uint8Array(PAGE_BYTES))
       const length = Math.min(bytes.length - done, PAGE_BYTES - offset)
@@ -26,7 +26,7 @@ export class ByteQueue {
   /** A copy of the bytes from position `from` up to, but without, position `to`. */
   read(from: number, to: number): Uint8Array {
     const bytes = new Uint8Array(to - from)
-    for (let position = from; position < to; ) {
+    for (let position = from; position < to;) {
       const offset = position % PAGE_BYTES
       const part = this.#pages[this.#pageOf(position)]!.subarray(offset, offset + to - position)
       bytes.set(part, position - from)

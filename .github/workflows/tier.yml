@@ -16,7 +16,7 @@ jobs:
     timeout-minutes: ${{ inputs.minutes }}
     # The tiers install Debian's packages as root, mount file systems, create namespaces, and leave orphaned processes to init.
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       options: --init --privileged --volume /dev:/dev
     steps:
       - uses: actions/checkout@v5

@@ -1,6 +1,6 @@
 module conformance
 
-go 1.23
+go 1.27.0
 
 require (
 	github.com/lib/pq v1.12.3

@@ -5,7 +5,7 @@ import os
 import signal
 import threading
 from collections.abc import Callable
-from datetime import datetime, timedelta, timezone
+from datetime import UTC, datetime, timedelta
 from urllib.request import urlopen
 
 from apscheduler.schedulers.background import BackgroundScheduler
@@ -28,7 +28,7 @@ def due_time(trigger: CronTrigger, now: datetime) -> datetime:
     due: datetime | None = None
     candidate = trigger.get_next_fire_time(None, now - LATE_MAX)
     while candidate and candidate <= now + EARLY_MAX:
-        due = candidate.astimezone(timezone.utc)
+        due = candidate.astimezone(UTC)
         candidate = trigger.get_next_fire_time(None, due + timedelta(seconds=1))
     if due is None:
         raise lockkeeper.NotDoneError(f"no run was due in the last {LATE_MAX}")
@@ -44,13 +44,13 @@ def last_attempt_time(trigger: CronTrigger, due: datetime) -> datetime:
 def run_once(
     keeper: lockkeeper.Keeper, job: str, trigger: CronTrigger, work: Work, stopping: threading.Event, *, strict: bool
 ) -> None:
-    due = due_time(trigger, datetime.now(timezone.utc))
+    due = due_time(trigger, datetime.now(UTC))
     key = f"{job}/{due:%Y-%m-%dT%H:%M:%SZ}"
     has_begun = False
 
     def run(_: lockkeeper.Lock) -> str:
         nonlocal has_begun
-        if datetime.now(timezone.utc) > due + LATE_MAX:
+        if datetime.now(UTC) > due + LATE_MAX:
             raise lockkeeper.NotDoneError("it is too late for this run")
         # The key only keeps out the same run. The lock of the job keeps out other runs.
         try:
@@ -75,7 +75,7 @@ def run_once(
             if has_begun or lockkeeper.outcome_of(error) != "not done":
                 break
             logging.warning("%s has not begun: %s", key, error)
-        if stopping.wait(RETRY_PAUSE.total_seconds()) or datetime.now(timezone.utc) >= until:
+        if stopping.wait(RETRY_PAUSE.total_seconds()) or datetime.now(UTC) >= until:
             break
     print(f"{key}: {result}", flush=True)
 

@@ -1,5 +1,5 @@
 module lockkeeper
 
-go 1.23
+go 1.27.0
 
 require google.golang.org/protobuf v1.36.12

@@ -109,11 +109,7 @@ func (k *Keeper) connection(ctx context.Context) (*connection, error) {
 }
 
 func (k *Keeper) spawn(task func()) {
-	k.goroutines.Add(1)
-	go func() {
-		defer k.goroutines.Done()
-		k.guard(task)
-	}()
+	k.goroutines.Go(func() { k.guard(task) })
 }
 
 // guard runs a task of the client's own. If it panics, the session can't be trusted to renew or to notice a loss,

@@ -43,9 +43,7 @@ func TestGoroutinesThatGiveUpAtRandomExcludeEachOtherAndLeaveNoLock(t *testing.T
 	var holders, grants atomic.Int32
 	var workers sync.WaitGroup
 	for range 16 {
-		workers.Add(1)
-		go func() {
-			defer workers.Done()
+		workers.Go(func() {
 			for limit := time.Millisecond; grants.Load() < 50 && ctx.Err() == nil; limit += limit / 4 {
 				limited, cancel := context.WithTimeout(ctx, rand.N(limit))
 				lock, err := keeper.Lock(limited, name)
@@ -62,7 +60,7 @@ func TestGoroutinesThatGiveUpAtRandomExcludeEachOtherAndLeaveNoLock(t *testing.T
 				holders.Add(-1)
 				lock.Release()
 			}
-		}()
+		})
 	}
 	workers.Wait()
 	_, err := keeper.Lock(ctx, name)

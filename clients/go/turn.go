@@ -6,8 +6,6 @@ import (
 	"errors"
 	"time"
 
-	"google.golang.org/protobuf/proto"
-
 	"lockkeeper/internal/wire"
 )
 
@@ -49,7 +47,7 @@ func (t *turn) take(ctx context.Context) (*wire.StoredResult, error) {
 func (t *turn) acquire(ctx context.Context) result {
 	claim := &wire.AcquireRequest{
 		Names: []string{t.key}, Mode: wire.ClaimMode_CLAIM_MODE_WORK, Fingerprint: t.Fingerprint, LockDelayMs: milliseconds(t.LockDelay),
-		Run: &t.run, TtlMs: proto.Uint64(milliseconds(t.TTL)), Repeatable: &t.Repeatable,
+		Run: &t.run, TtlMs: new(milliseconds(t.TTL)), Repeatable: &t.Repeatable,
 	}
 	for failures, isReserved := 0, false; ; {
 		got := t.keeper.acquire(ctx, claim, terms{maxHold: t.MaxHold})
@@ -88,7 +86,7 @@ func (t *turn) failWith(ctx context.Context, err error) *Error {
 func (t *turn) fail(ctx context.Context, isUnknown bool) {
 	switch {
 	case isUnknown:
-		t.finish(ctx, proto.String(markerUnknown), storeTimeout)
+		t.finish(ctx, new(markerUnknown), storeTimeout)
 	case t.Repeatable:
 		t.lock.Release()
 	default:

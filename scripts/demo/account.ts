@@ -18,8 +18,7 @@ export interface AccountWrite {
 type AccountLine = AccountWrite | Pick<AccountWrite, 'token'>
 
 export type WriteResult =
-  | { readonly isAccepted: true }
-  | { readonly isAccepted: false; readonly greatestToken: number }
+  { readonly isAccepted: true } | { readonly isAccepted: false; readonly greatestToken: number }
 
 const [file] = process.argv.slice(2) as [string]
 const append = (line: AccountLine): void => appendFileSync(file, `${JSON.stringify(line)}\n`, { flush: true })

@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process'
 import { build } from 'esbuild'
 import { filesAt, sourcesSufficientFor } from './choice.js'
-import { isolateEnvironment, nodeEnvironmentOf } from './environment.js'
+import { isolateEnvironment } from './environment.js'
 import { declares, runsAlone, tierOf, usesOtherPrograms } from './tiers.js'
 
 /** scripts/test empties it. It is next to `dist`, because modules find files relative to themselves. */
@@ -16,7 +16,7 @@ const sources = await sourcesSufficientFor(chosen).catch(() => process.exit(1))
 const folder = sources === undefined ? 'dist' : MODULES
 if (tiers.some(usesOtherPrograms)) prepare('scripts/install', 'benchmarks', 'integrations')
 if (sources === undefined) prepare('npm', 'run', '--silent', 'build:tests')
-else await build({ entryPoints: sources, outbase: '.', outdir: MODULES, target: 'es2022', sourcemap: true })
+else await build({ entryPoints: sources, outbase: '.', outdir: MODULES, target: 'es2025', sourcemap: true })
 
 isolateEnvironment()
 for (const tier of tiers) {
@@ -24,8 +24,7 @@ for (const tier of tiers) {
   const options = ['--enable-source-maps', '--test', '--test-reporter=spec']
   if (files.some(runsAlone)) options.push('--test-concurrency=1')
   const paths = files.map((file) => `${folder}/test/${file}.test.js`)
-  const env = { ...process.env, ...nodeEnvironmentOf(tier) }
-  if (spawnSync('node', [...options, ...paths], { stdio: 'inherit', env }).status !== 0) process.exitCode = 1
+  if (spawnSync('node', [...options, ...paths], { stdio: 'inherit' }).status !== 0) process.exitCode = 1
 }
 
 function existingFilesAt(path: string): string[] {

@@ -4,11 +4,10 @@
  * - `own-process`: it measures or changes its process, so it shares that with no other file.
  * - `alone`: it needs all cores, so nothing runs next to it.
  * - `long`: it may take an hour, instead of 15 minutes.
- * - `both-nodes`: it depends on HTTP/2, TLS, the heap or signals, so the full run tries the Node.js of the machine and ours.
  * - `full-only`: the gate leaves it out.
  * - `full-build`: it needs the bundles or the page, although its imports do not show that.
  */
-const DECLARATIONS = ['own-process', 'alone', 'long', 'both-nodes', 'full-only', 'full-build'] as const
+const DECLARATIONS = ['own-process', 'alone', 'long', 'full-only', 'full-build'] as const
 export type Declaration = (typeof DECLARATIONS)[number]
 
 /** Throws if the file declares something unknown. */

@@ -1,9 +1,6 @@
-import { existsSync, mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { delimiter, dirname, join, resolve } from 'node:path'
-
-/** The Node.js of the image and the archive. scripts/tools installs it. */
-const SHIPPED_NODE = resolve('node_modules/.cache/newest-node/bin')
+import { delimiter, dirname, join } from 'node:path'
 
 /** Tools keep caches in the home directory, and the user's own settings must not reach a test. */
 export function isolateEnvironment(): void {
@@ -14,25 +11,11 @@ export function isolateEnvironment(): void {
     if (/^(XDG_|LOCKKEEPER_|FORCE_COLOR$)/.test(name)) delete process.env[name]
   // Node.js would parse the extra certificates at the start of every process, and tests connect only to this machine.
   Object.assign(process.env, { HOME: home, NODE_EXTRA_CA_CERTS: '' })
-  // From Node.js 22 on, processes then share their compiled code. That would make a coverage report less precise.
+  // Processes then share their compiled code. That would make a coverage report less precise.
   if (!process.env.NODE_V8_COVERAGE) process.env.NODE_COMPILE_CACHE = join(home, 'compile-cache')
   // The shims of version managers need the real home directory to find Node.js. A directory that is already on the PATH
   // keeps its place: /usr/bin would hide the Go and the Python that the user has chosen.
   const path = (process.env.PATH ?? '').split(delimiter)
   if (!path.includes(dirname(process.execPath)))
     process.env.PATH = [dirname(process.execPath), ...path].join(delimiter)
-}
-
-export function hasShippedNode(): boolean {
-  return existsSync(`${SHIPPED_NODE}/node`)
-}
-
-/** With these variables, `node` is the one that we ship, if it is installed. */
-export function shippedNodeEnvironment(): NodeJS.ProcessEnv {
-  return { PATH: `${SHIPPED_NODE}${delimiter}${process.env.PATH}` }
-}
-
-/** Real clusters and the checkers run on the Node.js that we ship, and other tests on that of the machine. */
-export function nodeEnvironmentOf(tier: string): NodeJS.ProcessEnv | undefined {
-  return ['cluster', 'checkers', 'faults'].includes(tier) ? shippedNodeEnvironment() : undefined
 }

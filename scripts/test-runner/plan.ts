@@ -1,5 +1,4 @@
 import { randomInt } from 'node:crypto'
-import { hasShippedNode, nodeEnvironmentOf, shippedNodeEnvironment } from './environment.js'
 import { countSeeds, countTests, type Job } from './job.js'
 import { declares, partOf, runsAlone, sharedFolderOf, testFiles, tierOf } from './tiers.js'
 
@@ -14,15 +13,7 @@ export function jobsOf(tier: string, isFull: boolean): Job[] {
     (file) => tierOf(file) === tier && (isFull || !declares(file, 'full-only')),
   )
   const tests = isFull ? testJobs(files).map(atFullLength) : testJobs(files)
-  const repeated = isFull ? files.filter((file) => declares(file, 'both-nodes')) : []
-  const env = nodeEnvironmentOf(tier)
-  const otherEnv = env === undefined ? shippedNodeEnvironment() : {}
-  const needsShippedNode = env !== undefined || repeated.length > 0
-  return [
-    ...[...checksOf(tier, isFull), ...tests].map((job) => ({ ...job, env: { ...job.env, ...env } })),
-    ...repeated.map((file) => variant(testJob(file), 'other node', otherEnv)),
-    ...(needsShippedNode && !hasShippedNode() ? [missingNode(tier)] : []),
-  ]
+  return [...checksOf(tier, isFull), ...tests]
 }
 
 /** What a tier runs besides its test files. */
@@ -100,17 +91,7 @@ function seeds(tier: string, from: number, count: number): Job {
   }
 }
 
+/** It has a name of its own, and therefore its own log and duration. */
 function atFullLength(job: Job): Job {
-  return variant(job, 'full', { FULL: '1' })
-}
-
-/** A variant has a name of its own, and therefore its own log and duration. */
-function variant(job: Job, how: string, env: NodeJS.ProcessEnv): Job {
-  return { ...job, name: `${job.name} (${how})`, env }
-}
-
-function missingNode(tier: string): Job {
-  const part = `${tier} (newest node)`
-  const skipped = ['the run with the Node.js that we ship # needs micromamba and --install']
-  return { name: part, part, command: ['true'], count: () => ({ passed: 0, failed: 0, skipped }) }
+  return { ...job, name: `${job.name} (full)`, env: { FULL: '1' } }
 }

@@ -34,7 +34,8 @@ export class ClientPort {
       },
       clock: systemClock,
       logger,
-      onConnection: (accepted) => accepted.socket.once('data', (first) => this.#serve(accepted, first)),
+      onConnection: (accepted) =>
+        accepted.socket.once('data', (first: Buffer) => this.#serve(accepted, first)),
     })
   }
 

@@ -39,6 +39,6 @@ export function residentBytesAfterGarbage(ceilingBytes: number): number {
 
 function collect(resident: number): void {
   globalThis.gc?.()
-  // Node.js 26 would keep the emptied pages, which no connection or buffer can use. Node.js 20 has returned them, and takes this for a minor collection.
+  // Node.js 26 would keep the emptied pages, which no connection or buffer can use.
   if (resident > LAST_RESORT_ABOVE) globalThis.gc?.({ type: 'major', flavor: 'last-resort' })
 }

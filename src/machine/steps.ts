@@ -55,7 +55,7 @@ export function sortedById<T extends { readonly id: number }>(items: readonly T[
 function* merged<T>(a: readonly T[], b: readonly T[], compare: (a: T, b: T) => number): Steps<T[]> {
   if (a.length === 0 || b.length === 0 || compare(a.at(-1)!, b[0]!) <= 0) return a.concat(b)
   const all: T[] = []
-  for (let i = 0, k = 0; all.length < a.length + b.length; ) {
+  for (let i = 0, k = 0; all.length < a.length + b.length;) {
     const isNextOfA = k === b.length || (i < a.length && compare(a[i]!, b[k]!) <= 0)
     all.push(isNextOfA ? a[i++]! : b[k++]!)
     if (all.length % SORTED_PER_STEP === 0) yield

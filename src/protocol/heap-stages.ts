@@ -2,7 +2,7 @@
 
 const BYTES_PER_MIB = 1024 * 1024
 
-/** What a node without state takes of the heap: 30 MiB on Node.js 20, 32 on Node.js 26. */
+/** What a node without state takes of the heap: 32 MiB on Node.js 26. */
 export const IDLE_HEAP_BYTES = 32 * BYTES_PER_MIB
 /** While a node installs a peer's snapshot, it has two state machines of about the same size. */
 export const MEMORY_RESERVE_SHARE = 1 / 2

@@ -15,9 +15,7 @@ export type UnaryMethod = MethodsThat<false>
 export type StreamingMethod = MethodsThat<true>
 /** The calls that a node forwards to the leader. */
 export type LeaderMethod =
-  | `${'add' | 'update' | 'promote' | 'remove'}Member`
-  | 'listMembers'
-  | 'transferLeadership'
+  `${'add' | 'update' | 'promote' | 'remove'}Member` | 'listMembers' | 'transferLeadership'
 /** All but Attach. */
 export type AnyMethod = UnaryMethod | StreamingMethod
 export type RequestTo<M extends keyof ServiceMethods> = Parameters<ServiceMethods[M]['requestSerialize']>[0]

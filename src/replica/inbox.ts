@@ -41,7 +41,7 @@ export class Inbox {
     let commands = 0
     let entryBytes = 0
     let batches = 0
-    for (let bytes = 0; bytes < WRITE_BYTES; ) {
+    for (let bytes = 0; bytes < WRITE_BYTES;) {
       const taken = this.#batches.take()
       if (taken === undefined) break
       const isTooLarge = entryBytes > 0 && entryBytes + taken.bytes > ENTRY_BYTES

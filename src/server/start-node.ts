@@ -11,7 +11,6 @@ import { FEATURE_LEVEL } from '../machine/cluster/feature-level.js'
 import { systemClock } from '../platform/clock.js'
 import { listenAddresses, type NodeConfig } from '../platform/config/config.js'
 import { credentialsOf } from '../platform/credentials.js'
-import type { Logger } from '../platform/log/logger.js'
 import { connectionLimits, descriptorsMax } from '../platform/net/descriptors.js'
 import { tryListening } from '../platform/net/listen.js'
 import { random } from '../platform/random.js'
@@ -35,7 +34,6 @@ import { GatewayServing } from './gateway-serving.js'
 import { createNode } from './node.js'
 import type { NodePorts, NodeSettings } from './node-inputs.js'
 import { freeBytes } from './process/free-bytes.js'
-import { releaseWithHashFix } from './process/hash-flooding.js'
 import { Heap } from './process/heap.js'
 import type { HeapRoom } from './process/heap-growth.js'
 
@@ -75,7 +73,6 @@ export async function startNode(config: NodeConfig, processPorts: ProcessPorts):
   const { nodes: _, ...own } = config
   const { logger, gateway } = processPorts
   logger.info({ version, runtime: process.version, config: own }, 'starting')
-  warnOfHashFlooding(logger)
   await refuseOldDirectory(config.data)
   await takeStagedDisk(config.data)
   const joins = config.joins && !(await mayFound(config))
@@ -123,14 +120,6 @@ export async function startNode(config: NodeConfig, processPorts: ProcessPorts):
     await disk.close()
     throw error
   }
-}
-
-/** The node starts anyway: a distribution may have added the fix, and a node that stays down is the greater harm. */
-function warnOfHashFlooding(logger: Logger): void {
-  const upgradeTo = releaseWithHashFix(process.versions.node)
-  if (upgradeTo === undefined) return
-  const problem = 'with this release of Node.js, any client can stall the node (CVE-2026-21717)'
-  logger.warn({ runtime: process.version, upgradeTo }, `${problem}; upgrade Node.js`)
 }
 
 /** A node that has founded a cluster stays in it, so it founds none if it can't listen. */

@@ -218,7 +218,7 @@ export class ServedClients {
 
   async #untilEmpty(open: { readonly size: number }, withinMs: number): Promise<void> {
     const { clock } = this.context
-    for (const endMs = clock.nowMs() + withinMs; open.size > 0 && clock.nowMs() < endMs; )
+    for (const endMs = clock.nowMs() + withinMs; open.size > 0 && clock.nowMs() < endMs;)
       await new Promise<void>((resolve) => clock.after(POLL_MS, resolve))
   }
 

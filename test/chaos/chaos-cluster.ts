@@ -131,7 +131,7 @@ export class ChaosCluster implements AsyncDisposable {
     id: number,
     commandFor: (member?: { id: number; voter: boolean }) => string | undefined,
   ): Promise<void> {
-    for (const endMs = performance.now() + HEALED_MS; ; )
+    for (const endMs = performance.now() + HEALED_MS; ;)
       try {
         const { members } = JSON.parse(await this.operate('members --json'))
         const command = commandFor(members.find((member) => numberOf(member.id) === id))

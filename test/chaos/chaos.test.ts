@@ -15,7 +15,7 @@ import type { RecordedHold } from './workers.js'
 
 const ACCEPTED = /nothing is left held\.\nThe ledger .*\nPorcupine has judged \d+ holds: Ok\n$/
 
-const chaos = (options: string) => shell(`scripts/shipped-node dist/test/chaos/main.js ${options}`, {}, '.')
+const chaos = (options: string) => shell(`node dist/test/chaos/main.js ${options}`, {}, '.')
 
 describe('Porcupine', {
   skip: NO_TOOLS || NO_GO || needsLinux('/proc') || NO_STRACE || needsCommit(PREVIOUS.commit),

@@ -5,7 +5,7 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { get, type IncomingMessage } from 'node:http'
 import { join } from 'node:path'
-import { describe, it, type TestContext } from 'node:test'
+import { describe, it } from 'node:test'
 import { CLIENTS, CLIENTS_ENVIRONMENT } from '../../scripts/cluster/client-tools.js'
 import { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
 import { connect } from '../../src/client/index.js'
@@ -14,19 +14,19 @@ import { eventually } from '../support/harness/eventually.js'
 import { Program } from '../support/harness/program.js'
 import { CounterDatabase } from './counters.js'
 import { STEP_MS_MAX } from './driver.js'
-import { emptyFolder, NO_TOOLS, OTHER_PYTHONS, shell } from './tools.js'
+import { emptyFolder, NO_TOOLS, shell } from './tools.js'
 
 const EXAMPLES = join(CLIENTS, 'examples')
-const GUNICORN = '"$bin"gunicorn django_shop --bind 127.0.0.1:0 --timeout 300 --no-control-socket'
+const GUNICORN = 'gunicorn django_shop --bind 127.0.0.1:0 --timeout 300 --no-control-socket'
 const SERVERS = [
-  '"$bin"uvicorn fastapi_shop:app --port 0',
+  'uvicorn fastapi_shop:app --port 0',
   `${GUNICORN} --preload`,
   `${GUNICORN} --worker-class gevent`,
   `${GUNICORN} --config gevent_preload.py`,
-  '"$bin"uwsgi --ini uwsgi.ini --http-socket 127.0.0.1:0',
+  'uwsgi --ini uwsgi.ini --http-socket 127.0.0.1:0',
   '"$PYTHONPATH"/service --listen 127.0.0.1:0',
 ]
-const CELERY = '"$bin"celery --app celery_shop worker --concurrency 1 --loglevel info'
+const CELERY = 'celery --app celery_shop worker --concurrency 1 --loglevel info'
 
 class ExampleApplication extends Program {
   constructor(
@@ -75,8 +75,8 @@ class ExampleApplication extends Program {
 describe('the example applications', { skip: NO_TOOLS || NO_POSTGRES }, () => {
   const database = new CounterDatabase()
 
-  async function run(t: TestContext, bin: string): Promise<void> {
-    const built = { bin, PYTHONPATH: emptyFolder() }
+  it('run as their pages say', async (t) => {
+    const built = { PYTHONPATH: emptyFolder() }
     await shell(
       `pip wheel --no-deps --wheel-dir "$PYTHONPATH" ./python
       pip install --no-deps --target "$PYTHONPATH" "$PYTHONPATH"/*.whl
@@ -93,7 +93,7 @@ describe('the example applications', { skip: NO_TOOLS || NO_POSTGRES }, () => {
     })
     const env = { ...built, LOCKKEEPER_ADDRESSES: cluster.addresses, DATABASE_URL: database.url }
     const charge = async (args: string) =>
-      (await shell(`"$bin"python celery_shop.py ${args}`, env, EXAMPLES)).trim()
+      (await shell(`python celery_shop.py ${args}`, env, EXAMPLES)).trim()
     const holderOf = async (report: number) => (await keeper.get(`reports/${report}`)).holders[0]?.token
     const untilFree = async (report: number) =>
       (await keeper.lock(`reports/${report}`, { waitMs: STEP_MS_MAX })).release()
@@ -145,8 +145,5 @@ describe('the example applications', { skip: NO_TOOLS || NO_POSTGRES }, () => {
       for await (const { label } of keeper.sessions()) labels.push(label)
       assert.equal(labels.length, 1, labels.join())
     })
-  }
-
-  it('with the usual Python', (t) => run(t, ''))
-  for (const [version, bin] of Object.entries(OTHER_PYTHONS)) it(`with ${version}`, (t) => run(t, bin))
+  })
 })

@@ -5,28 +5,16 @@ import { fullTest } from '../support/full-run.js'
 import { CounterDatabase } from './counters.js'
 import { JUNIT, runModule } from './java-stacks.js'
 import { ProxiedNode } from './proxied-node.js'
-import {
-  buildJava,
-  JAVA_OPTIONS,
-  NEWEST_JAVA,
-  NEWEST_POSTGRES,
-  NO_TOOLS,
-  pathWithCommand,
-  shell,
-} from './tools.js'
+import { buildJava, JAVA_OPTIONS, NEWEST_POSTGRES, NO_TOOLS, pathWithCommand, shell } from './tools.js'
 
 describe('the tests of what is special to Java', { skip: NO_TOOLS || NO_PGBOUNCER }, () => {
   const node = new ProxiedNode()
   const counters = new CounterDatabase({ hasPooler: true })
-  async function runJUnit(
-    java: string,
-    filter = '--exclude-tag newest-postgres',
-    url = counters.url,
-  ): Promise<void> {
+  async function runJUnit(filter = '--exclude-tag newest-postgres', url = counters.url): Promise<void> {
     await buildJava()
     const script = `
       lockkeeper user set guest --role admin
-      GUEST_TOKEN=$(lockkeeper token create guest) '${[java, ...JAVA_OPTIONS].join("' '")}' ${JUNIT} guest ${filter}`
+      GUEST_TOKEN=$(lockkeeper token create guest) java '${JAVA_OPTIONS.join("' '")}' ${JUNIT} guest ${filter}`
     console.log(
       await shell(script, {
         LOCKKEEPER_ADDRESSES: node.address,
@@ -42,7 +30,6 @@ describe('the tests of what is special to Java', { skip: NO_TOOLS || NO_PGBOUNCE
     const script = 'java -XX:TieredStopAtLevel=1 --module-path "$modules" --module shop/shop.Ship'
     assert.equal(await runModule(script, node.address), 'has a token: true\n')
   })
-  // The newest Java is conda-forge's, which lacks the files that jlink needs.
   fullTest('a jlink image does so', async () => {
     await buildJava()
     const script = `
@@ -50,17 +37,16 @@ describe('the tests of what is special to Java', { skip: NO_TOOLS || NO_PGBOUNCE
       image/bin/java --module shop/shop.Ship 2>&1`
     assert.equal(await runModule(script, node.address), 'has a token: true\n')
   })
-  fullTest('the newest Java does so without sun.misc.Unsafe', async () => {
+  fullTest('it does so without sun.misc.Unsafe', async () => {
     await buildJava()
     const script = `
-      '${NEWEST_JAVA}' --sun-misc-unsafe-memory-access=deny --module-path "$modules" --limit-modules shop --module shop/shop.Ship 2>&1
-      '${NEWEST_JAVA}' --sun-misc-unsafe-memory-access=deny --class-path "$modules" shop.Ship 2>&1`
+      java --sun-misc-unsafe-memory-access=deny --module-path "$modules" --limit-modules shop --module shop/shop.Ship 2>&1
+      java --sun-misc-unsafe-memory-access=deny --class-path "$modules" shop.Ship 2>&1`
     assert.equal(await runModule(script, node.address), 'has a token: true\n'.repeat(2))
   })
-  it('pass', () => runJUnit('java'))
-  fullTest('pass in the newest Java, with virtual threads', () => runJUnit(NEWEST_JAVA))
+  it('pass', () => runJUnit())
   fullTest('pass where they need the newest PostgreSQL', async () => {
     await using server = await DatabaseServer.postgres(NEWEST_POSTGRES)
-    await runJUnit('java', '--include-tag newest-postgres', `${server.url}?sslmode=disable`)
+    await runJUnit('--include-tag newest-postgres', `${server.url}?sslmode=disable`)
   })
 })

@@ -19,20 +19,8 @@ export const JAVA_OPTIONS = [
   join(JAVA_TOOLS, 'lib/*'),
 ]
 
-/** The full run installs it. */
-export const NEWEST_JAVA = join(CLIENT_TOOLS, '../newest-java/bin/java')
-
-/** The full run installs it. */
-export const OLDEST_GO = join(CLIENT_TOOLS, '../oldest-go/bin/go')
-
 /** The full run installs PostgreSQL's programs in this folder. */
 export const NEWEST_POSTGRES = join(CLIENT_TOOLS, '../newest-postgres/bin')
-
-/** The programs of the interpreters that the full run installs begin with these paths. */
-export const OTHER_PYTHONS = {
-  'the oldest Python': join(CLIENT_TOOLS, '../oldest-python/bin/'),
-  'the newest Python': join(CLIENT_TOOLS, '../newest-python/bin/'),
-}
 
 const scratch = mkdtempSync(join(tmpdir(), 'lockkeeper-clients-'))
 process.once('exit', () => rmSync(scratch, { recursive: true, force: true }))

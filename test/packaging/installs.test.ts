@@ -1,11 +1,10 @@
 import assert from 'node:assert/strict'
 import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join, resolve } from 'node:path'
+import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import { fullTest, LEFT_TO_FULL_RUN } from '../support/full-run.js'
 import { Program } from '../support/harness/program.js'
-import { needs } from '../support/needs.js'
 import { commandsSuite } from '../unit/cli/commands/commands-suite.js'
 import { TABLE } from '../unit/cli/commands/table.js'
 import { commitCheckout, run } from './installing.js'
@@ -18,9 +17,6 @@ const PROGRAM = `
   await keeper.close()`
 
 const STORY = /refuses\s+it.*The killed node rejoins.*All processes are stopped/s
-/** scripts/tools installs it. Without it, the Node.js of this machine is next on the PATH. */
-const IMAGE_NODE = resolve('node_modules/.cache/newest-node/bin')
-const WITH_IMAGE_NODE = { PATH: `${IMAGE_NODE}:${process.env.PATH}` }
 
 describe('from a fresh clone', () => {
   const root = mkdtempSync(join(tmpdir(), 'lockkeeper-installs-'))
@@ -85,18 +81,9 @@ describe('from a fresh clone', () => {
     assert.ok(mb <= 160, sizes)
   })
 
-  fullTest(
-    'the quickstart plays its story with TLS on the Node.js of the image',
-    {
-      skip: needs(`${IMAGE_NODE}/node`),
-    },
-    async () => {
-      const options = { cwd: clone, env: { ...env, ...WITH_IMAGE_NODE } }
-      const [, major] = /^ARG BASE=node:(\d+)/m.exec(readFileSync('Dockerfile', 'utf8'))!
-      assert.match(await run(['node', '--version'], options), new RegExp(`^v${major}\\.`))
-      assert.match(await run(['scripts/quickstart', '--secure'], options), STORY)
-    },
-  )
+  fullTest('the quickstart plays its story with TLS', async () => {
+    assert.match(await runIn(clone, 'scripts/quickstart', '--secure'), STORY)
+  })
 
   describe('the file of "npm pack", installed in an empty folder', () => {
     const application = folder('local')
@@ -105,9 +92,7 @@ describe('from a fresh clone', () => {
 
     it('has a server and a client', () => assertWorks(command, application))
 
-    describe('every command', { skip: LEFT_TO_FULL_RUN }, () =>
-      commandsSuite(command, TABLE, WITH_IMAGE_NODE),
-    )
+    describe('every command', { skip: LEFT_TO_FULL_RUN }, () => commandsSuite(command, TABLE))
 
     it('has every entry point, for import and for require', async () => {
       const { exports, peerDependencies } = JSON.parse(readFileSync('package.json', 'utf8'))

@@ -17,7 +17,7 @@ const VARYING = /^(topology|message|.*(Ms|MsMax|At|Index))$/
 function framesOf(text: string): { type: number; call: number; payload: Buffer }[] {
   const bytes = Buffer.from(text, 'latin1')
   const frames = []
-  for (let at = PREFACE_BYTES; at + HEADER_BYTES <= bytes.length; ) {
+  for (let at = PREFACE_BYTES; at + HEADER_BYTES <= bytes.length;) {
     const end = at + HEADER_BYTES + bytes.readUInt32BE(at)
     if (end > bytes.length) break
     frames.push({

@@ -1,6 +1,6 @@
 module payout
 
-go 1.23
+go 1.27.0
 
 require (
 	github.com/robfig/cron/v3 v3.0.1

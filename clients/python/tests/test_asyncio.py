@@ -1,6 +1,5 @@
 import asyncio
 import queue
-import sys
 import threading
 import time
 from contextlib import suppress
@@ -103,10 +102,9 @@ async def survive_failed_task_group():
     async def fail():
         raise ConnectionError
 
-    if sys.version_info >= (3, 11):
-        with suppress(Exception):
-            async with asyncio.TaskGroup() as group:
-                group.create_task(fail())
+    with suppress(Exception):
+        async with asyncio.TaskGroup() as group:
+            group.create_task(fail())
 
 
 def test_leads_again_after_a_loss_although_a_task_group_has_failed(name, force_release):

@@ -3,7 +3,6 @@
 import asyncio
 import cProfile
 import pstats
-import sys
 from contextlib import ExitStack, contextmanager, suppress
 
 import pytest
@@ -11,7 +10,6 @@ from test_stuck import HOUR, age, until
 
 import lockkeeper
 from lockkeeper import aio
-from lockkeeper._background import Job
 from lockkeeper._failures import Failures
 from lockkeeper._loops import Inbox, Timer, shared
 
@@ -19,20 +17,9 @@ from lockkeeper._loops import Inbox, Timer, shared
 @contextmanager
 def counted(counts):
     """Appends the calls of this thread and of the background thread."""
-    # From Python 3.12 on, one profile covers all threads.
-    profiles = [cProfile.Profile() for _ in range(2 if sys.version_info < (3, 12) else 1)]
-
-    async def in_background(step):
-        for profile in profiles[1:]:
-            step(profile)
-
-    Job(lambda: in_background(cProfile.Profile.enable)).block()
-    try:
-        with profiles[0]:
-            yield
-    finally:
-        Job(lambda: in_background(cProfile.Profile.disable)).block()
-    counts.append(pstats.Stats(*profiles).total_calls)
+    with cProfile.Profile() as profile:
+        yield
+    counts.append(pstats.Stats(profile).total_calls)
 
 
 async def nested_blocks(keeper, name, size, measure):

@@ -1,12 +1,11 @@
 import { isBuiltin } from 'node:module'
 import { resolve } from 'node:path'
 import { type BuildOptions, build, type Plugin } from 'esbuild'
-import { DISPOSE_SYMBOLS } from './dispose-symbols.js'
 import { entryPoints, own } from './manifest.js'
 
 const OPTIONS = {
   platform: 'node',
-  target: 'node20.19',
+  target: 'node26',
   minifySyntax: true,
   legalComments: 'none',
   logLevel: 'error',
@@ -25,7 +24,6 @@ export async function bundle(target: string): Promise<string[]> {
     bundle: true,
     splitting: true,
     metafile: true,
-    ...DISPOSE_SYMBOLS,
     plugins: [
       externalPeers,
       importedBuiltins,

@@ -59,7 +59,7 @@ async function bundleTogether(
     entryPoints: names.map((name) => ({ in: own.imports[name][MODULES], out: name.slice('#'.length) })),
     outdir: target,
     platform: 'node',
-    target: 'node20.19',
+    target: 'node26',
     format: 'esm',
     bundle: true,
     splitting: true,

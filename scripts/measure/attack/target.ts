@@ -105,7 +105,7 @@ export class AttackTarget implements AsyncDisposable {
 
   /** Resolves when only the sessions of the bystanders are left, or the node has had its time. */
   async #endSessions(endpoint: Endpoint): Promise<void> {
-    for (const endMs = performance.now() + ATTACK_MS.max; performance.now() < endMs; ) {
+    for (const endMs = performance.now() + ATTACK_MS.max; performance.now() < endMs;) {
       const client = NATIVE.connect(endpoint)
       try {
         const { sessions } = await client.call('listSessions', { pageSize: 1_000 })

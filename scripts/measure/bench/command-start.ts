@@ -19,8 +19,8 @@ export interface CommandTime {
 }
 
 /**
- * Times a command that takes a lock from one node, on this Node.js and on that of the PATH. An empty Node.js, the build in
- * `against` and `etcdctl`, if that is installed, take turns with it.
+ * Times a command that takes a lock from one node. An empty Node.js, the build in `against` and `etcdctl`, if that is
+ * installed, take turns with it.
  */
 export async function measureCommandStart(runs: number, against?: string): Promise<CommandTime[]> {
   await using cluster = await LocalCluster.start({ nodes: 1 })
@@ -36,12 +36,11 @@ export async function measureCommandStart(runs: number, against?: string): Promi
   const entries: { command: string; runtime: string; words: TimedCommand; times: number[] }[] = []
   const enter = (command: string, runtime: string, ...words: TimedCommand): void =>
     void entries.push({ command, runtime, words, times: [] })
-  for (const node of new Set([await run(['node', '-p', 'process.execPath']), process.execPath])) {
-    const runtime = `Node.js ${await run([node, '-p', 'process.versions.node'])}`
-    enter(`lockkeeper ${JOB.join(' ')}`, runtime, node, mainOf(THIS_CHECKOUT), ...JOB)
-    if (against !== undefined) enter(against, runtime, node, mainOf(against), ...JOB)
-    enter('node /dev/null', runtime, node, '/dev/null')
-  }
+  const node = process.execPath
+  const runtime = `Node.js ${process.versions.node}`
+  enter(`lockkeeper ${JOB.join(' ')}`, runtime, node, mainOf(THIS_CHECKOUT), ...JOB)
+  if (against !== undefined) enter(against, runtime, node, mainOf(against), ...JOB)
+  enter('node /dev/null', runtime, node, '/dev/null')
   if (await run(['sh', '-c', 'command -v etcdctl || true']))
     enter(`etcdctl ${JOB.join(' ')}`, 'Go', 'etcdctl', ...JOB)
 

@@ -81,7 +81,7 @@ export function listProcesses(platform: NodeJS.Platform, startedFrom = 0): Liste
 }
 
 /** The variables that a process was started with, separated by NUL. It is empty if they can't be read. */
-export function environmentOfProcess(pid: number | 'self'): string {
+export function environmentOfProcess(pid: number): string {
   return readOfProcess(pid, 'environ')
 }
 

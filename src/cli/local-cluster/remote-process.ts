@@ -12,8 +12,7 @@ interface MethodCall {
 }
 
 type MethodReply =
-  | { readonly number: number; readonly result: unknown }
-  | { readonly number: number; readonly error: string }
+  { readonly number: number; readonly result: unknown } | { readonly number: number; readonly error: string }
 
 interface PendingCall {
   readonly resolve: (result: never) => void

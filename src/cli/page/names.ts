@@ -12,7 +12,7 @@ export const NAMES_MAX = 10_000
 /** The names in use that begin with `prefix`, at most `NAMES_MAX`. Their claims are added to the history. */
 export async function namesIn(nodes: Nodes, prefix: string): Promise<readonly NameInfo[]> {
   const names: NameInfo[] = []
-  for (let hasMore = true; hasMore && names.length < NAMES_MAX; ) {
+  for (let hasMore = true; hasMore && names.length < NAMES_MAX;) {
     const after = names.at(-1)?.name ?? ''
     const page = await nodes.call(CALLS.listNames, { prefix, after, pageSize: PAGE_SIZE })
     names.push(...page.names.map(toNameInfo))

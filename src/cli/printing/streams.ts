@@ -8,7 +8,7 @@ const RETRY_MS = 2
 
 /** Writes in another thread. With a slow reader, `process.stdout` and `process.stderr` can block this one, and the lock would be lost. */
 export async function writeInBackground(fd: number, bytes: Buffer): Promise<void> {
-  for (let done = 0; done < bytes.length; ) {
+  for (let done = 0; done < bytes.length;) {
     try {
       done += (await promisify(write)(fd, bytes.subarray(done))).bytesWritten
     } catch (error) {

@@ -27,8 +27,7 @@ interface NodeIdentity {
 }
 
 export type SyncOutcome =
-  | { readonly kind: 'done' }
-  | { readonly kind: 'changed' | 'waiting'; readonly message: string }
+  { readonly kind: 'done' } | { readonly kind: 'changed' | 'waiting'; readonly message: string }
 
 /** A later attempt may succeed. `INVALID` means that a node which rejoins has changed the members meanwhile. */
 const TEMPORARY: readonly string[] = ['NOT_READY', 'BUSY', 'TIMEOUT', 'NO_LEADER', 'STOPPING', 'INVALID']

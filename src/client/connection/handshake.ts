@@ -64,7 +64,7 @@ async function overGrpc(destination: Destination, endpoint: string): Promise<Cal
 /** Exchanges the prefaces. Some proxies close the connection without a reply; a server that has chosen this protocol is none. */
 async function speaksNative(socket: Socket, hasChosenIt: boolean): Promise<boolean> {
   socket.write(PREFACE)
-  for (let received = ''; ; ) {
+  for (let received = ''; ;) {
     try {
       received += ((await next(socket.resume(), 'data')) as Buffer).toString('latin1')
     } catch (error) {

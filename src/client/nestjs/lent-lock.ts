@@ -39,7 +39,7 @@ export class LentLock {
       return await this.frame.run(() => runInLockContext(this.lock, work))
     } finally {
       // More calls may come meanwhile.
-      for (let last: unknown; last !== this.#last; ) {
+      for (let last: unknown; last !== this.#last;) {
         last = this.#last
         await last
       }

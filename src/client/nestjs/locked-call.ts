@@ -86,7 +86,7 @@ async function queueUntilAwaited(call: LockedCall): Promise<Lock | undefined> {
   using leaving = new AnySignal(options.signal, awaited.signal)
   const locking = keeper.lock(names, { ...options, signal: leaving.signal })
   void Promise.allSettled([locking]).then(() => decided.abort())
-  for (let waitedMs = 0; ; ) {
+  for (let waitedMs = 0; ;) {
     const pauseMs = Math.min(1 + waitedMs, CHECK_MS_MAX)
     await sleep(pauseMs, undefined, { signal: decided.signal }).catch(() => undefined)
     if (decided.signal.aborted || LentLock.originsOf(keeper, names).length === 0) return await locking

@@ -60,7 +60,7 @@ export async function repeat(
   step: () => Promise<void>,
   report: (error: unknown) => void,
 ): Promise<void> {
-  for (let failures = 0; !signal.aborted; ) {
+  for (let failures = 0; !signal.aborted;) {
     try {
       await step()
       failures = 0

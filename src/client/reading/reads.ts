@@ -49,7 +49,7 @@ export class Reader {
   /** @param pageSize names per call; 0 leaves it to the server */
   async *list(prefix: string, pageSize: number): AsyncGenerator<NameInfo, void, undefined> {
     let after = ''
-    for (let hasMore = true; hasMore; ) {
+    for (let hasMore = true; hasMore;) {
       const page = await this.#call('listNames', { prefix, after, pageSize })
       for (const state of page.names) yield toNameInfo(state)
       hasMore = page.hasMore && page.names.length > 0
@@ -66,7 +66,7 @@ export class Reader {
 
   async *claims(name: string, list: ClaimList): AsyncGenerator<ClaimInfo, void, undefined> {
     const passed: number[] = []
-    for (let hasMore = true; hasMore; ) {
+    for (let hasMore = true; hasMore;) {
       const request = { name, role: ROLES[list], after: passed.at(-1) ?? 0, pageSize: 0 }
       try {
         const page = await this.#call('listClaims', request)
@@ -83,7 +83,7 @@ export class Reader {
 
   async *sessions(): AsyncGenerator<SessionState, void, undefined> {
     let after = 0
-    for (let hasMore = true; hasMore; ) {
+    for (let hasMore = true; hasMore;) {
       const page = await this.#call('listSessions', { after, pageSize: 0 })
       yield* page.sessions
       hasMore = page.hasMore && page.sessions.length > 0

@@ -1,7 +1,7 @@
 import { Worker } from 'node:worker_threads'
 import { RENEWER_SCRIPT } from './background-renewer-script.js'
 
-/** By default a thread reserves so much address space for its code that Node.js 20 aborts the process under `ulimit -v`. */
+/** By default a thread reserves so much address space for its code that Node.js aborts the process under `ulimit -v`. */
 const CODE_RANGE_MIB = 16
 
 /** Starts a thread of the client. Throws if the runtime allows none. */

@@ -4,10 +4,7 @@ type DurationUnit = 'ms' | 's' | 'm' | 'h' | 'd'
 
 /** Milliseconds, or '500ms', '1.5s', '24h', '7d', '1m30s', '2h 5m', 'PT30S'. */
 export type Duration =
-  | number
-  | `${number}${DurationUnit}`
-  | `${number}${string}${DurationUnit}`
-  | `P${string}`
+  number | `${number}${DurationUnit}` | `${number}${string}${DurationUnit}` | `P${string}`
 
 /** The inverse of `parseDuration`, with the largest unit that needs no fraction: '90s', '31d'. */
 export function durationText(ms: number): string {

@@ -28,7 +28,7 @@ export class OldUnpacker {
     const data = verified(this.#id, chunk)
     this.#isComplete = data[IS_LAST_AT] === 1
     const records: StateRecord[] = []
-    for (let at = IS_LAST_AT + 1; !this.#isComplete && at < data.length; ) {
+    for (let at = IS_LAST_AT + 1; !this.#isComplete && at < data.length;) {
       const keyAt = at + ROW_HEADER_BYTES
       const valueAt = keyAt + data.readUInt32BE(at)
       at = valueAt + data.readUInt32BE(at + 4)

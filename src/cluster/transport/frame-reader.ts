@@ -31,7 +31,7 @@ export class FrameReader {
 
   /** Throws a `FrameError` as soon as a header is invalid. Nothing can be read after that. */
   read(piece: Buffer, onFrame: (type: number, payload: Buffer) => void): void {
-    for (let at = 0; at < piece.length; ) {
+    for (let at = 0; at < piece.length;) {
       while (this.#headerBytes < HEADER_BYTES && at < piece.length)
         this.#header[this.#headerBytes++] = piece[at++]!
       if (this.#headerBytes < HEADER_BYTES) return

@@ -118,7 +118,7 @@ class TxnEvaluation {
     const { hasWrites, claims } = this.#keys
     if (!hasWrites) await this.#read(true)
     else if (claims.some(({ hasGuess }) => !hasGuess)) await this.#read(false)
-    for (let swaps = 0; swaps < SWAPS_MAX; ) {
+    for (let swaps = 0; swaps < SWAPS_MAX;) {
       const plan = !meansQueueKeys && this.#isAmbiguous() ? TWO_LOCKS : this.#plan()
       if (!(plan instanceof EtcdError) && plan.writes.size > 0) {
         const reply = await this.#swap(plan, isCounted && swaps === 0 ? { requests: 0 } : {})

@@ -125,7 +125,7 @@ function clearList(lifecycle: LeftoverState, list: LinkedClaims, isHeadOnly: boo
   const { budget } = lifecycle
   const mayLook = beginSweep(lifecycle)
   let isFirst = true
-  for (let place = list.first; place !== undefined; ) {
+  for (let place = list.first; place !== undefined;) {
     const { claim, next } = place
     if (!mayLook(claim)) return false
     if (lifecycle.isOver(claim)) {

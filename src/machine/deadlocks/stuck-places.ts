@@ -51,7 +51,7 @@ export function stuckPlaces(
   }
   // The queues that were found last depend on the fewest others.
   const order = [...queues].reverse()
-  for (let before = 0; before !== stuck.size; ) {
+  for (let before = 0; before !== stuck.size;) {
     before = stuck.size
     for (const queue of order) strikeOutIn(queue)
   }

@@ -2,15 +2,7 @@ import type { ClaimValues } from '../claims/claim-values.js'
 
 /** Why a claim has left its names; '' while it has not. */
 export type EndReason =
-  | ''
-  | 'released'
-  | 'expired'
-  | 'closed'
-  | 'cancelled'
-  | 'timeout'
-  | 'forced'
-  | 'upgraded'
-  | 'storedResult'
+  '' | 'released' | 'expired' | 'closed' | 'cancelled' | 'timeout' | 'forced' | 'upgraded' | 'storedResult'
 
 /** A change of one claim on one name, for watches. */
 export interface NameChange {

@@ -83,9 +83,7 @@ export type NameAttributeRecord = CooldownRecord | SuspensionRecord | StoredResu
 
 /** What a name can have without any claim on it. */
 export type NameAttribute =
-  | ((CooldownRecord | SuspensionRecord) & TimedRecord)
-  | StoredResultAttribute
-  | CapacityAttribute
+  ((CooldownRecord | SuspensionRecord) & TimedRecord) | StoredResultAttribute | CapacityAttribute
 
 type CapacityAttribute = CapacityRecord & TimedRecord & { readonly untilAt?: never }
 

@@ -79,7 +79,7 @@ function expireHeads(lifecycle: LeftoverState, names: readonly string[]): undefi
 
 function expireFirst(lifecycle: LeftoverState, claims: LinkedClaims): void {
   if (lifecycle.budget.isOverdrawnAfter(0)) return
-  for (let first = claims.first?.claim; first !== undefined && lifecycle.hasEnded(first); ) {
+  for (let first = claims.first?.claim; first !== undefined && lifecycle.hasEnded(first);) {
     lifecycle.expire(first)
     first = lifecycle.budget.isSpent ? undefined : claims.first?.claim
   }

@@ -1,4 +1,4 @@
-import { createPublicKey, type JsonWebKey } from 'node:crypto'
+import { createPublicKey, type webcrypto } from 'node:crypto'
 import { createLocalJWKSet, type JWK, type LocalJWKSet } from 'jose'
 import type { LineLogger } from '../log/logger.js'
 import { fingerprintOf } from '../tls/fingerprint.js'
@@ -45,7 +45,7 @@ export function issuerKeys(text: string, keys: readonly JWK[], haveIds: boolean)
       ? [...all, 'there is no usable key']
       : all.filter((problem) => !problem.endsWith(NOT_FOR_SIGNATURES))
   const signers = usable.map((key) =>
-    fingerprintOf(createPublicKey({ key: key as JsonWebKey, format: 'jwk' })),
+    fingerprintOf(createPublicKey({ key: key as webcrypto.JsonWebKey, format: 'jwk' })),
   )
   return { text, find: createLocalJWKSet({ keys: usable }), signers, haveIds, unusable, warnings }
 }
@@ -71,7 +71,7 @@ function problemOf(key: JWK): string | undefined {
   if (alg !== undefined && !algorithms.includes(alg))
     return `its algorithm is ${alg}, and not one of ${algorithms.join(', ')}`
   try {
-    const bits = createPublicKey({ key: key as JsonWebKey, format: 'jwk' }).asymmetricKeyDetails
+    const bits = createPublicKey({ key: key as webcrypto.JsonWebKey, format: 'jwk' }).asymmetricKeyDetails
       ?.modulusLength
     return bits !== undefined && bits < RSA_BITS_MIN
       ? `it has ${bits} bits, and RSA needs ${RSA_BITS_MIN}`

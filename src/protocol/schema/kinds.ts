@@ -10,17 +10,7 @@
 
 /** What a field can be. */
 export type Kind =
-  | Integer
-  | Text
-  | Flag
-  | Bytes
-  | Choice
-  | Optional
-  | OptionalProperty
-  | List
-  | Inline
-  | Struct
-  | Union
+  Integer | Text | Flag | Bytes | Choice | Optional | OptionalProperty | List | Inline | Struct | Union
 
 export interface Integer {
   readonly kind: 'integer'

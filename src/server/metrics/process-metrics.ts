@@ -1,5 +1,5 @@
 import { statSync } from 'node:fs'
-import { type IntervalHistogram, monitorEventLoopDelay } from 'node:perf_hooks'
+import { type ELDHistogram, monitorEventLoopDelay } from 'node:perf_hooks'
 import { collectDefaultMetrics, type Registry } from 'prom-client'
 import type { PortFigures } from '../../platform/gateway-control.js'
 import { nodeStderr } from '../../platform/log/log-output.js'
@@ -41,7 +41,7 @@ const NEVER_MS = 2 ** 31 - 1
 const LAG_SAMPLE_MS = 50
 /** Each sample includes the time between two samples. */
 const lagOf = (nanoseconds: number): number => Math.max(0, nanoseconds / 1e9 - LAG_SAMPLE_MS / 1e3) || 0
-const LAG_FIGURES: Readonly<Record<string, (samples: IntervalHistogram) => number>> = {
+const LAG_FIGURES: Readonly<Record<string, (samples: ELDHistogram) => number>> = {
   min: ({ count, min }) => (count === 0 ? 0 : lagOf(min)),
   max: ({ max }) => lagOf(max),
   mean: ({ mean }) => lagOf(mean),

@@ -102,7 +102,7 @@ export class AuditLog {
 
   #nextBatch(): string[] {
     const batch: string[] = []
-    for (let length = 0; length < BATCH_LENGTH; ) {
+    for (let length = 0; length < BATCH_LENGTH;) {
       const next = this.#waiting.shift()
       if (next === undefined) break
       const record = recordOf(next.fields, next.timeMs)

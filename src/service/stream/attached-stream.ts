@@ -85,7 +85,7 @@ export class AttachedStream implements RequestSource, GreetedStream, SendingStre
   receive(frame: Uint8Array, charge: Charge): void {
     const reader = new RequestReader(frame)
     try {
-      for (let part: FramePart | undefined; !this.#isClosing && part?.kind !== 'end'; ) {
+      for (let part: FramePart | undefined; !this.#isClosing && part?.kind !== 'end';) {
         part = nextPart(reader)
         this.#processPart(part, charge)
       }

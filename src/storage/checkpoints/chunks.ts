@@ -115,7 +115,7 @@ export class ChunkReader {
 
   #readRows(data: Buffer): readonly SnapshotRow[] {
     const rows: SnapshotRow[] = []
-    for (let at = HEADER_BYTES; at < data.length; ) {
+    for (let at = HEADER_BYTES; at < data.length;) {
       const keyAt = at + ROW_HEADER_BYTES
       const valueAt = keyAt + data.readUInt32BE(at)
       at = valueAt + data.readUInt32BE(at + 4)

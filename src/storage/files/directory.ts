@@ -16,10 +16,7 @@ export async function exists(path: string): Promise<boolean> {
 const OWNER_ONLY = 0o700
 const ANYBODY = 0o777
 
-/**
- * With those above it. Only its owner can read it, if it is new. Asked for all of them, `mkdir` of Node.js 20 never
- * ends where the file system refuses, as in /proc.
- */
+/** With those above it, which anybody may read. Only its owner can read the directory itself, if it is new. */
 export async function makeDirectory(directory: string, mode = OWNER_ONLY): Promise<void> {
   try {
     await mkdir(directory, { mode })

@@ -17,7 +17,7 @@ export const GAP = undefined
  */
 export function* recordsIn(log: Buffer): Generator<Buffer | typeof GAP> {
   let parts: Buffer[] | undefined
-  for (let at = 0; at < log.length; ) {
+  for (let at = 0; at < log.length;) {
     const rest = BLOCK_BYTES - (at % BLOCK_BYTES)
     if (rest < HEADER_BYTES) {
       at += rest

@@ -146,7 +146,7 @@ export function firstIndexOf({ head, entries }: LogRecord): LogIndex {
 
 function valuesIn(record: Buffer): Buffer[] {
   const values: Buffer[] = []
-  for (let at = VALUES_AT; at < record.length; ) {
+  for (let at = VALUES_AT; at < record.length;) {
     const end = at + FIELD_BYTES + record.readUInt32BE(at)
     values.push(record.subarray(at + FIELD_BYTES, end))
     at = end

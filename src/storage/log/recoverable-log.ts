@@ -86,7 +86,7 @@ export class RecoverableLog {
   upTo(last: LogPosition): Buffer[] {
     const entries: Buffer[] = []
     let bytes = 0
-    for (let at = last; bytes < PART_BYTES; ) {
+    for (let at = last; bytes < PART_BYTES;) {
       const found = this.#entries.get(nameOf(at))
       if (found === undefined) break
       entries.push(found.checksummed)

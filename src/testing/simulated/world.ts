@@ -62,7 +62,7 @@ export class SimulatedWorld {
    * the microtasks drained after each.
    */
   async runWhile(goesOn: () => boolean): Promise<void> {
-    for (let more = true; more; ) {
+    for (let more = true; more;) {
       more = await new Promise<boolean>((resolve, reject) => {
         let done = false
         const end = (more: boolean): void => {

@@ -14,7 +14,7 @@ import { NO_MONTH } from './needs.js'
 import { findingsOf } from './verdict.js'
 
 async function month(...options: string[]): Promise<string> {
-  await using program = new Program('scripts/shipped-node', ['dist/test/chaos/month/main.js', ...options])
+  await using program = new Program(process.execPath, ['dist/test/chaos/month/main.js', ...options])
   const { stdout, stderr } = await program.ended(45 * 60_000)
   return stdout + stderr
 }

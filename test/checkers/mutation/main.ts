@@ -72,7 +72,7 @@ for (const { path, description, source } of mutants) {
   const compiled = join(copy, 'dist', path.replace(/ts$/, 'js'))
   tests[folder] ??= soundTests(TESTS[folder]!)
   const original = readFileSync(compiled)
-  writeFileSync(compiled, transformSync(source, { loader: 'ts', target: 'es2022' }).code)
+  writeFileSync(compiled, transformSync(source, { loader: 'ts', target: 'es2025' }).code)
   const killer = tests[folder].find(fails)
   writeFileSync(compiled, original)
   // The next mutant is close by, so the same file is likely to kill it.

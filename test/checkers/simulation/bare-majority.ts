@@ -33,7 +33,7 @@ export async function demandBareMajority({
       (config) => quorumValue(config, (id) => (ids.includes(id) && !cluster.isGone(id) ? 1 : 0)) === 1,
     )
   let chosen = cluster.ids
-  for (const untried = cluster.ids; untried.length > 0; ) {
+  for (const untried = cluster.ids; untried.length > 0;) {
     const [spare] = untried.splice(random.integer(0, untried.length - 1), 1)
     const rest = chosen.filter((id) => id !== spare)
     if (isMajority(rest)) chosen = rest
@@ -49,7 +49,7 @@ export async function demandBareMajority({
   const onWritten = (): void => {
     hasWritten = true
   }
-  for (const endMs = world.nowMs + WITHIN_MS; !isOver() && isMajority(chosen); ) {
+  for (const endMs = world.nowMs + WITHIN_MS; !isOver() && isMajority(chosen);) {
     if (world.nowMs > endMs) history.broken('P10 availability: a bare majority makes progress', { chosen })
     for (const id of chosen) cluster.node(id)?.writeIfLeading(onWritten)
     await world.run(world.nowMs + ATTEMPT_MS, isOver)

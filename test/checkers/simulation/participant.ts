@@ -203,7 +203,7 @@ export class Participant extends Actor {
   async #expectLoss(claim: LoggedClaim): Promise<void> {
     const session = this.#session!
     const { clock } = this.#parts.process
-    for (const sinceMs = clock.nowMs(); !session.isOver && !session.losses.has(claim.token!); ) {
+    for (const sinceMs = clock.nowMs(); !session.isOver && !session.losses.has(claim.token!);) {
       if (clock.nowMs() - sinceMs > NOTICE_TIMEOUT_MS)
         return this.#broken('notices: a holder was never notified of its loss', { claim })
       await this.#pause(20)

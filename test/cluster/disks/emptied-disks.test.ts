@@ -83,7 +83,7 @@ fullTest(
     await cluster.settled()
     // Node 3 reports its durable index to its peers every tenth of a second.
     let second = 0
-    for (const endMs = performance.now() + WORK_MS; performance.now() < endMs; )
+    for (const endMs = performance.now() + WORK_MS; performance.now() < endMs;)
       second = await acquired(cluster, 'second', 1)
     await Promise.all([2, 3].map((id) => cluster.node(id).kill()))
     await rm(directory, { recursive: true })

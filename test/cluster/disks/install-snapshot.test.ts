@@ -155,7 +155,7 @@ describe('installing a snapshot', () => {
     await records.del(rowKey('k7'))
     const source = await LevelSnapshotSource.open(records)
     const read = async (): Promise<void> => {
-      for (let sequence = 0; !(await source.chunk(sequence)).isLast; ) sequence++
+      for (let sequence = 0; !(await source.chunk(sequence)).isLast;) sequence++
     }
     await assert.rejects(read(), DamagedRecordsError)
     await records.close()

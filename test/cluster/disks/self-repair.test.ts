@@ -151,8 +151,8 @@ test('a node is rebuilt each time that the same earlier copy of its disk comes b
 async function passEarlyCheckpoints(cluster: LocalCluster, keeper: Keeper): Promise<void> {
   const written = (): number[] =>
     cluster.nodes.map((node) => node.output().split('checkpoint written').length - 1)
-  for (let before: number[] | undefined; ; ) {
-    for (const endMs = performance.now() + 2_000; performance.now() < endMs; )
+  for (let before: number[] | undefined; ;) {
+    for (const endMs = performance.now() + 2_000; performance.now() < endMs;)
       await keeper.withLock('before', () => {})
     const now = written()
     if (now.every((count, k) => count > 0 && count === before?.[k])) return

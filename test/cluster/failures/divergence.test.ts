@@ -22,7 +22,7 @@ test('a node whose machine diverges from its peers stops, and they continue (fau
   const tokenOf = (name: string): Promise<number> => keeper.withLock(name, async ({ token }) => token)
   // As long as no reply differs, it is a node like the others, even after a restart.
   const before = await tokenOf('divergence/granted-by-all')
-  for (const endMs = performance.now() + 3_000; performance.now() < endMs; ) await tokenOf('divergence/time')
+  for (const endMs = performance.now() + 3_000; performance.now() < endMs;) await tokenOf('divergence/time')
   assert.ok(wrong.isRunning, wrong.output().slice(-2_000))
 
   const parted = await tokenOf(REFUSED_NAME)

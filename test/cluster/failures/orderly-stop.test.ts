@@ -54,7 +54,7 @@ test('after an orderly stop, the checkpoint of a node contains everything that i
   const follower = cluster.others((await cluster.leader()).id)[0]!
   const keeper = await connect(cluster.addresses)
   // Until after the checkpoint that is written when the nodes have registered their disks.
-  for (const endMs = performance.now() + 2_000; performance.now() < endMs; )
+  for (const endMs = performance.now() + 2_000; performance.now() < endMs;)
     await keeper.lock('held', { waitMs: 0 }).then((lock) => lock.release())
   await keeper.close()
   await cluster.settled()

@@ -1,4 +1,4 @@
-// runner: both-nodes, full-only
+// runner: full-only
 
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'

@@ -1,4 +1,4 @@
-// runner: alone, both-nodes, full-only
+// runner: alone, full-only
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -1,5 +1,3 @@
-// runner: both-nodes
-
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { it } from 'node:test'

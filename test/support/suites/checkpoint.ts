@@ -23,7 +23,7 @@ export async function snapshotChunks(machine: Machine, start: LogStart): Promise
   await writeCheckpoint(store, start, changes.map(encodeChange))
   const source = await store.openSnapshot()
   const chunks: Uint8Array[] = []
-  for (let isLast = false; !isLast; ) {
+  for (let isLast = false; !isLast;) {
     const chunk = await source.chunk(chunks.length)
     chunks.push(chunk.data)
     isLast = chunk.isLast

@@ -169,7 +169,7 @@ export function nodeDiskSuite(name: string, create: () => Promise<NodeDiskUnderT
       async function chunks(from: NodeDisk): Promise<Uint8Array[]> {
         const source = await from.records.openSnapshot()
         const all: Uint8Array[] = []
-        for (let isLast = false; !isLast; ) {
+        for (let isLast = false; !isLast;) {
           const chunk = await source.chunk(all.length)
           assert.equal(chunk.sequence, all.length)
           assert.ok(chunk.data.length <= CHUNK_BYTES_MAX)

@@ -8,7 +8,7 @@ import {
   MeterProvider,
   PeriodicExportingMetricReader,
 } from '@opentelemetry/sdk-metrics'
-import { BasicTracerProvider, InMemorySpanExporter, SimpleSpanProcessor } from '@opentelemetry/sdk-trace-base'
+import { InMemorySpanExporter, SimpleSpanProcessor, TracerProvider } from '@opentelemetry/sdk-trace'
 import { connect } from '../../../src/client/index.js'
 import { instrument, traceParent } from '../../../src/client/opentelemetry.js'
 import { OneNode, until } from '../service/one-node.js'
@@ -16,7 +16,7 @@ import { World } from './peer.js'
 
 it('instrument() reports waits, holds and losses to OpenTelemetry', async () => {
   const spans = new InMemorySpanExporter()
-  const tracer = new BasicTracerProvider({ spanProcessors: [new SimpleSpanProcessor(spans)] }).getTracer('t')
+  const tracer = new TracerProvider({ spanProcessors: [new SimpleSpanProcessor(spans)] }).getTracer('t')
   const exporter = new InMemoryMetricExporter(AggregationTemporality.CUMULATIVE)
   const reader = new PeriodicExportingMetricReader({ exporter })
   const meter = new MeterProvider({ readers: [reader] }).getMeter('t')
@@ -65,7 +65,7 @@ it('instrument() reports waits, holds and losses to OpenTelemetry', async () => 
 
 it('links the span of a client that waits to that of the holder', async () => {
   const spans = new InMemorySpanExporter()
-  const tracer = new BasicTracerProvider({ spanProcessors: [new SimpleSpanProcessor(spans)] }).getTracer('t')
+  const tracer = new TracerProvider({ spanProcessors: [new SimpleSpanProcessor(spans)] }).getTracer('t')
   context.setGlobalContextManager(new AsyncLocalStorageContextManager())
   const node = await OneNode.inline()
   await using holder = await connect(node.address, { traceParent })

@@ -34,7 +34,7 @@ function timesOf(loads: readonly { readonly items: number; readonly ms: number }
   const scheduler = new FairScheduler<Item>()
   for (const [user, { items, ms }] of loads.entries()) add(scheduler, { user, ms }, items)
   const usedMs = loads.map(() => 0)
-  for (let allMs = 0; allMs < RUN_MS; ) {
+  for (let allMs = 0; allMs < RUN_MS;) {
     const item = run(scheduler)
     usedMs[item.user]! += item.ms
     allMs += item.ms

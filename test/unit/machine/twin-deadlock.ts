@@ -79,7 +79,7 @@ function isCoveredByNext(origin: TwinClaim, names: TwinNames): boolean {
 
 /** Until it comes to the same again. */
 function until(step: () => number): void {
-  for (let before = -1, now = step(); now !== before; ) {
+  for (let before = -1, now = step(); now !== before;) {
     before = now
     now = step()
   }

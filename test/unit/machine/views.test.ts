@@ -97,7 +97,7 @@ describe('views of the machine', () => {
       machine.do(acquire(1, { slot: i, names: [name] }))
     })
     const listed: string[] = []
-    for (let more = true; more; ) {
+    for (let more = true; more;) {
       const page = machine.names(namesQuery('orders/', listed.at(-1) ?? '', 7))
       listed.push(...[...page.views].map((view) => view.name))
       more = page.more

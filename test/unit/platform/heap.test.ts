@@ -1,4 +1,4 @@
-// runner: own-process, both-nodes
+// runner: own-process
 
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'

@@ -100,7 +100,7 @@ class RaftChaos {
   /** One tick of a healthy cluster. */
   healthyTick(): void {
     for (const id of this.cluster.ids) this.cluster.step(id, [{ kind: 'tick' }])
-    for (let busy = true; busy; ) {
+    for (let busy = true; busy;) {
       const arriving = this.cluster.network
       this.cluster.network = []
       for (const message of arriving) this.cluster.deliver(message)

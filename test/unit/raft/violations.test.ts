@@ -210,7 +210,7 @@ describe('any message of a faulty peer (fault 60)', () => {
 function settle(cluster: RaftCluster, ids: readonly NodeId[]): void {
   for (let round = 0; round < 20 * SHORT_TIMEOUTS.electionTicks; round++) {
     for (const id of ids) cluster.step(id, [{ kind: 'tick' }])
-    for (let busy = true; busy; ) {
+    for (let busy = true; busy;) {
       for (const message of cluster.network.splice(0)) if (ids.includes(message.to)) cluster.deliver(message)
       busy = cluster.network.length > 0 || ids.some((id) => cluster.member(id).pending.length > 0)
       for (const id of ids) cluster.write(id)

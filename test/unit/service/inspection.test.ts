@@ -186,7 +186,7 @@ describe('inspection', () => {
     const bytes = GetNameResponse.encode({ name }).finish().length
     assert.ok(bytes <= NODE_LIMITS.pageBytesMax, `${bytes} bytes`)
     const ids: number[] = []
-    for (let more = true; more; ) {
+    for (let more = true; more;) {
       const request = { name: names[0]!, role: ClaimRole.WAITER, after: ids.at(-1) ?? 0, pageSize: 1_000 }
       const page = await node.call('listClaims', request)
       assert.ok(ListClaimsResponse.encode(page).finish().length <= NODE_LIMITS.pageBytesMax)
@@ -244,7 +244,7 @@ describe('inspection', () => {
       )
     }
     const all: string[] = []
-    for (let more = true; more; ) {
+    for (let more = true; more;) {
       const page = await list('large/', all.at(-1), 1_000)
       all.push(...page.names)
       more = page.more

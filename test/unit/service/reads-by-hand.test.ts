@@ -159,7 +159,7 @@ describe('a page', () => {
       for (let k = 0; k < 100; k++) acquire(node, `crowded/${String(name).padStart(2, '0')}`)
     await node.clock.pass(100)
     const listed: string[] = []
-    for (let more = true; more; ) {
+    for (let more = true; more;) {
       const asked = inspection.listNames(
         { prefix: '', after: listed.at(-1) ?? '', pageSize: 1_000 },
         anonymousCaller(node.replica),

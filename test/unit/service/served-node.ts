@@ -56,7 +56,7 @@ export class ServedNode {
       hasEnded = true
     }
     response.then(end, end)
-    for (await this.node.clock.pass(0); !hasEnded; ) await this.node.clock.pass(1)
+    for (await this.node.clock.pass(0); !hasEnded;) await this.node.clock.pass(1)
     return responseDeserialize(await response) as ResponseOf<M>
   }
 

@@ -1,5 +1,3 @@
-// runner: both-nodes
-
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import http2 from 'node:http2'

@@ -1,4 +1,4 @@
-// runner: own-process, both-nodes
+// runner: own-process
 
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
@@ -32,7 +32,7 @@ async function uniqueStrings(): Promise<string[]> {
   throw new Error('this version of V8 has another name for its table of strings')
 }
 
-// Node.js 20 adds only the keys of objects. See `LinearHashMap`.
+// See `LinearHashMap`.
 it('keeps the names of locks out of the table of strings, which V8 rehashes in one pause', async (t) => {
   const node = await OneNode.start()
   t.after(() => node.stop())

@@ -74,7 +74,7 @@ describe('a log file of LevelDB', () => {
 
   /** The end of a block is unused if it is too short for a header, unless the fragment before it ends there. */
   function isPadding(at: number): boolean {
-    for (let fragment = 0; fragment <= at; ) {
+    for (let fragment = 0; fragment <= at;) {
       const rest = BLOCK_BYTES - (fragment % BLOCK_BYTES)
       if (rest < 7 && at < fragment + rest) return true
       fragment += rest < 7 ? rest : 7 + log.readUInt16LE(fragment + 4)

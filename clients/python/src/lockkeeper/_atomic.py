@@ -4,13 +4,11 @@ Otherwise the next holder would read what was there before the commit, and overw
 ends as usual, and only the release waits.
 """
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 import time
 from collections.abc import Callable
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 from . import _django
 from . import _wire_pb2 as wire
@@ -20,8 +18,6 @@ from ._core import Core
 from ._errors import InvalidError, LockTimeoutError
 from ._lease import now
 from ._reports import quoted
-
-T = TypeVar("T")
 
 _LOCKS = (wire.CLAIM_MODE_EXCLUSIVE, wire.CLAIM_MODE_SHARED)
 # Neither the database nor the cluster sees a deadlock between a row and a lock.
@@ -84,7 +80,7 @@ class Transaction:
             self._keep(core, claim, list(claim.names), 0)
         return claims
 
-    def wait(self, request: wire.AcquireRequest, block: Callable[[], T]) -> T:
+    def wait[T](self, request: wire.AcquireRequest, block: Callable[[], T]) -> T:
         """Limits a wait during which others may wait for this transaction."""
         may_block_others = self._kept or (request.mode in _LOCKS and any(map(_django.may_hold_rows, self.writers)))
         if _is_limited(request) or not may_block_others:
@@ -155,6 +151,6 @@ def current() -> Transaction | None:
     return transaction
 
 
-def limited(request: wire.AcquireRequest, block: Callable[[], T]) -> T:
+def limited[T](request: wire.AcquireRequest, block: Callable[[], T]) -> T:
     """Waits for something that no transaction keeps."""
     return transaction.wait(request, block) if _by_connection and (transaction := current()) else block()

@@ -1,7 +1,5 @@
 """Keeps a session attached to a node that works, by preference the leader."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections.abc import Awaitable, Callable

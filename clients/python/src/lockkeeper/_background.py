@@ -4,15 +4,13 @@ Finalizers and signal handlers call us at any point of any thread, this one incl
 with its callers, and a caller waits only while the thread shows that it runs.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import sys
 import time
 from collections.abc import Callable, Coroutine, Iterator
 from contextlib import closing, suppress
-from typing import Any, Generic, NoReturn, Protocol, TypeVar
+from typing import Any, NoReturn, Protocol
 
 from ._errors import UnavailableError
 from ._gil import RenewalPriority
@@ -22,8 +20,6 @@ from ._reports import report_always, write_soon
 from ._selector import Selector
 from ._threads import AsyncWakeup, Wakeup, note_main_hub, start_native_thread, thread_id, unpatched
 from ._waiting import spawn
-
-T = TypeVar("T")
 
 # Callers count probes instead of time, because a freeze of the whole process is not a stall of the thread.
 _PROBES_MAX = 8
@@ -137,7 +133,7 @@ def ignore(_: UnavailableError) -> None:
     """Is the `fallback` of a job that goes on without its caller."""
 
 
-class Job(Generic[T]):
+class Job[T]:
     """Work for the background thread, whose result either reaches the caller or is undone.
 
     `start` is called in that thread, even if the caller leaves at once. When the caller leaves, its coroutine or

@@ -1,7 +1,4 @@
-from __future__ import annotations
-
 import asyncio
-import sys
 from typing import Any
 
 
@@ -28,8 +25,7 @@ class AsyncBlock:
         task, self._task = self._task, None
         if task is None or self._before_ours is None:
             return False
-        if sys.version_info >= (3, 11):
-            task.uncancel()
+        task.uncancel()
         others = _cancellations(task)
         if not isinstance(error, asyncio.CancelledError) or others > self._before_ours:
             return False
@@ -39,6 +35,4 @@ class AsyncBlock:
 
 
 def _cancellations(task: asyncio.Task[Any] | None) -> int:
-    if sys.version_info >= (3, 11) and task:
-        return task.cancelling()
-    return 0
+    return task.cancelling() if task else 0

@@ -1,12 +1,10 @@
-from __future__ import annotations
-
 import inspect
 import os
 import sys
 import time
 from collections.abc import Callable, Generator, Iterable
 from contextlib import closing
-from typing import Any, TypeVar
+from typing import Any
 
 from . import _atomic
 from . import _wire_pb2 as wire
@@ -33,8 +31,6 @@ from ._reads import Holder, LeaderWatch, MemberWatch, holders
 from ._results import Codec
 from ._settings import Settings, Token
 from ._threads import Wakeup
-
-T = TypeVar("T")
 
 _NEEDS_AIO = "the work is a coroutine function; use lockkeeper.aio"
 
@@ -345,7 +341,7 @@ class Election:
         )
         return Lock(self._core.hold(request, checked_max_hold(max_hold), is_candidate=True).block())
 
-    def lead(
+    def lead[T](
         self,
         work: Callable[[Lock], T],
         value: str = "",
@@ -382,7 +378,7 @@ class Election:
     def leader(self) -> Holder | None:
         return next(iter(holders(self._core, self.name, wire.CLAIM_ROLE_HOLDER).block()), None)
 
-    def observe(self) -> Generator[Holder | None, None, None]:
+    def observe(self) -> Generator[Holder | None]:
         """Yields the leader and each later one; None while there is none. A long outage may hide some."""
         with closing(LeaderWatch(self._core, self.name)) as watch:
             while True:
@@ -403,14 +399,14 @@ class Group:
         """Returns the members in the order in which they joined."""
         return holders(self._core, self.name, wire.CLAIM_ROLE_MEMBER).block()
 
-    def observe(self) -> Generator[list[Holder], None, None]:
+    def observe(self) -> Generator[list[Holder]]:
         """Yields the members now, and whenever they have changed. Changes in quick succession may come as one."""
         with closing(MemberWatch(self._core, self.name)) as watch:
             while True:
                 yield from watch.next().block()
 
 
-def _run(work: Callable[[Lock], T], lock: Lock) -> T:
+def _run[T](work: Callable[[Lock], T], lock: Lock) -> T:
     """A coroutine has not run yet, and must not count as work that is done."""
     result = work(lock)
     if inspect.iscoroutine(result):

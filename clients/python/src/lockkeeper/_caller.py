@@ -1,7 +1,5 @@
 """Tells which part of the program is calling."""
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 import itertools

@@ -1,7 +1,5 @@
 """Closes a session, and frees no name while work runs under it."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from contextlib import suppress

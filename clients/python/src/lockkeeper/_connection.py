@@ -1,14 +1,12 @@
 """The native protocol: see docs/internals/writing-a-client.md."""
 
-from __future__ import annotations
-
 import asyncio
 import copy
 import itertools
 import ssl
 import struct
 from contextlib import closing
-from typing import TypeVar, cast
+from typing import cast
 
 from google.protobuf.message import DecodeError, Message
 
@@ -17,8 +15,6 @@ from ._addresses import resolve
 from ._errors import LockkeeperError, UnavailableError, refused
 from ._settings import Settings
 from ._waiting import in_thread
-
-M = TypeVar("M", bound=Message)
 
 OPEN, MESSAGE, END, RESUME = 1, 2, 3, 4
 _HEADER = struct.Struct(">IBI")
@@ -105,7 +101,7 @@ class Connection(asyncio.BufferedProtocol):
         call.send(OPEN, start.SerializeToString())
         return call
 
-    async def unary(self, method: str, request: Message, response: type[M]) -> M:
+    async def unary[M: Message](self, method: str, request: Message, response: type[M]) -> M:
         with closing(self.open(method, request)) as call:
             return await call.receive(response)
 
@@ -196,7 +192,7 @@ class Call:
     def send(self, kind: int, payload: bytes = b"") -> None:
         self.connection.send(kind, self.number, payload)
 
-    async def receive(self, response: type[M]) -> M:
+    async def receive[M: Message](self, response: type[M]) -> M:
         item = await self.received.get()
         if isinstance(item, LockkeeperError):
             raise item

@@ -1,7 +1,5 @@
 """Reads the transactions of Django, which has no public way to list them, and no hook for a rollback."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Container
 from contextlib import closing, suppress

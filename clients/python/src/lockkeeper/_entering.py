@@ -1,13 +1,9 @@
-from __future__ import annotations
-
 from collections.abc import Coroutine, Generator
 from contextlib import AbstractAsyncContextManager
-from typing import Any, TypeVar
-
-T = TypeVar("T", bound=AbstractAsyncContextManager[Any])
+from typing import Any
 
 
-class Entering(Coroutine[Any, Any, T]):
+class Entering[T: AbstractAsyncContextManager[Any]](Coroutine[Any, Any, T]):
     """A coroutine that also works in `async with`, which then enters its result."""
 
     def __init__(self, coroutine: Coroutine[Any, Any, T]) -> None:

@@ -1,7 +1,5 @@
 """Closes the keepers of a process when it exits normally."""
 
-from __future__ import annotations
-
 import atexit
 import os
 import sys

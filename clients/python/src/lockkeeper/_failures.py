@@ -1,7 +1,5 @@
 """Reads from an exception of the caller's work what has become of that work."""
 
-from __future__ import annotations
-
 import sys
 
 from ._errors import LockkeeperError, NotDoneError

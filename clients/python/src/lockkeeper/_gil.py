@@ -4,8 +4,6 @@ The background thread gives up the GIL at every system call, and gets it back on
 call. A renewal takes several system calls. So once the thread is late, the application pauses until it has renewed.
 """
 
-from __future__ import annotations
-
 import os
 import time
 from contextlib import suppress

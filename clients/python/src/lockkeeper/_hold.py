@@ -1,7 +1,5 @@
 """The claims of a session by token, and the maximum hold."""
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 import math

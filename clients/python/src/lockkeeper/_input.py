@@ -1,7 +1,5 @@
 """Checks arguments, and reads values as people write them: see docs/reference/configuration.md."""
 
-from __future__ import annotations
-
 import math
 import os
 import re

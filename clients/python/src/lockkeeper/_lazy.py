@@ -1,13 +1,8 @@
 """A generator does its work when it is read, which would be after the release."""
 
-from __future__ import annotations
-
 import inspect
-from typing import TypeVar
 
 from ._errors import InvalidError
-
-T = TypeVar("T")
 
 _REFUSAL = "the work is a generator, which would run after the lock is released; read it to its end inside the work"
 
@@ -17,7 +12,7 @@ def assert_no_generator(work: object) -> None:
         raise InvalidError(_REFUSAL)
 
 
-def eager(result: T) -> T:
+def eager[T](result: T) -> T:
     if inspect.isgenerator(result) or inspect.isasyncgen(result):
         raise InvalidError(_REFUSAL)
     return result

@@ -1,7 +1,5 @@
 """Notifies holders in their own loop or thread. They read the clock there, in case the background thread stalls."""
 
-from __future__ import annotations
-
 import _thread
 import asyncio
 import inspect
@@ -79,7 +77,7 @@ def listen_in_thread(listener: Listener) -> None:
     if dispatcher is new:
         try:
             _thread.start_new_thread(new.run, ())  # Under gevent, a Thread would fail at its end in a forked child.
-        except (RuntimeError, MemoryError):
+        except RuntimeError, MemoryError:
             del _dispatchers[os.getpid()]
             raise
     listener.claim.wakeups.add(partial(dispatcher.check_soon, listener))
@@ -127,7 +125,7 @@ class _Dispatcher:
         if listener.is_due():
             try:
                 threading.Thread(target=_call, args=[listener], name="lockkeeper-callback", daemon=True).start()
-            except (RuntimeError, MemoryError):  # The interpreter is exiting, or has no room for a thread.
+            except RuntimeError, MemoryError:  # The interpreter is exiting, or has no room for a thread.
                 _call(listener)
 
 

@@ -1,7 +1,5 @@
 """Reports why acquires have waited for more than a TTL."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections import defaultdict

@@ -1,7 +1,5 @@
 """Lets the many short calls of an event loop share its wake-ups and its timers, which cost more than the calls."""
 
-from __future__ import annotations
-
 import asyncio
 import math
 import threading

@@ -1,7 +1,5 @@
 """Says what keeps a claim out of a name."""
 
-from __future__ import annotations
-
 from . import _wire_pb2 as wire
 from ._claim import Claim
 from ._lease import now

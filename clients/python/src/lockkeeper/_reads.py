@@ -1,12 +1,9 @@
-from __future__ import annotations
-
 import asyncio
 import itertools
 import math
 from abc import ABC, abstractmethod
 from collections.abc import Awaitable, Callable, Iterator
 from dataclasses import dataclass
-from typing import Generic, TypeVar
 
 from . import _wire_pb2 as wire
 from ._background import Job, call_soon
@@ -16,8 +13,6 @@ from ._errors import TRANSIENT, LockkeeperError, RefusedError, UnavailableError
 from ._lease import now
 from ._reports import Cadence, quoted, report_always
 from ._waiting import backoff, within
-
-T = TypeVar("T")
 
 
 @dataclass(frozen=True)
@@ -33,7 +28,7 @@ def _holder_of(claim: wire.ClaimState) -> Holder:
     return Holder(claim.data, claim.token, claim.label or claim.session_label)
 
 
-async def _read(
+async def _read[T](
     core: Core,
     attempt: Callable[[Connection], Awaitable[T]],
     on_failure: Callable[[LockkeeperError], None] = lambda _: None,
@@ -78,7 +73,7 @@ def holders(core: Core, name: str, role: wire.ClaimRole) -> Job[list[Holder]]:
     return Job(read)
 
 
-class _Watch(ABC, Generic[T]):
+class _Watch[T](ABC):
     """Follows a name, at one node after another."""
 
     def __init__(self, core: Core, name: str) -> None:

@@ -1,7 +1,5 @@
 """Writes to the logger in a thread or greenlet of its own, because the application's handlers may block."""
 
-from __future__ import annotations
-
 import json
 import logging
 import os

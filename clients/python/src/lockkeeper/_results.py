@@ -1,7 +1,5 @@
 """The text that the cluster stores for work that is done once: its result as JSON, or a marker."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from dataclasses import dataclass

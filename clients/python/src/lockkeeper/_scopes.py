@@ -1,7 +1,5 @@
 """Knows under which claims the calling code works: in a block, in the work of `once`, or in a transaction."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextvars import ContextVar
 from typing import NamedTuple, Protocol

@@ -1,5 +1,3 @@
-from __future__ import annotations
-
 import asyncio
 import copy
 import logging
@@ -131,7 +129,7 @@ class Session:
                 raise self.route.outage()
             if self._closing and request.acquires:
                 raise _closed()
-        except (asyncio.CancelledError, UnavailableError, ClosedError):
+        except asyncio.CancelledError, UnavailableError, ClosedError:
             self.requests.withdraw(request, self.route.outage())
             raise
         return request.result()

@@ -1,7 +1,5 @@
 """Threads of the operating system and ways to wait for them, whether or not gevent has patched the process."""
 
-from __future__ import annotations
-
 import _thread
 import asyncio
 import sys

@@ -1,20 +1,16 @@
-from __future__ import annotations
-
 import asyncio
 import random
 from collections.abc import Callable, Coroutine
-from typing import Any, TypeVar
+from typing import Any
 
 from ._errors import LockkeeperError, UnavailableError
 from ._threads import call_in, start_or_run
-
-T = TypeVar("T")
 
 # The event loop has only weak references to its tasks.
 _tasks: dict[asyncio.Task[Any], Callable[[], None] | None] = {}
 
 
-def spawn(work: Coroutine[Any, Any, T], on_end: Callable[[], None] | None = None) -> asyncio.Task[T]:
+def spawn[T](work: Coroutine[Any, Any, T], on_end: Callable[[], None] | None = None) -> asyncio.Task[T]:
     """Starts a task of the background thread. The worker learns at once if it fails in a way that is not foreseen."""
     task = asyncio.create_task(work)
     _tasks[task] = on_end
@@ -43,8 +39,8 @@ def backoff(failures: int) -> float:
     return min(0.02 * 2.0 ** min(failures, 5), 0.5) * random.SystemRandom().uniform(0.5, 1)
 
 
-async def within(seconds: float, work: Coroutine[Any, Any, T]) -> T:
-    """Unlike `asyncio.wait_for` before Python 3.12, this never swallows a cancellation."""
+async def within[T](seconds: float, work: Coroutine[Any, Any, T]) -> T:
+    """Unlike `asyncio.wait_for`, this does not wait for the work to obey its cancellation."""
     task = spawn(work)
     try:
         await asyncio.wait([task], timeout=seconds)
@@ -55,7 +51,7 @@ async def within(seconds: float, work: Coroutine[Any, Any, T]) -> T:
         task.cancel()
 
 
-async def in_thread(work: Callable[[], T]) -> T:
+async def in_thread[T](work: Callable[[], T]) -> T:
     """Unlike `asyncio.to_thread`, this still works when the main thread has ended, and does not delay the exit."""
     loop, done = asyncio.get_running_loop(), asyncio.Event()
     outcome: list[T | Exception] = []

@@ -2,7 +2,8 @@ from google.protobuf.internal import containers as _containers
 from google.protobuf.internal import enum_type_wrapper as _enum_type_wrapper
 from google.protobuf import descriptor as _descriptor
 from google.protobuf import message as _message
-from typing import ClassVar as _ClassVar, Iterable as _Iterable, Mapping as _Mapping, Optional as _Optional, Union as _Union
+from collections.abc import Iterable as _Iterable, Mapping as _Mapping
+from typing import ClassVar as _ClassVar, Optional as _Optional, Union as _Union
 
 DESCRIPTOR: _descriptor.FileDescriptor
 
@@ -262,7 +263,7 @@ class AcquireRequest(_message.Message):
     ttl_ms: int
     description: str
     repeatable: bool
-    def __init__(self, session: _Optional[_Union[SessionCredentials, _Mapping]] = ..., slot: _Optional[int] = ..., seq: _Optional[int] = ..., names: _Optional[_Iterable[str]] = ..., mode: _Optional[_Union[ClaimMode, str]] = ..., wait_ms: _Optional[int] = ..., if_available: bool = ..., label: _Optional[str] = ..., data: _Optional[str] = ..., owner: _Optional[str] = ..., reentrant: bool = ..., priority: _Optional[int] = ..., steal: bool = ..., upgrade_token: _Optional[int] = ..., lock_delay_ms: _Optional[int] = ..., min_hold_ms: _Optional[int] = ..., permits: _Optional[int] = ..., capacity: _Optional[int] = ..., fingerprint: _Optional[str] = ..., trace_parent: _Optional[str] = ..., run: _Optional[int] = ..., ttl_ms: _Optional[int] = ..., description: _Optional[str] = ..., repeatable: bool = ...) -> None: ...
+    def __init__(self, session: _Optional[_Union[SessionCredentials, _Mapping]] = ..., slot: _Optional[int] = ..., seq: _Optional[int] = ..., names: _Optional[_Iterable[str]] = ..., mode: _Optional[_Union[ClaimMode, str]] = ..., wait_ms: _Optional[int] = ..., if_available: _Optional[bool] = ..., label: _Optional[str] = ..., data: _Optional[str] = ..., owner: _Optional[str] = ..., reentrant: _Optional[bool] = ..., priority: _Optional[int] = ..., steal: _Optional[bool] = ..., upgrade_token: _Optional[int] = ..., lock_delay_ms: _Optional[int] = ..., min_hold_ms: _Optional[int] = ..., permits: _Optional[int] = ..., capacity: _Optional[int] = ..., fingerprint: _Optional[str] = ..., trace_parent: _Optional[str] = ..., run: _Optional[int] = ..., ttl_ms: _Optional[int] = ..., description: _Optional[str] = ..., repeatable: _Optional[bool] = ...) -> None: ...
 
 class AcquireResponse(_message.Message):
     __slots__ = ("token", "permit_numbers", "stored_result", "ask_again")
@@ -274,7 +275,7 @@ class AcquireResponse(_message.Message):
     permit_numbers: _containers.RepeatedScalarFieldContainer[int]
     stored_result: StoredResult
     ask_again: bool
-    def __init__(self, token: _Optional[int] = ..., permit_numbers: _Optional[_Iterable[int]] = ..., stored_result: _Optional[_Union[StoredResult, _Mapping]] = ..., ask_again: bool = ...) -> None: ...
+    def __init__(self, token: _Optional[int] = ..., permit_numbers: _Optional[_Iterable[int]] = ..., stored_result: _Optional[_Union[StoredResult, _Mapping]] = ..., ask_again: _Optional[bool] = ...) -> None: ...
 
 class AcquireAnyRequest(_message.Message):
     __slots__ = ("session", "slot", "seq", "names", "count", "label", "owner", "lock_delay_ms", "min_hold_ms", "trace_parent")
@@ -418,13 +419,13 @@ class FinishRequest(_message.Message):
     after_session: int
     repeatable: bool
     fingerprint: str
-    def __init__(self, session: _Optional[_Union[SessionCredentials, _Mapping]] = ..., slot: _Optional[int] = ..., seq: _Optional[int] = ..., key: _Optional[str] = ..., run: _Optional[int] = ..., result: _Optional[str] = ..., not_done: bool = ..., ttl_ms: _Optional[int] = ..., after_session: _Optional[int] = ..., repeatable: bool = ..., fingerprint: _Optional[str] = ...) -> None: ...
+    def __init__(self, session: _Optional[_Union[SessionCredentials, _Mapping]] = ..., slot: _Optional[int] = ..., seq: _Optional[int] = ..., key: _Optional[str] = ..., run: _Optional[int] = ..., result: _Optional[str] = ..., not_done: _Optional[bool] = ..., ttl_ms: _Optional[int] = ..., after_session: _Optional[int] = ..., repeatable: _Optional[bool] = ..., fingerprint: _Optional[str] = ...) -> None: ...
 
 class FinishResponse(_message.Message):
     __slots__ = ("recorded",)
     RECORDED_FIELD_NUMBER: _ClassVar[int]
     recorded: bool
-    def __init__(self, recorded: bool = ...) -> None: ...
+    def __init__(self, recorded: _Optional[bool] = ...) -> None: ...
 
 class ForceReleaseRequest(_message.Message):
     __slots__ = ("session", "slot", "seq", "name", "token", "note")
@@ -524,7 +525,7 @@ class ResizeRequest(_message.Message):
     name: str
     capacity: int
     unset: bool
-    def __init__(self, session: _Optional[_Union[SessionCredentials, _Mapping]] = ..., slot: _Optional[int] = ..., seq: _Optional[int] = ..., name: _Optional[str] = ..., capacity: _Optional[int] = ..., unset: bool = ...) -> None: ...
+    def __init__(self, session: _Optional[_Union[SessionCredentials, _Mapping]] = ..., slot: _Optional[int] = ..., seq: _Optional[int] = ..., name: _Optional[str] = ..., capacity: _Optional[int] = ..., unset: _Optional[bool] = ...) -> None: ...
 
 class ResizeResponse(_message.Message):
     __slots__ = ()
@@ -550,7 +551,7 @@ class SettleRequest(_message.Message):
     note: str
     token: int
     ttl_ms: int
-    def __init__(self, session: _Optional[_Union[SessionCredentials, _Mapping]] = ..., slot: _Optional[int] = ..., seq: _Optional[int] = ..., key: _Optional[str] = ..., result: _Optional[str] = ..., not_done: bool = ..., note: _Optional[str] = ..., token: _Optional[int] = ..., ttl_ms: _Optional[int] = ...) -> None: ...
+    def __init__(self, session: _Optional[_Union[SessionCredentials, _Mapping]] = ..., slot: _Optional[int] = ..., seq: _Optional[int] = ..., key: _Optional[str] = ..., result: _Optional[str] = ..., not_done: _Optional[bool] = ..., note: _Optional[str] = ..., token: _Optional[int] = ..., ttl_ms: _Optional[int] = ...) -> None: ...
 
 class SettleResponse(_message.Message):
     __slots__ = ()
@@ -704,7 +705,7 @@ class Refusal(_message.Message):
     limit: int
     retry_after_ms: int
     on_every_node: bool
-    def __init__(self, code: _Optional[_Union[RefusalCode, str]] = ..., message: _Optional[str] = ..., leader_address: _Optional[str] = ..., limit: _Optional[int] = ..., retry_after_ms: _Optional[int] = ..., on_every_node: bool = ...) -> None: ...
+    def __init__(self, code: _Optional[_Union[RefusalCode, str]] = ..., message: _Optional[str] = ..., leader_address: _Optional[str] = ..., limit: _Optional[int] = ..., retry_after_ms: _Optional[int] = ..., on_every_node: _Optional[bool] = ...) -> None: ...
 
 class GetNameRequest(_message.Message):
     __slots__ = ("name",)
@@ -736,7 +737,7 @@ class ListClaimsResponse(_message.Message):
     HAS_MORE_FIELD_NUMBER: _ClassVar[int]
     claims: _containers.RepeatedCompositeFieldContainer[ClaimState]
     has_more: bool
-    def __init__(self, claims: _Optional[_Iterable[_Union[ClaimState, _Mapping]]] = ..., has_more: bool = ...) -> None: ...
+    def __init__(self, claims: _Optional[_Iterable[_Union[ClaimState, _Mapping]]] = ..., has_more: _Optional[bool] = ...) -> None: ...
 
 class ResultUsage(_message.Message):
     __slots__ = ("count", "used_bytes", "quota_bytes")
@@ -822,7 +823,7 @@ class ClaimState(_message.Message):
     hold_count: int
     trace_parent: str
     never_expires: bool
-    def __init__(self, id: _Optional[int] = ..., session_id: _Optional[int] = ..., session_label: _Optional[str] = ..., ttl_left_ms: _Optional[int] = ..., names: _Optional[_Iterable[str]] = ..., mode: _Optional[_Union[ClaimMode, str]] = ..., token: _Optional[int] = ..., elapsed_ms: _Optional[int] = ..., label: _Optional[str] = ..., data: _Optional[str] = ..., owner: _Optional[str] = ..., priority: _Optional[int] = ..., permits: _Optional[int] = ..., capacity: _Optional[int] = ..., permit_numbers: _Optional[_Iterable[int]] = ..., hold_count: _Optional[int] = ..., trace_parent: _Optional[str] = ..., never_expires: bool = ...) -> None: ...
+    def __init__(self, id: _Optional[int] = ..., session_id: _Optional[int] = ..., session_label: _Optional[str] = ..., ttl_left_ms: _Optional[int] = ..., names: _Optional[_Iterable[str]] = ..., mode: _Optional[_Union[ClaimMode, str]] = ..., token: _Optional[int] = ..., elapsed_ms: _Optional[int] = ..., label: _Optional[str] = ..., data: _Optional[str] = ..., owner: _Optional[str] = ..., priority: _Optional[int] = ..., permits: _Optional[int] = ..., capacity: _Optional[int] = ..., permit_numbers: _Optional[_Iterable[int]] = ..., hold_count: _Optional[int] = ..., trace_parent: _Optional[str] = ..., never_expires: _Optional[bool] = ...) -> None: ...
 
 class NameSuspension(_message.Message):
     __slots__ = ("left_ms", "note")
@@ -914,7 +915,7 @@ class TopologyMember(_message.Message):
     client_address: str
     peer_address: str
     connected: bool
-    def __init__(self, id: _Optional[int] = ..., client_address: _Optional[str] = ..., peer_address: _Optional[str] = ..., connected: bool = ...) -> None: ...
+    def __init__(self, id: _Optional[int] = ..., client_address: _Optional[str] = ..., peer_address: _Optional[str] = ..., connected: _Optional[bool] = ...) -> None: ...
 
 class GetStatusRequest(_message.Message):
     __slots__ = ()
@@ -966,7 +967,7 @@ class GetStatusResponse(_message.Message):
     leader_priority: int
     would_create_cluster: bool
     slow_write_ms: int
-    def __init__(self, cluster_id: _Optional[str] = ..., node_id: _Optional[int] = ..., version: _Optional[str] = ..., role: _Optional[_Union[NodeRole, str]] = ..., term: _Optional[int] = ..., topology: _Optional[_Union[Topology, _Mapping]] = ..., commit_index: _Optional[int] = ..., applied_index: _Optional[int] = ..., session_count: _Optional[int] = ..., name_count: _Optional[int] = ..., feature_level: _Optional[int] = ..., fence_reason: _Optional[str] = ..., reserves: _Optional[_Iterable[_Union[ResourceReserve, _Mapping]]] = ..., client_port: _Optional[_Union[PortStatus, _Mapping]] = ..., peer_port: _Optional[_Union[PortStatus, _Mapping]] = ..., descriptors_max: _Optional[int] = ..., certificate_expires_ms: _Optional[int] = ..., shortage: _Optional[str] = ..., results: _Optional[_Union[ResultUsage, _Mapping]] = ..., leader_priority: _Optional[int] = ..., would_create_cluster: bool = ..., slow_write_ms: _Optional[int] = ...) -> None: ...
+    def __init__(self, cluster_id: _Optional[str] = ..., node_id: _Optional[int] = ..., version: _Optional[str] = ..., role: _Optional[_Union[NodeRole, str]] = ..., term: _Optional[int] = ..., topology: _Optional[_Union[Topology, _Mapping]] = ..., commit_index: _Optional[int] = ..., applied_index: _Optional[int] = ..., session_count: _Optional[int] = ..., name_count: _Optional[int] = ..., feature_level: _Optional[int] = ..., fence_reason: _Optional[str] = ..., reserves: _Optional[_Iterable[_Union[ResourceReserve, _Mapping]]] = ..., client_port: _Optional[_Union[PortStatus, _Mapping]] = ..., peer_port: _Optional[_Union[PortStatus, _Mapping]] = ..., descriptors_max: _Optional[int] = ..., certificate_expires_ms: _Optional[int] = ..., shortage: _Optional[str] = ..., results: _Optional[_Union[ResultUsage, _Mapping]] = ..., leader_priority: _Optional[int] = ..., would_create_cluster: _Optional[bool] = ..., slow_write_ms: _Optional[int] = ...) -> None: ...
 
 class ResourceReserve(_message.Message):
     __slots__ = ("resource", "free_bytes", "reserve_bytes")

@@ -4,14 +4,12 @@ async with aio.connect() as keeper, keeper.lock("orders/42", timeout=5) as lock:
     await ship(42, fencing_token=lock.token)
 """
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 import os
 from collections.abc import AsyncGenerator, Awaitable, Callable, Iterable
 from contextlib import closing, suppress
-from typing import Any, TypeVar
+from typing import Any
 
 from . import _wire_pb2 as wire
 from ._background import Job, StalledError
@@ -41,8 +39,6 @@ from ._settings import Settings, Token
 from ._threads import AsyncWakeup
 
 __all__ = ["Election", "Group", "Keeper", "Lock", "Semaphore", "connect"]
-
-T = TypeVar("T")
 
 
 def connect(
@@ -297,7 +293,7 @@ class Election:
         )
         return _hold(self._core.hold(request, checked_max_hold(max_hold), is_candidate=True))
 
-    async def lead(
+    async def lead[T](
         self,
         work: Callable[[Lock], Awaitable[T]],
         value: str = "",
@@ -323,14 +319,14 @@ class Election:
     async def leader(self) -> Holder | None:
         return next(iter(await holders(self._core, self.name, wire.CLAIM_ROLE_HOLDER).wait()), None)
 
-    async def observe(self) -> AsyncGenerator[Holder | None, None]:
+    async def observe(self) -> AsyncGenerator[Holder | None]:
         with closing(LeaderWatch(self._core, self.name)) as watch:
             while True:
                 for leader in await watch.next().wait():
                     yield leader
 
 
-async def _serve(leadership: Lock, work: Callable[[Lock], Awaitable[T]]) -> asyncio.Task[T]:
+async def _serve[T](leadership: Lock, work: Callable[[Lock], Awaitable[T]]) -> asyncio.Task[T]:
     """Runs a term to its end in a task of its own, so that its cancellation is never taken for that of the caller."""
 
     async def run() -> T:
@@ -362,7 +358,7 @@ class Group:
     async def members(self) -> list[Holder]:
         return await holders(self._core, self.name, wire.CLAIM_ROLE_MEMBER).wait()
 
-    async def observe(self) -> AsyncGenerator[list[Holder], None]:
+    async def observe(self) -> AsyncGenerator[list[Holder]]:
         with closing(MemberWatch(self._core, self.name)) as watch:
             while True:
                 for members in await watch.next().wait():

@@ -1,7 +1,5 @@
 """Gives a test a real node. For the fixture, add `pytest_plugins = ["lockkeeper.testing"]` to conftest.py."""
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

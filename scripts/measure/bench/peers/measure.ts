@@ -55,7 +55,7 @@ export class RunningDriver implements AsyncDisposable {
 
   /** Runs at full speed until it has had this many cycles, and has stopped getting faster. */
   async warmUp(cyclesMin: number): Promise<void> {
-    for (let [cycles, best, isRising] = [0, 0, false]; cycles < cyclesMin || isRising; ) {
+    for (let [cycles, best, isRising] = [0, 0, false]; cycles < cyclesMin || isRising;) {
       const ofRound = await this.#countCycles(WARM_UP_ROUND_MS)
       isRising = ofRound > STILL_RISING * best
       cycles += ofRound
@@ -65,7 +65,7 @@ export class RunningDriver implements AsyncDisposable {
 
   /** Runs at full speed until it has had this many cycles. */
   async runCycles(count: number): Promise<void> {
-    for (let cycles = 0; cycles < count; ) cycles += await this.#countCycles(COUNTED_ROUND_MS)
+    for (let cycles = 0; cycles < count;) cycles += await this.#countCycles(COUNTED_ROUND_MS)
   }
 
   /** Runs one round of a workload that has the clients and idle sessions of this driver. Rejects if the driver fails. */

@@ -1,4 +1,3 @@
-import { environmentOfProcess } from '../process-table.js'
 import type { JobLocks } from './job-locks.js'
 
 /** In variables with this prefix, scripts/publishing/launcher saves what it and its shell change. */
@@ -33,11 +32,7 @@ function savedEnvironment(): NodeJS.ProcessEnv | undefined {
 }
 
 function ownEnvironment(): NodeJS.ProcessEnv {
-  // Node.js 20 lists a variable whose name is a number, but can't read it.
-  const initial = parse(environmentOfProcess('self'))
-  const { [`${SAVED}NODE_OPTIONS`]: options, ...own } = Object.fromEntries(
-    Object.getOwnPropertyNames(process.env).map((name) => [name, process.env[name] ?? initial[name]]),
-  )
+  const { [`${SAVED}NODE_OPTIONS`]: options, ...own } = process.env
   return options === undefined ? own : { ...own, NODE_OPTIONS: options || undefined }
 }
 

@@ -40,7 +40,7 @@ export class CronTimes {
   latest(fromMs: number, wallMs: number): number | undefined {
     let timeMs = this.after(fromMs)
     if (timeMs > wallMs) return undefined
-    for (let highMs = wallMs; timeMs < highMs && this.after(timeMs) <= wallMs; ) {
+    for (let highMs = wallMs; timeMs < highMs && this.after(timeMs) <= wallMs;) {
       const middleMs = Math.floor((timeMs + highMs) / 2)
       const nextMs = this.after(middleMs)
       if (nextMs <= wallMs) timeMs = nextMs

@@ -24,7 +24,7 @@ export class Glob {
   matches(key: string): boolean {
     let next = 0
     let star: { readonly next: number; at: number } | undefined
-    for (let at = 0; at < key.length; ) {
+    for (let at = 0; at < key.length;) {
       const part = this.#parts[next++]
       if (part === '*') star = { next, at }
       else if (part?.(key[at]!)) at++

@@ -58,7 +58,7 @@ function withPlainBreaks(source: string): string {
   if (!source.includes('break')) return source
   const lexer = luaparse.parse(source, { ...PARSER_OPTIONS, wait: true })
   const bytes = [...source]
-  for (let previous = ''; ; ) {
+  for (let previous = ''; ;) {
     const [start, end] = lexer.lex().range
     const text = source.slice(start, end)
     if (text === '') return bytes.join('')

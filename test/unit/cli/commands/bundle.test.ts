@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import { spawnSync } from 'node:child_process'
 import { it } from 'node:test'
 import type { Command } from 'commander'
 import { createProgram } from '../../../../src/cli/program.js'
@@ -34,3 +35,10 @@ commandsSuite(
   MAIN,
   TABLE.filter(({ isSlow }) => isSlow === undefined),
 )
+
+it('refuses an older Node.js, and names the one that it needs', () => {
+  const older = 'data:text/javascript,Object.defineProperty(process.versions,"node",{value:"24.14.1"})'
+  const { status, stderr } = spawnSync(process.execPath, ['--import', older, MAIN, '--version'])
+  assert.equal(String(stderr), 'lockkeeper: Node.js 24.14.1 is too old; install 26 or later\n')
+  assert.equal(status, 78)
+})

@@ -44,7 +44,7 @@ it('finds the same frames however the bytes are divided', () => {
     fc.property(frames, fc.infiniteStream(fc.integer({ min: 1, max: 30 })), (sent, lengths) => {
       const reader = new FrameReader(100)
       const found: unknown[] = []
-      for (let rest = Buffer.concat(sent.map((frame) => withHeader(...frame))); rest.length > 0; ) {
+      for (let rest = Buffer.concat(sent.map((frame) => withHeader(...frame))); rest.length > 0;) {
         const length = lengths.next().value
         reader.read(rest.subarray(0, length), (...frame) => found.push(frame))
         rest = rest.subarray(length)

@@ -1,5 +1,3 @@
-// runner: both-nodes
-
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'

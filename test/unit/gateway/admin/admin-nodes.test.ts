@@ -1,5 +1,3 @@
-// runner: both-nodes
-
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { adminNodesOf, originsOf, sharingHeaders } from '../../../../src/gateway/admin/admin-nodes.js'

@@ -1,5 +1,3 @@
-// runner: both-nodes
-
 import assert from 'node:assert/strict'
 import { connect as connectTcp } from 'node:net'
 import { after, before, describe, it } from 'node:test'

@@ -11,7 +11,7 @@ function read(input: string, pieceBytes = () => input.length) {
   const bytes = Buffer.from(input, 'latin1')
   const results = []
   try {
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const end = at + pieceBytes()
       reader.add(bytes.subarray(at, end))
       at = end

@@ -76,7 +76,7 @@ class CloseTest {
 
   private static <T> FutureTask<T> start(Callable<T> call) throws Exception {
     var task = new FutureTask<>(call);
-    KeeperTest.start(task);
+    Thread.startVirtualThread(task);
     return task;
   }
 
@@ -172,7 +172,7 @@ class CloseTest {
   public static void main(String[] names) throws InterruptedException {
     var last = new CompletableFuture<String>();
     try (var keeper = connect()) {
-      var unused =
+      var _ =
           List.of(
               keeper.withLock(names[0], lock -> new CompletableFuture<String>()),
               keeper.withLock(names[1], lock -> last));

@@ -58,7 +58,7 @@ class FailuresTest {
       keeper.lock(newName()).close();
       throwErrorIn(job);
       // The reader notices the error when a reply arrives.
-      var unused = keeper.acquireAsync(Claim.exclusive(newName()));
+      var _ = keeper.acquireAsync(Claim.exclusive(newName()));
       lost.await();
       assertEquals(Held.State.LOST, lock.state());
       var error = assertThrows(ExecutionException.class, waiting::get).getCause();
@@ -83,7 +83,7 @@ class FailuresTest {
                             relay.pause();
                             return "first";
                           }));
-      KeeperTest.start(first);
+      Thread.startVirtualThread(first);
       Lines.until(() -> KeeperTest.ownThreads().contains("lockkeeper-store"));
       Thread.sleep(100);
       throwErrorIn("store");

@@ -48,16 +48,6 @@ class KeeperTest {
     return "java/" + ThreadLocalRandom.current().nextLong();
   }
 
-  /** Threads are virtual from Java 21 on. These sources are compiled for Java 17. */
-  static Thread start(Runnable task) throws ReflectiveOperationException {
-    if (Runtime.version().feature() >= 21)
-      return (Thread)
-          Thread.class.getMethod("startVirtualThread", Runnable.class).invoke(null, task);
-    var thread = new Thread(task);
-    thread.start();
-    return thread;
-  }
-
   static List<String> ownThreads() {
     return Thread.getAllStackTraces().keySet().stream()
         .map(Thread::getName)
@@ -84,7 +74,7 @@ class KeeperTest {
                                   leads.countDown();
                                   Thread.sleep(Long.MAX_VALUE);
                                 })));
-    start(leading);
+    Thread.startVirtualThread(leading);
     leads.await();
     assertFalse(ownThreads().isEmpty());
     Thread.currentThread().interrupt();
@@ -123,7 +113,7 @@ class KeeperTest {
                   }
                   return null;
                 }));
-        threads.add(start(tasks.get(k)));
+        threads.add(Thread.startVirtualThread(tasks.get(k)));
       }
       while (!tasks.stream().allMatch(Future::isDone)) {
         threads.get(ThreadLocalRandom.current().nextInt(threads.size())).interrupt();
@@ -145,7 +135,7 @@ class KeeperTest {
       var leads = new CountDownLatch(1);
       var rival = new FutureTask<>(() -> other.tryLock(name, Duration.ofMillis(500)));
       lock.onLost(error -> notified.countDown());
-      start(
+      Thread.startVirtualThread(
           () ->
               assertThrows(
                   LockkeeperException.class,

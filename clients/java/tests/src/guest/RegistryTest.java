@@ -43,7 +43,7 @@ class RegistryTest {
 
   private static <T> T inOtherThread(Callable<T> step) throws Exception {
     var task = new FutureTask<>(step);
-    KeeperTest.start(task);
+    Thread.startVirtualThread(task);
     return task.get();
   }
 
@@ -70,7 +70,7 @@ class RegistryTest {
         var brief = KeeperTest.settings().ttl(Duration.ofSeconds(3)).connect()) {
       var lock = new KeeperLockRegistry(brief, prefix).obtain("a");
       assertTrue(lock.tryLock());
-      var waiter = KeeperTest.start(new FutureTask<>(() -> lock.tryLock(1, DAYS)));
+      var waiter = Thread.startVirtualThread(new FutureTask<>(() -> lock.tryLock(1, DAYS)));
       assertTrue(lines.await(prefix).contains("held by this same program"));
       waiter.interrupt();
       waiter.join();
@@ -106,7 +106,7 @@ class RegistryTest {
               }
               return Thread.interrupted();
             });
-    var thread = KeeperTest.start(task);
+    var thread = Thread.startVirtualThread(task);
     while (thread.getState() != Thread.State.TIMED_WAITING) Thread.sleep(5);
     thread.interrupt();
     assertTrue(task.get());

@@ -8,11 +8,8 @@ A `connection` is one of psycopg 2 or 3 or of Django, or a Connection, Session o
 not be in a transaction.
 """
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator, Iterator
 from contextlib import asynccontextmanager, contextmanager
-from typing import TypeVar
 
 from .._errors import InvalidError
 from .._input import Duration
@@ -21,8 +18,6 @@ from ._libraries import adapt, adapt_async
 from ._transaction import Attempt
 
 __all__ = ["Fenced", "async_install", "async_transaction", "install", "transaction"]
-
-C = TypeVar("C")
 
 
 def install(connection: object, *, table_per_schema: bool = False) -> None:
@@ -46,7 +41,7 @@ def _checked(table_per_schema: object) -> bool:
 
 
 @contextmanager
-def transaction(connection: C, lock: Fenced, *, idle_timeout: Duration = 10) -> Iterator[C]:
+def transaction[C](connection: C, lock: Fenced, *, idle_timeout: Duration = 10) -> Iterator[C]:
     """Runs a block in a transaction that commits only if no later holder has used a guard of this database.
 
     Otherwise it raises `LockLostError`. After any exception, nothing was committed, unless it is or wraps a
@@ -58,7 +53,7 @@ def transaction(connection: C, lock: Fenced, *, idle_timeout: Duration = 10) -> 
 
 
 @asynccontextmanager
-async def async_transaction(connection: C, lock: Fenced, *, idle_timeout: Duration = 10) -> AsyncIterator[C]:
+async def async_transaction[C](connection: C, lock: Fenced, *, idle_timeout: Duration = 10) -> AsyncIterator[C]:
     """Is `transaction` for a connection of asyncio."""
     with Attempt(lock, idle_timeout) as attempt:
         async with adapt_async(connection).transaction(attempt):

@@ -1,7 +1,5 @@
 """Guards the connection of a driver, which a block can also reach underneath an ORM."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Iterator
 from contextlib import closing, contextmanager

@@ -1,7 +1,5 @@
 """The statements of the guard. A `Script` yields each one and is sent its rows, so it suits every library."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Generator, Iterable, Sequence
 from typing import Any, NamedTuple, Protocol
@@ -11,7 +9,7 @@ from .._input import DAY, Duration, to_ms
 from ._generated import INSTALL_SQL
 
 Rows = Sequence[Sequence[Any]]
-Script = Generator[str, Rows, None]
+Script = Generator[str, Rows]
 
 _READ_ONLY = "default_transaction_read_only"
 # The server is also writable if only the driver has begun this transaction as read-only.

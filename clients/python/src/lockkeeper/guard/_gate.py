@@ -1,7 +1,5 @@
 """Refuses SQL text that would end a guarded transaction, before it is sent."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 

@@ -1,9 +1,7 @@
 """Chooses the adapter for a connection. The guard refuses what is not listed here."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
-from typing import Any, TypeVar
+from typing import Any
 
 from .._errors import InvalidError
 from ._django import Django
@@ -11,8 +9,6 @@ from ._drivers import is_a
 from ._psycopg import AsyncPsycopg, Psycopg2, Psycopg3
 from ._sqlalchemy import AsyncSqlAlchemy, SqlAlchemyConnection, SqlAlchemySession
 from ._transaction import Adapter
-
-A = TypeVar("A")
 
 _BLOCKING: dict[str, Callable[[Any], Adapter]] = {
     "psycopg.Connection": Psycopg3,
@@ -39,7 +35,7 @@ def adapt_async(connection: object) -> AsyncPsycopg | AsyncSqlAlchemy:
     return _choose(_ASYNC, connection)
 
 
-def _choose(adapters: dict[str, Callable[[Any], A]], connection: object) -> A:
+def _choose[A](adapters: dict[str, Callable[[Any], A]], connection: object) -> A:
     for class_path, adapter in adapters.items():
         if is_a(connection, class_path):
             return adapter(connection)

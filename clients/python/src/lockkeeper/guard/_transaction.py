@@ -1,7 +1,5 @@
 """The steps of a guarded transaction, and what they need from a library."""
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Iterator
 from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress

@@ -12,13 +12,7 @@ const CLAIMS: Partial<Record<CycleKind, object>> = {
 }
 
 export type DrivenMethod =
-  | 'openSession'
-  | 'closeSession'
-  | 'acquire'
-  | 'release'
-  | 'finish'
-  | 'listClaims'
-  | 'listNames'
+  'openSession' | 'closeSession' | 'acquire' | 'release' | 'finish' | 'listClaims' | 'listNames'
 
 /** The driver reads only these fields of the replies. */
 export interface UnaryReply {

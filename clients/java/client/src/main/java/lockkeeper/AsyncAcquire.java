@@ -149,7 +149,7 @@ final class AsyncAcquire<T> {
       if (session.isOver()) throw session.ended.join().forCaller();
       var held = Grants.resultOf(request).held();
       if (!result.complete(toResult.apply(held)) && held != null) {
-        var unused = held.grant.release(0);
+        var _ = held.grant.release(0);
       }
     } catch (LockkeeperException error) {
       result.completeExceptionally(error);

@@ -122,7 +122,7 @@ final class Attacher implements Runnable {
   private void greet(Attachment attachment) throws InterruptedException {
     var overtaken = new CompletableFuture<Welcome>();
     if (overdue != null) {
-      var unused = overdue.welcome.thenAccept(overtaken::complete);
+      var _ = overdue.welcome.thenAccept(overtaken::complete);
     }
     var authorization = route.token.get(limitMs(), session.isOpen());
     var closing = overtaken.thenRun(attachment.connection::close);

@@ -157,7 +157,7 @@ final class Grant {
     cooldownMs = Math.max(cooldownMs, wantedCooldownMs);
     if (work.isEmpty()) releaseInner();
     if (--users == 0 || (stopped != null && work.isEmpty())) {
-      var unused = release(0);
+      var _ = release(0);
     }
   }
 
@@ -170,7 +170,7 @@ final class Grant {
   void releaseInner() {
     synchronized (session) {
       while (inner != null && !inner.isEmpty()) {
-        var unused = inner.remove(inner.size() - 1).release(0);
+        var _ = inner.remove(inner.size() - 1).release(0);
       }
     }
   }

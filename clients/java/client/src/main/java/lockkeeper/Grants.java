@@ -251,7 +251,7 @@ final class Grants {
           continue;
         }
         if (cooldownMs > 0 || grant.isUnusedKey() || !working.isEmpty()) {
-          var unused = grant.release(0);
+          var _ = grant.release(0);
         }
         grant.revoke(Grant.CLOSED);
       }

@@ -49,7 +49,7 @@ final class LongWaits {
     names.keySet().retainAll(oldest.keySet());
     Map<String, List<Grant>> own = null;
     for (var entry : oldest.entrySet()) {
-      var name = names.computeIfAbsent(entry.getKey(), unused -> new Name(ttlMs));
+      var name = names.computeIfAbsent(entry.getKey(), _ -> new Name(ttlMs));
       if (name.isReading || !name.intervals.takeIfDue(nowMs)) continue;
       if (own == null) own = grantsByName();
       var request = entry.getValue();
@@ -68,7 +68,7 @@ final class LongWaits {
     for (var grant : session.grants.all()) {
       if (grant.request.getMode() == ClaimMode.CLAIM_MODE_MEMBER) continue;
       for (var name : grant.request.getNamesList())
-        byName.computeIfAbsent(name, unused -> new ArrayList<>()).add(grant);
+        byName.computeIfAbsent(name, _ -> new ArrayList<>()).add(grant);
     }
     return byName;
   }

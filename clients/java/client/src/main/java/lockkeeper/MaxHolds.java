@@ -111,7 +111,7 @@ final class MaxHolds {
     for (var each : grants) each.released = release(release, gate);
     var expiry = new Expiry(claim, allOf(grants.stream().map(each -> each.released).toList()));
     expiries.add(expiry);
-    var unused = expiry.released().whenComplete((nothing, failure) -> expiries.remove(expiry));
+    var _ = expiry.released().whenComplete((nothing, failure) -> expiries.remove(expiry));
   }
 
   /** Fails the grants that are on their way. The result completes when the cluster has none. */

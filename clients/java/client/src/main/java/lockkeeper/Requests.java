@@ -67,7 +67,7 @@ final class Requests {
       send(request);
     } else {
       request.isHeldBack = true;
-      var unused = gate.whenComplete((value, failure) -> sendIfPending(request));
+      var _ = gate.whenComplete((value, failure) -> sendIfPending(request));
     }
     return request;
   }

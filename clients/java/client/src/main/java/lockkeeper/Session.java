@@ -30,7 +30,7 @@ final class Session {
 
   static {
     // A class that is first used while the heap is full stays unusable, so these are loaded early.
-    var unused =
+    var _ =
         List.of(
             LockkeeperException.closed(),
             NumberedRequest.getDefaultInstance(),
@@ -185,7 +185,7 @@ final class Session {
     synchronized (this) {
       for (var grant : grants.stopAll()) {
         if (!grant.work.containsValue(Thread.currentThread())) ofOtherThreads.add(grant.stopped);
-        var unused = grant.stopped.thenRunAsync(this::endIfUnused, threads.closer);
+        var _ = grant.stopped.thenRunAsync(this::endIfUnused, threads.closer);
       }
     }
     Waits.isDoneDespiteInterrupts(

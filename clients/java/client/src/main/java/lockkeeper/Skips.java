@@ -22,7 +22,7 @@ final class Skips {
     if (!Reports.isInforming()) return;
     if (names.size() > NAMES_MAX) names.clear();
     for (var text : wanted.getNamesList()) {
-      var name = names.computeIfAbsent(text, unused -> new Name());
+      var name = names.computeIfAbsent(text, _ -> new Name());
       session.threads.inspector.execute(() -> inspect(session, text, name, wanted));
     }
   }

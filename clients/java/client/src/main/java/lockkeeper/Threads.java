@@ -78,7 +78,7 @@ final class Threads {
 
   /** Waits until the time has passed or the thread is unparked. It allocates nothing. */
   static void pause(long ms) {
-    boolean unused = Thread.interrupted();
+    var _ = Thread.interrupted();
     LockSupport.parkNanos(ms * 1_000_000);
   }
 

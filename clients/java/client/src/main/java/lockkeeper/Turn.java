@@ -201,7 +201,7 @@ final class Turn {
       }
     } while (BootClock.nowMs() < endMs);
     if (wasHeld) {
-      var unused = held.grant.submit(ReleaseRequest.newBuilder());
+      var _ = held.grant.submit(ReleaseRequest.newBuilder());
     }
     return false;
   }

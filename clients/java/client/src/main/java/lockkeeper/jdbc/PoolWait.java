@@ -21,7 +21,7 @@ final class PoolWait {
   static Connection borrow(DataSource source, long limitMs) throws SQLException {
     var wait = new PoolWait();
     var timer = new CompletableFuture<Void>().completeOnTimeout(null, limitMs, MILLISECONDS);
-    var unused = timer.thenRun(wait::interrupt);
+    var _ = timer.thenRun(wait::interrupt);
     try {
       return source.getConnection();
     } catch (SQLException | RuntimeException error) {
@@ -46,7 +46,7 @@ final class PoolWait {
 
   private synchronized boolean end() {
     if (hasInterrupted && !isOver) {
-      boolean unused = Thread.interrupted();
+      var _ = Thread.interrupted();
     }
     isOver = true;
     return hasInterrupted;

@@ -258,7 +258,7 @@ public final class PostgresGuard {
 
   private static <T> T run(Work<T> work, BorrowedConnection borrowed) {
     var transaction = new GuardedTransaction(borrowed.connection);
-    try (AutoCloseable unused = transaction::end) {
+    try (AutoCloseable _ = transaction::end) {
       T result = work.run(transaction);
       transaction.assertUsable();
       return result;

@@ -44,7 +44,7 @@ final class Extension {
   }
 
   void releaseAsync() {
-    var unused = held.map(Held::releaseAsync);
+    var _ = held.map(Held::releaseAsync);
   }
 
   void release() {

@@ -152,7 +152,7 @@ final class JobRun {
 
   private synchronized void expire() {
     if (!timeUntil(atMost).isZero() || !end()) return;
-    var unused =
+    var _ =
         held.releaseAsync().thenRun(() -> cleanUpAfterLoss(held + " has reached lockAtMostFor"));
   }
 

@@ -22,7 +22,7 @@ final class LocalLocks {
   private final Map<String, Local> byName = new HashMap<>();
 
   synchronized Local join(String name) {
-    var local = byName.computeIfAbsent(name, unused -> new Local());
+    var local = byName.computeIfAbsent(name, _ -> new Local());
     local.users++;
     return local;
   }

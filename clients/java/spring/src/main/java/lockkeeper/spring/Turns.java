@@ -78,7 +78,7 @@ final class Turns {
       synchronized (HELD) {
         if (--users > 0) return;
         HELD.remove(key, this);
-        var unused = lock.releaseAsync();
+        var _ = lock.releaseAsync();
       }
     }
 

@@ -32,7 +32,7 @@ final class Refresh {
   }
 
   void ofSaved() {
-    var unused = of(all.stream().filter(this::isDirty).toList());
+    var _ = of(all.stream().filter(this::isDirty).toList());
   }
 
   private Optional<String> of(List<Managed> entities) {

@@ -95,7 +95,7 @@ final class StoredEntities implements AutoCloseable {
     Map<Batch, List<Managed>> batches = new LinkedHashMap<>();
     for (var each : entities) {
       var batch = new Batch(each.persister().getEntityName(), each.loadedCollections());
-      batches.computeIfAbsent(batch, unused -> new ArrayList<>()).add(each);
+      batches.computeIfAbsent(batch, _ -> new ArrayList<>()).add(each);
     }
     batches.forEach(
         (batch, members) -> {
