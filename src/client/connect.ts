@@ -34,7 +34,8 @@ export async function connect(
 /** The real clocks, network and threads. Throws a `CredentialsError`. */
 export function processPorts(options: Pick<ConnectOptions, 'tls' | 'token' | 'protocol'>): Ports {
   const { tls: written = process.env.LOCKKEEPER_TLS ?? '' } = options
-  const tls = anchored(written)
+  // The connector refuses any other type.
+  const tls = typeof written === 'string' ? anchored(written) : written
   const protocol = isGrpc(options.protocol) ? 'grpc' : 'auto'
   const token = bearerTokenOf(options.token)
   const tokenFile = options.token === undefined ? tokenFileOfEnvironment() : ''

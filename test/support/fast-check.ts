@@ -1,5 +1,5 @@
 // biome-ignore lint/style/noRestrictedImports: all tests get the library from here
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { effort } from './full-run.js'
 
 const { TEST_SEED } = process.env

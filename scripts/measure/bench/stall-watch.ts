@@ -1,10 +1,5 @@
 import { openSync, readSync } from 'node:fs'
-import {
-  constants,
-  type NodeGCPerformanceDetail,
-  type PerformanceEntry,
-  PerformanceObserver,
-} from 'node:perf_hooks'
+import { constants, type PerformanceEntry, PerformanceObserver } from 'node:perf_hooks'
 
 /**
  * Loaded before a node (`node --import`). Logs each stall of its event loop to stderr, as a line of JSON: a periodic
@@ -47,7 +42,7 @@ watch()
 
 /** The types of Node.js lack `detail`. */
 interface CollectorEntry extends PerformanceEntry {
-  readonly detail: NodeGCPerformanceDetail
+  readonly detail: { readonly kind: number; readonly flags: number }
 }
 
 new PerformanceObserver((list) => {

@@ -57,8 +57,8 @@ const storiesWith = (workMax: number) =>
 /** What one entry does of what nobody asked for in it: all, or so little that much is left to the next. */
 for (const workMax of [LIMITS.workMax, 1, 3])
   describe(`a checkpoint, if an entry does ${workMax} of what is due`, () => {
-    it('has the state at its beginning, however slices and entries alternate', () => {
-      const slices = fc.infiniteStream(fc.integer({ min: 0, max: 5 }))
+    it('has the state at its beginning, however slices and entries alternate', async () => {
+      const slices = fc.iterator(fc.integer({ min: 0, max: 5 }), { minLength: Infinity })
       const property = fc.property(storiesWith(workMax), slices, (story, sizes) => {
         const machine = new CheckedMachine(workMax)
         const shelf = new Shelf(workMax)
@@ -85,10 +85,10 @@ for (const workMax of [LIMITS.workMax, 1, 3])
         shelf.put(checkpoint(machine))
         assert.deepEqual(portrait(shelf.restore()), portrait(machine))
       })
-      fc.assert(property, { numRuns: effort(40, 400) })
+      await fc.assert(property, { numRuns: effort(40, 400) })
     })
 
-    it('restores a machine that continues exactly like the original (fault 23)', () => {
+    it('restores a machine that continues exactly like the original (fault 23)', async () => {
       const property = fc.property(storiesWith(workMax), fc.nat(40), (story, cut) => {
         const machine = new CheckedMachine(workMax)
         const shelf = new Shelf(workMax)
@@ -101,7 +101,7 @@ for (const workMax of [LIMITS.workMax, 1, 3])
         shelf.put(checkpoint(restored))
         assert.deepEqual(portrait(shelf.restore()), portrait(machine))
       })
-      fc.assert(property, { numRuns: effort(40, 400) })
+      await fc.assert(property, { numRuns: effort(40, 400) })
     })
   })
 

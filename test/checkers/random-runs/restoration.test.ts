@@ -119,7 +119,7 @@ describe('a log that is restored from peers (fault 31)', () => {
   it('has all committed entries that it had, whatever was lost and whichever nodes are down', async (t) => {
     const seen = { restored: 0, ahead: 0, superseded: 0, refused: 0, elected: 0 }
     await fc.assert(
-      fc.asyncProperty(CASE, async ({ count, steps, damages }) => {
+      fc.property(CASE, async ({ count, steps, damages }) => {
         const history = historyOf(count, steps)
         const { committed } = history
         const disks = history.nodes.map((node, k) => new Disk(node, damages[k]!))

@@ -188,9 +188,13 @@ function play(story: readonly EntryCommands[], workMax?: number): void {
   for (const [rule, times] of twin.tally) count(rule, times)
 }
 
-function playWithBudgets(budgets: number[], storiesWith: typeof entriesWith, numRuns: number): void {
+async function playWithBudgets(
+  budgets: number[],
+  storiesWith: typeof entriesWith,
+  numRuns: number,
+): Promise<void> {
   const cases = budgets.map((workMax) => fc.tuple(storiesWith(workMax), fc.constant(workMax)))
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(...cases), ([story, workMax]) => play(story, workMax)),
     { numRuns },
   )
@@ -199,8 +203,8 @@ function playWithBudgets(budgets: number[], storiesWith: typeof entriesWith, num
 describe('the machine', () => {
   beforeEach(() => tally.clear())
 
-  it('replies like the naive model to random commands, and keeps its invariants', (t) => {
-    fc.assert(
+  it('replies like the naive model to random commands, and keeps its invariants', async (t) => {
+    await fc.assert(
       fc.property(entries, (story) => play(story)),
       { numRuns: effort(1_500, 6_000) },
     )
@@ -217,8 +221,8 @@ describe('the machine', () => {
     [2, 10],
     [5, 0],
   ])
-    it(`replies like the model with a budget of ${workMax} for each entry`, () => {
-      playWithBudgets([workMax], entriesWith, effort(300, 1_200))
+    it(`replies like the model with a budget of ${workMax} for each entry`, async () => {
+      await playWithBudgets([workMax], entriesWith, effort(300, 1_200))
       for (const level of [2, FEATURE_LEVEL])
         assert.ok(
           tally.get(`left to the next entry at level ${level}`)! > times,
@@ -226,40 +230,40 @@ describe('the machine', () => {
         )
     })
 
-  it('replies like the model when many claims end at once and commands meet what is left of them', () => {
-    playWithBudgets([1, 2], crowdedEntriesWith, effort(400, 1_600))
+  it('replies like the model when many claims end at once and commands meet what is left of them', async () => {
+    await playWithBudgets([1, 2], crowdedEntriesWith, effort(400, 1_600))
     assert.deepEqual(
       WITH_LEFTOVERS.filter((what) => !tally.has(what)),
       [],
     )
   })
 
-  it('replies like the model when adapters swap keys on the names of native claims', () => {
-    playWithBudgets([1, 2, LIMITS.workMax], keyEntriesWith, effort(450, 1_800))
+  it('replies like the model when adapters swap keys on the names of native claims', async () => {
+    await playWithBudgets([1, 2, LIMITS.workMax], keyEntriesWith, effort(450, 1_800))
     assert.deepEqual(
       WITH_KEYS.filter((what) => !tally.has(what)),
       [],
     )
   })
 
-  it('replies like the model when free names are taken and semaphores are resized', () => {
-    playWithBudgets([1, 2, LIMITS.workMax], poolEntriesWith, effort(240, 4_500))
+  it('replies like the model when free names are taken and semaphores are resized', async () => {
+    await playWithBudgets([1, 2, LIMITS.workMax], poolEntriesWith, effort(240, 4_500))
     assert.deepEqual(
       WITH_POOLS.filter((what) => !tally.has(what)),
       [],
     )
   })
 
-  it('replies like the model when runs, operators and clients of 0.9.0 share a key', () => {
-    playWithBudgets([1, 2, LIMITS.workMax], onceEntriesWith, effort(600, 6_000))
+  it('replies like the model when runs, operators and clients of 0.9.0 share a key', async () => {
+    await playWithBudgets([1, 2, LIMITS.workMax], onceEntriesWith, effort(600, 6_000))
     assert.deepEqual(
       WITH_RUNS.filter((what) => !tally.has(what)),
       [],
     )
   })
 
-  it('replies like the model when owners wait for each other', () => {
-    fc.assert(
+  it('replies like the model when owners wait for each other', async () => {
+    await fc.assert(
       fc.property(entangledClaims, (claims) =>
         play([{ at: 10, commands: [RAISE, open(101, 1_000), ...claims] }]),
       ),
@@ -291,7 +295,7 @@ describe('the machine', () => {
     assert.ok(tally.has('acquire: CONFLICT'))
   })
 
-  it('has the same state however the log is divided into entries', () => {
+  it('has the same state however the log is divided into entries', async () => {
     const property = fc.property(entries, (story) => {
       const whole = new CheckedMachine()
       const cut = new CheckedMachine()
@@ -308,6 +312,6 @@ describe('the machine', () => {
       }
       assert.deepEqual({ ...portrait(cut), digest: 0 }, { ...portrait(whole), digest: 0 })
     })
-    fc.assert(property, { numRuns: effort(60, 300) })
+    await fc.assert(property, { numRuns: effort(60, 300) })
   })
 })

@@ -69,8 +69,8 @@ describe('the checker of histories', () => {
     assertBreaches([{ ...forgotten, failure: 'TIMEOUT' }, passage(1, [5, 6, 7, 8])])
   })
 
-  it('agrees with a checker that tries every order of effects', () => {
-    fc.assert(
+  it('agrees with a checker that tries every order of effects', async () => {
+    await fc.assert(
       fc.property(fc.array(anyPassage, { minLength: 1, maxLength: 3 }), (drawn) => {
         const history = drawn.map(([askedMs, ...rest], k) => {
           const [waitedMs, heldMs, tookMs, token] = rest

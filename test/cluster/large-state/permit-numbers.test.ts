@@ -10,7 +10,7 @@ const CAPACITY = 400
 const turn = fc.record({ count: fc.integer({ min: 1, max: 100 }), which: fc.nat() })
 
 describe('the permit numbers of a semaphore', () => {
-  it('are the lowest free ones, whatever was taken and returned before', () => {
+  it('are the lowest free ones, whatever was taken and returned before', async () => {
     const property = fc.property(fc.array(turn, { maxLength: 60 }), (turns) => {
       const permitNumbers = new PermitNumbers()
       const held: (readonly number[])[] = []
@@ -32,7 +32,7 @@ describe('the permit numbers of a semaphore', () => {
       assert.equal(restored.taken, permitNumbers.taken)
       assert.deepEqual(restored.take(CAPACITY), permitNumbers.take(CAPACITY))
     })
-    fc.assert(property, { numRuns: effort(100, 500) })
+    await fc.assert(property, { numRuns: effort(100, 500) })
   })
 
   for (const permits of [1, 1_024])

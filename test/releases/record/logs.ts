@@ -18,14 +18,15 @@ const RANDOM_STORIES = {
 }
 
 /** Logs on the newest feature level of this build, with what applying them gives. */
-export function recordLogs(): RecordedLogs {
-  const random = Object.entries(RANDOM_STORIES).flatMap(([title, stories]) =>
-    fc.sample(stories, { seed: 1, numRuns: RANDOM_LOGS, unbiased: true }).map((story) =>
-      recordLog(title, (log) => {
-        for (const { at, commands } of story) log.append(commands, at - log.machine.at)
-      }),
-    ),
-  )
+export async function recordLogs(): Promise<RecordedLogs> {
+  const random: RecordedLogs['logs'][number][] = []
+  for (const [title, stories] of Object.entries(RANDOM_STORIES))
+    for (const story of await fc.sample(fc.noBias(stories), { seed: 1, numRuns: RANDOM_LOGS }))
+      random.push(
+        recordLog(title, (log) => {
+          for (const { at, commands } of story) log.append(commands, at - log.machine.at)
+        }),
+      )
   const budgets = Object.entries(BUDGET_LOGS).map(([title, write]) => recordLog(title, write))
   // Each node makes its own views, so their limits may change.
   const { pageMax, sessionsSkippedMax, namesSkippedMax, claimsShownMax, ...limits } = LIMITS

@@ -18,7 +18,7 @@ import { recordLogs } from './logs.js'
 const compressed = (value: object): Buffer => brotliCompressSync(JSON.stringify(asRecorded(value)))
 
 const FILES: Readonly<Record<string, () => Promise<Buffer | string>>> = {
-  'logs.json.br': async () => compressed(recordLogs()),
+  'logs.json.br': async () => compressed(await recordLogs()),
   'contract.binpb': async () => readFileSync(join(ROOT, 'src/protocol/lockkeeper.binpb')),
   'surface.txt': async () => `${[...(await surfaceOfBuild())].join('\n')}\n`,
   'python.txt': async () => `${(await clientSurface('python')).join('\n')}\n`,

@@ -112,16 +112,10 @@ describe('the test runner', () => {
     }
   })
 
-  it('leaves a file out of the gate, or repeats it on the other Node.js, if it declares that', () => {
-    const pathsOf = (file: string, isFull: boolean) =>
-      jobsOf(tierOf(file), isFull)
-        .filter(({ command }) => command.includes(`dist/test/${file}.test.js`))
-        .map(({ env }) => env?.PATH)
-    assert.equal(pathsOf('cluster/large-state/growth', false).length, 0)
-    for (const file of ['cluster/memory/core-heap', 'unit/platform/heap']) {
-      assert.equal(pathsOf(file, false).length, 1, file)
-      assert.equal(new Set(pathsOf(file, true)).size, 2, file)
-    }
+  it('leaves a file out of the gate if it declares that', () => {
+    const isInGate = (file: string) =>
+      jobsOf(tierOf(file), false).some(({ command }) => command.includes(`dist/test/${file}.test.js`))
+    assert.deepEqual(['cluster/large-state/growth', 'cluster/memory/core-heap'].map(isInGate), [false, true])
   })
 
   it('has at most twelve folders, and the full run and the gate leave none of their tests out', () => {

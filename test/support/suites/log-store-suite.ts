@@ -178,7 +178,7 @@ export function logStoreSuite(name: string, create: () => Promise<LogStoreUnderT
 
     it('agrees with a naive model over any sequence of writes and restarts', async () => {
       await fc.assert(
-        fc.asyncProperty(fc.array(stepArbitrary, { maxLength: 12 }), async (steps) => {
+        fc.property(fc.array(stepArbitrary, { maxLength: 12 }), async (steps) => {
           const fresh = await create()
           try {
             await followModel(fresh, steps)

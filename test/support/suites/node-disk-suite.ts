@@ -359,7 +359,7 @@ export function nodeDiskSuite(name: string, create: () => Promise<NodeDiskUnderT
 
     it('agrees with a naive model over any sequence of checkpoints and restarts', async () => {
       await fc.assert(
-        fc.asyncProperty(fc.array(stepArbitrary, { maxLength: 12 }), async (steps) => {
+        fc.property(fc.array(stepArbitrary, { maxLength: 12 }), async (steps) => {
           await elsewhere((other) => followModel(other, steps))
         }),
         { numRuns: effort(12, 60) },

@@ -67,9 +67,9 @@ describe('a duration on the command line', () => {
     }
   })
 
-  it('is a whole number of milliseconds, and not negative', () => {
+  it('is a whole number of milliseconds, and not negative', async () => {
     const text = fc.tuple(fc.float({ min: 0, max: 1e6, noNaN: true }), fc.constantFrom('ms', 's', 'm', 'h'))
-    fc.assert(
+    await fc.assert(
       fc.property(text, ([amount, unit]) => {
         const ms = parseDuration(`${amount.toFixed(3)}${unit}`)
         assert.ok(Number.isSafeInteger(ms) && ms! >= 0)

@@ -7,8 +7,8 @@ import fc from '../../support/fast-check.js'
 describe('the margin before the end of the TTL', () => {
   const ttlMs = fc.integer({ min: 1_000, max: 24 * 60 * 60 * 1_000 })
 
-  it('leaves time for TERM and then KILL before the cluster can grant the lock to another client', () => {
-    fc.assert(
+  it('leaves time for TERM and then KILL before the cluster can grant the lock to another client', async () => {
+    await fc.assert(
       fc.property(ttlMs, (ttlMs) => {
         const lostAtMs = new Lease(0, ttlMs, lostMarginMs(ttlMs)).deadlineMs
         assert.ok(lostAtMs + graceMs(ttlMs) < ttlMs * 0.95)
@@ -16,8 +16,8 @@ describe('the margin before the end of the TTL', () => {
     )
   })
 
-  it('is not more than the client allows', () => {
-    fc.assert(
+  it('is not more than the client allows', async () => {
+    await fc.assert(
       fc.property(ttlMs, (ttlMs) => {
         const lostAtMs = new Lease(0, ttlMs, lostMarginMs(ttlMs)).deadlineMs
         assert.ok(Math.abs(ttlMs - lostAtMs - lostMarginMs(ttlMs)) < 0.001)

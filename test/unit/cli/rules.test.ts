@@ -69,7 +69,7 @@ describe('a rule on the command line', () => {
 })
 
 describe('a listing', () => {
-  it('says that no name or every name is hidden only if that is so', () => {
+  it('says that no name or every name is hidden only if that is so', async () => {
     const prefix = fc.stringMatching(/^[ab]{0,3}$/)
     const rule = fc.record({
       effect: fc.constantFrom('allow', 'deny'),
@@ -79,7 +79,7 @@ describe('a listing', () => {
     const endings = ['', 'a', 'b'].flatMap((x) =>
       ['', 'a', 'b'].flatMap((y) => ['', 'a', 'b'].map((z) => x + y + z)),
     )
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(rule, { maxLength: 5 }), prefix, (all, asked) => {
         const roles = [all.slice(0, 2), all.slice(2)].map((rules, k) => ({
           name: `${k}`,

@@ -16,7 +16,9 @@ import { World } from './peer.js'
 
 it('instrument() reports waits, holds and losses to OpenTelemetry', async () => {
   const spans = new InMemorySpanExporter()
-  const tracer = new TracerProvider({ spanProcessors: [new SimpleSpanProcessor(spans)] }).getTracer('t')
+  const tracer = new TracerProvider({
+    spanProcessors: [new SimpleSpanProcessor({ exporter: spans })],
+  }).getTracer('t')
   const exporter = new InMemoryMetricExporter(AggregationTemporality.CUMULATIVE)
   const reader = new PeriodicExportingMetricReader({ exporter })
   const meter = new MeterProvider({ readers: [reader] }).getMeter('t')
@@ -65,7 +67,9 @@ it('instrument() reports waits, holds and losses to OpenTelemetry', async () => 
 
 it('links the span of a client that waits to that of the holder', async () => {
   const spans = new InMemorySpanExporter()
-  const tracer = new TracerProvider({ spanProcessors: [new SimpleSpanProcessor(spans)] }).getTracer('t')
+  const tracer = new TracerProvider({
+    spanProcessors: [new SimpleSpanProcessor({ exporter: spans })],
+  }).getTracer('t')
   context.setGlobalContextManager(new AsyncLocalStorageContextManager())
   const node = await OneNode.inline()
   await using holder = await connect(node.address, { traceParent })

@@ -44,8 +44,8 @@ function timesOf(loads: readonly { readonly items: number; readonly ms: number }
 }
 
 describe('a fair scheduler', () => {
-  it('gives each user an equal part of half the time, whatever the number of the items of others, and their length up to the limit', () => {
-    fc.assert(
+  it('gives each user an equal part of half the time, whatever the number of the items of others, and their length up to the limit', async () => {
+    await fc.assert(
       fc.property(LOADS, (loads) => {
         assert.ok(Math.min(...timesOf(loads)) >= RUN_MS / 2 / loads.length - SLACK_MS)
       }),

@@ -9,7 +9,7 @@ import { heapBytes } from '../../support/heap-bytes.js'
 import { splicesIn } from './splices.js'
 
 describe('a map of ids', () => {
-  it('is like a Map, whichever ids are added and deleted', () => {
+  it('is like a Map, whichever ids are added and deleted', async () => {
     const round = fc.record({
       added: fc.nat(400),
       step: fc.constantFrom(1, 3, 2 ** 33),
@@ -17,7 +17,7 @@ describe('a map of ids', () => {
       deleted: fc.nat(600),
       keptEvery: fc.integer({ min: 2, max: 200 }),
     })
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(round, { maxLength: 12 }), (rounds) => {
         const map = new IdMap<{ readonly id: number }>()
         const twin = new Map<number, { readonly id: number }>()

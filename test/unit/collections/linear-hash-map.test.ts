@@ -38,14 +38,14 @@ const inOneBucket = keysOf(100_000).filter((key) => hashOfKey(0, key) % 256 === 
 describe('a linear hash map', () => {
   const value = fc.option(fc.nat(), { nil: undefined })
 
-  it('is like a Map with names as keys', () => {
+  it('is like a Map with names as keys', async () => {
     const name = fc.oneof(fc.string({ unit: 'binary', maxLength: 3 }), fc.constantFrom('__proto__', ''))
-    fc.assert(fc.property(fc.array(fc.tuple(name, value), { maxLength: 1_000 }), follow))
+    await fc.assert(fc.property(fc.array(fc.tuple(name, value), { maxLength: 1_000 }), follow))
   })
 
-  it('is like a Map if the keys are in one bucket', () => {
+  it('is like a Map if the keys are in one bucket', async () => {
     const change = fc.tuple(fc.constantFrom(...inOneBucket.slice(0, 20)), value)
-    fc.assert(fc.property(fc.array(change, { minLength: 60 }), follow))
+    await fc.assert(fc.property(fc.array(change, { minLength: 60 }), follow))
   })
 
   it('tells two keys with the same hash apart', () => {

@@ -10,12 +10,12 @@ import { heapBytes } from '../../support/heap-bytes.js'
 import { splicesIn } from './splices.js'
 
 describe('the keys of a map in order', () => {
-  it('are those of a sorted copy of the map, whatever is added, removed and read in between', () => {
+  it('are those of a sorted copy of the map, whatever is added, removed and read in between', async () => {
     const change = fc.record({
       key: fc.integer({ min: 0, max: 3_000 }),
       count: fc.integer({ min: 1, max: 900 }),
     })
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(change, { maxLength: 40 }),
         fc.integer({ min: 0, max: 4_000 }),
@@ -74,12 +74,12 @@ describe('the keys of a map in order', () => {
       assert.ok(bytesPerKey < 200, `${bytesPerKey} bytes`)
     })
 
-  it('stay in order while a tree of three levels grows and shrinks at random', () => {
+  it('stay in order while a tree of three levels grows and shrinks at random', async () => {
     const changes = fc.array(
       fc.tuple(fc.nat(60_000), fc.nat(30_000), fc.integer({ min: 2, max: 300 }), fc.boolean()),
       { minLength: 8, maxLength: 16 },
     )
-    fc.assert(
+    await fc.assert(
       fc.property(changes, (changes) => {
         const map = new Set<number>()
         const keys = new OrderedKeys<number>((key) => key)

@@ -8,8 +8,8 @@ describe('a paged map', () => {
   const number = fc.oneof(fc.nat(5), fc.integer({ min: 505, max: 520 }), fc.nat(65_536))
   const long = { maxLength: 100 }
 
-  it('is like a Map, and loses its greatest numbers first', () => {
-    fc.assert(
+  it('is like a Map, and loses its greatest numbers first', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.tuple(number, fc.nat()), long), fc.array(number, long), (entries, deleted) => {
         const map = new PagedMap<readonly [number, number]>()
         const twin = new Map<number, readonly [number, number]>()

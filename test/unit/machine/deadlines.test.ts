@@ -10,7 +10,7 @@ const change = fc.record({
 })
 
 describe('deadlines', () => {
-  it('fall due by time, kind and id, whatever was added, moved and removed before', () => {
+  it('fall due by time, kind and id, whatever was added, moved and removed before', async () => {
     const property = fc.property(fc.array(change, { maxLength: 60 }), (changes) => {
       const deadlines = new Deadlines()
       const twin: Deadline[] = []
@@ -29,7 +29,7 @@ describe('deadlines', () => {
       }
       assert.equal(deadlines.size, 0)
     })
-    fc.assert(property, { numRuns: 2_000 })
+    await fc.assert(property, { numRuns: 2_000 })
   })
 
   it('that were removed cannot be moved or removed again', () => {

@@ -97,7 +97,7 @@ describe('only a claim in a cycle is refused', () => {
   })
 })
 
-it('all claims get their turn if each owner releases when it waits no more, also after a resize', () => {
+it('all claims get their turn if each owner releases when it waits no more, also after a resize', async () => {
   const property = fc.property(entangledClaims, fc.integer({ min: 1, max: 4 }), (claims, capacity) => {
     const { machine, apply } = started()
     apply(...claims)
@@ -112,5 +112,5 @@ it('all claims get their turn if each owner releases when it waits no more, also
     }
     assert.ok(!events.some(({ claim, outcome }) => outcome.code === 'DEADLOCK' && ownerless.includes(claim)))
   })
-  fc.assert(property, { numRuns: 300 })
+  await fc.assert(property, { numRuns: 300 })
 })

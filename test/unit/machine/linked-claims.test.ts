@@ -13,7 +13,7 @@ function placeOf(claim: Pick<Claim, 'id' | 'rank'>): QueuePlace {
 }
 
 describe('the list of waiters', () => {
-  const ordered = (ranksMax: number): void => {
+  const ordered = async (ranksMax: number): Promise<void> => {
     const rank = fc.integer({ min: 0, max: ranksMax })
     // Long runs of both kinds, so that the list gets its index and loses it again.
     const long = { maxLength: 60 } as const
@@ -22,7 +22,7 @@ describe('the list of waiters', () => {
       leaving: fc.array(fc.nat(), long),
       below: rank,
     })
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(round), (rounds) => {
         const line = new LinkedClaims()
         const places: QueuePlace[] = []

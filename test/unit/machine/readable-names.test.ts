@@ -23,8 +23,8 @@ describe('the names that a client may read', () => {
     )
   }
 
-  it('are listed in order, and no others', () => {
-    fc.assert(
+  it('are listed in order, and no others', async () => {
+    await fc.assert(
       fc.property(
         anyRules,
         fc.uniqueArray(letters.filter((name) => name !== '')),
@@ -45,8 +45,8 @@ describe('the names that a client may read', () => {
     )
   })
 
-  it('are the same if the rules are spread over several roles', () => {
-    fc.assert(
+  it('are the same if the rules are spread over several roles', async () => {
+    await fc.assert(
       fc.property(fc.array(anyRules, { maxLength: 4 }), anyRules, letters, (own, ofOthers, name) => {
         const roles = [ofOthers, ...own].map((rules, k) => ({
           name: `${k}`,

@@ -14,19 +14,19 @@ import { anyOf } from './any-value.js'
 const anyRecord = anyOf(RECORD) as fc.Arbitrary<MachineRecord>
 
 describe('a record of the machine', () => {
-  it('is read as it was written', () => {
+  it('is read as it was written', async () => {
     const property = fc.property(anyRecord, (record) => {
       assert.deepEqual(readMachineRecord(structuredClone(writeMachineRecord(record))), record)
     })
-    fc.assert(property, { numRuns: 1_000 })
+    await fc.assert(property, { numRuns: 1_000 })
   })
 
-  it('that has more fields than this version knows is not read', () => {
+  it('that has more fields than this version knows is not read', async () => {
     const property = fc.property(anyRecord, (record) => {
       const fields = writeMachineRecord(record)
       assert.equal(readMachineRecord([...fields, ...Array<number>(30).fill(1)]), undefined)
     })
-    fc.assert(property)
+    await fc.assert(property)
   })
 })
 

@@ -140,11 +140,11 @@ describe('the clock of the log', () => {
   })
 })
 
-it('a message quotes the first and the last 32 characters of a longer text', () => {
+it('a message quotes the first and the last 32 characters of a longer text', async () => {
   const characters = fc.array(fc.constantFrom('a', '€', '😀', '\n'), { maxLength: 100 })
   const property = fc.property(characters, (all) => {
     const shown = all.length > 64 ? [...all.slice(0, 32), '...', ...all.slice(-32)] : all
     assert.equal(quoted(all.join('')), `'${shown.join('')}'`)
   })
-  fc.assert(property, { numRuns: effort(400, 2_000) })
+  await fc.assert(property, { numRuns: effort(400, 2_000) })
 })

@@ -71,14 +71,14 @@ describe('the machine of a cluster that is restored from a backup', () => {
       assert.ok(first[number] > newest[number], number)
   })
 
-  it('grants greater tokens than all earlier restores, of any backups, in any order', () => {
+  it('grants greater tokens than all earlier restores, of any backups, in any order', async () => {
     const restore = fc.record({
       /** Which of the clusters so far it is a backup of. */
       of: fc.nat(),
       grants: fc.integer({ min: 0, max: 20 }),
       pauseMs: fc.integer({ min: 1, max: DAY_MS }),
     })
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(restore, { minLength: 2, maxLength: 12 }), (restores) => {
         const clusters = [{ machine: granting(3), takenAtMs: BACKUP_MS }]
         let newest = enter(clusters[0]!.machine, 10_000, 'a').token

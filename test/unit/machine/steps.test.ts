@@ -63,14 +63,14 @@ describe('work in steps', () => {
     assert.ok(Math.max(...counts) <= 20, counts.join())
   })
 
-  it('sorts like Array, and is stable', () => {
+  it('sorts like Array, and is stable', async () => {
     const rows = fc.array(fc.tuple(fc.nat(30), fc.nat()), { maxLength: 100 })
     const compare = (a: readonly number[], b: readonly number[]): number => a[0]! - b[0]!
     const property = fc.property(rows, fc.integer({ min: 1, max: 400 }), (some, times) => {
       const all = Array.from({ length: times }, () => some).flat()
       assert.deepEqual(finish(sorted(all, compare)), [...all].sort(compare))
     })
-    fc.assert(property, { numRuns: effort(10, 50) })
+    await fc.assert(property, { numRuns: effort(10, 50) })
   })
 
   it('sorts a hundred thousand items without many comparisons in one step', () => {

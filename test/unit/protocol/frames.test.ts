@@ -3,10 +3,10 @@ import { it } from 'node:test'
 import { CallFrameReader, CallFrameWriter, OversizedFrameError } from '../../../src/protocol/frames.js'
 import fc from '../../support/fast-check.js'
 
-it('frames are read as they were written, wherever the stream is cut into pieces', () => {
+it('frames are read as they were written, wherever the stream is cut into pieces', async () => {
   const frame = fc.tuple(fc.nat(255), fc.nat(2 ** 32 - 1), fc.uint8Array({ maxLength: 40 }))
   const cuts = fc.array(fc.integer({ min: 1, max: 60 }), { minLength: 1 })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(frame, { minLength: 1 }), cuts, (frames, lengths) => {
       const read = []
       const reader = new CallFrameReader(40, (type, call, payload) =>

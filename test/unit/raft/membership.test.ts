@@ -37,8 +37,8 @@ function quorums({ voters, outgoing }: Configuration): NodeId[][] {
 }
 
 describe('configurations, compared with a naive implementation', () => {
-  it('overlap: any majority before a step of a change shares a voter with any majority after it (fault 14)', () => {
-    fc.assert(
+  it('overlap: any majority before a step of a change shares a voter with any majority after it (fault 14)', async () => {
+    await fc.assert(
       fc.property(simple, members, (current, target) => {
         const next = enterJoint(current, target)
         for (const [before, after] of [
@@ -54,8 +54,8 @@ describe('configurations, compared with a naive implementation', () => {
     )
   })
 
-  it('have reached a value when a majority has, without counting learners (fault 16)', () => {
-    fc.assert(
+  it('have reached a value when a majority has, without counting learners (fault 16)', async () => {
+    await fc.assert(
       fc.property(
         simple,
         members,
@@ -100,13 +100,13 @@ describe('configurations, compared with a naive implementation', () => {
       assert(!isValid(invalid), JSON.stringify(invalid))
   })
 
-  it('are tracked through appends, truncations and compactions of a log', () => {
+  it('are tracked through appends, truncations and compactions of a log', async () => {
     const change = fc.oneof(
       fc.record({ kind: fc.constant('append'), at: fc.nat(9) }),
       fc.record({ kind: fc.constant('truncate'), at: fc.nat(9) }),
       fc.record({ kind: fc.constant('compact'), at: fc.nat(9) }),
     )
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(change, { maxLength: 30 }), (changes) => {
         let start = 0
         let expected: (Configuration | undefined)[] = [votersOnly(1)]

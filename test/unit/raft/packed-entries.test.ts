@@ -43,7 +43,7 @@ it('a log packs the older ones of many entries that are not committed, and can s
   assert.deepEqual(log.slice(1, log.lastIndex), [...all.slice(0, 49), entryOf(50, 3)])
 })
 
-it('a log returns the entries that it was given, whichever of them it has packed, truncated or compacted', () => {
+it('a log returns the entries that it was given, whichever of them it has packed, truncated or compacted', async () => {
   const start = { index: 0, term: 0, config: votersOnly(1) }
   const property = fc.property(fc.array(round, { minLength: 3, maxLength: 6 }), (rounds) => {
     let log = new Log({ start, entries: [], appliedIndex: 0 })
@@ -76,5 +76,5 @@ it('a log returns the entries that it was given, whichever of them it has packed
     // The pages of these have been used again.
     for (const entry of earlierReads.flat()) assert.deepEqual(entry, all[entry.index - 1])
   })
-  fc.assert(property, { numRuns: 40 })
+  await fc.assert(property, { numRuns: 40 })
 })

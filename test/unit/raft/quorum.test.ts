@@ -8,8 +8,8 @@ import { entry, votersOnly } from './one-node.js'
 const valuesOfVoters = fc.array(fc.nat(20), { minLength: 1, maxLength: 9 })
 
 describe('majorities, compared with a naive implementation', () => {
-  it('have more than half of the voters, and no smaller number has', () => {
-    fc.assert(
+  it('have more than half of the voters, and no smaller number has', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 1, max: 99 }), (size) => {
         assert(majorityOf(size) * 2 > size)
         assert((majorityOf(size) - 1) * 2 <= size)
@@ -17,8 +17,8 @@ describe('majorities, compared with a naive implementation', () => {
     )
   })
 
-  it('have reached the highest value that more than half of the voters have reached', () => {
-    fc.assert(
+  it('have reached the highest value that more than half of the voters have reached', async () => {
+    await fc.assert(
       fc.property(valuesOfVoters, (values) => {
         let highest = 0
         for (let value = 0; value <= 20; value++) {
@@ -30,8 +30,8 @@ describe('majorities, compared with a naive implementation', () => {
     )
   })
 
-  it('overlap, so every majority has a voter with the value that another has reached', () => {
-    fc.assert(
+  it('overlap, so every majority has a voter with the value that another has reached', async () => {
+    await fc.assert(
       fc.property(valuesOfVoters, fc.nat(8), (values, skipped) => {
         const reached = quorumValueOf([...values])
         const majority = values
@@ -56,8 +56,8 @@ describe('the log, compared with a naive implementation', () => {
       appliedIndex: 0,
     })
 
-  it('finds the last entry whose term is at most the given one', () => {
-    fc.assert(
+  it('finds the last entry whose term is at most the given one', async () => {
+    await fc.assert(
       fc.property(growingTerms, fc.nat(35), fc.nat(12), (terms, index, term) => {
         let expected = Math.min(index, terms.length)
         while (expected > 0 && terms[expected - 1]! > term) expected--
@@ -66,8 +66,8 @@ describe('the log, compared with a naive implementation', () => {
     )
   })
 
-  it('knows the bytes of any range of entries', () => {
-    fc.assert(
+  it('knows the bytes of any range of entries', async () => {
+    await fc.assert(
       fc.property(growingTerms, fc.nat(30), fc.nat(30), (terms, a, b) => {
         const [after, upTo] = [Math.min(a, b, terms.length), Math.min(Math.max(a, b), terms.length)]
         const log = logOf(terms)
@@ -77,8 +77,8 @@ describe('the log, compared with a naive implementation', () => {
     )
   })
 
-  it('can be compacted up to the last entry after which enough bytes remain', () => {
-    fc.assert(
+  it('can be compacted up to the last entry after which enough bytes remain', async () => {
+    await fc.assert(
       fc.property(growingTerms, fc.nat(30), fc.nat(30), fc.nat(2_500), (terms, cut, end, bytes) => {
         const log = logOf(terms)
         log.commitTo(log.lastIndex)
@@ -93,8 +93,8 @@ describe('the log, compared with a naive implementation', () => {
     )
   })
 
-  it('never backtracks to before the common prefix with another log', () => {
-    fc.assert(
+  it('never backtracks to before the common prefix with another log', async () => {
+    await fc.assert(
       fc.property(growingTerms, growingTerms, (ours, theirs) => {
         let common = 0
         while (common < Math.min(ours.length, theirs.length) && ours[common] === theirs[common]) common++
@@ -107,8 +107,8 @@ describe('the log, compared with a naive implementation', () => {
     )
   })
 
-  it('gives the same results after a compaction, for all entries that are left', () => {
-    fc.assert(
+  it('gives the same results after a compaction, for all entries that are left', async () => {
+    await fc.assert(
       fc.property(growingTerms, fc.nat(30), fc.nat(35), fc.nat(12), (terms, cut, index, term) => {
         const [whole, compacted] = [logOf(terms), logOf(terms)]
         for (const log of [whole, compacted]) log.commitTo(log.lastIndex)

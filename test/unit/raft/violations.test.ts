@@ -175,8 +175,8 @@ describe('a message of a much later term', () => {
 })
 
 describe('any message of a faulty peer (fault 60)', () => {
-  it('neither stops this node nor changes committed entries', () => {
-    fc.assert(
+  it('neither stops this node nor changes committed entries', async () => {
+    await fc.assert(
       fc.property(fc.nat(), (seed) => {
         const random = seeded(seed)
         const node = random() < 0.5 ? follower() : leaderOne()
@@ -238,8 +238,8 @@ function isUndetectable(message: Message): boolean {
 }
 
 describe('a correct majority (fault 60)', () => {
-  it('stays safe whatever a faulty peer sends, and makes progress when that stops', () => {
-    fc.assert(
+  it('stays safe whatever a faulty peer sends, and makes progress when that stops', async () => {
+    await fc.assert(
       fc.property(fc.nat(), (seed) => {
         const random = seeded(seed)
         const cluster = new RaftCluster([1, 2, 3], () => random, SHORT_TIMEOUTS)

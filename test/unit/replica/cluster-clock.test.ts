@@ -24,9 +24,9 @@ describe("the cluster's clock", () => {
     assert.equal(clock.turn(5_010), TICK_MS + TURN_MS_MAX + 10)
   })
 
-  it('never goes back, and is never faster than the monotonic clock (P6)', () => {
+  it('never goes back, and is never faster than the monotonic clock (P6)', async () => {
     const anyTurnMs = fc.oneof(fc.nat(2_000), fc.nat(60_000), fc.nat(500_000)).map((us) => us / 1_000)
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(anyTurnMs, { maxLength: 200 }), (turns) => {
         const clock = new ClusterClock(100, 0, TICK_MS)
         let nowMs = 0

@@ -179,8 +179,8 @@ describe('merging writes', () => {
     )
   })
 
-  it('has the same effect as one after the other, however they are grouped', () => {
-    fc.assert(
+  it('has the same effect as one after the other, however they are grouped', async () => {
+    await fc.assert(
       fc.property(history, fc.array(fc.boolean(), { minLength: 12, maxLength: 12 }), (writes, breaks) => {
         const merged: Write[] = []
         writes.forEach((next, k) => {

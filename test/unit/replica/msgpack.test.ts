@@ -19,7 +19,7 @@ const anyText = fc
   )
   .map(([start, length]) => start + 'x'.repeat(length))
 
-function assertTextsAreKept(): void {
+async function assertTextsAreKept(): Promise<void> {
   const property = fc.property(anyText, anyText, (name, data) => {
     const command = acquire(1, { names: [name], data, work: undefined })
     const decoded: Command[] = []
@@ -34,14 +34,14 @@ function assertTextsAreKept(): void {
     const claim = restorer.finish().claims.get(1)!
     assert.deepEqual([claim.names, claim.data], [[name], data])
   })
-  fc.assert(property, { numRuns: 300 })
+  await fc.assert(property, { numRuns: 300 })
 }
 
 it('keeps the texts of commands and records as they are, with and without the native add-on', async () => {
   assert.equal(Reflect.get(msgpackr, 'isNativeAccelerationEnabled'), false)
-  assertTextsAreKept()
+  await assertTextsAreKept()
   await import('msgpackr')
-  assertTextsAreKept()
+  await assertTextsAreKept()
 })
 
 it('refuses the extension around anything but a text with a byte order mark', () => {

@@ -120,8 +120,8 @@ describe('the payload of an entry', () => {
     assert(bytes < 300, `${bytes} bytes for each text`)
   })
 
-  it('is decoded to what was encoded', () => {
-    fc.assert(
+  it('is decoded to what was encoded', async () => {
+    await fc.assert(
       fc.property(
         fc.array(command, { minLength: 1 }),
         fc.array(command, { minLength: 1 }),
@@ -148,8 +148,8 @@ describe('the payload of an entry', () => {
     )
   })
 
-  it('has exactly as many commands as it says, whatever the bytes, and whatever was read before (fault 12)', () => {
-    fc.assert(
+  it('has exactly as many commands as it says, whatever the bytes, and whatever was read before (fault 12)', async () => {
+    await fc.assert(
       fc.property(bytes, fc.nat(20), bytes, (poison, count, other) => {
         const once = decoded(poison, count)
         assert.equal(once.length, count)
@@ -160,8 +160,8 @@ describe('the payload of an entry', () => {
     )
   })
 
-  it('never fails in the machine: every command read from any bytes gets a reply (fault 12)', () => {
-    fc.assert(
+  it('never fails in the machine: every command read from any bytes gets a reply (fault 12)', async () => {
+    await fc.assert(
       fc.property(bytes, fc.nat(20), (poison, count) => {
         const { replies } = withSession().apply({ at: 1, commands: decoded(poison, count) })
         assert.equal(replies.length, count)
@@ -170,8 +170,8 @@ describe('the payload of an entry', () => {
     )
   })
 
-  it('with a wrong field is refused, or read in the same way by all nodes (fault 12)', () => {
-    fc.assert(
+  it('with a wrong field is refused, or read in the same way by all nodes (fault 12)', async () => {
+    await fc.assert(
       fc.property(nearly, (poison) => {
         const [once, again] = [decoded(poison, 1), decoded(poison, 1)]
         assert.deepEqual(once, again)
@@ -183,8 +183,8 @@ describe('the payload of an entry', () => {
     )
   })
 
-  it('keeps everything that a command may have, and only the numbers of one with a field of a wrong type', () => {
-    fc.assert(
+  it('keeps everything that a command may have, and only the numbers of one with a field of a wrong type', async () => {
+    await fc.assert(
       fc.property(command, (sound) => {
         assert.equal(checkCommandFields(sound), undefined)
         const [tuple] = packr.unpack(encodeCommands([sound])) as [unknown[]]
@@ -272,8 +272,8 @@ describe('the payload of an entry', () => {
     )
   })
 
-  it('stops the node with a PayloadError if its format is another one, or missing', () => {
-    fc.assert(
+  it('stops the node with a PayloadError if its format is another one, or missing', async () => {
+    await fc.assert(
       fc.property(bytes, (foreign) => {
         try {
           decodePayload(foreign)

@@ -5,12 +5,12 @@ import type { Totals } from '../../../src/storage/checkpoints/totals.js'
 import fc from '../../support/fast-check.js'
 
 describe('the table of checksums', () => {
-  it('has the totals of a naive model after any sequence of changes', () => {
+  it('has the totals of a naive model after any sequence of changes', async () => {
     const change = fc.tuple(
       fc.integer({ min: 0, max: 60 }),
       fc.option(fc.integer({ min: 0, max: 0xffff_ffff }), { nil: undefined }),
     )
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(change, { maxLength: 400 }), (changes) => {
         const table = new Checksums()
         const model = new Map<string, number>()

@@ -36,8 +36,8 @@ describe('a log file of LevelDB', () => {
     for (const [k, record] of written.entries()) assert.ok(record.includes(hex(Buffer.from(`key ${k}`))))
   })
 
-  it('loses at most one block to an altered byte, and has a gap there', () => {
-    fc.assert(
+  it('loses at most one block to an altered byte, and has a gap there', async () => {
+    await fc.assert(
       fc.property(fc.nat(log.length - 1), fc.integer({ min: 1, max: 255 }), (at, change) => {
         const damaged = Buffer.from(log)
         damaged[at]! ^= change

@@ -37,31 +37,31 @@ function arrayOf(count: number, value: Buffer): Buffer {
 const bareArrays = new Packr({ useRecords: false })
 
 describe('a frame', () => {
-  it('comes out as it went in, whatever its items', () => {
-    fc.assert(
+  it('comes out as it went in, whatever its items', async () => {
+    await fc.assert(
       fc.property(fc.array(itemArbitrary), (items) => {
         assert.deepEqual(decodeItems(encodeItems(items)), items)
       }),
     )
   })
 
-  it('is never larger than its items were reckoned to be', () => {
-    fc.assert(
+  it('is never larger than its items were reckoned to be', async () => {
+    await fc.assert(
       fc.property(itemArbitrary, (item) => {
         assert.ok(encodeItems([item]).length <= itemBytes(item))
       }),
     )
   })
 
-  it('of random bytes is refused with a FrameError, or is a frame', () => {
-    fc.assert(fc.property(fc.uint8Array({ maxLength: 200 }), decodesOrRefuses), {
+  it('of random bytes is refused with a FrameError, or is a frame', async () => {
+    await fc.assert(fc.property(fc.uint8Array({ maxLength: 200 }), decodesOrRefuses), {
       numRuns: effort(1_000, 5_000),
     })
   })
 
-  it('with a few bytes changed is refused with a FrameError, or is a frame', () => {
+  it('with a few bytes changed is refused with a FrameError, or is a frame', async () => {
     const changes = fc.array(fc.tuple(fc.nat(), fc.nat(255)), { minLength: 1, maxLength: 4 })
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(itemArbitrary, { minLength: 1 }), changes, (items, flips) => {
         const frame = encodeItems(items)
         for (const [at, value] of flips) frame[at % frame.length] = value

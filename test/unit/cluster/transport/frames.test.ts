@@ -33,25 +33,29 @@ const HELLO = encodeHello({
 
 afterEach(stopStations)
 
-it('finds the same frames however the bytes are divided', () => {
+it('finds the same frames however the bytes are divided', async () => {
   const frames = fc.array(
     fc.tuple(
       fc.integer({ min: 1, max: 4 }),
       fc.uint8Array().map((bytes) => Buffer.from(bytes)),
     ),
   )
-  fc.assert(
-    fc.property(frames, fc.infiniteStream(fc.integer({ min: 1, max: 30 })), (sent, lengths) => {
-      const reader = new FrameReader(100)
-      const found: unknown[] = []
-      for (let rest = Buffer.concat(sent.map((frame) => withHeader(...frame))); rest.length > 0;) {
-        const length = lengths.next().value
-        reader.read(rest.subarray(0, length), (...frame) => found.push(frame))
-        rest = rest.subarray(length)
-      }
-      assert.deepEqual(found, sent)
-      assert.equal(reader.bufferedBytes, 0)
-    }),
+  await fc.assert(
+    fc.property(
+      frames,
+      fc.iterator(fc.integer({ min: 1, max: 30 }), { minLength: Infinity }),
+      (sent, lengths) => {
+        const reader = new FrameReader(100)
+        const found: unknown[] = []
+        for (let rest = Buffer.concat(sent.map((frame) => withHeader(...frame))); rest.length > 0;) {
+          const length = lengths.next().value
+          reader.read(rest.subarray(0, length), (...frame) => found.push(frame))
+          rest = rest.subarray(length)
+        }
+        assert.deepEqual(found, sent)
+        assert.equal(reader.bufferedBytes, 0)
+      },
+    ),
   )
 })
 

@@ -15,12 +15,12 @@ import { acquire, cancel, machineWith, options, release } from '../../machine/co
 const anyCommand = anyOf(COMMAND) as fc.Arbitrary<Command>
 
 describe('the weight of a command', () => {
-  it('is never less than its length when encoded: otherwise a batch could be too large for the leader', () => {
+  it('is never less than its length when encoded: otherwise a batch could be too large for the leader', async () => {
     const machine = machineWith(1)
     const property = fc.property(anyCommand, (command) => {
       assert.ok(weightOf(command, machine) >= encodeCommands([command]).length)
     })
-    fc.assert(property, { numRuns: 1_000 })
+    await fc.assert(property, { numRuns: 1_000 })
   })
 
   it('is as much for a claim on many names as for a claim on each of them', () => {
