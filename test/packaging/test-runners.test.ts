@@ -55,8 +55,9 @@ describe('the examples of the test kit and of NestJS', () => {
         .replace(IMPORT, "import { test } from '@jest/globals'")
         .replaceAll("from 'lockkeeper", '$&-client'),
     )
+    const jest = ['env', 'NODE_OPTIONS=--experimental-vm-modules', 'jest']
     assert.match(
-      await project.run('jest', '--runInBand', '--cacheDirectory=cache', TIMEOUT, ...tests),
+      await project.run(...jest, '--runInBand', '--cacheDirectory=cache', TIMEOUT, ...tests),
       /4 passed/,
     )
   })

@@ -165,7 +165,8 @@ async function serve(framework, middleware, handler) {
     statusOf: async (headers) => (await post(headers)).status,
     [Symbol.dispose]() {
       session?.destroy()
-      server.close().closeAllConnections?.()
+      server.close()
+      server.closeAllConnections?.()
     },
   }
 }
