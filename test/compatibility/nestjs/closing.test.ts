@@ -221,7 +221,9 @@ it('ends app.close() under the fake timers of Jest', async (context) => {
         }, 20_000)`
   writeFileSync(join(root, 'app.test.cjs'), source)
   const config = JSON.stringify({ rootDir: root, transform: {}, testRegex: 'test.cjs$' })
-  await using jest = new Program('node_modules/.bin/jest', [
+  await using jest = new Program(process.execPath, [
+    '--experimental-vm-modules',
+    'node_modules/.bin/jest',
     '--runInBand',
     '--no-cache',
     '--forceExit',

@@ -43,8 +43,8 @@ export function archiveSuite(lockkeeper: string): void {
   it('is packed with a warning if the image has another Node.js', () => {
     assert.equal(runtimeWarning('26.1.0', 'ARG BASE=node:26-slim'), undefined)
     assert.match(
-      runtimeWarning('20.19.0', readFileSync('Dockerfile', 'utf8'))!,
-      /20\.19\.0.*image has Node\.js \d+/,
+      runtimeWarning('27.0.0', readFileSync('Dockerfile', 'utf8'))!,
+      /27\.0\.0.*image has Node\.js \d+/,
     )
   })
 }

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
-import { delimiter } from 'node:path'
+import { cpSync, writeFileSync } from 'node:fs'
+import { delimiter, join } from 'node:path'
 import { CLIENTS_ENVIRONMENT } from '../../../scripts/cluster/client-tools.js'
 import { buildJava, emptyFolder, shell } from '../../clients/tools.js'
 import { Program } from '../../support/harness/program.js'
@@ -12,7 +13,7 @@ const LEND_TOOLS = `
   tools=scripts/publishing/tools cache=node_modules/.cache
   mkdir -p "$clone/$cache/helm/bin"
   ln -s "$(type -P helm)" "$clone/$cache/helm/bin"
-  ln -s "$PWD/$cache"/{java,go} "$clone/$cache"
+  ln -s "$PWD/$cache"/{java,go,python,jdk} "$clone/$cache"
   cp -a $tools/{node_modules,.venv} "$clone/$tools"
   stamp=$(<$tools/.venv/installed)
   echo "$clone\${stamp#"$PWD"}" >"$clone/$tools/.venv/installed"`
@@ -25,7 +26,7 @@ export async function releaseFromFreshClone(out: string): Promise<void> {
   const env = {
     ...CLIENTS_ENVIRONMENT,
     ...registry.environment(emptyFolder()),
-    PATH: folders.join(delimiter),
+    PATH: [nodeWithLicence(), ...folders].join(delimiter),
   }
   await commitCheckout(clone)
   await run(['scripts/install'], { cwd: clone, env })
@@ -34,4 +35,12 @@ export async function releaseFromFreshClone(out: string): Promise<void> {
   await using release = new Program('scripts/release', ['--out', out], { cwd: clone, env })
   const { code, stdout, stderr } = await release.ended(RELEASE_MS_MAX)
   assert.equal(code, 0, stdout + stderr)
+}
+
+/** Some installations of Node.js lack the licence, without which no archive is made. Returns the folder of a copy that has one. */
+function nodeWithLicence(): string {
+  const prefix = emptyFolder()
+  cpSync(process.execPath, join(prefix, 'bin/node'))
+  writeFileSync(join(prefix, 'LICENSE'), 'Node.js has its licence in this file.\n')
+  return join(prefix, 'bin')
 }
