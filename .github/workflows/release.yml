@@ -28,6 +28,15 @@ jobs:
       - uses: actions/setup-node@v5
         with:
           node-version: 26
+      - id: languages
+        uses: mamba-org/setup-micromamba@v2
+        with:
+          environment-name: languages
+          create-args: --channel conda-forge go-nocgo=1.27 python=3.15 openjdk=25 maven=3.10
+          init-shell: none
+      - run: echo "$LANGUAGES/bin" >>"$GITHUB_PATH"
+        env:
+          LANGUAGES: ${{ steps.languages.outputs.environment-path }}
       - name: Check that the tag is the version, and that this repository is the home
         run: |
           test "$GITHUB_REF_NAME" = "v$(jq -r .version package.json)"

@@ -29,7 +29,7 @@ class AsyncBlock:
         others = _cancellations(task)
         if not isinstance(error, asyncio.CancelledError) or others > self._before_ours:
             return False
-        # Before Python 3.13, a TaskGroup whose child has failed leaves the count raised.
+        # Code that has swallowed an earlier cancellation leaves the count raised.
         is_first = error.args == (self._message,) and not isinstance(error.__context__, asyncio.CancelledError)
         return others <= self._at_entry or is_first
 

@@ -54,6 +54,6 @@ class RenewalPriority:
     def __bool__(self) -> bool:
         try:
             self.give_way()
-        finally:  # Under a profiler or a debugger, Python 3.11 hangs if a call becomes pending during another.
+        finally:  # Only now, so that no call becomes pending during another.
             self._is_pending = False
         return False  # A pending call returns 0 for success.
