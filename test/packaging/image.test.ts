@@ -19,7 +19,7 @@ mkdir -p usr/bin usr/local/bin etc proc sys dev && mkdir -m 1777 tmp && ln -s us
 for name in node sh env cat chmod chown dirname ln mkdir sed; do cp "$(type -P $name)" usr/bin; done
 libraries=$(ldd usr/bin/* | grep -o '/[^ ]*\\.so[^ ]*' | sort -u)
 libc=$(dirname "$(grep /libc.so <<<"$libraries")")
-cp --parents $libraries $(ls "$libc"/lib{pthread,dl,rt}.so.?) .
+cp --parents $libraries $(ls "$libc"/lib{pthread,dl,rt}.so.?) /etc/ld.so.cache .
 cp -r "$(dirname "$(realpath "$(type -P npm)")")/.." npm && ln -s /npm/bin/npm-cli.js usr/bin/npm`
 
 /** As `docker run --read-only --network host` does: as PID 1, and with nothing to write to but the volume. */
