@@ -7,6 +7,10 @@ import { JUNIT, runModule } from './java-stacks.js'
 import { ProxiedNode } from './proxied-node.js'
 import { buildJava, JAVA_OPTIONS, NEWEST_POSTGRES, NO_TOOLS, pathWithCommand, shell } from './tools.js'
 
+/** With these options, a test can throw an error in another thread. */
+const DEBUGGER =
+  '-agentlib:jdwp=transport=dt_socket,server=y,suspend=n,quiet=y,address=127.0.0.1:0 -Djdk.attach.allowAttachSelf=true'
+
 describe('the tests of what is special to Java', { skip: NO_TOOLS || NO_PGBOUNCER }, () => {
   const node = new ProxiedNode()
   const counters = new CounterDatabase({ hasPooler: true })
@@ -14,7 +18,7 @@ describe('the tests of what is special to Java', { skip: NO_TOOLS || NO_PGBOUNCE
     await buildJava()
     const script = `
       lockkeeper user set guest --role admin
-      GUEST_TOKEN=$(lockkeeper token create guest) java '${JAVA_OPTIONS.join("' '")}' ${JUNIT} guest ${filter}`
+      GUEST_TOKEN=$(lockkeeper token create guest) java ${DEBUGGER} '${JAVA_OPTIONS.join("' '")}' ${JUNIT} guest ${filter}`
     console.log(
       await shell(script, {
         LOCKKEEPER_ADDRESSES: node.address,

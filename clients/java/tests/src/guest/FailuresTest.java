@@ -22,32 +22,21 @@ import lockkeeper.LockkeeperException;
 import lockkeeper.Outcome;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
-import org.junit.jupiter.api.condition.EnabledForJreRange;
-import org.junit.jupiter.api.condition.JRE;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Throws errors in the threads of a keeper. Only an old Java can do that from the outside. */
+/** Throws errors in the threads of a keeper. Only a debugger can do that from the outside. */
 @Timeout(120)
 class FailuresTest {
   private static final Duration HOUR = Duration.ofHours(1);
 
-  @SuppressWarnings({"deprecation", "removal"})
   private static void throwErrorIn(String job) throws Exception {
-    Lines.until(
-        () -> {
-          var threads =
-              Thread.getAllStackTraces().keySet().stream()
-                  .filter(thread -> thread.getName().equals("lockkeeper-" + job))
-                  .toList();
-          threads.forEach(Thread::stop);
-          return !threads.isEmpty();
-        });
+    Lines.until(() -> KeeperTest.ownThreads().contains("lockkeeper-" + job));
+    Debugger.throwErrorIn("lockkeeper-" + job);
   }
 
   @ParameterizedTest
   @ValueSource(strings = {"renewer", "attacher", "reader", "writer"})
-  @EnabledForJreRange(max = JRE.JAVA_19)
   void endsItsHandlesAndWaitsAndThenWorksAgain(String job) throws Exception {
     var name = newName();
     try (var keeper = connect()) {
@@ -68,7 +57,6 @@ class FailuresTest {
   }
 
   @Test
-  @EnabledForJreRange(max = JRE.JAVA_19)
   void doesNotRepeatWorkWhoseResultWasBeingStored() throws Exception {
     var name = newName();
     try (var relay = new Relay();

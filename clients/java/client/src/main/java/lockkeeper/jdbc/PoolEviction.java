@@ -1,5 +1,6 @@
 package lockkeeper.jdbc;
 
+import java.lang.reflect.Proxy;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.Map;
@@ -18,7 +19,8 @@ final class PoolEviction {
           "com.mchange.v2.c3p0.", "PooledDataSource",
           "com.alibaba.druid.pool.", "DruidDataSource",
           "org.apache.commons.dbcp2.", "BasicDataSource",
-          "org.apache.tomcat.dbcp.dbcp2.", "BasicDataSource");
+          "org.apache.tomcat.dbcp.dbcp2.", "BasicDataSource",
+          "org.apache.tomcat.jdbc.pool.", "DataSourceProxy");
 
   private static final String OF_TOMCAT = "org.apache.tomcat.jdbc.pool.PooledConnection";
   private static final String OF_DRIVER = "org.postgresql.PGConnection";
@@ -29,8 +31,12 @@ final class PoolEviction {
   static boolean replaces(DataSource source, Connection connection) throws SQLException {
     // Spring's proxies hide the pool's connection, but not its statements. Tracers hide both.
     try (var statement = connection.createStatement()) {
+      Object maker =
+          Proxy.isProxyClass(statement.getClass())
+              ? Proxy.getInvocationHandler(statement)
+              : statement;
       for (var pool : RECOVERING.entrySet()) {
-        if (statement.getClass().getName().startsWith(pool.getKey())
+        if (maker.getClass().getName().startsWith(pool.getKey())
             || wraps(source, pool.getKey() + pool.getValue())) return true;
       }
     }
@@ -59,7 +65,7 @@ final class PoolEviction {
     }
   }
 
-  /** Tomcat's pool ignores errors, and by default tests no connection. */
+  /** The releases of Tomcat's pool that unwrap to this class ignore errors, and test nothing. */
   private static void markDiscarded(Object pooled) {
     try {
       pooled.getClass().getMethod("setDiscarded", boolean.class).invoke(pooled, true);
