@@ -12,7 +12,7 @@ import {
   SignatureKind,
   SymbolFlags,
   type Type,
-} from 'typescript/unstable/sync'
+} from 'typescript/sync'
 import { entryPoints } from '../../../scripts/build/package/manifest.js'
 import { ROOT } from '../recordings.js'
 
@@ -31,7 +31,7 @@ export async function librarySurface(directory: string, recorded?: readonly stri
   writeFileSync(project, JSON.stringify({ files, compilerOptions: { ...compilerOptions, typeRoots } }))
   const api = new API({ cwd: directory })
   try {
-    const { program, checker } = api.updateSnapshot({ openProjects: [project] }).getProjects()[0]!
+    const { program, checker } = api.createSnapshot({ openProjects: [project] }).getProjects()[0]!
     const all = files.flatMap((file, k) =>
       checker
         .getExportsOfModule(checker.getSymbolAtLocation(program.getSourceFile(file)!)!)
