@@ -17,6 +17,7 @@ const PROGRAM = `
   await keeper.close()`
 
 const STORY = /refuses\s+it.*The killed node rejoins.*All processes are stopped/s
+const ONLY_COMMON_JS = '--no-experimental-require-module'
 
 describe('from a fresh clone', () => {
   const root = mkdtempSync(join(tmpdir(), 'lockkeeper-installs-'))
@@ -106,13 +107,10 @@ describe('from a fresh clone', () => {
           '-e',
           names(`await import('${name}')`),
         )
-        const required = await runIn(
-          application,
-          'node',
-          '--no-experimental-require-module',
-          '-e',
-          names(`require('${name}')`),
-        )
+        const file = await runIn(application, 'node', ONLY_COMMON_JS, '-p', `require.resolve('${name}')`)
+        // NestJS itself is an ES module.
+        const flags = name.endsWith('nestjs') ? [] : [ONLY_COMMON_JS]
+        const required = await runIn(application, 'node', ...flags, '-e', names(`require('${file.trim()}')`))
         assert.match(imported, /^\w/, name)
         assert.equal(required, imported, name)
       }
