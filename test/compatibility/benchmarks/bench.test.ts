@@ -112,7 +112,7 @@ test('the sweep takes the pinned services to the first rate that overloads them'
   for (const { service, rounds } of rows.slice(0, services.length))
     assert.ok(rounds[0]!.latenessP50Ms > 0, `${service} reports no lateness`)
   assert.match(comparisonReport(rows), /Capacity of zookeeper.*: 50 cycles\/s/)
-  assert.match(sweepChart(rows), /^<svg.*Lockkeeper \d.*etcd 3\.7\..*ZooKeeper 3\.9\./s)
+  assert.match(sweepChart(rows), /^<svg.*Lockkeeper \d.*etcd 3\.7\..*ZooKeeper 3\.10\./s)
 })
 
 // ZooKeeper's sessions cannot share a connection.
