@@ -11,7 +11,7 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * An exclusive lock with a session of its own, over JSON and HTTP. It needs Java 11 and Jackson, and follows the rules for clients in
+ * An exclusive lock with a session of its own, over JSON and HTTP. It needs Java 25 and Jackson, and follows the rules for clients in
  * docs/use/other-languages.md. It notices neither a forced release nor a suspended machine: the fencing token covers both.
  */
 public final class FencedLock implements AutoCloseable {
