@@ -1,15 +1,17 @@
+import asyncio
 import json
 import pickle
 import signal
 import subprocess
 import uuid
+from contextlib import closing
 from datetime import date
 from decimal import Decimal
 
 import pytest
 
 import lockkeeper
-from lockkeeper import Codec
+from lockkeeper import Codec, aio
 
 
 def throw(error):
@@ -61,6 +63,19 @@ def test_an_error_survives_pickling_and_being_rebuilt_from_its_args(kind):
     error.outcome, error.code = "done", "LIMIT"
     for copy in (pickle.loads(pickle.dumps(error)), kind(*json.loads(json.dumps(error.args)))):
         assert (type(copy), str(copy), copy.outcome, copy.code) == (kind, "text", "done", "LIMIT")
+
+
+def test_work_that_is_no_function_leaves_the_key_free(keeper, name):
+    async def call_it_too_early():
+        async with aio.connect(ttl=60, connect_timeout=30) as other:
+            with closing(asyncio.sleep(0)) as coroutine:
+                await other.once(name, coroutine, ttl=600)
+
+    for mistake in (lambda: keeper.once(name, None, ttl=600), lambda: asyncio.run(call_it_too_early())):
+        with pytest.raises(lockkeeper.InvalidError, match="give a function") as refused:
+            mistake()
+        assert refused.value.outcome == "not done"
+    assert keeper.once(name, lambda _: "charged", ttl=600) == "charged"
 
 
 def test_a_generator_does_not_count_as_work_that_is_done(keeper, name):

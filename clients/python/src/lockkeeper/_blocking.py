@@ -23,7 +23,7 @@ from ._input import (
     permits_request,
     resize_request,
 )
-from ._lazy import assert_no_generator, eager
+from ._lazy import assert_eager_function, eager
 from ._listeners import Listener, listen_in_thread
 from ._lock import BaseLock
 from ._once import Turn
@@ -266,7 +266,7 @@ class Keeper:
         """
         if inspect.iscoroutinefunction(work):
             raise InvalidError(_NEEDS_AIO)
-        assert_no_generator(work)
+        assert_eager_function(work)
         turn = Turn(self._core, key, ttl, fingerprint, timeout, lock_delay, strict, codec, max_hold)
         claim = _atomic.limited(turn.request, turn.take().block)
         if not isinstance(claim, Claim):

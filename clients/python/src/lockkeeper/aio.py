@@ -29,7 +29,7 @@ from ._input import (
     permits_request,
     resize_request,
 )
-from ._lazy import assert_no_generator, eager
+from ._lazy import assert_eager_function, eager
 from ._listeners import InLoop, Listener
 from ._lock import BaseLock
 from ._once import Turn
@@ -225,7 +225,7 @@ class Keeper:
         max_hold: Duration | None = None,
     ) -> Any:
         """See `lockkeeper.Keeper.once`. A loss does not cancel the work, so that its result can still be stored."""
-        assert_no_generator(work)
+        assert_eager_function(work)
         turn = Turn(self._core, key, ttl, fingerprint, timeout, lock_delay, strict, codec, max_hold)
         claim = await turn.take().wait()
         if not isinstance(claim, Claim):
