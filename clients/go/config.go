@@ -8,6 +8,8 @@ import (
 	"os"
 	"path/filepath"
 	"time"
+
+	"lockkeeper/internal/testnode"
 )
 
 // Config says how to reach a cluster. The zero value takes that from the environment.
@@ -35,19 +37,27 @@ type Config struct {
 	Lazy bool
 }
 
+// readCredentials takes those that are not set from the environment.
+func (c *Config) readCredentials() {
+	c.TLS = cmp.Or(c.TLS, os.Getenv("LOCKKEEPER_TLS"))
+	if c.Token == nil {
+		c.Token = environmentToken()
+	}
+}
+
 // complete fills in the defaults, and checks the result.
-func (c *Config) complete() error {
+func (c *Config) complete(ctx context.Context) error {
 	host, _ := os.Hostname()
 	c.Addresses = cmp.Or(c.Addresses, os.Getenv("LOCKKEEPER_ADDRESSES"), "127.0.0.1:7101,127.0.0.1:7102,127.0.0.1:7103")
 	c.TTL = cmp.Or(c.TTL, 10*time.Second)
 	c.ConnectTimeout = cmp.Or(c.ConnectTimeout, 5*time.Second)
-	if c.TLS = cmp.Or(c.TLS, os.Getenv("LOCKKEEPER_TLS")); c.TLS != "" {
+	if !testnode.Is(ctx) {
+		c.readCredentials()
+	}
+	if c.TLS != "" {
 		c.TLS = absolute(expandPath(c.TLS))
 	}
 	c.Label = cmp.Or(c.Label, fmt.Sprintf("%.40s@%.64s:%d", filepath.Base(os.Args[0]), host, os.Getpid()))
-	if c.Token == nil {
-		c.Token = environmentToken()
-	}
 	if _, err := c.loadTLS(); err != nil {
 		return invalid("%w", err)
 	}

@@ -26,7 +26,7 @@ func TestRelativePathsOfCredentialsSurviveAChangeOfDirectory(t *testing.T) {
 		os.WriteFile(filepath.Join(certs, "token"), []byte("secret"), 0o600),
 		os.Symlink(certs, link),
 		os.Chdir(link),
-		config.complete(),
+		config.complete(t.Context()),
 		os.Chdir(root),
 	); err != nil {
 		t.Fatal(err)

@@ -32,7 +32,7 @@ type Keeper struct {
 
 // Connect opens a session, unless [Config.Lazy] is set. The context limits only the connecting.
 func Connect(ctx context.Context, config Config) (*Keeper, error) {
-	if err := config.complete(); err != nil {
+	if err := config.complete(ctx); err != nil {
 		return nil, err
 	}
 	seeds, err := parseAddresses(config.Addresses)

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"lockkeeper"
+	"lockkeeper/internal/testnode"
 )
 
 const timeout = time.Minute
@@ -71,7 +72,7 @@ func start(t testing.TB, flags ...string) *Node {
 // Connect returns a new keeper, which is closed when the test ends.
 func (n *Node) Connect() *lockkeeper.Keeper {
 	n.t.Helper()
-	keeper, err := lockkeeper.Connect(context.Background(), lockkeeper.Config{Addresses: n.Address, ConnectTimeout: timeout})
+	keeper, err := lockkeeper.Connect(testnode.Context(), lockkeeper.Config{Addresses: n.Address, ConnectTimeout: timeout})
 	if err != nil {
 		n.t.Fatal(err)
 	}

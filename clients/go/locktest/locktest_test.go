@@ -19,3 +19,11 @@ func TestClockTokensGrowFromNodeToNode(t *testing.T) {
 		t.Fatalf("token %d follows %d", later, earlier)
 	}
 }
+
+func TestCredentialsForAnotherClusterAreIgnored(t *testing.T) {
+	t.Setenv("LOCKKEEPER_TLS", t.TempDir())
+	t.Setenv("LOCKKEEPER_AUTH_TOKEN", "for-production")
+	if _, err := Start(t).Connect().Lock(context.Background(), "report"); err != nil {
+		t.Fatal(err)
+	}
+}
