@@ -41,11 +41,6 @@ export class DiskQueue {
     return !this.#isPaused && Math.max(this.#lastTookMs, this.writingForMs) > SLOW_WRITE_MS
   }
 
-  /** True if the last write that has ended was slow. */
-  get wasSlow(): boolean {
-    return this.#lastTookMs > SLOW_WRITE_MS
-  }
-
   /** The time of a slow write that is in progress or has ended recently; undefined without one. */
   get slowWriteMs(): number | undefined {
     const { tookMs, untilMs } = this.#lastSlow

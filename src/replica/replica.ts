@@ -444,14 +444,12 @@ export class Replica {
   }
 
   /**
-   * Proposes the waiting batches once the disk is free: the slower a write, the larger the next entry. While a write stalls, the
-   * commits set the pace instead. A disk that stays slow is not waited for at all: each node then takes a request into its next write,
-   * so that it waits for at most two writes of the fastest majority.
+   * Proposes the waiting batches once the disk is free: the slower a write, the larger the next entry. A slow disk is not waited
+   * for, not even in its first slow write. Each node then takes a request into its next write, so that it waits for at most two
+   * writes of the fastest majority. A batch that is held back could miss a write that another entry begins, and would need a third.
    */
   #propose(): void {
-    const { transferring, commitIndex, lastIndex } = this.#status
-    const isTurn = this.#disk.isSlow ? this.#disk.wasSlow || commitIndex === lastIndex : !this.#disk.busy
-    const mayPropose = isTurn && !transferring
+    const mayPropose = (this.#disk.isSlow || !this.#disk.busy) && !this.#status.transferring
     const proposals = this.#proposer.next(mayPropose, this.#applier.isBehind)
     // Before the other inputs of this turn: a transfer of leadership among them would have the proposals ignored each time.
     if (proposals.length > 0) this.#inputs.unshift(...proposals)

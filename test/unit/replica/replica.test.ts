@@ -236,17 +236,26 @@ describe('the replica: failures', () => {
   })
 
   it('drops waiting batches when it is deposed: the next leader gets them from their origin', async () => {
-    const node = await HandDrivenNode.leading()
+    const node = await HandDrivenNode.start(OF_THREE)
+    const elect = async () => {
+      for (let ms = 0; ms < 2_000; ms += 10) {
+        await node.clock.pass(10)
+        await node.agree()
+      }
+      assert(node.replica.status.serving)
+    }
+    await elect()
     node.diskStalled = true
     node.submit(open(1))
     await node.clock.turn()
     const replies = node.submit(open(2))
     await node.clock.turn()
-    await node.clock.pass(7_300)
-    assert.equal(node.replica.status.role, 'follower', 'its disk did not respond for too long')
+    node.hears(3, heartbeat(node.replica.status.term + 1))
+    await node.clock.turn()
+    assert.equal(node.replica.status.role, 'follower')
     node.diskStalled = false
     await node.sync()
-    await node.clock.pass(1_000)
+    await elect()
     assert.deepEqual(
       replies.map(({ kind }) => kind),
       ['opened'],
@@ -256,6 +265,24 @@ describe('the replica: failures', () => {
       [1, 1, 2],
       'the first was being written, and is repeated because it had no reply; the second is there once',
     )
+  })
+
+  it('performs a request once that was repeated while its disk was frozen', async () => {
+    const node = await HandDrivenNode.leading()
+    node.diskStalled = true
+    node.submit(open(1))
+    await node.clock.turn()
+    const replies = node.submit(open(2))
+    await node.clock.pass(7_300)
+    assert.equal(node.replica.status.role, 'follower', 'its disk did not respond for too long')
+    node.diskStalled = false
+    await node.sync()
+    await node.clock.pass(1_000)
+    assert.deepEqual(
+      replies.map(({ kind }) => kind),
+      ['opened'],
+    )
+    assert.equal(node.machine.sessions.size, 2)
   })
 
   it('can be called from its handlers', async () => {

@@ -3,6 +3,7 @@ import { describe, it } from 'node:test'
 import type { NodeId } from '../../../raft/index.js'
 import { LIMITS } from '../../../src/machine/commands/limits.js'
 import type { Timer } from '../../../src/platform/clock.js'
+import { SLOW_WRITE_MS } from '../../../src/replica/disk-queue.js'
 import { encodeCommands, encodePayload } from '../../../src/replica/payload.js'
 import { FakeClock } from '../../support/fake-clock.js'
 import { acquire } from '../machine/commands.js'
@@ -211,7 +212,7 @@ describe('the time of the cluster (P7, faults 33, 34, 36, 39)', () => {
     await node.clock.pass(10)
     node.diskStalled = true
     node.submit(open(8, 10_000))
-    await node.clock.pass(400)
+    await node.clock.pass(SLOW_WRITE_MS - 110)
     const replies = node.submit(keepAlive(1, 7))
     await node.clock.pass(100)
     node.diskStalled = false
@@ -220,6 +221,24 @@ describe('the time of the cluster (P7, faults 33, 34, 36, 39)', () => {
     await node.clock.pass(10)
     assert.deepEqual(replies, [{ kind: 'renewed', ttlMs: 1_000 }])
     const afterMs = await endsAfter(node, 1, renewedMs, 2_000)
+    assert(afterMs >= 1_000 && afterMs <= 1_000 + lateMsMax(1_000), `after ${afterMs} ms`)
+  })
+
+  it('counts the TTL of a renewal from its arrival if the disk is slow', async () => {
+    const node = await HandDrivenNode.leading()
+    node.submit(open(7, 1_000))
+    await node.clock.pass(10)
+    node.diskStalled = true
+    node.submit(open(8, 10_000))
+    await node.clock.pass(SLOW_WRITE_MS + 100)
+    const replies = node.submit(keepAlive(1, 7))
+    const arrivedMs = node.clock.nowMs()
+    await node.clock.pass(600)
+    node.diskStalled = false
+    await node.sync()
+    await node.clock.pass(10)
+    assert.deepEqual(replies, [{ kind: 'renewed', ttlMs: 1_000 }])
+    const afterMs = await endsAfter(node, 1, arrivedMs, 2_000)
     assert(afterMs >= 1_000 && afterMs <= 1_000 + lateMsMax(1_000), `after ${afterMs} ms`)
   })
 

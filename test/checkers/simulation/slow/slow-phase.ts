@@ -101,7 +101,8 @@ export class SlowPhase {
     const change = voterChange && new ChangingVoters(voterChange, cluster, (ms) => this.#sleep(ms))
     await this.#until(LEADER_WITHIN_MS, () => change?.prepare() ?? true)
     this.#startPrograms()
-    await this.#until(WARM_UP_MS + REST_MS)
+    // The slowness may begin at any point of the cycles of the programs.
+    await this.#until(WARM_UP_MS + REST_MS + this.#random.between(0, 4 * REST_MS))
     const termBefore = this.#term
     this.#slowDown()
     if (leaderFate !== undefined)
