@@ -50,5 +50,8 @@ describe('in a network of its own', { skip: needsNamespaces() || needs('ip') }, 
       `echo '${config}' >a.yaml; lockkeeper serve --config a.yaml --node 1 --insecure 2>&1`,
     )
     assert.match((await node.line(/loopback/)).text, /"node-1:7201".*"127\.0\.1\.1".*listen\.peer/)
+    // The node outlives `unshare` for a moment, and writes to the directory until then. Disposing would not wait for that.
+    node.signal('SIGKILL')
+    await node.ended()
   })
 })
