@@ -14,6 +14,9 @@ function claimOf(names: readonly string[], data = ''): Operation {
   return operation('acquire', { names: [...names], data })
 }
 
+/** These fit the backlog of a connection. More would be refused with `BUSY` whenever the disk is slower than the client. */
+const UPDATES_AT_ONCE = 100
+
 function update(token: number, data: string): Operation {
   return operation('update', { token, data })
 }
@@ -53,8 +56,11 @@ describe('watching a name', () => {
   async function updateOften(token: number, count: number): Promise<string[]> {
     const all = Array.from({ length: count }, (_, k) => `${k}/`.padEnd(LIMITS.dataBytesMax, '.'))
     const own = ++slot
-    for (const [k, data] of all.entries()) stream.ask(own, k + 1, update(token, data))
-    await stream.answered(own, count, 'done')
+    for (const [k, data] of all.entries()) {
+      const seq = k + 1
+      stream.ask(own, seq, update(token, data))
+      if (seq % UPDATES_AT_ONCE === 0 || seq === count) await stream.answered(own, seq, 'done')
+    }
     return all
   }
 
