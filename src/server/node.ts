@@ -118,8 +118,7 @@ export class Node {
       this.parts.preferredLeader.start()
     } catch (error) {
       this.#stopGauges()
-      await replica.stop()
-      await transport.stop()
+      await this.#stopWriting()
       throw error
     }
   }
@@ -127,7 +126,6 @@ export class Node {
   /** Stops in an order in which no request fails: each step uses the parts that are stopped after it. */
   async stop(): Promise<void> {
     const { replica, proposals, servedClients, preferredLeader, api } = this.parts
-    const { transport, disk } = this.#ports
     const led = replica.status.role === 'leader'
     this.#stopGauges()
     preferredLeader.stop()
@@ -140,9 +138,15 @@ export class Node {
     proposals.stop()
     // Saves the next process from applying many entries again.
     await replica.checkpoint()
-    await replica.stop()
-    await transport.stop()
-    await disk.close()
+    await this.#stopWriting()
+    await this.#ports.disk.close()
+  }
+
+  /** Afterwards the data directory may be moved or opened again. Both the replica and the peers cause saves of the identity. */
+  async #stopWriting(): Promise<void> {
+    await this.parts.replica.stop()
+    await this.#ports.transport.stop()
+    await this.#ports.identity.flush()
   }
 
   #stopGauges(): void {

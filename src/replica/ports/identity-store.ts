@@ -5,6 +5,8 @@ export interface IdentityStore {
   readonly facts: IdentityFacts
   /** `facts` changes at once; resolves when it is on disk. */
   save(facts: IdentityFacts): Promise<void>
+  /** Resolves when all saves so far have ended. Only the caller of `save` learns of a failure. */
+  flush(): Promise<void>
 }
 
 export interface IdentityFacts {

@@ -47,6 +47,10 @@ export class IdentityFile implements IdentityStore {
     this.#writing = this.#writing.then(() => write(this.file, facts))
     return this.#writing
   }
+
+  flush(): Promise<void> {
+    return this.#writing.catch(() => undefined)
+  }
 }
 
 /** The other nodes that the node in `directory` knows; none if its file is damaged. Rejects with an `UnusableDirectoryError`. */

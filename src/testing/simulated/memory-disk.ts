@@ -153,6 +153,7 @@ export class MemoryNodeDisk implements NodeDisk {
 class MemoryIdentity implements IdentityStore {
   readonly #disk: MemoryDisk
   facts: IdentityFacts
+  #saving: Promise<void> = Promise.resolve()
 
   constructor(disk: MemoryDisk) {
     this.#disk = disk
@@ -161,9 +162,14 @@ class MemoryIdentity implements IdentityStore {
 
   save(facts: IdentityFacts): Promise<void> {
     this.facts = facts
-    return this.#disk.synced('write', () => {
+    this.#saving = this.#disk.synced('write', () => {
       this.#disk.facts = facts
     })
+    return this.#saving
+  }
+
+  flush(): Promise<void> {
+    return this.#saving.catch(() => undefined)
   }
 }
 
