@@ -104,7 +104,7 @@ export class ServedClients {
   attach(client: ClientStream): AttachedStream {
     const stream = new AttachedStream(this.#streamParts, client)
     this.#streams.add(stream)
-    const refusal = this.refusalOf({})
+    const refusal = this.refusalOf({}) ?? leavingRefusal(this.context)
     if (refusal !== undefined) stream.refuse(refusal)
     else if (this.#streams.size > this.context.streamsMax) {
       const message = `this node serves ${this.context.streamsMax} streams already; try another node`
@@ -244,6 +244,14 @@ export class ServedClients {
 
 function stoppingRefusal(): RefusalError {
   return new RefusalError('STOPPING', 'this node is stopping; repeat the request at another node')
+}
+
+/** A node that is being removed may get no further entries, and so no reply to a hello. Its client would learn that only by a timeout. */
+function leavingRefusal({ nodeId, replica }: ServiceContext): RefusalError | undefined {
+  const { voters, learners } = replica.status.config
+  if (voters.includes(nodeId) || learners.includes(nodeId)) return undefined
+  const message = `node ${nodeId} is being removed from the cluster; repeat the request at another node`
+  return new RefusalError('NO_LEADER', message)
 }
 
 function notMemberRefusal({ nodeId, isWaiting }: ServiceContext): RefusalError {

@@ -12,3 +12,10 @@ for (const followerFate of ['killed', 'stopped', 'removed'] as const)
     for (let seed = 1; seed <= (followerFate === 'removed' ? effort(20, 100) : effort(3, 50)); seed++)
       assert.equal((await new SlowPhase({ seed }, conditions).run()).breach, undefined, `seed ${seed}`)
   })
+
+it('opens the sessions that try a follower first while it is removed, and writes take 2 s', async () => {
+  const machines = Array(3).fill({ syncMs: { min: 1_980, max: 2_000 }, pauseMs: 0 })
+  const conditions = { machines, latencyMs: 1, followerFate: 'removed', ttlMs: 10_000, newTermsMax: 0 }
+  for (let seed = 1; seed <= effort(3, 50); seed++)
+    assert.equal((await new SlowPhase({ seed }, conditions).run()).breach, undefined, `seed ${seed}`)
+})

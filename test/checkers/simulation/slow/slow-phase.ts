@@ -174,7 +174,20 @@ export class SlowPhase {
     this.#history.note('all', `the follower ${follower} is ${fate}`)
     if (fate === 'killed') cluster.crash(follower)
     else if (fate === 'stopped') cluster.stop(follower, () => undefined)
-    else void cluster.leader!.membership.remove(follower).catch(() => undefined)
+    else void this.#removeFollower(follower)
+  }
+
+  /** New sessions try the follower first, for as long as its removal takes. */
+  async #removeFollower(follower: NodeId): Promise<void> {
+    const { ids, leader } = this.#cluster
+    const addresses = [follower, ...ids.filter((id) => id !== follower)].map(addressOf)
+    let isOver = false
+    const end = (): void => {
+      isOver = true
+    }
+    leader!.membership.remove(follower).then(end, end)
+    for (let k = 1; !isOver; k++, await this.#sleep(REST_MS))
+      void this.#demand('a new session', this.#connect(`late visitor${k}`, addresses))
   }
 
   /** P7 limits the wait for a transferee that is much slower than the majority, so the operator may have to ask again. */
