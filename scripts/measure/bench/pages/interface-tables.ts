@@ -22,7 +22,7 @@ export const INTERFACE_TABLES: Readonly<
     )
     return (
       `These figures are for ${interfaces.release}, on one machine with ${interfaces.cores} cores. ` +
-      `etcd's client reaches ${one} of its rate with etcd with one worker, and ${many} with ${WITH_ETCD[0]!.workers} workers.`
+      `With one worker, etcd's client reaches ${one} of the rate that it has against etcd. With ${WITH_ETCD[0]!.workers} workers, it reaches ${many}.`
     )
   },
 
