@@ -21,11 +21,11 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       # The archive contains this runtime.
-      - uses: actions/setup-node@v5
+      - uses: actions/setup-node@v7
         with:
           node-version: 26
       - id: languages
@@ -42,12 +42,12 @@ jobs:
           test "$GITHUB_REF_NAME" = "v$(jq -r .version package.json)"
           test "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY" = "$(jq -r .homepage package.json)"
       - run: scripts/release --out "$RUNNER_TEMP/release"
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: release
           path: ${{ runner.temp }}/release
       - run: SITE_BASE="/${GITHUB_REPOSITORY#*/}/" npm run site
-      - uses: actions/upload-pages-artifact@v3
+      - uses: actions/upload-pages-artifact@v5
         with:
           path: dist/site
 
@@ -64,11 +64,11 @@ jobs:
     env:
       GH_TOKEN: ${{ github.token }}
     steps:
-      - uses: actions/checkout@v5
-      - uses: actions/setup-node@v5
+      - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
         with:
           node-version: 26
-      - uses: actions/download-artifact@v5
+      - uses: actions/download-artifact@v8
         with:
           name: release
           path: release
@@ -97,4 +97,4 @@ jobs:
           git fetch release/lockkeeper-go-*.bundle 'refs/tags/clients/go/*:refs/tags/clients/go/*'
           git push origin 'refs/tags/clients/go/*'
       - run: gh release create "$GITHUB_REF_NAME" --verify-tag --notes 'See CHANGELOG.md.' release/*
-      - uses: actions/deploy-pages@v4
+      - uses: actions/deploy-pages@v5

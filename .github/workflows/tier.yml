@@ -19,7 +19,7 @@ jobs:
       image: node:26-bookworm
       options: --init --privileged --volume /dev:/dev
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           # The tests of upgrades build earlier releases from the history.
           fetch-depth: 0
@@ -31,7 +31,7 @@ jobs:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
       # The installers in the checkout notice which of their tools are out of date.
-      - uses: actions/cache@v4
+      - uses: actions/cache@v6
         with:
           path: node_modules/.cache
           key: tools-${{ inputs.tier }}-${{ hashFiles('Dockerfile', 'scripts/tools', 'clients/tools', '**/install', '**/go.sum', '**/requirements.txt', '**/pom.xml') }}
@@ -40,7 +40,7 @@ jobs:
         env:
           TIER: ${{ inputs.tier }}
       - if: failure()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           name: logs-${{ inputs.tier }}
           path: dist/test-logs

@@ -1,6 +1,6 @@
 import { createServer, type IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
-import type { Registry } from 'prom-client'
+import type { Registry } from '@prometheus-io/client'
 import { systemClock } from '../../platform/clock.js'
 import { RepeatedWarnings } from '../../platform/log/repeated-warnings.js'
 import type { AcceptedConnection, ConnectionLimits } from '../../platform/net/accepted-connection.js'

@@ -1,6 +1,6 @@
-import type { Metric, Registry } from 'prom-client'
+import type { Metric, Registry } from '@prometheus-io/client'
 
-/** Counts durations by their length. The histogram of prom-client takes a microsecond for each, a tenth of a lock cycle. */
+/** Counts durations by their length. The histogram of the library takes a microsecond for each, a tenth of a lock cycle. */
 export class Durations {
   readonly #boundsMs: readonly number[]
   /** One for each bound, and one for what is longer. */

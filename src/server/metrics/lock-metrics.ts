@@ -1,4 +1,4 @@
-import type { Registry } from 'prom-client'
+import type { Registry } from '@prometheus-io/client'
 import type { EndReason, NameChange } from '../../machine/names/name-change.js'
 import { addDurations, Durations } from './durations.js'
 import { addMetric } from './metric.js'

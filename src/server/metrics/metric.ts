@@ -1,4 +1,4 @@
-import { Counter, Gauge, type Registry } from 'prom-client'
+import { Counter, Gauge, type Registry } from '@prometheus-io/client'
 
 type Labels = Readonly<Record<string, string>>
 
@@ -13,7 +13,7 @@ export interface MetricSpec {
 }
 
 export function addMetric(registry: Registry, { name, help, labelNames = [], read }: MetricSpec): void {
-  const collect = function (this: Gauge | Counter): void {
+  const collect = function (this: Gauge<string> | Counter<string>): void {
     this.reset()
     const values = read()
     if (typeof values !== 'object') this.inc(Number(values))

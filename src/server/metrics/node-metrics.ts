@@ -1,4 +1,4 @@
-import { Counter, Histogram, Registry } from 'prom-client'
+import { Counter, Histogram, Registry } from '@prometheus-io/client'
 import type { NodeId, Status } from '../../../raft/index.js'
 import type { AppliedEntry } from '../../replica/applier.js'
 import type { WrittenCheckpoint } from '../../replica/checkpointer.js'

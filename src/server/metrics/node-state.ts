@@ -1,4 +1,4 @@
-import type { Registry } from 'prom-client'
+import type { Registry } from '@prometheus-io/client'
 import type { NodeId } from '../../../raft/index.js'
 import { memberName, numberOf } from '../../platform/member-id.js'
 import type { Replica } from '../../replica/replica.js'

@@ -1,6 +1,6 @@
 import { statSync } from 'node:fs'
 import { type ELDHistogram, monitorEventLoopDelay } from 'node:perf_hooks'
-import { collectDefaultMetrics, type Registry } from 'prom-client'
+import { collectDefaultMetrics, type Registry } from '@prometheus-io/client'
 import type { PortFigures } from '../../platform/gateway-control.js'
 import { nodeStderr } from '../../platform/log/log-output.js'
 import { addMetric, type MetricSpec } from './metric.js'
@@ -36,6 +36,8 @@ const PORT_METRICS: readonly (readonly [name: string, key: keyof PortFigures, he
 const SLOW_METRICS = ['handles', 'handles_total', 'resources', 'resources_total'].map(
   (name) => `nodejs_active_${name}`,
 )
+/** Their samples would wake an idle node ten times a second. */
+const SAMPLED_METRICS = ['summary', 'histogram'].map((kind) => `nodejs_eventloop_utilization_${kind}`)
 
 const NEVER_MS = 2 ** 31 - 1
 const LAG_SAMPLE_MS = 50
@@ -60,16 +62,20 @@ const OPEN_DESCRIPTORS = 'process_open_fds'
 
 /** Adds the metrics of Node.js (event loop, heap, garbage collection, descriptors), and those of the ports. */
 export function addProcessMetrics(registry: Registry, figures: () => ProcessFigures): void {
-  collectDefaultMetrics({ register: registry, eventLoopMonitoringPrecision: NEVER_MS })
+  collectDefaultMetrics({
+    register: registry,
+    eventLoopMonitoringPrecision: NEVER_MS,
+    eventLoopUtilizationTimeout: NEVER_MS,
+  })
   sampleEventLoopRarely(registry)
-  for (const name of SLOW_METRICS) registry.removeSingleMetric(name)
+  for (const name of [...SLOW_METRICS, ...SAMPLED_METRICS]) registry.removeSingleMetric(name)
   countDescriptorsWithoutListing(registry)
   // Only the name of a counter may end in `_total`, and this is a gauge.
   registry.removeSingleMetric('nodejs_active_requests_total')
   for (const metric of [...portMetrics(figures), ...otherMetrics(figures)]) addMetric(registry, metric)
 }
 
-/** prom-client would wake an idle node a hundred times a second. With fewer samples, it would report their interval as lag. */
+/** The library would wake an idle node a hundred times a second. With fewer samples, it would report their interval as lag. */
 function sampleEventLoopRarely(registry: Registry): void {
   const samples = monitorEventLoopDelay({ resolution: LAG_SAMPLE_MS })
   samples.enable()
@@ -84,7 +90,7 @@ function sampleEventLoopRarely(registry: Registry): void {
   }
 }
 
-/** prom-client lists them, which takes 40 ms with 8,000 connections. Since Linux 6.2, their number is the size of their directory. */
+/** The library lists them, which takes 40 ms with 8,000 connections. Since Linux 6.2, their number is the size of their directory. */
 function countDescriptorsWithoutListing(registry: Registry): void {
   const read = (): number => statSync('/proc/self/fd', { throwIfNoEntry: false })?.size ?? 0
   if (read() === 0) return

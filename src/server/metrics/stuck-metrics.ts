@@ -1,4 +1,4 @@
-import type { Registry } from 'prom-client'
+import type { Registry } from '@prometheus-io/client'
 import { addMetric } from './metric.js'
 import type { ObservedParts } from './node-state.js'
 import type { StuckNames } from './stuck-names.js'

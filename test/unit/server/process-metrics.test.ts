@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import fs from 'node:fs'
 import { it } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { Registry } from 'prom-client'
+import { Registry } from '@prometheus-io/client'
 import { addProcessMetrics } from '../../../src/server/metrics/process-metrics.js'
 
 function processRegistry(): Registry {
