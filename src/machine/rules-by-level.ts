@@ -1,11 +1,13 @@
 /** This is the only file of the machine that asks which feature level has what. The rules of a released level never change. */
 
+import { lacksId } from '../protocol/schema/work-keys.js'
 import { LEFTOVERS } from './backlog/leftovers.js'
 import { FeatureLevelError } from './cluster/feature-level.js'
 import type { Command } from './commands/command.js'
 import { COMMAND_LEVELS } from './commands/generated.js'
 import { RESERVED_ROOM } from './names/result-quota.js'
 import * as level1 from './old-levels/backlog.js'
+import { lacksIdAtLevel7 } from './old-levels/missing-id.js'
 import type { Rules } from './rules.js'
 
 const COMMANDS = Object.keys(COMMAND_LEVELS) as Command['op'][]
@@ -28,6 +30,7 @@ export function rulesAt(level: number): Rules {
     allowsTokensFromClock: level >= 6,
     revokesOtherClusters: level >= 6,
     recordsWork: level >= 7,
+    lacksId: level >= 8 ? lacksId : lacksIdAtLevel7,
   }
 }
 

@@ -36,4 +36,6 @@ export interface Rules {
   readonly revokesOtherClusters: boolean
   /** The machine keeps the record of work that is done once: see `src/machine/once`. */
   readonly recordsWork: boolean
+  /** True if new work is refused because its key has no id. */
+  readonly lacksId: (key: string, priority: number) => boolean
 }

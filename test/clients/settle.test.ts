@@ -24,44 +24,35 @@ describe('a key with an unknown outcome', { skip: NO_TOOLS }, () => {
       node.other.once(name, () => assert.fail('no reply'), { ...WORK, ttl: '1h' }),
       /no reply/,
     )
-  const CAUSES = {
-    'a failure': fail,
-    async 'a lost caller of 0.9.0'(name: string) {
-      await node.other.lock(`${name}#running`, { lockDelayMs: 3_600_000 })
-      await node.other.forceRelease(`${name}#running`)
-    },
-  }
 
-  for (const [cause, leaveUnknown] of Object.entries(CAUSES)) {
-    scenario(`after ${cause} has the operator's result`, async (language, name) => {
-      await using client = await ClientDriver.connect(language, node.address)
-      await leaveUnknown(name)
-      await assert.rejects(client.call('once', { name, ...WORK }), UNKNOWN)
-      await settle(name, '"r-17"')
-      await assert.rejects(settle(name), /recorded as done/)
-      assert.equal(await client.call('once', { name, ...WORK }), 'r-17')
-      assert.deepEqual(client.events, [])
-    })
+  scenario("after a failure has the operator's result", async (language, name) => {
+    await using client = await ClientDriver.connect(language, node.address)
+    await fail(name)
+    await assert.rejects(client.call('once', { name, ...WORK }), UNKNOWN)
+    await settle(name, '"r-17"')
+    await assert.rejects(settle(name), /recorded as done/)
+    assert.equal(await client.call('once', { name, ...WORK }), 'r-17')
+    assert.deepEqual(client.events, [])
+  })
 
-    scenario(`after ${cause} runs once more each time it is settled as not done`, async (language, name) => {
-      await using client = await ClientDriver.connect(language, node.address)
-      const call = (work = {}) => client.call('once', { name, ...WORK, ...work })
-      await leaveUnknown(name)
-      for (const _ of [1, 2]) {
-        await settle(name)
-        await assert.rejects(call({ ends: 'not done' }), { outcome: 'not done' })
-        await assert.rejects(call({ fails: true }), { kind: 'other' })
-        await assert.rejects(call(), UNKNOWN)
-      }
+  scenario('after a failure runs once more each time it is settled as not done', async (language, name) => {
+    await using client = await ClientDriver.connect(language, node.address)
+    const call = (work = {}) => client.call('once', { name, ...WORK, ...work })
+    await fail(name)
+    for (const _ of [1, 2]) {
       await settle(name)
-      const calls = [1, 2, 3].map((result) => call({ result, pauses: true }))
-      await client.event(/working/, 5)
-      await assert.rejects(settle(name), /may still be working/)
-      await client.call('proceed', {})
-      assert.equal(new Set(await Promise.all(calls)).size, 1)
-      assert.equal(client.events.length, 5)
-    })
-  }
+      await assert.rejects(call({ ends: 'not done' }), { outcome: 'not done' })
+      await assert.rejects(call({ fails: true }), { kind: 'other' })
+      await assert.rejects(call(), UNKNOWN)
+    }
+    await settle(name)
+    const calls = [1, 2, 3].map((result) => call({ result, pauses: true }))
+    await client.event(/working/, 5)
+    await assert.rejects(settle(name), /may still be working/)
+    await client.call('proceed', {})
+    assert.equal(new Set(await Promise.all(calls)).size, 1)
+    assert.equal(client.events.length, 5)
+  })
 
   it('is settled by the command, which records the verdict as an intervention', async () => {
     const script = `run() { lockkeeper "$@" || echo $?; }

@@ -19,8 +19,9 @@
  *    The writes of adapters have deadlines.
  * 6. A new cluster can take its first token from the clock. A revocation can name a node of another cluster.
  * 7. The machine records that work has begun, and its outcome. An empty fingerprint matches any.
+ * 8. A key is refused only if it certainly has no id.
  */
-export const FEATURE_LEVEL = 7
+export const FEATURE_LEVEL = 8
 
 /** The cluster is on a level that this version does not know: this node would apply the log differently. */
 export class FeatureLevelError extends Error {

@@ -183,6 +183,7 @@ export const LIMITS_BY_LEVEL = {
   5: LEVEL_5,
   6: {},
   7: LEVEL_7,
+  8: {},
 } as const
 
 /** Each node makes its own views, so their limits may change at any time. */

@@ -38,7 +38,7 @@ function ofOptions({ mode: { kind }, names, options }: Acquire): string | undefi
     [reentrant && kind !== 'exclusive' && kind !== 'shared', 'only a lock is reentrant'],
     [
       reentrant && (steal || isUpgrade || isOnce),
-      'reentrant can’t be combined with steal, upgrade_token or ONCE',
+      'reentrant can’t be combined with steal, upgrade_token or WORK',
     ],
     [steal && kind !== 'exclusive', 'only an exclusive claim steals'],
     [isUpgrade && kind !== 'exclusive', 'upgrade_token is for exclusive claims'],
@@ -47,7 +47,7 @@ function ofOptions({ mode: { kind }, names, options }: Acquire): string | undefi
       isOnce && (kind !== 'exclusive' || names.length > 1),
       'work that is done once has one name, exclusively',
     ],
-    [isOnce && (steal || isUpgrade), 'ONCE can’t be combined with steal or upgrade_token'],
+    [isOnce && (steal || isUpgrade), 'WORK can’t be combined with steal or upgrade_token'],
     [isMember && (priority > 0 || hasCooldown), 'a member has no priority, lock_delay_ms or min_hold_ms'],
     [isMember && owner !== '', 'a member waits for nobody; leave out owner'],
   ]

@@ -1,6 +1,6 @@
 /**
- * Up to release 0.9.0, clients kept the record of strict work in names next to its key. Backups bring those names back, and clients of that
- * release still write them, so they cannot be converted once. Every look at a key goes through this file instead.
+ * Up to release 0.9.0, clients kept the record of strict work in names next to its key. Nodes refuse new claims on those names, but old
+ * logs and backups bring them back, so they cannot be converted once. Every look at a key goes through this file instead.
  *
  * - `KEY#running`, the mark, is held during the work, and stays in cooldown if its host is lost.
  * - `KEY#settled` has the result that an operator has given, or that of work which was allowed to run again.

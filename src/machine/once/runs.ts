@@ -1,5 +1,4 @@
 /** How a run gets its key, and begins. */
-import { lacksId } from '../../protocol/schema/work-keys.js'
 import type { ClaimLifecycle } from '../claims/claim-lifecycle.js'
 import { grantOf } from '../claims/claims.js'
 import type { Acquire, CommandReply, WorkRun } from '../commands/command.js'
@@ -8,7 +7,7 @@ import { reservationOf } from '../held-bytes.js'
 import type { Claim } from '../names/queues.js'
 import type { Session } from '../sessions/sessions.js'
 import { storedAnswer } from './records.js'
-import { dropExcusedMarker, isLateMark, RETAKE_PRIORITY } from './released-keys.js'
+import { dropExcusedMarker, isLateMark } from './released-keys.js'
 
 /** The reply to an acquire that needs no room, because the record of a key decides it. */
 export function replyByRecord(
@@ -26,7 +25,7 @@ export function replyByRecord(
     return grantOf(holder)
   }
   dropExcusedMarker(lifecycle, key)
-  const isRefused = options.priority !== RETAKE_PRIORITY && lacksId(key)
+  const isRefused = lifecycle.rules.lacksId(key, options.priority)
   return storedAnswer(lifecycle, command) ?? (isRefused ? refusals.missingId(key) : undefined)
 }
 

@@ -6,10 +6,11 @@ import { LARGE_SESSION } from '../../replica/command-traits/growth.js'
 import type { ReplyListener } from '../../replica/proposals/proposals.js'
 import type { ServiceContext } from '../service-context.js'
 import { finishesWork, takesNewKey } from './once-steps.js'
+import { reservedNameRefusal } from './reserved-names.js'
 
 /**
- * Proposes a command, or returns a refusal if there is no room. That is always `BUSY`, which invites a retry: the command
- * may be a copy of one in the log, and only the state machine knows the reply to that. A renewal may wait up to `waitMsMax` for another entry.
+ * Proposes a command, or returns a refusal. If there is no room, that is always `BUSY`, which invites a retry: the command may be a copy
+ * of one in the log, and only the state machine knows the reply to that. A renewal may wait up to `waitMsMax` for another entry.
  */
 export function submit(
   {
@@ -27,6 +28,8 @@ export function submit(
   client: ReplyListener,
   waitMsMax = 0,
 ): RefusalError | undefined {
+  const reserved = reservedNameRefusal(command)
+  if (reserved !== undefined) return reserved
   const traits = traitsOf(command)
   const { machine } = replica
   for (const { session } of traits.renewedSessions(command)) lateRenewals.onRenewal(session)

@@ -124,6 +124,7 @@ export class WriteCalls {
   ): Promise<Buffer> {
     if (request.session !== undefined) await this.#updateRoles(request.session, caller)
     const command = toCommand(name, numbersOf(request, caller), request)
+    if (!('op' in command)) throw refusalIn(command)
     const encode = LockkeeperService[name].responseSerialize as (response: OperationResponses[N]) => Buffer
     return encode(complete(toResponse(name, await propose(this.#servedClients, caller, command))))
   }

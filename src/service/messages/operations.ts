@@ -2,22 +2,9 @@
  * The operations that change something: converts requests of clients to commands, and replies of the machine to responses.
  * Unary calls and Attach streams share them.
  */
-import type {
-  AcquireOptions,
-  Command,
-  CommandReply,
-  Mode,
-  Notice,
-  Refused,
-  RequestId,
-  WorkRun,
-} from '../../machine/commands/command.js'
-import { DEFAULT_ACQUIRE_OPTIONS, isDefaultAcquireOptions } from '../../machine/commands/generated.js'
+import type { Command, CommandReply, Notice, Refused, RequestId } from '../../machine/commands/command.js'
 import { refuse } from '../../machine/commands/refusals.js'
 import {
-  type AcquireRequest,
-  type AcquireResponse,
-  ClaimMode,
   type ClaimNotice,
   type FinishRequest,
   NoticeKind,
@@ -30,13 +17,14 @@ import type {
   OperationResult,
 } from '../../protocol/operations.js'
 import { RefusalError, toRefusal } from '../../protocol/refusal.js'
+import { toAcquire, toAcquireResponse } from './acquire-messages.js'
 
 /** The reply to a command, after it has waited in a queue if it had to. */
 export type FinalReply = Exclude<CommandReply, { kind: 'queued' }>
 
 interface Conversion<Request, Response> {
   /** The numbers are those of the session and its slot; the ones in the request itself are ignored. */
-  readonly toCommand: (numbers: RequestId, request: Request) => Command
+  readonly toCommand: (numbers: RequestId, request: Request) => Command | Refused
   /** Undefined if the reply is to another kind of request, which the slot remembers. */
   readonly toResponse: (reply: FinalReply) => Response | undefined
 }
@@ -124,11 +112,12 @@ const CONVERSIONS: {
 
 export const OPERATION_NAMES = Object.keys(CONVERSIONS) as readonly OperationName[]
 
+/** Refuses a request that no command could express. */
 export function toCommand<N extends OperationName>(
   name: N,
   numbers: RequestId,
   request: OperationRequests[N],
-): Command {
+): Command | Refused {
   return CONVERSIONS[name].toCommand(numbers, request)
 }
 
@@ -158,35 +147,6 @@ function refusedOf(reply: FinalReply): Refused {
   return reply.kind === 'refused' ? reply : OTHER_REPLY
 }
 
-/**
- * Field by field, as in `toRelease()`: object spread is slow in V8. Three of them on this path took a quarter of the CPU time of a busy
- * leader.
- */
-function toAcquire({ session, key, slot, seq }: RequestId, request: AcquireRequest): Command {
-  const { names, ifAvailable, label, data } = request
-  const mode = toMode(request)
-  if (mode === undefined) return { op: 'unknown' }
-  const waitMs = ifAvailable ? 0 : request.waitMs === 0 ? undefined : request.waitMs
-  return {
-    op: 'acquire',
-    session,
-    key,
-    slot,
-    seq,
-    names,
-    waitMs,
-    label,
-    data,
-    mode,
-    options: toOptions(request),
-    work: request.mode === ClaimMode.WORK ? toWork(request) : undefined,
-  }
-}
-
-function toWork({ run = 0, ttlMs = 0, description = '', repeatable = false }: AcquireRequest): WorkRun {
-  return { run, ttlMs, description, repeatable }
-}
-
 function toFinish({ session, key, slot, seq }: RequestId, request: FinishRequest): Command {
   const { key: name, run, result, notDone, ttlMs, afterSession, repeatable, fingerprint } = request
   return {
@@ -204,53 +164,6 @@ function toFinish({ session, key, slot, seq }: RequestId, request: FinishRequest
     repeatable,
     fingerprint,
   }
-}
-
-/** Returns the shared constant if all are defaults: codecs and validation recognize it, and skip the options. */
-function toOptions(request: AcquireRequest): AcquireOptions {
-  const options: AcquireOptions = {
-    owner: request.owner,
-    reentrant: request.reentrant,
-    priority: request.priority,
-    steal: request.steal,
-    upgradeToken: request.upgradeToken,
-    lockDelayMs: request.lockDelayMs,
-    minHoldMs: request.minHoldMs,
-    fingerprint:
-      request.mode === ClaimMode.WORK || request.mode === ClaimMode.ONCE ? request.fingerprint : undefined,
-    traceParent: request.traceParent,
-  }
-  return isDefaultAcquireOptions(options) ? DEFAULT_ACQUIRE_OPTIONS : options
-}
-
-/** Undefined for one of a later version. */
-function toMode({ mode, permits, capacity }: AcquireRequest): Mode | undefined {
-  switch (mode) {
-    case ClaimMode.UNSPECIFIED:
-    case ClaimMode.EXCLUSIVE:
-    case ClaimMode.ONCE:
-    case ClaimMode.WORK:
-      return EXCLUSIVE
-    case ClaimMode.SHARED:
-      return { kind: 'shared' }
-    case ClaimMode.PERMITS:
-      return { kind: 'permits', permits, capacity }
-    case ClaimMode.MEMBER:
-      return { kind: 'member' }
-    default:
-      return undefined
-  }
-}
-
-const EXCLUSIVE: Mode = { kind: 'exclusive' }
-
-function toAcquireResponse(reply: FinalReply): AcquireResponse | undefined {
-  if (reply.kind === 'granted')
-    return { token: reply.token, permitNumbers: [...(reply.permitNumbers ?? [])], storedResult: undefined }
-  if (reply.kind === 'askAgain')
-    return { token: 0, permitNumbers: [], storedResult: undefined, askAgain: true }
-  if (reply.kind !== 'storedResult') return undefined
-  return { token: 0, permitNumbers: [], storedResult: { token: reply.token, data: reply.data } }
 }
 
 function toRelease({ session, key, slot, seq }: RequestId, request: ReleaseRequest): Command {

@@ -202,6 +202,7 @@ export class AttachedStream implements RequestSource, GreetedStream, SendingStre
     const request = new PendingRequest(attachments, this, slot, seq, operation?.$case, endAudit)
     if (operation === undefined) return this.#refuse(request, UNKNOWN_OPERATION)
     const command = toCommand(operation.$case, { session, key, slot, seq }, operation.value)
+    if (!('op' in command)) return this.#refuse(request, command)
     const problem = validateCommand(command)
     if (problem !== undefined) return this.#refuse(request, problem)
     const refusal =

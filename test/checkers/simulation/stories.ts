@@ -135,7 +135,10 @@ const doOnce: Story = async (participant) => {
   const fingerprint = random.chance(0.1) ? 'other work' : 'work'
   const held = await participant.acquire([nameOf(random, 'once')], {
     ...wait(random),
-    mode: ClaimMode.ONCE,
+    mode: ClaimMode.WORK,
+    run: random.integer(1, 2 ** 48),
+    ttlMs: 3_000,
+    repeatable: true,
     fingerprint,
   })
   if (held === undefined) return

@@ -11,10 +11,12 @@ import { FEATURE_LEVEL } from '../../../src/machine/cluster/feature-level.js'
 import { MAIN } from '../../support/harness/cli.js'
 import { eventually } from '../../support/harness/eventually.js'
 import { Program } from '../../support/harness/program.js'
-import { needsCommit, PREVIOUS, ReleasedBuild } from '../../support/harness/released-build.js'
+import { needsCommit, ReleasedBuild } from '../../support/harness/released-build.js'
 
 const CALLER = fileURLToPath(new URL('killed-caller.js', import.meta.url))
 const NEW_CLIENT = new URL('../../../src/client/index.js', import.meta.url).href
+/** The last release whose clients kept the record of a key in names next to it. */
+const RELEASE_0_9 = '4e3e7ef9'
 const WITHIN_MS = 60_000
 const OPTIONS = { ttlMs: WITHIN_MS, connectTimeoutMs: WITHIN_MS }
 
@@ -48,11 +50,11 @@ async function run(main: string, ...args: string[]): Promise<void> {
   assert.equal(code, 0, `${args.join(' ')}: ${stderr}`)
 }
 
-test('clients of 0.9.0 and new ones share keys through an upgrade and a restore, and no killed work runs twice', {
-  skip: needsCommit(PREVIOUS.commit),
+test('the keys of 0.9.0 hold through an upgrade and a restore, and no killed work runs twice', {
+  skip: needsCommit(RELEASE_0_9),
   timeout: 600_000,
 }, async () => {
-  await using old = await ReleasedBuild.of(PREVIOUS.commit)
+  await using old = await ReleasedBuild.of(RELEASE_0_9)
   const oldClient = pathToFileURL(join(old.directory, 'dist/src/client/index.js')).href
   await using cluster = await LocalCluster.create()
   await Promise.all(cluster.nodes.map((node) => node.start({}, old.main)))
@@ -94,19 +96,16 @@ test('clients of 0.9.0 and new ones share keys through an upgrade and a restore,
     assert.equal(await keeper.once('not-done', () => 'again', { ttl: '1h' }), 'again')
   }
 
-  await upgrade(1)
-  await upgrade(2)
-  await killAtEachStep('mixed', oldClient)
-  await using late = await connect(cluster.addresses, OPTIONS)
-  await assert.rejects(late.once('refused', assert.fail, { ttl: '1h' }), /upgrade the nodes first/)
-  await upgrade(3)
-  await hasAllFeatures(late)
   await killAtEachStep('old', oldClient)
+  for (const id of [1, 2, 3]) await upgrade(id)
+  await using late = await connect(cluster.addresses, OPTIONS)
+  await hasAllFeatures(late)
+  await assert.rejects(early.once('refused', assert.fail, { ttl: '1h' }), /a client of 0\.10\.0 or later/)
   await killAtEachStep('new', NEW_CLIENT)
 
   await assertHonoured(late)
   const outcomes = await Promise.all(
-    keys.map((key) => Promise.all([outcomeOf(late, key), outcomeOf(early, key)])),
+    keys.map((key) => Promise.all([outcomeOf(late, key), outcomeOf(late, key)])),
   )
   for (const [k, key] of keys.entries())
     assert.deepEqual(
@@ -124,6 +123,8 @@ test('clients of 0.9.0 and new ones share keys through an upgrade and a restore,
   await using keeper = await connect(restored.addresses, OPTIONS)
   await hasAllFeatures(keeper)
   await assertHonoured(keeper)
+  await run(MAIN, '--connect', restored.addresses, 'settle', 'lost', '--not-done')
+  assert.equal(await outcomeOf(keeper, 'lost'), 'second')
 })
 
 function hasAllFeatures(keeper: Keeper): Promise<unknown> {

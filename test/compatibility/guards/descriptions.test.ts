@@ -109,8 +109,8 @@ describe('the description of a request', { timeout: 120_000 }, () => {
     assert.match(await cli('settle', unknownKey, '--done'), /^Settled/)
     assert.doesNotMatch(await cli('locks', '--json'), /description|unknownKey/)
     await using keeper = await connect(addresses)
-    await keeper.lock('page#about-1-us')
-    assert.match(await cli('locks'), /page#about-1-us/)
+    await keeper.lock('page#about-us')
+    assert.match(await cli('locks'), /page#about-us/)
   })
 
   it('needs only the role for the scope, and no name of its own', async () => {

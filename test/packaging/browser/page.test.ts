@@ -134,10 +134,6 @@ describe('the web page', { skip: NO_BROWSER, timeout: 240_000 }, () => {
     await page.getByRole('link', { name: 'keys/bbbbbbbb…' }).click()
     await page.getByText(`The outcome of "keys/${'b'.repeat(64)}" (<b>order/18) is unknown`).waitFor()
     await page.getByText(`lockkeeper settle 'keys/${'b'.repeat(64)}' --done`).waitFor()
-    await anna.lock('old#running', { lockDelayMs: 3_600_000 })
-    await anna.forceRelease('old#running')
-    await open('name/old')
-    await page.getByText(`lockkeeper settle 'old' --done`).waitFor()
   })
 
   it('names no flag of the command line if no node answers, and recovers by itself', async () => {

@@ -35,12 +35,10 @@ const LIVE = {
     labels: { 'app.kubernetes.io/name': 'lockkeeper' },
     annotations: { 'meta.helm.sh/release-name': 'lockkeeper' },
   },
-  spec: { template: { spec: { volumes: [{ name: 'created', configMap: { name: 'lockkeeper-created' } }] } } },
-  status: { currentRevision: 'a', updateRevision: 'a' },
 }
 const UPGRADE = 'template --is-upgrade --dry-run=server --disable-openapi-validation'
 
-/** What an API server has of a release of 0.9.0. */
+/** What an API server has of an installed release. */
 const OBJECTS = {
   '/version': { major: '1', minor: '33', gitVersion: 'v1.33.0' },
   '/api': { kind: 'APIVersions', versions: ['v1'] },
@@ -58,11 +56,6 @@ const OBJECTS = {
       resourcesOf(`${name}/v1`, ...kind.split(' ')),
     ]),
   ),
-  '/api/v1/namespaces/default/configmaps/lockkeeper-created': {
-    apiVersion: 'v1',
-    kind: 'ConfigMap',
-    metadata: { name: 'lockkeeper-created' },
-  },
   '/apis/apps/v1/namespaces/default/statefulsets': {
     apiVersion: 'apps/v1',
     kind: 'StatefulSetList',
@@ -105,17 +98,6 @@ describe('the chart, for a cluster that is installed', { skip: needs('helm') }, 
       /rename the StatefulSet lockkeeper to locks/,
     )
     assert.match(await helm(UPGRADE, { fullnameOverride: 'lockkeeper' }), /kind: StatefulSet/)
-  })
-
-  it('keeps the ConfigMap that pods of 0.9.0 mount until the last of them is gone', async () => {
-    const isKept = async () =>
-      /name: lockkeeper-created.*cluster-1c168adb: "true"/s.test(await helm(UPGRADE, {}))
-    assert.ok(await isKept())
-    LIVE.spec.template.spec.volumes = []
-    LIVE.status.updateRevision = 'b'
-    assert.ok(await isKept())
-    LIVE.status.currentRevision = 'b'
-    assert.ok(!(await isKept()))
   })
 
   it('accepts empty keys', async () => {

@@ -17,13 +17,13 @@ import {
 import { connect } from '../../../src/client/index.js'
 import { Operator } from '../../../src/client/reading/operator.js'
 import { eventually } from '../../support/harness/eventually.js'
-import { needsCommit } from '../../support/harness/released-build.js'
+import { needsCommit, PREVIOUS } from '../../support/harness/released-build.js'
 import { needs } from '../../support/needs.js'
 import { CORE, ControlPlane, SOON_MS } from './control-plane.js'
 import { Kubelet } from './kubelet.js'
 import { addressOfPod, withAddresses } from './sandbox.js'
 
-const RELEASE = '4e3e7ef9'
+const RELEASE = PREVIOUS.commit
 const CHART = 'cluster-configs/helm'
 const ADDRESSES = [1, 2, 3].map((ordinal) => `${addressOfPod(ordinal)}:7101`)
 const ACCOUNT = '/var/run/secrets/kubernetes.io/serviceaccount'
@@ -157,31 +157,18 @@ describe('the procedures of docs/operate/kubernetes.md, with the controllers of 
     ])
     await initCertificates(await writeConfig('clusterId=orders'), path('certs'))
     await writeSecret()
-    await succeed(
-      'helm install lockkeeper --set clusterId=orders,tls.secret=tls,join=true',
-      path('chart.tgz'),
-    )
+    await succeed('helm install lockkeeper --set clusterId=orders,tls.secret=tls', path('chart.tgz'))
     // Every pod runs the program of this checkout, whatever its image.
     for (const id of [1, 2]) await kubelet.exec(`lockkeeper-${id}`, 'lockkeeper init')
     assert.deepEqual(await settled(3), [1, 2, 3])
     client = await startClient(path('certs/clients/admin'))
   })
 
-  step(
-    'take over its values without join, and keep what its pods mount until they are replaced',
-    async () => {
-      assert.match(await refused('nodes=3'), /join/)
-      const { join: _, ...values } = parse(await succeed('helm get values lockkeeper -o yaml'))
-      writeFileSync(path('values.json'), JSON.stringify(values))
-      await succeed(
-        `helm upgrade lockkeeper ${CHART} --set rolloutCheckTimeout=1m --values`,
-        path('values.json'),
-      )
-      await succeed('kubectl get configmap lockkeeper-created')
-      assert.deepEqual(await settled(3), [1, 2, 3])
-      assert.match(await refused('fullnameOverride=locks'), /would rename the StatefulSet/)
-    },
-  )
+  step('take over its values', async () => {
+    await succeed(`helm upgrade lockkeeper ${CHART} --reset-then-reuse-values --set rolloutCheckTimeout=1m`)
+    assert.deepEqual(await settled(3), [1, 2, 3])
+    assert.match(await refused('fullnameOverride=locks'), /would rename the StatefulSet/)
+  })
 
   step('refuse an upgrade while a pod is down, and one that changes the id of the cluster', async () => {
     const bringBack = kubelet.takeDown('lockkeeper-1')
@@ -220,8 +207,6 @@ describe('the procedures of docs/operate/kubernetes.md, with the controllers of 
         stops(),
         [3, 2, 1].map((ordinal) => `stopped lockkeeper-${ordinal} next to 2`),
       )
-
-      assert.doesNotMatch(await succeed('kubectl get configmaps'), /lockkeeper-created/)
 
       await kubelet.exec(
         'lockkeeper-1',

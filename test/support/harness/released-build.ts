@@ -8,7 +8,7 @@ import { build } from 'esbuild'
 import { ROOT } from '../../releases/recordings.js'
 
 /** The release from which clusters are upgraded in tests. */
-export const PREVIOUS = { version: '0.9.0', commit: '4e3e7ef9', level: 6 }
+export const PREVIOUS = { version: '0.10.0', commit: '728dd8bc', level: 7 }
 /** The last release whose client has no `finishMs`, so that a deployment cuts work short. */
 export const WITHOUT_FINISHING = { version: '0.7.0', commit: '685d4070' }
 

@@ -1,7 +1,6 @@
 /** The records of work at feature level 7. `twin.test.ts` compares their transitions with the model. */
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { lacksId } from '../../../src/protocol/schema/work-keys.js'
 import { acquire, close, keepAlive, machineWith, options, outcome, release } from './commands.js'
 
 const TTL_MS = 60_000
@@ -136,11 +135,56 @@ describe('the names that release 0.9.0 has stored', () => {
   })
 })
 
-it('a key lacks its id only if it ends with what a language prints for none, or has an object', () => {
-  const missing = ['a/', 'a:', 'undefined', 'a/null', 'a-None', 'a_NaN', 'a/<nil>', 'a [object Object]']
-  missing.push('invoice-', 'a/send_invoice_', 'a/nan', 'a/%!s(<nil>)', 'a/Optional.empty')
+describe('a key without an id', () => {
+  const refusedAt = (level, keys) =>
+    keys.filter((key) => outcome(start(level).run(1, {}, {}, key)) === 'INVALID')
+  const missing = [
+    'a/',
+    'a:',
+    'undefined',
+    'a/null',
+    'null',
+    'a-None',
+    'a_NaN',
+    'a/<nil>',
+    'a [object Object]',
+  ]
+  missing.push(
+    'invoice-',
+    'a/send_invoice_',
+    'a/%!s(<nil>)',
+    'a/Optional.empty',
+    '/',
+    '/orders/send-mail/',
+    'a//',
+  )
   missing.push('a/[object Promise]', '[object Object]/charge', 'a/<coroutine object id_of at 0x7f2c1d0e5b40>')
   const present = ['a/annull', 'a/undefined-1', 'null/17', 'a/V1StGXR8_Z5jdHi6B-my-', 'a/none', 'a/0']
-  present.push('a/hernan', 'a/object 7')
-  assert.deepEqual([...missing, ...present].filter(lacksId), missing)
+  present.push('a/hernan', 'a/object 7', 'docs/undefined-behaviour/3', 'a/null/7')
+  const inside = ['order/undefined/charge', 'undefined:charge', 'order:undefined/charge']
+  const real = [
+    'a/nan',
+    'li.nan',
+    'feature/fix-null',
+    'm/q1x8Zk0+/',
+    'https://example.com/blog/',
+    '2001:db8::',
+  ]
+  const all = [...missing, ...present, ...inside, ...real]
+
+  it('is refused at level 8 only if it certainly has none', () => {
+    assert.deepEqual(refusedAt(8, all), [...missing, ...inside])
+  })
+
+  it('is refused at level 7 as that release has refused it', () => {
+    assert.deepEqual(refusedAt(7, all), [...missing, ...real])
+  })
+
+  it('still gets the result that was stored for it at level 7', () => {
+    const { machine, run, finish } = start(7)
+    run(1, {}, {}, inside[0])
+    finish(1, { name: inside[0], run: 1, result: 'paid' })
+    machine.do({ op: 'raiseFeatureLevel', level: 8 })
+    assert.equal(run(2, {}, {}, inside[0]).data, 'paid')
+  })
 })

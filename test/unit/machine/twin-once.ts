@@ -85,7 +85,8 @@ export class TwinOnce extends TwinRevocations {
       return this.grantOf(mine)
     }
     this.dropExcused(name)
-    const lacksId = options.priority !== 255 && MISSING_IDS.includes(name.split('/').at(-1)!)
+    const lacksId =
+      (this.level >= 8 || options.priority !== 255) && MISSING_IDS.includes(name.split('/').at(-1)!)
     return this.result(command) ?? (lacksId ? 'INVALID' : undefined)
   }
 

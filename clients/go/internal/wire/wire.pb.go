@@ -5080,7 +5080,6 @@ type GetStatusResponse struct {
 	Shortage             string                 `protobuf:"bytes,18,opt,name=shortage,proto3" json:"shortage,omitempty"`
 	Results              *ResultUsage           `protobuf:"bytes,19,opt,name=results,proto3" json:"results,omitempty"`
 	LeaderPriority       *uint32                `protobuf:"varint,20,opt,name=leader_priority,json=leaderPriority,proto3,oneof" json:"leader_priority,omitempty"`
-	WouldCreateCluster   *bool                  `protobuf:"varint,21,opt,name=would_create_cluster,json=wouldCreateCluster,proto3,oneof" json:"would_create_cluster,omitempty"`
 	SlowWriteMs          *uint64                `protobuf:"varint,22,opt,name=slow_write_ms,json=slowWriteMs,proto3,oneof" json:"slow_write_ms,omitempty"`
 	unknownFields        protoimpl.UnknownFields
 	sizeCache            protoimpl.SizeCache
@@ -5254,13 +5253,6 @@ func (x *GetStatusResponse) GetLeaderPriority() uint32 {
 		return *x.LeaderPriority
 	}
 	return 0
-}
-
-func (x *GetStatusResponse) GetWouldCreateCluster() bool {
-	if x != nil && x.WouldCreateCluster != nil {
-		return *x.WouldCreateCluster
-	}
-	return false
 }
 
 func (x *GetStatusResponse) GetSlowWriteMs() uint64 {
@@ -5897,7 +5889,7 @@ const file_lockkeeper__wire_proto_rawDesc = "" +
 	"\x0eclient_address\x18\x02 \x01(\tR\rclientAddress\x12!\n" +
 	"\fpeer_address\x18\x03 \x01(\tR\vpeerAddress\x12\x1c\n" +
 	"\tconnected\x18\x04 \x01(\bR\tconnected\"\x12\n" +
-	"\x10GetStatusRequest\"\xe9\a\n" +
+	"\x10GetStatusRequest\"\xb5\a\n" +
 	"\x11GetStatusResponse\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x17\n" +
@@ -5922,12 +5914,10 @@ const file_lockkeeper__wire_proto_rawDesc = "" +
 	"\x16certificate_expires_ms\x18\x11 \x01(\x04R\x14certificateExpiresMs\x12\x1a\n" +
 	"\bshortage\x18\x12 \x01(\tR\bshortage\x126\n" +
 	"\aresults\x18\x13 \x01(\v2\x1c.lockkeeper.wire.ResultUsageR\aresults\x12,\n" +
-	"\x0fleader_priority\x18\x14 \x01(\rH\x00R\x0eleaderPriority\x88\x01\x01\x125\n" +
-	"\x14would_create_cluster\x18\x15 \x01(\bH\x01R\x12wouldCreateCluster\x88\x01\x01\x12'\n" +
-	"\rslow_write_ms\x18\x16 \x01(\x04H\x02R\vslowWriteMs\x88\x01\x01B\x12\n" +
-	"\x10_leader_priorityB\x17\n" +
-	"\x15_would_create_clusterB\x10\n" +
-	"\x0e_slow_write_ms\"\x90\x01\n" +
+	"\x0fleader_priority\x18\x14 \x01(\rH\x00R\x0eleaderPriority\x88\x01\x01\x12'\n" +
+	"\rslow_write_ms\x18\x16 \x01(\x04H\x01R\vslowWriteMs\x88\x01\x01B\x12\n" +
+	"\x10_leader_priorityB\x10\n" +
+	"\x0e_slow_write_msJ\x04\b\x15\x10\x16R\x14would_create_cluster\"\x90\x01\n" +
 	"\x0fResourceReserve\x129\n" +
 	"\bresource\x18\x01 \x01(\x0e2\x1d.lockkeeper.wire.ResourceKindR\bresource\x12\x1d\n" +
 	"\n" +

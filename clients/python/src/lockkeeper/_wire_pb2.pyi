@@ -922,7 +922,7 @@ class GetStatusRequest(_message.Message):
     def __init__(self) -> None: ...
 
 class GetStatusResponse(_message.Message):
-    __slots__ = ("cluster_id", "node_id", "version", "role", "term", "topology", "commit_index", "applied_index", "session_count", "name_count", "feature_level", "fence_reason", "reserves", "client_port", "peer_port", "descriptors_max", "certificate_expires_ms", "shortage", "results", "leader_priority", "would_create_cluster", "slow_write_ms")
+    __slots__ = ("cluster_id", "node_id", "version", "role", "term", "topology", "commit_index", "applied_index", "session_count", "name_count", "feature_level", "fence_reason", "reserves", "client_port", "peer_port", "descriptors_max", "certificate_expires_ms", "shortage", "results", "leader_priority", "slow_write_ms")
     CLUSTER_ID_FIELD_NUMBER: _ClassVar[int]
     NODE_ID_FIELD_NUMBER: _ClassVar[int]
     VERSION_FIELD_NUMBER: _ClassVar[int]
@@ -943,7 +943,6 @@ class GetStatusResponse(_message.Message):
     SHORTAGE_FIELD_NUMBER: _ClassVar[int]
     RESULTS_FIELD_NUMBER: _ClassVar[int]
     LEADER_PRIORITY_FIELD_NUMBER: _ClassVar[int]
-    WOULD_CREATE_CLUSTER_FIELD_NUMBER: _ClassVar[int]
     SLOW_WRITE_MS_FIELD_NUMBER: _ClassVar[int]
     cluster_id: str
     node_id: int
@@ -965,9 +964,8 @@ class GetStatusResponse(_message.Message):
     shortage: str
     results: ResultUsage
     leader_priority: int
-    would_create_cluster: bool
     slow_write_ms: int
-    def __init__(self, cluster_id: _Optional[str] = ..., node_id: _Optional[int] = ..., version: _Optional[str] = ..., role: _Optional[_Union[NodeRole, str]] = ..., term: _Optional[int] = ..., topology: _Optional[_Union[Topology, _Mapping]] = ..., commit_index: _Optional[int] = ..., applied_index: _Optional[int] = ..., session_count: _Optional[int] = ..., name_count: _Optional[int] = ..., feature_level: _Optional[int] = ..., fence_reason: _Optional[str] = ..., reserves: _Optional[_Iterable[_Union[ResourceReserve, _Mapping]]] = ..., client_port: _Optional[_Union[PortStatus, _Mapping]] = ..., peer_port: _Optional[_Union[PortStatus, _Mapping]] = ..., descriptors_max: _Optional[int] = ..., certificate_expires_ms: _Optional[int] = ..., shortage: _Optional[str] = ..., results: _Optional[_Union[ResultUsage, _Mapping]] = ..., leader_priority: _Optional[int] = ..., would_create_cluster: _Optional[bool] = ..., slow_write_ms: _Optional[int] = ...) -> None: ...
+    def __init__(self, cluster_id: _Optional[str] = ..., node_id: _Optional[int] = ..., version: _Optional[str] = ..., role: _Optional[_Union[NodeRole, str]] = ..., term: _Optional[int] = ..., topology: _Optional[_Union[Topology, _Mapping]] = ..., commit_index: _Optional[int] = ..., applied_index: _Optional[int] = ..., session_count: _Optional[int] = ..., name_count: _Optional[int] = ..., feature_level: _Optional[int] = ..., fence_reason: _Optional[str] = ..., reserves: _Optional[_Iterable[_Union[ResourceReserve, _Mapping]]] = ..., client_port: _Optional[_Union[PortStatus, _Mapping]] = ..., peer_port: _Optional[_Union[PortStatus, _Mapping]] = ..., descriptors_max: _Optional[int] = ..., certificate_expires_ms: _Optional[int] = ..., shortage: _Optional[str] = ..., results: _Optional[_Union[ResultUsage, _Mapping]] = ..., leader_priority: _Optional[int] = ..., slow_write_ms: _Optional[int] = ...) -> None: ...
 
 class ResourceReserve(_message.Message):
     __slots__ = ("resource", "free_bytes", "reserve_bytes")

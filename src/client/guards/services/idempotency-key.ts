@@ -5,8 +5,6 @@ const HEADER = 'idempotency-key'
 const KEY = /^[ -~]{1,255}$/
 /** A string of RFC 8941, which the IETF draft asks for. Clients of Stripe send the key without quotes. */
 const QUOTED = /^"((?:[^"\\]|\\["\\])*)"$/
-/** Random bytes in base64 may end with a slash. */
-const BASE64 = /^(?:[A-Za-z\d+/]{4}){5,}$/
 
 export type KeyHeader =
   | { readonly kind: 'missing' }
@@ -19,7 +17,7 @@ export function keyOf(request: MiddlewareRequest): KeyHeader {
   if (typeof spelling !== 'string' || isRepeated(request, spelling))
     return { kind: 'invalid', problem: 'the Idempotency-Key header is repeated; send it once' }
   const key = spelling.startsWith('"') ? QUOTED.exec(spelling)?.[1]?.replace(/\\(.)/g, '$1') : spelling
-  if (key !== undefined && lacksId(key) && !(key.endsWith('/') && BASE64.test(key)))
+  if (key !== undefined && lacksId(key))
     return {
       kind: 'invalid',
       problem:

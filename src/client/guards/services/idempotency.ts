@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto'
 import type { ServerResponse } from 'node:http'
+import { lacksId } from '../../../protocol/schema/work-keys.js'
 import { shareValue } from '../../copies.js'
 import { type LockkeeperError, RefusedError } from '../../errors.js'
 import type { Keeper } from '../../keeper.js'
@@ -213,7 +214,7 @@ function refuse(response: ServerResponse, error: LockkeeperError, next: (error: 
 
 /** The key is encoded as a digest, so that a key with slashes can't reach into another scope. */
 function nameOf(scope: unknown, key: string): string {
-  if (typeof scope === 'string' && scope !== '')
+  if (typeof scope === 'string' && scope !== '' && !lacksId(scope))
     return `${scope}/${createHash('sha256').update(key).digest('hex')}`
   throw new RefusedError(
     'INVALID',

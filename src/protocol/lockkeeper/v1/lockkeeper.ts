@@ -28,6 +28,7 @@ export enum NoticeKind {
 /**
  * How a claim shares its names. A name is used in one way at a time: as a lock (EXCLUSIVE and SHARED), as a semaphore of one
  * capacity, or for work that is done once. Otherwise the request is refused with CONFLICT. MEMBER can be added to any of them.
+ * A field that belongs to another mode must be zero or empty. Otherwise the request is refused with INVALID.
  */
 export enum ClaimMode {
   /** UNSPECIFIED - In a request: EXCLUSIVE. */
@@ -40,14 +41,11 @@ export enum ClaimMode {
   PERMITS = 3,
   /** MEMBER - Granted at once, and blocks no other claim: a member of a group, which is ordered by token. One name only. */
   MEMBER = 4,
-  /**
-   * ONCE - One holder, who does the work and releases with a result. The others are given that result. If the holder leaves none, the next
-   * one does the work. One name only. ClaimState shows claims of WORK in this mode too.
-   */
+  /** ONCE - How ClaimState shows a claim of WORK. A request in this mode is refused with INVALID. */
   ONCE = 5,
   /**
-   * WORK - Like ONCE, but the cluster records that the work has begun. Unless its outcome is recorded with Finish, later callers get the
-   * stored result `(unknown)`. Needs feature level 7. A new key is refused with INVALID if it looks as if its id were missing.
+   * WORK - One holder, who does the work and records its outcome with Finish. The others are given that result, or `(unknown)` if the claim ends
+   * without one. One name only. A new key is refused with INVALID if it certainly has no id.
    */
   WORK = 6,
 }
@@ -320,7 +318,7 @@ export interface AcquireRequest {
   /** With PERMITS: how many the semaphore has, up to 65,536. All claims on the name must give the same number, unless it was resized. */
   capacity: number;
   /**
-   * With WORK or ONCE: identifies the work. Refused with CONFLICT if the name has a stored result or a claim with another
+   * With WORK: identifies the work. Refused with CONFLICT if the name has a stored result or a claim with another
    * fingerprint. An empty one matches any.
    */
   fingerprint: string;
@@ -350,7 +348,7 @@ export interface AcquireResponse {
   token: number;
   /** With PERMITS: the numbers of these permits, from 0 to capacity - 1. No other holder has the same. */
   permitNumbers: number[];
-  /** With WORK or ONCE: the work has been done or its outcome is unknown, and nothing was granted. */
+  /** With WORK: the work has been done or its outcome is unknown, and nothing was granted. */
   storedResult:
     | StoredResult
     | undefined;
@@ -411,7 +409,7 @@ export interface ReleaseRequest {
   successor: number;
   /** Nobody is granted the names for this long from now. Up to 31 days. */
   cooldownMs: number;
-  /** With ONCE: the result of the work. Leave out both fields to store nothing: the next in the queue then does the work. */
+  /** With WORK: the result of the work, which Finish can also record after the claim has ended. */
   result: string;
   /** How long the result is stored, from 1 ms to 31 days. A result without it is refused with INVALID, and the claim stays held. */
   resultTtlMs: number;
@@ -770,7 +768,7 @@ export interface SetResultQuotaResponse {
 }
 
 /**
- * From feature level 2 on, stored results have a quota of their own. A result counts as its size, and as 64 bytes at least. A ONCE claim
+ * From feature level 2 on, stored results have a quota of their own. A result counts as its size, and as 64 bytes at least. A WORK claim
  * reserves 64 bytes, or is refused with LIMIT.
  */
 export interface ResultUsage {
@@ -982,10 +980,6 @@ export interface GetStatusResponse {
   /** The healthy voter with the highest one becomes the leader. Absent if the configuration of this node has no priorities. */
   leaderPriority?:
     | number
-    | undefined;
-  /** Always absent, because no node creates a cluster by itself. */
-  wouldCreateCluster?:
-    | boolean
     | undefined;
   /** How long a recent write to the log has taken. Absent unless the disk of this node is slow. */
   slowWriteMs?: number | undefined;
@@ -7116,7 +7110,6 @@ function createBaseGetStatusResponse(): GetStatusResponse {
     shortage: "",
     results: undefined,
     leaderPriority: undefined,
-    wouldCreateCluster: undefined,
     slowWriteMs: undefined,
   };
 }
@@ -7182,9 +7175,6 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
     }
     if (message.leaderPriority !== undefined) {
       writer.uint32(160).uint32(message.leaderPriority);
-    }
-    if (message.wouldCreateCluster !== undefined) {
-      writer.uint32(168).bool(message.wouldCreateCluster);
     }
     if (message.slowWriteMs !== undefined) {
       writer.uint32(176).uint64(message.slowWriteMs);
@@ -7363,14 +7353,6 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
             }
 
             message.leaderPriority = reader.uint32();
-            continue;
-          }
-          case 21: {
-            if (tag !== 168) {
-              break;
-            }
-
-            message.wouldCreateCluster = reader.bool();
             continue;
           }
           case 22: {
