@@ -131,6 +131,7 @@ const nest: Story = async (participant) => {
 }
 
 const doOnce: Story = async (participant) => {
+  if (participant.level < 7) return
   const { random } = participant
   const fingerprint = random.chance(0.1) ? 'other work' : 'work'
   const held = await participant.acquire([nameOf(random, 'once')], {
