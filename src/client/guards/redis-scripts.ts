@@ -5,6 +5,9 @@
  * the call and deletes after it. The call runs only while its record is `OPEN`, and leaves its result there. A call whose record has expired
  * does not run, so the limit on records never allows a second effect.
  *
+ * An open record has no TTL, because a full Redis evicts such keys first. So the open records of a name are listed by their age, and a later
+ * call deletes those that a crashed client has left. The list only serves that purpose, so a user who may not write it can do without.
+ *
  * A full Redis refuses a script's `set`, unless the script has already written. A holder must still read and free memory there, so a `del`
  * comes before the `set` of a record. It never comes before the work, which could then exceed the limit.
  */
@@ -14,17 +17,27 @@ const OPEN = 'open'
 /** The status of a call that was not run now, but may have run before. */
 export const UNKNOWN_STATUS = '-1'
 
-/** Redis deletes the record after this time if the guard could not. */
+/** A record that its guard could not delete is kept for this long. */
 const RECORD_MS = 600_000
 const RESULT_BYTES_MAX = 65_536
 
+/** The keys are the record and the list. */
 export const OPEN_RECORD = `if redis.call('get', KEYS[1]) then return end
 redis.pcall('del', KEYS[1])
-redis.call('set', KEYS[1], '${OPEN}', 'px', ${RECORD_MS})`
+redis.call('set', KEYS[1], '${OPEN}')
+pcall(function()
+  local now = redis.call('time')[1]
+  redis.call('zadd', KEYS[2], now, KEYS[1])
+  for _, left in ipairs(redis.call('zrangebyscore', KEYS[2], 0, now - ${RECORD_MS / 1_000}, 'limit', 0, 16)) do
+    redis.call('zrem', KEYS[2], left)
+    redis.call('del', left)
+  end
+end)`
 
-/** Returns 1 if the call has never begun. */
+/** It has the same keys. Returns 1 if the call has never begun. */
 export const DELETE_RECORD = `local state = redis.call('get', KEYS[1])
 redis.call('del', KEYS[1])
+redis.pcall('zrem', KEYS[2], KEYS[1])
 return state == '${OPEN}' and 1 or 0`
 
 /**

@@ -90,8 +90,10 @@ export class RedisGuard implements FenceStore {
   async #run(claim: FencedClaim, script: string, prepare: () => Promise<ScriptInput>): Promise<unknown> {
     const fences = fencesOf(claim)
     await beforeGuard(claim)
-    const record = `${stemOf(fences[0]!.name)}\tcall:${randomUUID()}`
-    const onRecord = async (lua: string) => await this.#send(['eval', lua, '1', this.#prefixed(record)])
+    const stem = stemOf(fences[0]!.name)
+    const record = `${stem}\tcall:${randomUUID()}`
+    const keys = [record, `${stem}\tcall:open`].map((key) => this.#prefixed(key))
+    const onRecord = async (lua: string) => await this.#send(['eval', lua, '2', ...keys])
     const deleteRecord = () => onRecord(DELETE_RECORD).catch(ignore)
     const opened = onRecord(OPEN_RECORD)
     opened.catch(ignore)

@@ -187,6 +187,32 @@ describe('a guard for Redis', { skip: NO_REDIS, timeout: 120_000, concurrency: t
     assert.deepEqual(await direct.lrange('jobs', 0, -1), ['c'])
   })
 
+  for (const policy of ['volatile-lru', 'volatile-ttl'])
+    it(`lets a holder read and free the memory of a full Redis with ${policy}`, async () => {
+      await using full = await DatabaseServer.redis()
+      using direct = closing(new Redis(full.url))
+      const guard = guardOf(direct)
+      await guard.call(claim(1), 'rpush', 'jobs', 'a', 'b')
+      await direct.config('SET', 'maxmemory', 1, 'maxmemory-policy', policy)
+      assert.equal(await guard.call(claim(1), 'llen', 'jobs'), 2)
+      assert.equal(await guard.call(claim(1), 'del', 'jobs'), 1)
+      await assert.rejects(guard.call(claim(1), 'rpush', 'jobs', 'c'), /OOM/)
+    })
+
+  it('deletes the record of a client that crashed ten minutes ago', async () => {
+    using direct = closing(new Redis(server.url))
+    const crashed = new RedisGuard((args) =>
+      args[1]!.includes('function work') ? new Promise(() => {}) : direct.call(...args),
+    )
+    void crashed.script(claim(1, ['crashed']), 'return 1')
+    const records = () => direct.keys('*crashed*call:*')
+    await until(async () => (await records()).length === 2, 60_000)
+    const list = (await records()).find((key) => key.endsWith('open'))!
+    await direct.zincrby(list, -601, (await direct.zrange(list, 0, 0))[0]!)
+    await guardOf(direct).script(claim(1, ['crashed']), 'return 1')
+    await until(async () => (await records()).length === 0, 60_000)
+  })
+
   it('works on Redis Cluster with a hash tag, and never without one', async () => {
     await using node = await DatabaseServer.redis(true)
     using admin = closing(new Redis(node.url))
