@@ -21,6 +21,7 @@ import {
 import { duration, validLabel, validName, wholeNumber } from '../parsers.js'
 import { exitCodesOfRunning } from '../printing/help.js'
 import { printError } from '../printing/print.js'
+import { replacesFile } from '../printing/replaces-file.js'
 import { acquire } from '../running/acquire.js'
 import { type CliSession, withSession } from '../running/session.js'
 import { InterruptedError } from '../running/signals.js'
@@ -37,7 +38,8 @@ Examples:
 
 The first caller runs the command. Others wait until it has finished, and print
 its stored output (stdout, up to 15 KiB) without running it. So do later
-callers, until the time of --keep has passed.
+callers, until the time of --keep has passed. If the output was longer, they
+exit with 73 where stdout is a file that > has opened, and otherwise with 0.
 
 If the command fails, its exit code is returned. It may have taken effect, so
 later callers exit with 73 until "lockkeeper settle" says whether it has. The
@@ -60,6 +62,8 @@ ${exitCodesOfRunning({
 
 const WAYS_ON =
   'Check whether it took effect, and then run "lockkeeper settle". To avoid this, give --not-done-code for a failure without an effect, or --no-strict for a command that may repeat'
+
+const WITHOUT_OUTPUT = 'Let the command write that file itself, or use >> for a log'
 
 interface OnceFlags extends HoldFlags {
   readonly wait?: number
@@ -169,11 +173,14 @@ async function runOnce(
   }
   try {
     const result = await acquire(session, [key], (waiting) =>
-      session.keeper.once(key, work, { ...waiting, ttl: keep, fingerprint, label, strict }),
+      session.keeper.once(key, work, { ...waiting, ttl: `${keep}ms`, fingerprint, label, strict }),
     )
     if (!hasRun) process.stdout.write(outputOf(result))
-    if (result?.isCut) printError(`"${key}" has succeeded; its output was too long to be stored`)
-    return 0
+    if (!result?.isCut) return 0
+    const text = `"${key}" has succeeded; its output was too long to be stored`
+    const isMissed = !hasRun && replacesFile(process.stdout.fd)
+    printError(isMissed ? `${text}, so the file on stdout does not have it. ${WITHOUT_OUTPUT}` : text)
+    return isMissed ? EXIT.conflict : 0
   } catch (error) {
     return exitCodeAfter(error instanceof NotDoneError ? error.cause : error, key)
   }

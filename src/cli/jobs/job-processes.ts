@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { constants } from 'node:os'
+import { basename } from 'node:path'
 import {
   environmentOfProcess,
   type ListedProcess,
@@ -117,6 +118,7 @@ function toJobProcess(listed: ListedProcess, isNested: boolean, leader: JobLeade
     ignored,
     isNested,
     hasLeftSession,
+    isSleep: basename(name) === 'sleep',
   }
 }
 

@@ -116,7 +116,7 @@ class JobStep {
       delete state.missed
     }
     if (phase !== 'lingering') return
-    if (state.backgroundUntilMs !== undefined && this.#group.length > 0) state.isIncomplete = true
+    if (state.backgroundUntilMs !== undefined && this.#hasBackgroundWork) state.isIncomplete = true
     delete state.awaited
     this.#drain()
   }
@@ -206,6 +206,7 @@ class JobStep {
     if (state.phase === 'running') return this.#noteMissed()
     if (this.#remaining.length === 0) this.#end()
     else if (nowMs >= state.untilMs) this.#onPhaseTimeout()
+    if (state.phase === 'lingering') this.#endLoneSleeps()
     if (state.phase === 'draining') this.#signalOrphans()
     // This is repeated for processes that were started between the search and the signal.
     if (state.phase === 'killing') this.#send(this.#remaining, 'SIGKILL')
@@ -242,8 +243,19 @@ class JobStep {
       state.untilMs = backgroundUntilMs
       return
     }
-    if (backgroundUntilMs !== undefined) state.isIncomplete = true
+    if (backgroundUntilMs !== undefined && this.#hasBackgroundWork) state.isIncomplete = true
     this.#endLeftovers()
+  }
+
+  /** A stopped watchdog leaves its `sleep` behind. Each gets its own signal, so that a process that the listing has missed gets none. */
+  #endLoneSleeps(): void {
+    if (this.state.backgroundUntilMs === undefined || this.#hasBackgroundWork) return
+    for (const { pid } of this.#group) this.signals.push([pid, 'SIGKILL'])
+  }
+
+  /** A `sleep` alone does no work. If something follows it, its shell is in the group too. */
+  get #hasBackgroundWork(): boolean {
+    return this.#group.some(({ isSleep }) => !isSleep)
   }
 
   #drain(): void {

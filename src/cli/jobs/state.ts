@@ -40,6 +40,8 @@ export interface JobProcess {
   readonly isNested: boolean
   /** It or an ancestor has made a new session, as a daemon does. */
   readonly hasLeftSession: boolean
+  /** It runs the program `sleep`. */
+  readonly isSleep?: boolean
 }
 
 /** As for kill(2), a negative pid stands for a group. */

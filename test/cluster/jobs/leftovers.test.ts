@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict'
+import { join } from 'node:path'
 import { it } from 'node:test'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
-import { MAIN } from '../../support/harness/cli.js'
+import { MAIN, runCli } from '../../support/harness/cli.js'
 import { Program } from '../../support/harness/program.js'
 import { needs, needsLinux } from '../../support/needs.js'
 
@@ -22,4 +23,31 @@ it('a wrapper that exits leaves no zombie to the first process', {
     const { stdout, stderr } = await first.ended()
     assert.equal(stdout, '[]\n', `${line}: ${stderr}`)
   }
+})
+
+it('once ends the sleep of a stopped watchdog, and waits for a sleep that work follows', async () => {
+  await using cluster = await LocalCluster.start({ nodes: 1 })
+  for (const [key, script, stdout] of [
+    ['watchdog', '(sleep 600; kill $$) & watchdog=$!; sleep 0.2; kill $watchdog; echo sent', 'sent\n'],
+    ['later', '(sleep 1; echo late; true) & echo early', 'early\nlate\n'],
+  ] as const) {
+    const ended = await runCli(['once', key, '--connect', cluster.addresses, '--', 'sh', '-c', script])
+    assert.deepEqual([ended.code, ended.stdout, ended.stderr], [0, stdout, ''])
+  }
+})
+
+it('once fails where the output that it lacks would replace a file', async () => {
+  await using cluster = await LocalCluster.start({ nodes: 1 })
+  const line = [process.execPath, MAIN, 'once', 'dump', '--connect', cluster.addresses, '--', 'seq', '20000']
+  const codes = []
+  for (const redirection of ['>"$0"', '>"$0"', '>>"$0"', '>/dev/null']) {
+    await using shell = new Program('sh', [
+      '-c',
+      `"$@" ${redirection}`,
+      join(cluster.directory, 'dump'),
+      ...line,
+    ])
+    codes.push((await shell.ended()).code)
+  }
+  assert.deepEqual(codes, [0, 73, 0, 0])
 })

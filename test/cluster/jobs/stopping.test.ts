@@ -233,7 +233,7 @@ describe('a job', { skip: needsLinux('/proc') || needs('script', 'pgrep'), concu
       ['lock', 'once'].map((name) => runCli([name, `${name}/slow`, ...slow])),
     )
     for (const { code, stdout } of [lock, once]) assert.deepEqual([code, stdout], [0, 'uploaded\n'])
-    const args = ['once', 'stopped', '--', 'sh', '-c', 'sleep 100 &']
+    const args = ['once', 'stopped', '--', 'sh', '-c', '(sleep 100; true) &']
     await using cli = new Program('lk', args)
     await eventually('it is named', 30_000, () => /waiting for sleep/.exec(cli.stderr) ?? undefined)
     cli.signal('SIGTERM')

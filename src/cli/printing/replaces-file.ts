@@ -1,0 +1,19 @@
+import { constants, fstatSync, readFileSync } from 'node:fs'
+
+/** True if this descriptor is a regular file that is not opened for appending, as after `>`. */
+export function replacesFile(descriptor: number): boolean {
+  const stats = fstatSync(descriptor)
+  if (!stats.isFile()) return false
+  const flags = flagsOf(descriptor)
+  // Only Linux shows the flags. Elsewhere, an empty file may have been emptied by the shell.
+  return flags === undefined ? stats.size === 0 : (flags & constants.O_APPEND) === 0
+}
+
+function flagsOf(descriptor: number): number | undefined {
+  try {
+    const octal = /^flags:\s*(\d+)/m.exec(readFileSync(`/proc/self/fdinfo/${descriptor}`, 'utf8'))?.[1]
+    return octal === undefined ? undefined : Number.parseInt(octal, 8)
+  } catch {
+    return undefined
+  }
+}
