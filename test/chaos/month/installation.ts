@@ -2,7 +2,6 @@ import assert from 'node:assert/strict'
 import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { shell } from '../../clients/tools.js'
-import type { ReleasedBuild } from '../../support/harness/released-build.js'
 import { installPackage } from '../packed.js'
 
 export const PAYOUT_EVERY_MS = 10_000
@@ -17,6 +16,9 @@ const COMPRESSED: Edits = [
   ["ttl: '24h'", `ttl: '${KEY_MINUTES}m'`],
 ]
 
+/** A deployment aborts the payments in progress at once. */
+const PLANTED_BUG: Edits = [['finishMs: LOCK_WAIT_MS + PROVIDER_MS', 'finishMs: 0']]
+
 /** The folder of a user who has installed the packed package, and has copied the examples. */
 export interface Installation {
   readonly project: string
@@ -24,8 +26,7 @@ export interface Installation {
   readonly main: string
 }
 
-/** With `earlier`, the shop has the client of that release, and does without what that lacks. */
-export async function install(earlier?: ReleasedBuild): Promise<Installation> {
+export async function install(plantedBug = false): Promise<Installation> {
   const { project, main } = installPackage()
   writeFileSync(join(project, 'package.json'), '{ "type": "module" }')
   for (const name of ['express', 'pg'])
@@ -33,7 +34,7 @@ export async function install(earlier?: ReleasedBuild): Promise<Installation> {
   mkdirSync(join(project, 'bin'))
   symlinkSync(main, join(project, 'bin/lockkeeper'))
   cpSync('examples/shop', project, { recursive: true })
-  edit(join(project, 'shop.ts'), [...COMPRESSED, ...(earlier ? withClientOf(earlier) : [])])
+  edit(join(project, 'shop.ts'), [...COMPRESSED, ...(plantedBug ? PLANTED_BUG : [])])
   edit(join(project, 'prune.sql'), [["interval '168 hours'", "interval '60 seconds'"]])
   await shell(
     `pip wheel --no-deps --wheel-dir "$project" ./python
@@ -43,18 +44,6 @@ export async function install(earlier?: ReleasedBuild): Promise<Installation> {
     { project },
   )
   return { project, main }
-}
-
-function withClientOf({ directory }: ReleasedBuild): Edits {
-  return [
-    ["from 'lockkeeper'", `from '${directory}/dist/src/client/index.js'`],
-    ["from 'lockkeeper/guards'", `from '${directory}/dist/src/client/guards/index.js'`],
-    [/ {2}describe: .*\n/g, ''],
-    [/finishMs: [^,]*, /g, ''],
-    ['strict: false, ', ''],
-    ['transfer, { ', 'transfer, { strict: true, '],
-    ['{ due }: ScheduledRun', `{ due = new Date(Date.now() - (Date.now() % ${PAYOUT_EVERY_MS})) }`],
-  ]
 }
 
 function edit(file: string, edits: Edits): void {

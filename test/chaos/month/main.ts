@@ -24,15 +24,19 @@ const program = new Command('npm run month --')
     'orders the events; real processes do not repeat their timing',
     wholeNumber(0, 2 ** 31),
   )
-  .option('--previous-client', 'give the shop the client of 0.7.0, with which the run must fail', false)
+  .option(
+    '--planted-bug',
+    'let a deployment abort the work of the shop at once, so that the run must fail',
+    false,
+  )
   .parse()
-const { minutes, previousClient, seed = randomInt(2 ** 31) } = program.opts()
+const { minutes, plantedBug, seed = randomInt(2 ** 31) } = program.opts()
 if (NO_MONTH) program.error(`This ${NO_MONTH}. "scripts/test chaos --install" installs what is missing.`)
 
 mkdirSync('dist/test-logs', { recursive: true })
 const folder = mkdtempSync(resolve('dist/test-logs/month-'))
 console.log(`The seed is ${seed}, and Node.js is ${process.version}. The logs and the ledger go to ${folder}`)
-const ledger = await runMonth({ minutes, seed, folder, previousClient })
+const ledger = await runMonth({ minutes, seed, folder, plantedBug })
 const findings = findingsOf(ledger)
 console.log(['', ...reportOf(ledger), '', ...findings.slice(0, FINDINGS_SHOWN)].join('\n'))
 console.log(`The ledger has ${findings.length} findings.`)

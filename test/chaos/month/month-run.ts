@@ -3,7 +3,6 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import pg from 'pg'
 import { DatabaseServer } from '../../compatibility/guards/database-server.js'
-import { ReleasedBuild, WITHOUT_FINISHING } from '../../support/harness/released-build.js'
 import { seeded } from '../../unit/raft/cluster.js'
 import { applicationsOf } from './applications.js'
 import { MONTH_MINUTES, planOf, type Scene } from './events.js'
@@ -24,20 +23,14 @@ export interface MonthOptions {
   readonly seed: number
   /** It gets the logs and the ledger. */
   readonly folder: string
-  /** The shop has the client of the previous release. */
-  readonly previousClient: boolean
+  /** A deployment aborts the work of the shop at once. */
+  readonly plantedBug: boolean
 }
 
-export async function runMonth({
-  minutes,
-  seed,
-  folder,
-  previousClient,
-}: MonthOptions): Promise<MonthLedger> {
+export async function runMonth({ minutes, seed, folder, plantedBug }: MonthOptions): Promise<MonthLedger> {
   const ledger = new MonthLedger()
   const isWhole = minutes >= MONTH_MINUTES
-  await using earlier = previousClient ? await ReleasedBuild.of(WITHOUT_FINISHING.commit) : undefined
-  await using nodes = await MonthNodes.start(await install(earlier), folder)
+  await using nodes = await MonthNodes.start(await install(plantedBug), folder)
   await using database = await DatabaseServer.postgres()
   const pool = await withOrders(database.url, minutes * ORDERS_PER_MINUTE_MAX)
   await addCronRuns(pool, nodes.installation.project)

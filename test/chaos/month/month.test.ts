@@ -6,7 +6,6 @@ import { join } from 'node:path'
 import { describe, it } from 'node:test'
 import { effort, fullTest } from '../../support/full-run.js'
 import { Program } from '../../support/harness/program.js'
-import { needsCommit, WITHOUT_FINISHING } from '../../support/harness/released-build.js'
 import { KEY_MINUTES } from './installation.js'
 import { MonthLedger } from './ledger.js'
 import { NameAges } from './name-ages.js'
@@ -68,13 +67,9 @@ describe('a compressed month of the shop', { skip: NO_MONTH }, () => {
     }
   })
 
-  fullTest(
-    'harms work with the client of 0.7.0',
-    { skip: needsCommit(WITHOUT_FINISHING.commit) },
-    async () => {
-      assert.match(await month('--minutes', '2', '--previous-client'), /during a deployment of the shop/)
-    },
-  )
+  fullTest('finds the harm if a deployment gives work no time to finish', async () => {
+    assert.match(await month('--minutes', '2', '--planted-bug'), /during a deployment of the shop/)
+  })
 })
 
 describe('the names of a month with two outages', () => {

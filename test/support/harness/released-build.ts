@@ -9,8 +9,6 @@ import { ROOT } from '../../releases/recordings.js'
 
 /** The release from which clusters are upgraded in tests. */
 export const PREVIOUS = { version: '0.10.0', commit: '728dd8bc', level: 7 }
-/** The last release whose client has no `finishMs`, so that a deployment cuts work short. */
-export const WITHOUT_FINISHING = { version: '0.7.0', commit: '685d4070' }
 
 /** From 0.3.0 on, a release runs from the bundles that this module of its own makes. */
 const BUNDLER = './dist/scripts/build/package/programs.js'
