@@ -8,7 +8,7 @@
  */
 import { hostname } from 'node:os'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { connect, type ScheduledRun } from 'lockkeeper'
+import { connect, releaseOnShutdown, type ScheduledRun } from 'lockkeeper'
 
 const ADDRESSES = process.env.LOCKKEEPER_ADDRESSES ?? '127.0.0.1:7101,127.0.0.1:7102,127.0.0.1:7103'
 const DAY_MS = 86_400_000
@@ -19,21 +19,22 @@ const everyMs = Number(period)
 // If a host fails during a run, the cluster notices that after the TTL.
 const keeper = await connect(ADDRESSES, { ttlMs: 3_000, label: host })
 const options = {
-  every: everyMs,
+  every: `${everyMs}ms` as const,
   // A report is safe to write twice, so another host repeats a run that was interrupted.
   strict: false,
   // A run that hangs is aborted, and does not prevent the run of tomorrow.
-  atMost: everyMs / 2,
+  atMost: `${everyMs / 2}ms` as const,
   // If a host fails during a run, another host starts the next one, but not before the work of the first can have ended.
-  atLeast: everyMs / 4,
+  atLeast: `${everyMs / 4}ms` as const,
   onError: (error: unknown) => console.error(`${host}: ${error}`),
 }
 keeper.schedule('nightly', options, writeReport)
 console.log(`${host} waits for its turn`)
 
 // A run in progress may finish. If it gives up at its signal instead, another host repeats it.
-for (const signal of ['SIGINT', 'SIGTERM'] as const)
-  process.once(signal, () => keeper.close({ finishMs: 4_000, waitMs: 3_000 }))
+releaseOnShutdown(keeper)
+// With a listener of its own, the program ends with the exit code 0, and not by the signal.
+for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => keeper.close())
 
 /** The job. `signal` is aborted if the run was lost, takes too long or outlasts a shutdown. */
 async function writeReport({ token, signal }: ScheduledRun): Promise<void> {

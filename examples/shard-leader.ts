@@ -11,7 +11,7 @@
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { hostname } from 'node:os'
-import { type Candidate, connect, type Leadership } from 'lockkeeper'
+import { type Candidate, connect, type Leadership, releaseOnShutdown } from 'lockkeeper'
 
 const ADDRESSES = process.env.LOCKKEEPER_ADDRESSES ?? '127.0.0.1:7101,127.0.0.1:7102,127.0.0.1:7103'
 
@@ -43,8 +43,9 @@ const unfollow = election.onLeader({
   },
   onError,
 })
-for (const signal of ['SIGINT', 'SIGTERM'] as const)
-  process.once(signal, () => keeper.close({ finishMs: 4_000, waitMs: 3_000 }))
+releaseOnShutdown(keeper)
+// With a listener of its own, the program ends with the exit code 0, and not by the signal.
+for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => keeper.close())
 
 await election.lead(serve, { value: url, onError })
 unfollow()

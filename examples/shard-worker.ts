@@ -17,12 +17,14 @@ const [host] = process.argv.slice(2)
 if (host === undefined) throw new Error('usage: shard-worker.js HOST')
 
 await using keeper = await connect(ADDRESSES, { label: host, ttlMs: 5_000 })
-releaseOnShutdown(keeper, { finishMs: 4_000, waitMs: 3_000 })
+releaseOnShutdown(keeper)
+const stopping = new AbortController()
+for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => stopping.abort())
 const workers = keeper.group('orders/workers')
 let membership: Held | undefined
 let shards: Lock[] = []
 
-for (;;) {
+while (!stopping.signal.aborted) {
   const before = shards.length
   await rebalance().catch((error: unknown) => {
     if (!(error instanceof LockkeeperError)) throw error
@@ -32,6 +34,8 @@ for (;;) {
   // Process a batch of each shard here. Pass on its `signal`, and send its `token` with every write.
   await sleep(500)
 }
+// The last batch has ended, so others may take over.
+await Promise.all(shards.map((shard) => shard.release()))
 
 async function rebalance(): Promise<void> {
   shards = shards.filter(({ state }) => state !== 'lost')

@@ -177,7 +177,8 @@ server.prependListener('request', (_, response) => {
   })
 })
 
-releaseOnShutdown(keeper, { finishMs: LOCK_WAIT_MS + PROVIDER_MS, waitMs: 3_000 })
+// A payment may take longer than the default allows.
+releaseOnShutdown(keeper, { finishMs: LOCK_WAIT_MS + PROVIDER_MS })
 for (const signal of ['SIGTERM', 'SIGINT'])
   process.once(signal, () => {
     for (const response of responses) if (!response.headersSent) response.setHeader('Connection', 'close')

@@ -9,7 +9,6 @@ import { CONNECT_OPTIONS, type ConnectOptions, toAddresses, toSettings } from '.
 import { abortErrorOf } from './outcome.js'
 import type { Ports } from './ports.js'
 import { renewInBackground } from './renewal/background-renewer-thread.js'
-import { startExitThread } from './shutdown/exit-thread.js'
 import { processClock, processLabel } from './system.js'
 
 /**
@@ -39,7 +38,7 @@ export function processPorts(options: Pick<ConnectOptions, 'tls' | 'token' | 'pr
   const protocol = isGrpc(options.protocol) ? 'grpc' : 'auto'
   const token = bearerTokenOf(options.token)
   const tokenFile = options.token === undefined ? tokenFileOfEnvironment() : ''
-  // A process that exits or is blocked can't wait for a function, so it uses the token that this has given last.
+  // A process that is blocked can't wait for a function, so it uses the token that this has given last.
   let newestToken = typeof token === 'function' ? '' : token
   const askToken = typeof token === 'function' ? async () => (newestToken = await token()) : undefined
   return {
@@ -48,12 +47,17 @@ export function processPorts(options: Pick<ConnectOptions, 'tls' | 'token' | 'pr
     connector: createConnector(tls, askToken ?? token, protocol),
     random,
     secret: freshRandom,
-    renewInBackground: (config, onFailure) => {
+    renewInBackground: (config, onFailure, isInUse) => {
       const credentials = { tls, protocol, token: newestToken, tokenFile } as const
-      return renewInBackground(config, credentials, tokenFile === '' ? askToken : undefined, onFailure)
+      return renewInBackground(
+        config,
+        credentials,
+        tokenFile === '' ? askToken : undefined,
+        onFailure,
+        isInUse,
+      )
     },
     realTimeout: (delayMs) => AbortSignal.timeout(delayMs),
-    sendAtExit: (last) => startExitThread({ last, tls, protocol, token: newestToken }),
   }
 }
 

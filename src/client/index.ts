@@ -46,13 +46,11 @@ export {
 export type { WaitOptions } from './handles/wait-options.js'
 export type { Keeper, SessionInfo } from './keeper.js'
 export { type Liveness, liveness } from './lifecycle/liveness.js'
-export { releaseOnShutdown } from './lifecycle/release-on-shutdown.js'
 export type { ConnectOptions } from './options.js'
 export { type Outcome, type OutcomeReport, outcomeOf } from './outcome.js'
 export type {
   BackgroundRenewal,
   Connector,
-  LastRequests,
   Link,
   LinkHandlers,
   Ports,
@@ -96,6 +94,7 @@ export type { Subscriber } from './reading/subscribe.js'
 export type { ChangeEvent, StateEvent, WatchEvent, WatchOptions } from './reading/watch.js'
 export type { TroubleReport } from './reports/report.js'
 export type { CloseOptions } from './shutdown/close-options.js'
+export { releaseOnShutdown } from './shutdown/release-on-shutdown.js'
 export type { Duration } from './time/durations.js'
 export type { AcquireEvent } from './work/acquire-listeners.js'
 export { type CronTaskOptions, cronTask } from './work/cron-task.js'

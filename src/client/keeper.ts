@@ -52,7 +52,7 @@ import { type TroubleReport, WARNING_CODES } from './reports/report.js'
 import { Escrow } from './session/escrow.js'
 import { ClientSession } from './session/session.js'
 import type { CloseOptions } from './shutdown/close-options.js'
-import { shareShutdown } from './shutdown/closing-keeper.js'
+import { SHUTDOWN } from './shutdown/closing-keeper.js'
 import { Shutdown } from './shutdown/shutdown.js'
 import { type AcquireEvent, AcquireListeners } from './work/acquire-listeners.js'
 
@@ -114,6 +114,7 @@ export class Keeper implements AsyncDisposable {
     const shutdown = new Shutdown(ports, {
       session: () => this.#session?.shutdown,
       stopReading: () => this.#reader.close(),
+      report: (report) => this.#report(report),
       onClosed: () => this.#emit({ kind: 'closed' }),
     })
     this.#shutdown = shutdown
@@ -394,9 +395,10 @@ export class Keeper implements AsyncDisposable {
   }
 
   /**
-   * Aborts the signals of all locks, and frees those under which no work runs. The others are released when their work ends, or expire if
-   * the process ends first. It waits two seconds for that work unless it is called from it, and two for the cluster. It rejects only if
-   * `finishMs` is invalid.
+   * Aborts the signals of all handles, and ends all waits and memberships. It frees no lock, permit or leadership that the program has not
+   * released. It waits two seconds for those releases, except for the work from which it is called, and two for the cluster. What is still
+   * held then is renewed while its scoped work runs, and otherwise for five minutes, but keeps no process running. It rejects only if an
+   * option is invalid.
    */
   close(options?: CloseOptions): Promise<void> {
     return this.#shutdown.close(options)
@@ -407,7 +409,11 @@ export class Keeper implements AsyncDisposable {
   }
 
   static {
-    shareShutdown(Keeper.prototype, (keeper) => keeper.#shutdown)
+    Object.defineProperty(Keeper.prototype, SHUTDOWN, {
+      get(this: object) {
+        return #shutdown in this ? this.#shutdown : undefined
+      },
+    })
   }
 
   #currentSession(): ClientSession {

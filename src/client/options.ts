@@ -20,8 +20,8 @@ export interface ConnectOptions {
   readonly tls?: string
   /**
    * A JSON web token or a static token, which takes precedence over the certificate; or a function that is asked for
-   * one for each connection and each read, so that it can be replaced before it expires. It is also
-   * asked every few seconds, unless its token outlasts `maxStallMs`. By default the environment
+   * one for each connection and each read, so that it can be replaced before it expires. While something is held or
+   * awaited, it is also asked every few seconds, unless its token outlasts `maxStallMs`. By default the environment
    * names a file (LOCKKEEPER_AUTH_TOKEN_FILE) or a token (LOCKKEEPER_AUTH_TOKEN); '': without a token.
    */
   readonly token?: BearerToken
@@ -50,7 +50,7 @@ export interface ConnectOptions {
    * `AcquireEvent.blockedBy`. With OpenTelemetry, give the `traceParent` of `lockkeeper/opentelemetry`.
    */
   readonly traceParent?: () => string | undefined
-  /** Gets a line for each `KeeperEvent` and `TroubleReport`. Without one, only work that outlives its lock and a wait for oneself are warnings of the process. */
+  /** Gets a line for each `KeeperEvent` and `TroubleReport`. Without one, only mistakes of the program, such as a wait for oneself, are warnings of the process. */
   readonly logger?: KeeperLogger
   /**
    * `connect()` resolves at once, and the first call that needs a session opens one, or fails with a `ConnectError`. So a program can start while
@@ -138,15 +138,27 @@ export function toAddresses(addresses: string | readonly string[]): string[] {
   return plain
 }
 
-/** Rounds up. @throws RefusedError `INVALID` for a negative or an infinite duration */
+/** The longest time that the cluster keeps anything, in seconds. A greater number can only mean milliseconds. */
+const SECONDS_MAX = 31 * 24 * 60 * 60
+
+/** Rounds up. @throws RefusedError `INVALID` as `durationMs` does, and for a number that could be seconds unless the name of the option says `Ms` */
 export function toWholeMs(option: string, duration: Duration): number {
+  const whole = durationMs(option, duration)
+  if (typeof duration === 'string' || option.includes('Ms') || whole === 0 || whole > SECONDS_MAX)
+    return whole
+  throw new RefusedError(
+    'INVALID',
+    `${option} is ${duration}, which has no unit; write '${duration}s' for seconds, or '${duration}ms' for milliseconds`,
+  )
+}
+
+/** Rounds up. @throws RefusedError `INVALID` for a negative or an infinite duration */
+export function durationMs(option: string, duration: Duration): number {
   const whole = typeof duration === 'string' ? parseDuration(duration) : Math.ceil(duration)
   if (whole !== undefined && Number.isSafeInteger(whole) && whole >= 0) return whole
   const shown = typeof duration === 'string' && /^\d+$/.test(duration) ? `the string '${duration}'` : duration
-  throw new RefusedError(
-    'INVALID',
-    `${option} is ${shown}; give a number of milliseconds, 0 or more, or say '500ms', '5s', '1m30s', '24h'`,
-  )
+  const numbers = option.includes('Ms') ? 'give a number of milliseconds, 0 or more, or say' : 'say'
+  throw new RefusedError('INVALID', `${option} is ${shown}; ${numbers} '500ms', '5s', '1m30s', '24h'`)
 }
 
 /** How long a name can be in cooldown, be suspended or have a stored result: 31 days. */
@@ -156,10 +168,7 @@ export const KEPT_MS_MAX = 31 * 24 * 60 * 60 * 1000
 export function toKeptMs(option: string, duration: Duration): number {
   const whole = toWholeMs(option, duration)
   if (whole > 0 && whole <= KEPT_MS_MAX) return whole
-  throw new RefusedError(
-    'INVALID',
-    `${option} is ${duration}; give from 1 to ${KEPT_MS_MAX} milliseconds (31 days)`,
-  )
+  throw new RefusedError('INVALID', `${option} is ${duration}; give from 1 ms to 31 days`)
 }
 
 /** Timers and databases take 32 bits: about 24 days. */

@@ -4,7 +4,6 @@ import type {
   AttachResponse,
   CheckAccessRequest,
   CheckAccessResponse,
-  ClientHello,
   EndSessionRequest,
   EndSessionResponse,
   GetAccessPolicyRequest,
@@ -23,7 +22,6 @@ import type {
   ListNamesResponse,
   ListSessionsRequest,
   ListSessionsResponse,
-  NumberedRequest,
   SessionCredentials,
   SetAccessPolicyRequest,
   SetAccessPolicyResponse,
@@ -49,31 +47,21 @@ export interface Ports {
   readonly random: () => number
   /** It replaces `random` for keys. Two processes that were restored from one image must not draw the same numbers from it. */
   readonly secret?: () => number
-  /** Runs a `BackgroundRenewer` in another thread. `onFailure` gets why there is no such thread, now or later. */
+  /** Runs a `BackgroundRenewer` in another thread. `onFailure` gets why there is no such thread, now or later. `isInUse` says whether the session holds or awaits a claim. */
   renewInBackground?(
     config: RenewalConfig,
     onFailure: (problem: string) => void,
+    isInUse: () => boolean,
   ): BackgroundRenewal | undefined
   /** Is aborted after this time, even if a test has stopped the timers of `clock`. */
   realTimeout?(delayMs: number): AbortSignal
-  /** Begins to send these without the event loop. The result blocks until that has ended, and says whether it has succeeded. */
-  sendAtExit?(last: LastRequests): () => boolean
-}
-
-/** What frees the names of a session whose process is exiting: its releases, and then its closing. */
-export interface LastRequests {
-  /** The node to which the session is attached comes first. */
-  readonly addresses: readonly string[]
-  readonly hello: ClientHello
-  /** They keep their numbers, so those that the cluster has performed have no second effect (P5). */
-  readonly releases: readonly NumberedRequest[]
-  /** Undefined if the session must expire, as after a crash. */
-  readonly close: NumberedRequest | undefined
 }
 
 /** A `BackgroundRenewer` in another thread. */
 export interface BackgroundRenewal {
   learn(route: RouteNews): void
+  /** The session asks for a claim, and its owner may block as soon as that is granted. */
+  onClaim?(): void
   stop(): void
 }
 

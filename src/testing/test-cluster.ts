@@ -58,6 +58,6 @@ export interface TestCluster extends AsyncDisposable {
   killLeader(): Promise<number>
   /** Starts all killed nodes from their disks, and lets time pass as `killLeader()` does. */
   restartNodes(): Promise<void>
-  /** Closes all clients, and stops the clock. An idle cluster that is not closed does not keep the process running. */
+  /** Closes all clients, frees all that they hold, and stops the clock. An idle cluster that is not closed does not keep the process running. */
   close(): Promise<void>
 }

@@ -2,7 +2,8 @@ import { isDate } from 'node:util/types'
 import { connectWith } from '../client/connect.js'
 import type { Held } from '../client/handles/held.js'
 import type { Keeper } from '../client/keeper.js'
-import { type ConnectOptions, toWholeMs } from '../client/options.js'
+import { type ConnectOptions, durationMs } from '../client/options.js'
+import { shutdownOf } from '../client/shutdown/closing-keeper.js'
 import type { Duration } from '../client/time/durations.js'
 import { ClientHost } from './client-host.js'
 import { TestClusterError } from './errors.js'
@@ -91,14 +92,14 @@ class VirtualCluster implements TestCluster {
   }
 
   async advance(duration: Duration): Promise<void> {
-    await this.#time.pass(toWholeMs('the duration', duration))
+    await this.#time.pass(durationMs('the duration', duration))
   }
 
   async advanceUntil<T>(promise: PromiseLike<T>, limit: Duration = LIMIT_MS): Promise<T> {
     if (typeof promise?.then !== 'function')
       throw new TestClusterError('advanceUntil() takes a promise, such as keeper.lock(name), without await')
     const what = 'the promise; check who holds what it waits for, or give a greater limit'
-    return await this.#time.untilSettled(what, toWholeMs('the limit', limit), promise)
+    return await this.#time.untilSettled(what, durationMs('the limit', limit), promise)
   }
 
   async expire(claim: Pick<Held, 'token'>): Promise<void> {
@@ -150,7 +151,15 @@ class VirtualCluster implements TestCluster {
   }
 
   async close(): Promise<void> {
-    await Promise.all([...this.#hosts.keys()].map((keeper) => keeper.close()))
+    await Promise.all(
+      [...this.#hosts].map(async ([keeper, host]) => {
+        await keeper.close({ waitFor: 'work' })
+        // The test may have injected a fault after its own close.
+        host.thaw()
+        host.reconnect()
+        await this.#time.untilSettled('a client to close', LIMIT_MS, shutdownOf(keeper)!.end())
+      }),
+    )
     this.#time.stop(new TestClusterError('this test cluster is closed; start another one with testCluster()'))
   }
 

@@ -81,6 +81,22 @@ describe('the packed client in other runtimes, with TLS', { skip, concurrency: 2
       assert.match((await client.ended()).stderr, /ConnectError/)
     })
 
+    if (name === 'Deno')
+      it('has a thread in Deno with only the permissions that it needs', async () => {
+        await using plain = await LocalCluster.start({ nodes: 1 })
+        const file = join(plain.directory, 'permitted.mjs')
+        const code = `
+          const keeper = await (await import('${CLIENT}/index.js')).connect('${plain.addresses}')
+          await keeper.withLock('permitted', () => console.log('worked'))
+          await keeper.close()`
+        writeFileSync(file, code)
+        const allowed = ['--allow-net', '--allow-sys', '--allow-env=LOCKKEEPER_*', `--allow-read=${CLIENT}`]
+        await using app = new Program(command()[0]!, ['run', '--no-prompt', ...allowed, file], {
+          env: { NO_COLOR: '1', DENO_NO_UPDATE_CHECK: '1' },
+        })
+        assert.deepEqual(await app.ended(), { code: 0, stdout: 'worked\n', stderr: '' })
+      })
+
     if (name === 'Bun')
       it('lends the lock of @Lock to an awaited call in Bun', async () => {
         await using app = start(`

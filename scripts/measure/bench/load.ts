@@ -75,7 +75,7 @@ export async function withKeepers<T>(
   try {
     return await work(keepers)
   } finally {
-    await Promise.all(keepers.map((keeper) => keeper.close()))
+    await Promise.all(keepers.map((keeper) => keeper.close({ waitFor: 'work' })))
   }
 }
 

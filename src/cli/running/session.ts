@@ -60,7 +60,10 @@ export async function withSession<T>(
     signal.throwIfAborted()
     throw error
   } finally {
-    await Promise.resolve(keeper?.close()).finally(() => supervisors[Symbol.asyncDispose]())
+    // The command has ended, or has never started, so nothing uses what is still held.
+    await Promise.resolve(keeper?.close({ waitFor: 'work' })).finally(() =>
+      supervisors[Symbol.asyncDispose](),
+    )
     signals.close()
     await flushMessages()
   }

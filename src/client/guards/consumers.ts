@@ -13,6 +13,7 @@ import { NotDoneError } from '../primitives/once/not-done.js'
 import { ONCE_OPTIONS, type OnceOptions } from '../primitives/once/once.js'
 import { NoResultError } from '../primitives/once/stored-result.js'
 import { hasGivenUp, isClosed, isOutage } from '../primitives/repeat.js'
+import { durationText } from '../time/durations.js'
 import { digestOf } from './fingerprints.js'
 
 const DELAY_MS = 1_000
@@ -21,7 +22,8 @@ const TEMPORARY: readonly ErrorCode[] = ['TIMEOUT', 'UNREACHABLE', 'SESSION_EXPI
 const OTHER_JOB =
   'this attempt has not run, because its key belongs to another job, or to an earlier attempt that has called updateData. ' +
   'Check that before you repeat the work under a new key, and give consumeOnce a fingerprint function if the data of a job may change'
-const POSTPONEMENTS = ['DelayedError', 'WaitingError', 'WaitingChildrenError', 'RateLimitError']
+const POSTPONEMENTS = ['DelayedError', 'WaitingError', 'WaitingChildrenError']
+const RATE_LIMIT_MESSAGE = 'bullmq:rateLimitExceeded'
 
 export interface ConsumeOptions<Message> extends Omit<OnceOptions, 'fingerprint'> {
   /** The same for all deliveries of a message, and unique in the cluster: `invoices/31`. */
@@ -56,7 +58,7 @@ export function consumeOnce<Message, T>(
   if (options.fingerprint !== undefined)
     assertFunction('fingerprint', options.fingerprint, '(message) => message.digest')
   const { key, fingerprint = fingerprintOfJob, onError = console.error, ...given } = options
-  const rest = { ...given, ttl: toKeptMs('ttl', options.ttl) }
+  const rest = { ...given, ttl: durationText(toKeptMs('ttl', options.ttl)) }
   const isStrict = options.strict !== false
   return async (message, workerToken) => {
     const delay =
@@ -90,10 +92,10 @@ export function consumeOnce<Message, T>(
 /** Carries an error of BullMQ through `once`, as the declaration that the job has done nothing. */
 class Postponed extends NotDoneError {}
 
-/** BullMQ recognizes these by their names, and the last one by its message. */
+/** This is the condition of BullMQ's `Worker`, which knows its rate limit only by the message. It repeats a job after any other error. */
 function isPostponement(error: unknown): boolean {
   const { name, message } = Object(error)
-  const isOfBullmq = POSTPONEMENTS.includes(name) || message === 'bullmq:rateLimitExceeded'
+  const isOfBullmq = POSTPONEMENTS.includes(name) || message === RATE_LIMIT_MESSAGE
   return isOfBullmq && !mayHaveTakenEffect(error)
 }
 

@@ -1,8 +1,14 @@
 import { ClaimMode } from '../../protocol/lockkeeper/v1/lockkeeper.js'
-import type { Taker } from './taker.js'
 
 /** What a claim is for. Permits count as a `lock`. `once` takes a `strictKey`, or a `key` for work that may repeat. */
 export type ClaimPurpose = 'lock' | 'leadership' | 'membership' | 'key' | 'strictKey'
+
+/** One run of a function under a lock, as the claims that it asks for see it. A reference to that lock would keep all that it stems from. */
+interface Taker {
+  /** The token of the lock under which this work runs. */
+  readonly token: number
+  readonly isRunning: boolean
+}
 
 /** The work from which a call stems. It may have ended since. */
 export type LockOrigin = readonly Taker[] | undefined

@@ -17,6 +17,7 @@ import type { NameInfo } from '../reading/info.js'
 import { HoldLimit, type HoldLimits } from '../renewal/hold-limits.js'
 import type { LeaseState } from '../renewal/lease.js'
 import { roughly, type TroubleReport, troubleReport } from '../reports/report.js'
+import type { RunningWork, WorkKind } from '../shutdown/running-work.js'
 import { assertText, type ScopedRequest } from './claim-options.js'
 import { type ClaimPurpose, purposeOf, type WantedClaim } from './claim-purpose.js'
 import type { ExportedLock, ExportOptions } from './exported-lock.js'
@@ -30,8 +31,6 @@ import {
 } from './handle-state.js'
 import type { Held, LockState, ReleaseOptions, ReleaseOutcome } from './held.js'
 import { type OnLimit, type ReleaseEffects, UNNUMBERED } from './operations.js'
-import type { RunningWork, WorkKind } from './running-work.js'
-import type { Taker } from './taker.js'
 
 /** Exactly one of these is called, once. */
 export interface AcquireHandlers<H> {
@@ -171,9 +170,10 @@ export class HeldClaim implements Held {
 
   get #state(): LockState {
     this.checkLimit()
-    if (hasEnded(this.#handleState)) return this.#handleState === 'lost' ? 'lost' : 'released'
-    // The session may find out only now that it is lost; it then ends this handle before it returns.
-    const leaseState = this.session.leaseState()
+    // The session may find out only now that it or this claim is lost; it then ends this handle before it returns.
+    const leaseState = hasEnded(this.#handleState) ? undefined : this.session.leaseState()
+    if (leaseState === undefined || hasEnded(this.#handleState))
+      return this.#handleState === 'lost' ? 'lost' : 'released'
     return this.#handleState === 'releasing' && leaseState !== 'lost' ? 'released' : leaseState
   }
 
@@ -347,18 +347,15 @@ export class HeldClaim implements Held {
     return this.#handleState
   }
 
-  /** The work under other locks that has taken this one, and still runs. */
-  get takers(): Taker[] {
-    return this.request.origin?.filter(({ isRunning }) => isRunning) ?? []
+  /** True if this is one of these locks, or if their work has taken it and runs no other function under it. */
+  belongsTo(tokens: readonly number[]): boolean {
+    if (tokens.includes(this.token)) return true
+    if (this.session.keeper.shutdown.work.runsUnder(this, 'context')) return false
+    return this.request.origin?.some(({ token, isRunning }) => isRunning && tokens.includes(token)) ?? false
   }
 
-  get isFreedByClose(): boolean {
-    return this.#error?.code === 'CLOSED' && isOver(this.#handleState)
-  }
-
-  /** True if the program can have learned that it should stop. */
-  get isListenedTo(): boolean {
-    return this.#aborter !== undefined || this.#stateListeners !== undefined
+  get isAbortedByClose(): boolean {
+    return this.#error?.code === 'CLOSED'
   }
 
   /** For the session, which ends although the program has not released this. */

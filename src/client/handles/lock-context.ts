@@ -5,7 +5,6 @@ import type { LockOrigin } from './claim-purpose.js'
 import type { Held } from './held.js'
 import { HeldClaim, REPORT_PROGRESS } from './held-claim.js'
 import { assertNotLazy } from './lazy-results.js'
-import { Taker } from './taker.js'
 
 /** What work needs of the lock that protects it. Every handle has this. */
 export type CurrentLock = Pick<Held, 'name' | 'names' | 'token' | 'signal' | 'assertHeld'>
@@ -25,7 +24,7 @@ interface LockScope {
   readonly lock: CurrentLock
   isOver: boolean
   /** Is defined once the work has asked for another lock. */
-  taker: Taker | undefined
+  taker: { readonly token: number; isRunning: boolean } | undefined
 }
 
 /** The innermost scope first. */
@@ -49,7 +48,7 @@ export async function runInLockContext<L extends CurrentLock, T>(
     return result
   } finally {
     scope.isOver = true
-    scope.taker?.end()
+    if (scope.taker !== undefined) scope.taker.isRunning = false
     endWork?.()
   }
 }
@@ -67,7 +66,7 @@ export function callerTokens(): number[] {
 /** The work that has not ended, and has led to the running code. */
 export function currentOrigin(): LockOrigin {
   const scopes = storage.getStore()?.filter(({ isOver }) => !isOver)
-  return scopes?.map((scope) => (scope.taker ??= new Taker(scope.lock.token)))
+  return scopes?.map((scope) => (scope.taker ??= { token: scope.lock.token, isRunning: true }))
 }
 
 /** The innermost lock that the caller runs under, or the innermost with this name. It may have been lost or released. */

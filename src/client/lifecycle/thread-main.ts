@@ -1,6 +1,5 @@
 import { parentPort, workerData } from 'node:worker_threads'
 import { readTokenFile } from '../../platform/input/tokens.js'
-import { random } from '../../platform/random.js'
 import { createConnector } from '../connection/connector.js'
 import type { Connector } from '../ports.js'
 import { BackgroundRenewer } from '../renewal/background-renewer.js'
@@ -11,8 +10,6 @@ import {
   type RenewerNews,
   type RenewerThreadData,
 } from '../renewal/renewer-messages.js'
-import { EXIT_MS_MAX, EXIT_OUTCOME, type ExitThreadData } from '../shutdown/exit-thread-data.js'
-import { sendLastRequests } from '../shutdown/last-requests.js'
 import { processClock } from '../system.js'
 import { THREADS_SHARE_CLOCK } from '../time/boot-time.js'
 
@@ -24,9 +21,7 @@ interface CoveredSession {
   token: string
 }
 
-/** The client has one script for its threads, because a package contains a copy of its libraries for each. */
-if ('last' in workerData) void sendAtExit(workerData)
-else renew(workerData)
+renew(workerData)
 
 /** The thread that `renewInBackground` starts. It ends when it has had no session for a while. */
 function renew({ sessionCount }: RenewerThreadData): void {
@@ -65,16 +60,4 @@ function renew({ sessionCount }: RenewerThreadData): void {
     else if (news.kind === 'token') session.token = news.token
     else stop(news.number)
   })
-}
-
-/** The thread that `startExitThread` starts. It ends with the process. */
-async function sendAtExit({ last, outcome, tls, token, protocol }: ExitThreadData): Promise<void> {
-  try {
-    const connector = createConnector(tls, token, protocol)
-    await sendLastRequests({ clock: processClock, connector, random }, last, EXIT_MS_MAX)
-    Atomics.store(outcome, 0, EXIT_OUTCOME.sent)
-  } catch {
-    Atomics.store(outcome, 0, EXIT_OUTCOME.failed)
-  }
-  Atomics.notify(outcome, 0)
 }

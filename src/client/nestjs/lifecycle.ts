@@ -8,16 +8,14 @@ import type { DiscoveryService } from '@nestjs/core'
 import { RefusedError } from '../errors.js'
 import type { Keeper } from '../keeper.js'
 import type { CloseOptions } from '../shutdown/close-options.js'
-import { type ClosingKeeper, EXPECT_FAILURES } from '../shutdown/closing-keeper.js'
-import { NESTJS_POLICY } from '../shutdown/nestjs-policy.js'
-import { POLICY } from '../shutdown/policy.js'
-import type { ShutdownOptions } from '../shutdown/shutdown.js'
+import { shutdownOf } from '../shutdown/closing-keeper.js'
+import { CAUSE, type ShutdownOptions } from '../shutdown/shutdown.js'
 import { watchSignals } from '../shutdown/signal-watch.js'
 import { jobsOf, type RunningJob } from './jobs.js'
 
 /** Starts the jobs of an application, and at its end stops them and closes the keeper. */
 export class KeeperLifecycle implements OnApplicationBootstrap, OnModuleDestroy, OnApplicationShutdown {
-  readonly #keeper: Keeper & ClosingKeeper
+  readonly #keeper: Keeper
   readonly #discovery: DiscoveryService
   readonly #closeOptions: CloseOptions
   readonly #jobs: RunningJob[] = []
@@ -31,7 +29,7 @@ export class KeeperLifecycle implements OnApplicationBootstrap, OnModuleDestroy,
 
   onApplicationBootstrap(): void {
     // The modules of the application close their pools before any hook of this one runs.
-    this.#stopWatching = watchSignals(() => this.#keeper[EXPECT_FAILURES]?.())
+    this.#stopWatching = watchSignals(() => shutdownOf(this.#keeper)?.expectFailures())
     // A provider may have several tokens.
     const seen = new Set<unknown>()
     for (const wrapper of [...this.#discovery.getProviders(), ...this.#discovery.getControllers()]) {
@@ -54,20 +52,16 @@ export class KeeperLifecycle implements OnApplicationBootstrap, OnModuleDestroy,
 
   async onModuleDestroy(): Promise<void> {
     this.#stopWatching?.()
-    this.#keeper[EXPECT_FAILURES]?.()
+    shutdownOf(this.#keeper)?.expectFailures()
     await Promise.all(this.#jobs.map((job) => job.stop()))
   }
 
   /**
    * Nest has closed the HTTP server by now. Work may still run if its caller has hung up, or if it belongs to a module that Nest shuts
    * down later.
-   *
-   * @param signal undefined if the program has called `app.close()`, as a test does
    */
-  async onApplicationShutdown(signal?: string): Promise<void> {
-    // A signal can interrupt work that releases in a `finally` block.
-    const waitFor = signal === undefined ? 'work' : 'release'
-    const options: ShutdownOptions = { ...this.#closeOptions, waitFor, [POLICY]: NESTJS_POLICY }
+  async onApplicationShutdown(): Promise<void> {
+    const options: ShutdownOptions = { ...this.#closeOptions, [CAUSE]: 'nestjs' }
     await this.#keeper.close(options)
   }
 }

@@ -3,9 +3,9 @@ import { DiscoveryModule, DiscoveryService } from '@nestjs/core'
 import { connect } from '../connect.js'
 import { RefusedError } from '../errors.js'
 import type { Keeper } from '../keeper.js'
-import { type ConnectOptions, toWholeMs } from '../options.js'
+import type { ConnectOptions } from '../options.js'
 import { type TroubleReport, WARNING_CODES } from '../reports/report.js'
-import type { CloseOptions } from '../shutdown/close-options.js'
+import { type CloseOptions, DEPLOYMENT_TIMES, toCloseOptions } from '../shutdown/close-options.js'
 import { borrowingKeepers, KEEPER } from './keeper-token.js'
 import { KeeperLifecycle } from './lifecycle.js'
 
@@ -19,7 +19,7 @@ export interface LockkeeperModuleOptions extends ConnectOptions {
   readonly borrow?: boolean
   /** At a shutdown, how long work may go on before its signal is aborted, in ms; 4,000 by default. */
   readonly finishMs?: number
-  /** How long its locks are kept after that, in ms; 3,000 by default. */
+  /** How long the shutdown waits for releases after that, in ms; 3,000 by default. */
   readonly waitMs?: number
 }
 
@@ -49,7 +49,7 @@ function moduleOf(
 ): DynamicModule {
   const connectKeeper = async (...injected: unknown[]): Promise<Keeper> => {
     const { addresses, borrow = false, finishMs, waitMs, ...options } = await useFactory(...injected)
-    const closeOptions = toCloseOptions(finishMs, waitMs)
+    const closeOptions = toCloseOptions({ finishMs, waitMs }, DEPLOYMENT_TIMES)
     if (typeof borrow !== 'boolean') throw new RefusedError('INVALID', 'borrow must be true or false')
     // An environment variable that is not set gets the error for an empty list.
     const keeper = await connect(addresses ?? [], options)
@@ -61,7 +61,7 @@ function moduleOf(
   const startLifecycle = (keeper: Keeper, discovery: DiscoveryService): KeeperLifecycle => {
     if (known.borrow) borrowingKeepers.add(keeper)
     // The defaults would never end for a keeper of the test kit, whose time stands still.
-    const closeOptions = closeOptionsOf.get(keeper) ?? toCloseOptions(known.finishMs ?? 0, known.waitMs ?? 0)
+    const closeOptions = closeOptionsOf.get(keeper) ?? toCloseOptions(known, { finishMs: 0, waitMs: 0 })
     return new KeeperLifecycle(keeper, discovery, closeOptions)
   }
   return {
@@ -74,11 +74,6 @@ function moduleOf(
     ],
     exports: [KEEPER],
   }
-}
-
-/** With two seconds for the closing itself, the defaults stay below the ten after which Docker kills a process. */
-function toCloseOptions(finishMs = 4_000, waitMs = 3_000): CloseOptions {
-  return { finishMs: toWholeMs('finishMs', finishMs), waitMs: toWholeMs('waitMs', waitMs) }
 }
 
 /** The other topics are warnings of the process. */

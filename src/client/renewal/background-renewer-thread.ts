@@ -24,8 +24,8 @@ interface ProcessRenewer {
   hasFailed: boolean
 }
 
-/** The name must change with `RenewerMessage`, because copies of the client share the thread. */
-const shared = shareValue<ProcessRenewer>('backgroundRenewer.1', { lastNumber: 0, hasFailed: false })
+/** The name must change with `RenewerMessage` and the memory of a lease, because copies of the client share the thread. */
+const shared = shareValue<ProcessRenewer>('backgroundRenewer.2', { lastNumber: 0, hasFailed: false })
 
 /**
  * Has a session renewed by the thread of this process, which starts even if the event loop here is blocked, and keeps no process running.
@@ -38,17 +38,19 @@ export function renewInBackground(
   credentials: RenewerCredentials,
   askToken: (() => Promise<string>) | undefined,
   onFailure: (problem: string) => void,
+  isInUse: () => boolean,
 ): BackgroundRenewal | undefined {
   const worker = workerForSession(onFailure)
   if (worker === undefined) return undefined
   const number = ++shared.lastNumber
   tell(worker, { kind: 'start', number, config, credentials })
   const sendToken = (token: string): void => tell(worker, { kind: 'token', number, token })
-  const refreshing = askToken && keepFresh(credentials.token, config, askToken, sendToken)
+  const fresh = askToken && keepFresh(credentials.token, config, askToken, sendToken, isInUse)
   return {
     learn: (route) => tell(worker, { kind: 'route', number, route }),
+    onClaim: () => fresh?.onClaim(),
     stop: () => {
-      clearInterval(refreshing)
+      clearInterval(fresh?.timer)
       tell(worker, { kind: 'stop', number })
     },
   }
@@ -87,22 +89,32 @@ function tell(worker: Worker, news?: RenewerNews): void {
   worker.postMessage({ sentMs: bootTimeMs(), news } satisfies RenewerMessage)
 }
 
-/** A blocked owner cannot be asked, so the thread gets each token before it needs one. */
+/** A blocked owner cannot be asked, so the thread gets each token before it needs one. An idle session needs none. */
 function keepFresh(
   first: string,
   { ttlMs, maxStallMs }: RenewalConfig,
   ask: () => Promise<string>,
   send: (token: string) => void,
-): NodeJS.Timeout {
+  isInUse: () => boolean,
+): { readonly timer: NodeJS.Timeout; onClaim(): void } {
   let expiryMs = expiryOf(first)
+  let isStale = false
   const refresh = async (): Promise<void> => {
+    isStale = false
+    // The function is the program's, and must not run in the middle of a request.
+    await Promise.resolve()
     if (expiryMs > Date.now() + maxStallMs + TOKEN_AGE_MS_MAX) return
     const token = await ask()
     expiryMs = expiryOf(token)
     send(token)
   }
   // After a failure, the thread keeps the token that it has.
-  return setInterval(() => refresh().catch(() => undefined), Math.min(ttlMs / 3, TOKEN_AGE_MS_MAX)).unref()
+  const refreshIfStale = (): void => void (isStale && refresh().catch(() => undefined))
+  const check = (): void => {
+    isStale = true
+    if (isInUse()) refreshIfStale()
+  }
+  return { timer: setInterval(check, Math.min(ttlMs / 3, TOKEN_AGE_MS_MAX)).unref(), onClaim: refreshIfStale }
 }
 
 /** Returns 0 unless it is a JSON web token that says when it expires. */

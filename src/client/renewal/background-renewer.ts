@@ -2,6 +2,7 @@ import type { Timer } from '../../platform/clock.js'
 import { Route } from '../connection/route.js'
 import type { Ports, Problem, RenewalConfig, RouteNews } from '../ports.js'
 import { Lease } from './lease.js'
+import { SharedLosses } from './shared-losses.js'
 
 /** A response is not awaited for longer: other nodes have been tried by then. */
 const CALL_MS_MAX = 5_000
@@ -71,7 +72,7 @@ export class BackgroundRenewer {
     this.#triedAddress = address
     const timeoutMs = Math.min(CALL_MS_MAX, this.#config.ttlMs)
     try {
-      await this.#ports.connector.call(
+      const { notices } = await this.#ports.connector.call(
         address,
         'keepAlive',
         { session: this.#config.session },
@@ -80,7 +81,9 @@ export class BackgroundRenewer {
       )
       this.#triedAddress = undefined
       this.#route.onReached(address)
-      this.#lease.onRenewed(nowMs, this.#ports.clock.nowMs())
+      // If the owner cannot learn of every loss, its lease runs out.
+      if (new SharedLosses(this.#config.memory).publish(notices))
+        this.#lease.onRenewed(nowMs, this.#ports.clock.nowMs())
     } catch (error) {
       // The lease ends the attempts, also if the cluster has ended the session.
       this.#route.onFailed(address, error as Problem)

@@ -1,4 +1,3 @@
-import { type Linked, LinkedList } from '../../collections/linked-list.js'
 import type { Clock, Timer } from '../../platform/clock.js'
 
 const NEVER = Number.POSITIVE_INFINITY
@@ -7,8 +6,8 @@ const NEVER = Number.POSITIVE_INFINITY
 export class HoldLimits {
   readonly clock: Clock
   readonly #onEarliest: (atMs: number) => void
-  /** Limits of the same length end in the order in which they began. */
-  readonly #byLength = new Map<number, LinkedList<HoldLimit>>()
+  /** A binary heap, with the earliest limit first. */
+  readonly #heap: HoldLimit[] = []
   #earliestMs = NEVER
 
   constructor(clock: Clock, onEarliest: (atMs: number) => void) {
@@ -18,35 +17,53 @@ export class HoldLimits {
 
   /** For the limit itself. */
   add(limit: HoldLimit): void {
-    const list = this.#byLength.get(limit.maxMs) ?? new LinkedList()
-    this.#byLength.set(limit.maxMs, list)
-    list.append(limit)
-    if (limit.untilMs < this.#earliestMs) this.#setEarliest(limit.untilMs)
+    this.#heap.push(limit)
+    this.#settle(limit, this.#heap.length - 1)
+    this.#announce()
   }
 
   /** For the limit itself. Returns false if it has been removed before. */
   remove(limit: HoldLimit): boolean {
-    const list = this.#byLength.get(limit.maxMs)
-    if (!list?.has(limit)) return false
-    list.remove(limit)
-    if (list.size === 0) this.#byLength.delete(limit.maxMs)
-    if (limit.untilMs > this.#earliestMs) return true
-    let earliestMs = NEVER
-    for (const { oldest } of this.#byLength.values()) earliestMs = Math.min(earliestMs, oldest!.untilMs)
-    this.#setEarliest(earliestMs)
+    if (limit.place < 0) return false
+    const last = this.#heap.pop()!
+    if (last !== limit) this.#settle(last, limit.place)
+    limit.place = -1
+    this.#announce()
     return true
   }
 
-  #setEarliest(atMs: number): void {
+  /** Moves the limit up or down from this free place, to where it belongs. */
+  #settle(limit: HoldLimit, from: number): void {
+    const untilMsAt = (place: number): number => this.#heap[place]?.untilMs ?? NEVER
+    let place = from
+    for (;;) {
+      const parent = (place - 1) >> 1
+      const child = 2 * place + (untilMsAt(2 * place + 2) < untilMsAt(2 * place + 1) ? 2 : 1)
+      const next = place > 0 && untilMsAt(parent) > limit.untilMs ? parent : child
+      if (next === child && untilMsAt(child) >= limit.untilMs) break
+      this.#put(this.#heap[next]!, place)
+      place = next
+    }
+    this.#put(limit, place)
+  }
+
+  #put(limit: HoldLimit, place: number): void {
+    this.#heap[place] = limit
+    limit.place = place
+  }
+
+  #announce(): void {
+    const atMs = this.#heap[0]?.untilMs ?? NEVER
+    if (atMs === this.#earliestMs) return
     this.#earliestMs = atMs
     this.#onEarliest(atMs)
   }
 }
 
 /** The maximum hold of one handle, or the `atMost` of a run. The clock decides, so a late timer changes nothing. */
-export class HoldLimit implements Linked<HoldLimit> {
-  previous: HoldLimit | undefined
-  next: HoldLimit | undefined
+export class HoldLimit {
+  /** Its index in the heap of its session, or -1. */
+  place = -1
   readonly maxMs: number
   untilMs: number
   readonly #limits: HoldLimits

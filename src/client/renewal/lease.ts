@@ -1,3 +1,5 @@
+import { SHARED_LOSSES_BYTES } from './shared-losses.js'
+
 /** Whether this client still holds what it was granted: see `LockState`. */
 export type LeaseState = 'held' | 'unsure' | 'lost'
 
@@ -43,10 +45,12 @@ export class Lease {
     if (memory !== undefined) this.#shared = new BigInt64Array(memory)
   }
 
-  /** For the same lease in another thread. */
+  /** For the same lease in another thread, and for its `SharedLosses`. */
   get memory(): SharedArrayBuffer {
     if (this.#shared === undefined) {
-      this.#shared = new BigInt64Array(new SharedArrayBuffer(3 * BigInt64Array.BYTES_PER_ELEMENT))
+      this.#shared = new BigInt64Array(
+        new SharedArrayBuffer(3 * BigInt64Array.BYTES_PER_ELEMENT + SHARED_LOSSES_BYTES),
+      )
       this.#shared[SENT] = BigInt(this.#sentUs)
       this.ownerDueMs = this.#ownerDueMs
       this.limitMs = Number.POSITIVE_INFINITY

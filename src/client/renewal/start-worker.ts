@@ -11,7 +11,8 @@ export function startWorker(workerData: object): Worker {
     eval: typeof RENEWER_SCRIPT === 'string',
     workerData,
     execArgv: [],
-    env: { ...process.env, NODE_OPTIONS: '' },
+    // It needs no variable, and Deno may not allow the program to list them.
+    env: {},
     resourceLimits: { codeRangeSizeMb: CODE_RANGE_MIB },
   })
 }

@@ -8,6 +8,7 @@ export interface TroubleReport {
     | 'selfWait'
     | 'outlivedLock'
     | 'stillStopping'
+    | 'unreleased'
     | 'maxHold'
     | 'failingCampaign'
     | 'failingWatch'
@@ -21,6 +22,7 @@ export interface TroubleReport {
 export const WARNING_CODES: { readonly [Topic in TroubleReport['topic']]?: string } = {
   selfWait: 'LOCKKEEPER_WAITS_FOR_ITSELF',
   outlivedLock: 'LOCKKEEPER_WORK_OUTLIVES_LOCK',
+  unreleased: 'LOCKKEEPER_NOT_RELEASED',
   noThread: 'LOCKKEEPER_NO_THREAD',
   failingWatch: 'LOCKKEEPER_WATCH_KEEPS_FAILING',
 }

@@ -49,6 +49,10 @@ export class Handles {
     this.#leave(entry.held.token)
   }
 
+  get isEmpty(): boolean {
+    return this.#live.oldest === undefined
+  }
+
   hasSeveralOf(token: number): boolean {
     return (this.#owned?.get(token)?.handleCount ?? 0) > 1
   }
@@ -60,7 +64,8 @@ export class Handles {
   onNotices(notices: readonly ClaimNotice[], onForced: (error: LockLostError) => void): void {
     for (const { kind, token, note } of notices) {
       if (kind === NoticeKind.RELEASE_REQUESTED) this.#releaseRequested(token, note)
-      if (kind !== NoticeKind.LOST) continue
+      // Losses are repeated, and a claim that is known to be lost gets no handle.
+      if (kind !== NoticeKind.LOST || this.#losses?.has(token)) continue
       const reason = note === '' ? 'it was taken by force' : `it was taken by force: ${note}`
       const errorOf = (held: HeldClaim): LockLostError => LockLostError.of(held, reason, note)
       this.#remember(token, { errorOf })

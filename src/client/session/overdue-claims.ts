@@ -2,7 +2,7 @@ import type { Operation } from '../../protocol/operations.js'
 import type { LockkeeperError } from '../errors.js'
 import { releaseOf } from '../handles/operations.js'
 import { isClaimGone } from '../refusals.js'
-import type { OwedCooldowns } from './closing/owed-cooldowns.js'
+import type { OwedCooldowns } from '../shutdown/owed-cooldowns.js'
 import type { SessionRequests } from './requests.js'
 
 /**

@@ -8,7 +8,7 @@ import { isRecorded, type ReleaseEffects, releaseOf } from '../handles/operation
 import { KEPT_MS_MAX } from '../options.js'
 import { isClaimGone } from '../refusals.js'
 import { troubleReport } from '../reports/report.js'
-import { OwedCooldowns } from './closing/owed-cooldowns.js'
+import { OwedCooldowns } from '../shutdown/owed-cooldowns.js'
 import type { Handles } from './handles.js'
 import { OverdueClaims } from './overdue-claims.js'
 import { QueuedReleases } from './queued-releases.js'

@@ -219,12 +219,6 @@ export class SessionRequests {
     }
   }
 
-  /** The releases that have no reply yet, in the order in which they were made. */
-  releases(): NumberedRequest[] {
-    const releases = [...this.#pending].filter(({ operation }) => isRelease(operation))
-    return releases.map(({ slot, seq, operation }) => ({ slot, seq, operation }))
-  }
-
   /** Another node is attached, which has received none of these. */
   resend(): void {
     this.#postponed.clear()

@@ -38,10 +38,10 @@ import { isSessionOver, isTransient, toRefusedError } from '../refusals.js'
 import { HoldLimits } from '../renewal/hold-limits.js'
 import { Lease, type LeaseState } from '../renewal/lease.js'
 import { LeaseRenewer } from '../renewal/lease-renewer.js'
+import { Doze } from '../shutdown/doze.js'
+import type { SessionClosing } from '../shutdown/session-closing.js'
+import { SessionShutdown } from '../shutdown/session-shutdown.js'
 import { Acquisitions } from './acquisitions.js'
-import { Doze } from './closing/doze.js'
-import type { SessionClosing } from './closing/session-closing.js'
-import { SessionShutdown } from './closing/session-shutdown.js'
 import { attemptTimeout } from './dialling/attempt-timeout.js'
 import { expiryReason } from './expiry-reason.js'
 import { Handles } from './handles.js'
@@ -156,7 +156,11 @@ export class ClientSession implements HandleSession {
 
   coverStalls(): void {
     if (this.#stallCover !== undefined) return
-    const open = { session: { id: this.#id, key: this.#key }, lease: this.#lease! }
+    const open = {
+      session: { id: this.#id, key: this.#key },
+      lease: this.#lease!,
+      isInUse: () => !this.#handles.isEmpty || this.isWaiting,
+    }
     this.#stallCover = new StallCover(this.#ports, this.#route, this.#settings, open, this.keeper.report)
   }
 
@@ -168,6 +172,8 @@ export class ClientSession implements HandleSession {
 
   /** By the clock at this moment. Before the session is open there is nothing to hold: `unsure`. */
   leaseState(): LeaseState {
+    const losses = this.#stallCover?.losses?.take()
+    if (losses !== undefined) this.onNotices(losses)
     if (this.#end !== undefined) return 'lost'
     return this.#renewer?.state() ?? 'unsure'
   }
@@ -247,11 +253,6 @@ export class ClientSession implements HandleSession {
       },
       sendClose: () => this.#stream.send(this.#own.close()),
       giveUp: (error) => this.#finish(error, error),
-      handOver: () => ({
-        addresses: [...new Set([this.address ?? this.#route.next(), ...this.#route.seeds])],
-        hello: this.hello(),
-        close: this.#own.close(),
-      }),
     })
     return this.#shutdown
   }
@@ -317,6 +318,7 @@ export class ClientSession implements HandleSession {
   }
 
   onNotices(notices: readonly ClaimNotice[]): void {
+    this.#stallCover?.losses?.onKnown(notices)
     this.#handles.onNotices(notices, (error) => this.keeper.emit({ kind: 'forced', error }))
   }
 
@@ -382,7 +384,8 @@ export class ClientSession implements HandleSession {
       realTimeout: (delayMs) => this.#ports.realTimeout?.(delayMs),
       lease: this.#lease!,
       connectTimeoutMs: this.connectTimeoutMs,
-      isIdle: () => this.address !== undefined && this.#requests.isEmpty,
+      isAttached: () => this.address !== undefined,
+      isIdle: () => this.#requests.isEmpty,
       suspend: () => {
         this.#stream.suspend()
         this.#renewer!.suspend()
@@ -399,6 +402,8 @@ export class ClientSession implements HandleSession {
   }
 
   #send(request: NumberedRequest): boolean {
+    const kind = request.operation?.$case
+    if (kind === 'acquire' || kind === 'acquireAny') this.#stallCover?.onClaim()
     this.#doze?.wake()
     this.#renewer?.onRequested()
     return this.#stream.send(request)

@@ -3,12 +3,21 @@ import type { Route } from '../connection/route.js'
 import type { ConnectSettings } from '../options.js'
 import type { BackgroundRenewal, Ports } from '../ports.js'
 import type { Lease } from '../renewal/lease.js'
+import { SharedLosses } from '../renewal/shared-losses.js'
 import { type TroubleReport, troubleReport } from '../reports/report.js'
 
 const MAX_STALL_MS = 5 * 60_000
 
+interface SessionToCover {
+  readonly session: SessionCredentials
+  readonly lease: Lease
+  readonly isInUse: () => boolean
+}
+
 /** Keeps an open session through a blocked event loop, by handing it to a background renewer. */
 export class StallCover {
+  /** Is undefined without a thread. */
+  readonly losses: SharedLosses | undefined
   readonly #route: Route
   readonly #renewal: BackgroundRenewal | undefined
   #topology: Topology
@@ -17,7 +26,7 @@ export class StallCover {
     ports: Ports,
     route: Route,
     { maxStallMs = MAX_STALL_MS, lostMarginMs, ttlMs }: ConnectSettings,
-    { session, lease }: { readonly session: SessionCredentials; readonly lease: Lease },
+    { session, lease, isInUse }: SessionToCover,
     report: (report: TroubleReport) => void,
   ) {
     const { seeds: addresses, topology, cluster } = route
@@ -28,7 +37,9 @@ export class StallCover {
     this.#renewal = ports.renewInBackground(
       { session, addresses, topology, cluster, memory: lease.memory, ...times },
       (problem) => report(troubleReport('noThread', [], noThreadText(problem))),
+      isInUse,
     )
+    this.losses = this.#renewal && new SharedLosses(lease.memory)
   }
 
   /** Passes on what the session has learned of its cluster since the last call. */
@@ -36,6 +47,10 @@ export class StallCover {
     const { topology, cluster } = this.#route
     if (topology !== this.#topology) this.#renewal?.learn({ topology, cluster })
     this.#topology = topology
+  }
+
+  onClaim(): void {
+    this.#renewal?.onClaim?.()
   }
 
   stop(): void {

@@ -1,35 +1,46 @@
-import { pause } from '../../platform/pause.js'
-import { KeeperClosedError } from '../errors.js'
+import { pause, untilAborted } from '../../platform/pause.js'
+import { KeeperClosedError, quote } from '../errors.js'
 import type { WantedClaim } from '../handles/claim-purpose.js'
 import type { HeldClaim } from '../handles/held-claim.js'
 import { callerTokens } from '../handles/lock-context.js'
-import { LOST_KEYS, RunningWork } from '../handles/running-work.js'
-import { toWholeMs } from '../options.js'
 import type { Ports } from '../ports.js'
-import type { SessionShutdown } from '../session/closing/session-shutdown.js'
+import { type TroubleReport, troubleReport } from '../reports/report.js'
 import { AnySignal } from '../time/any-signal.js'
 import { afterMicrotasks } from '../time/microtasks.js'
-import type { CloseOptions } from './close-options.js'
+import { type CloseOptions, toCloseOptions } from './close-options.js'
 import { LazyAborter } from './lazy-aborter.js'
-import { POLICY, PROGRAM_POLICY, type ShutdownPolicy } from './policy.js'
+import { LOST_KEYS, RunningWork } from './running-work.js'
+import type { SessionShutdown } from './session-shutdown.js'
 
-/** How long `close()` waits by default for work that it has told to stop, and then for the cluster. */
+/** How long `close()` waits by default for the holders that it has told to stop, and then for the cluster. */
 const WAIT_MS = 2_000
+/** How long a closed keeper renews for a handle without scoped work. Its program may have forgotten it. */
+const UNRELEASED_MS = 5 * 60_000
+const NAMES_SHOWN = 10
+/** Owns all functions that run under a lock, with `waitFor: 'work'`. */
+const FUNCTIONS: object = {}
 
 /**
  * A keeper passes through these in order, and skips those that have nothing to wait for. `close()` may resolve during `keeping`.
  *
- * | phase       | claims               | handles                          | ends                                       |
- * | ----------- | -------------------- | -------------------------------- | ------------------------------------------ |
- * | `open`      | are granted          | live                             | with `close()`                             |
- * | `finishing` | as the policy admits | live                             | when nothing runs or waits, or `finishMs`  |
- * | `keeping`   | are refused          | aborted, and kept for their work | when that work has ended                   |
- * | `closing`   | are refused          | cut off                          | when the session has ended, or two seconds |
+ * | phase       | claims      | handles           | ends                                       |
+ * | ----------- | ----------- | ----------------- | ------------------------------------------ |
+ * | `open`      | are granted | live              | with `close()`                             |
+ * | `finishing` | are granted | live              | when nothing runs or waits, or `finishMs`  |
+ * | `keeping`   | are refused | aborted, and kept | when they are released, or abandoned       |
+ * | `closing`   | are refused | cut off           | when the session has ended, or two seconds |
  */
 export type ShutdownPhase = 'open' | 'finishing' | 'keeping' | 'closing'
 
+/** The option of `close()` that says who has called it. It is registered, because the keeper may be of another copy of the client. */
+export const CAUSE: unique symbol = Symbol.for('lockkeeper.shutdownCause')
+
 export interface ShutdownOptions extends CloseOptions {
-  readonly [POLICY]?: ShutdownPolicy
+  /**
+   * After a `handledSignal`, the program may have accepted requests that hold nothing yet, so `finishMs` ends early only after its own `close()`.
+   * `nestjs` closes the keeper after modules that may have closed their pools, so it admits only the claims that running work needs.
+   */
+  readonly [CAUSE]?: 'signal' | 'handledSignal' | 'nestjs'
 }
 
 /** What a shutdown needs of its keeper. */
@@ -37,19 +48,19 @@ export interface ClosableKeeper {
   /** The newest session, which may be over. */
   session(): SessionShutdown | undefined
   stopReading(): void
+  report(report: TroubleReport): void
   onClosed(): void
 }
 
 /** The first call of `close()`. */
-interface CloseCall {
-  readonly options: CloseOptions
-  readonly policy: ShutdownPolicy
+interface CloseCall extends Required<CloseOptions> {
+  readonly cause: ShutdownOptions[typeof CAUSE]
   /** See `callerTokens`. */
   readonly callers: readonly number[]
   readonly ended: Promise<void>
 }
 
-/** Owns the end of one keeper. */
+/** Owns the end of one keeper. It frees no lock, permit or leadership that the program has not released. */
 export class Shutdown {
   readonly work = new RunningWork()
   readonly #ports: Ports
@@ -87,13 +98,10 @@ export class Shutdown {
 
   /** See `Keeper.close()`. */
   close(options: ShutdownOptions | undefined): Promise<void> {
-    if (this.#call !== undefined) {
-      this.work.release(this.#call)
-      return this.#closeAgain(this.#call)
-    }
-    let finishMs: number
+    if (this.#call !== undefined) return this.#closeAgain(this.#call)
+    let settings: Required<CloseOptions>
     try {
-      finishMs = toWholeMs('finishMs', options?.finishMs ?? 0)
+      settings = toCloseOptions(options ?? {}, { finishMs: 0, waitMs: WAIT_MS })
     } catch (error) {
       return Promise.reject(error)
     }
@@ -101,25 +109,29 @@ export class Shutdown {
     const ended = new Promise<void>((resolve) => {
       settle = resolve
     })
-    const policy = options?.[POLICY] ?? PROGRAM_POLICY
+    const cause = options?.[CAUSE]
     // The listener of a signal has the context in which it was added, but is no part of that work.
-    const callers = policy === PROGRAM_POLICY ? callerTokens() : []
+    const callers = cause === undefined ? callerTokens() : []
     // It is set first, because the listeners of the aborted signals may use this keeper.
-    this.#call = { options: options ?? {}, policy, callers, ended }
-    settle(this.#run(this.#call, finishMs))
+    this.#call = { ...settings, cause, callers, ended }
+    settle(this.#run(this.#call))
     return ended
   }
 
-  /** For a process that exits during the shutdown: see `Ports.sendAtExit`. */
-  freeAtExit(): (() => boolean) | undefined {
-    this.#countHandlesAsWork()
-    const last = this.#keeper.session()?.lastRequests((held) => this.work.isAwaited(held)) ?? 'none'
-    if (last === 'none') return undefined
-    return last === 'must expire' ? () => false : this.#ports.sendAtExit?.(last)
+  /** Ends the session, and so frees everything. The test kit also calls this at its teardown, after `close()`. */
+  async end(): Promise<void> {
+    if (this.#phase === 'closing') return await this.#keeper.session()?.closing?.ended
+    this.#phase = 'closing'
+    const error = new KeeperClosedError()
+    const closing = this.#keeper.session()?.close(error)
+    // Afterwards, so that waits end with the session instead of being cancelled one by one.
+    this.#abortSignals(error)
+    await closing
+    this.#ports.connector.close()
   }
 
   admits(claim: WantedClaim): boolean {
-    return (this.#phase === 'open' && this.#strictWork !== 'refused') || (this.#admission()?.(claim) ?? true)
+    return (this.#phase === 'open' && this.#strictWork !== 'refused') || this.#admission()(claim)
   }
 
   /** From now on, a failure of strict work refuses all further strict work, because what that needs may have been closed. */
@@ -134,168 +146,178 @@ export class Shutdown {
   }
 
   /** Work must not wait for its own end. After that end, a caller may be about to exit, so it waits for the release. */
-  #closeAgain({ ended }: CloseCall): Promise<void> {
+  #closeAgain(call: CloseCall): Promise<void> {
+    this.work.release(call)
     const callers = callerTokens()
-    if (this.#working.some((held) => this.#belongsTo(callers, held))) return Promise.resolve()
-    if (this.#kept === undefined) return ended
-    const { isRunning, ended: closed } = this.#kept
-    return ended.then(() => (isRunning() ? undefined : this.#within(WAIT_MS, closed)))
+    if (this.#awaited.some((held) => held.belongsTo(callers))) return Promise.resolve()
+    const kept = this.#kept
+    if (kept === undefined) return call.ended
+    return call.ended.then(() => (kept.isRunning() ? undefined : this.#within(WAIT_MS, kept.ended)))
   }
 
-  async #run(call: CloseCall, finishMs: number): Promise<void> {
-    if (finishMs > 0) await this.#finish(call, finishMs)
+  async #run(call: CloseCall): Promise<void> {
+    if (call.finishMs > 0) await this.#finish(call)
     this.#phase = 'keeping'
     this.#keeper.stopReading()
-    const session = this.#keeper.session()
-    this.#countHandlesAsWork()
-    const working = this.#working
+    this.#awaitReleases()
+    // With `waitFor: 'work'`, a function may use any other handle, also after it has given up its own lock.
+    if (call.waitFor === 'work' && this.#unscoped.length > 0)
+      void this.work.until(() => this.work.functionCount === 0)?.then(this.work.begin(FUNCTIONS, 'block'))
+    const owners = [...this.#awaited, LOST_KEYS, FUNCTIONS]
     const hasToKeep =
-      working.length > 0 || this.work.isAwaited(LOST_KEYS) || (call.options.waitMs && session?.recorded())
-    await (hasToKeep ? this.#keep(call, session!, working) : this.#end())
-    await call.policy.beforeClosed()
+      owners.some((owner) => this.work.isAwaited(owner)) || (call.waitMs > WAIT_MS && this.#recorded())
+    await (hasToKeep ? this.#keep(call, this.#keeper.session()!) : this.end())
     this.#keeper.onClosed()
   }
 
-  async #end(): Promise<void> {
-    this.#phase = 'closing'
-    const error = new KeeperClosedError()
-    const closing = this.#keeper.session()?.close(error)
-    // Afterwards, so that waits end with the session instead of being cancelled one by one.
-    this.#abortSignals(error)
-    await closing
-    this.#ports.connector.close()
-  }
-
-  async #finish(call: CloseCall, finishMs: number): Promise<void> {
+  async #finish(call: CloseCall): Promise<void> {
+    const { work } = this
     const { clock } = this.#ports
-    // The program's own `close()` releases this owner.
-    if (call.policy.awaitsProgram) this.work.begin(call, 'block')
+    if (call.cause === 'handledSignal') work.begin(call, 'block')
     this.#phase = 'finishing'
     this.#finishing.abort(new KeeperClosedError())
-    this.#refuseUnadmitted()
-    const stopRefusing = this.#refuseAfterWork()
     const over = new AbortController()
-    const limit = pause(clock, finishMs, over.signal).then(() => over.abort())
+    const limit = this.#within(call.finishMs, untilAborted(over.signal)).then(() => over.abort())
+    if (call.cause === 'nestjs') void this.#refuseAfterWork()
     while (!over.signal.aborted) {
-      await call.policy.yieldToWork(clock)
-      const session = this.#keeper.session()
-      this.#countHandlesAsWork()
-      const own = this.#working.filter((held) => this.#belongsTo(call.callers, held))
-      const running = this.work.endedExcept(own) ?? session?.answered()
+      // Work that takes one lock after another holds nothing in between. NestJS would refuse the next one, and its tests may have faked the timers.
+      await (call.cause === 'nestjs' ? afterMicrotasks() : pause(clock, 0))
+      this.#awaitReleases()
+      const own = this.#awaited.filter((held) => held.belongsTo(call.callers))
+      const running =
+        work.until(() => work.awaitedCount === own.filter((held) => work.isAwaited(held)).length) ??
+        this.#keeper.session()?.answered((_, isAwaited) => isAwaited)
       if (running === undefined) over.abort()
       else await Promise.race([running, limit])
     }
-    stopRefusing()
   }
 
-  /** Resolves when `close()` has waited for long enough. The session ends after the work, however late that is. */
-  async #keep(
-    { options, callers }: CloseCall,
-    session: SessionShutdown,
-    working: HeldClaim[],
-  ): Promise<void> {
-    const { waitMs = WAIT_MS } = options
-    // A block has no context, so the caller may be inside it. By default only one that listens is waited for.
-    const mayStop = (held: HeldClaim): boolean =>
-      options.waitMs !== undefined ||
-      options.waitFor === 'release' ||
-      held.isListenedTo ||
-      held.takers.length > 0 ||
-      this.work.runsUnder(held, 'context')
-    const awaited = working.filter((held) => !this.#belongsTo(callers, held) && mayStop(held))
-    session.keepOnly((held) => this.work.isAwaited(held))
+  /** Resolves when `close()` has waited for long enough. The session ends after the releases, however late they are. */
+  async #keep(call: CloseCall, session: SessionShutdown): Promise<void> {
+    const { waitMs, callers } = call
+    const handles = this.#awaited
+    const owners = [...handles, LOST_KEYS, FUNCTIONS]
+    const others =
+      callers.length === 0 ? owners : [...handles.filter((held) => !held.belongsTo(callers)), LOST_KEYS]
+    session.abort()
     this.#abortSignals(new KeeperClosedError())
     // The work's last step, such as storing the result of `once`, is sent before the session ends.
-    const recordedAfter = async (handles: readonly HeldClaim[], limitMs: number): Promise<void> => {
-      await this.work.ended([...handles, LOST_KEYS])
+    const recordedAfter = async (ending: Promise<unknown> | undefined, limitMs: number): Promise<void> => {
+      await ending
       await afterMicrotasks()
-      await this.#within(limitMs, this.#keeper.session()?.recorded())
+      await this.#within(limitMs, this.#recorded())
     }
-    const ended = recordedAfter(working, Math.max(waitMs, session.connectTimeoutMs)).then(() => this.#end())
-    await this.#within(waitMs, recordedAfter(awaited, waitMs))
-    const isRunning = (): boolean => [...working, LOST_KEYS].some((owner) => this.work.isAwaited(owner))
+    const lastMs = Math.max(waitMs, session.connectTimeoutMs)
+    const ended = recordedAfter(this.#untilKeptEnough(owners, waitMs), lastMs).then(async () => {
+      if (this.#awaited.length === 0) return await this.end()
+      await this.#within(lastMs, session.answered())
+      session.abandon()
+      await this.end()
+    })
+    await this.#within(waitMs, recordedAfter(this.work.ended(others), waitMs))
+    const isRunning = (): boolean => owners.some((owner) => this.work.isAwaited(owner))
     if (!isRunning()) return await this.#within(WAIT_MS, ended)
     this.#kept = { isRunning, ended }
-    await this.#within(WAIT_MS, session.settled())
+    this.#reportUnreleased()
+    // A warning is printed in the next tick, and the program may exit when this resolves.
+    await afterMicrotasks()
+    await this.#within(WAIT_MS, session.answered())
     session.doze()
   }
 
-  /** The handles under which work runs. */
-  get #working(): HeldClaim[] {
-    return this.#keeper.session()?.handles.filter((held) => this.work.isAwaited(held)) ?? []
+  /** Scoped work has no limit. */
+  async #untilKeptEnough(owners: readonly object[], waitMs: number): Promise<void> {
+    const { work } = this
+    await new Promise<void>((resolve) => {
+      const timer = this.#ports.clock.after(waitMs + UNRELEASED_MS, resolve, true)
+      void Promise.resolve(work.ended(owners)).then(() => resolve(timer.cancel()))
+    })
+    const isAtWork = (owner: object): boolean => work.isAwaited(owner) && work.runsUnder(owner)
+    while (owners.some(isAtWork)) await work.ended(owners, isAtWork)
   }
 
-  /** True if the work under one of these tokens runs under this handle, or has taken it for its own use. */
-  #belongsTo(callers: readonly number[], held: HeldClaim): boolean {
-    const takers = this.work.runsUnder(held, 'context') ? [] : held.takers
-    return [held, ...takers].some(({ token }) => callers.includes(token))
+  #reportUnreleased(): void {
+    const names = this.#unscoped.flatMap((held) => (this.work.isAwaited(held) ? held.names : []))
+    if (names.length === 0) return
+    const effect =
+      'The keeper renews that for up to five minutes while this process runs, and then lets it expire'
+    const remedy =
+      "release it before close() or at its signal, or give waitFor: 'work' if you hold it for life"
+    const more = names.length > NAMES_SHOWN ? ` and ${names.length - NAMES_SHOWN} more` : ''
+    const message = `the keeper was closed, but the program has not released ${quote(names.slice(0, NAMES_SHOWN))}${more}. ${effect}; ${remedy}`
+    this.#keeper.report(troubleReport('unreleased', names, message))
   }
 
-  /** Work may use what it has taken until it ends, also after it has released or lost its own lock. */
-  #countHandlesAsWork(): void {
-    // Work under a lock of another keeper closes this one in order to free what it has taken.
-    const closers = this.#working.length === 0 ? (this.#call?.callers ?? []) : []
-    for (const held of this.#keeper.session()?.handles ?? [])
-      if (this.#awaitsReleaseOf(held)) held.beginWork('block')
-      else if (!this.work.isAwaited(held) && !held.isReleasing && !this.#belongsTo(closers, held))
-        for (const taker of held.takers) taker.onEnd(held.beginWork('block'))
+  get #handles(): readonly HeldClaim[] {
+    return this.#keeper.session()?.handles ?? []
+  }
+
+  get #awaited(): HeldClaim[] {
+    return this.#handles.filter((held) => this.work.isAwaited(held))
+  }
+
+  /** The handles that only the program can release. */
+  get #unscoped(): HeldClaim[] {
+    return this.#handles.filter((held) => needsRelease(held) && !this.work.runsUnder(held))
+  }
+
+  #awaitReleases(): void {
+    if (this.#call!.waitFor === 'work') return
+    // An application leads until it is told to stop, so `finishMs` would only delay it.
+    const skipsLeaders = this.#phase === 'finishing' && this.#call!.cause === 'nestjs'
+    for (const held of this.#handles)
+      if (needsRelease(held) && !(skipsLeaders && held.purpose === 'leadership')) held.beginWork('handle')
+  }
+
+  /** Resolves when the outcomes of work have their replies. Returns undefined if there are none. */
+  #recorded(): Promise<unknown> | undefined {
+    return this.#keeper.session()?.answered(({ $case }) => $case === 'finish')
   }
 
   async #within(limitMs: number, promise: Promise<unknown> | undefined): Promise<void> {
     if (promise === undefined) return
     const settled = new AbortController()
     void promise.then(() => settled.abort())
-    const usual = limitMs <= WAIT_MS ? this.#ports.realTimeout?.(WAIT_MS) : undefined
-    using over = new AnySignal(settled.signal, usual)
+    // A test may have stopped the timers of the clock.
+    const real = limitMs < 2 ** 31 ? this.#ports.realTimeout?.(Math.max(limitMs, WAIT_MS)) : undefined
+    using over = new AnySignal(settled.signal, real)
     await pause(this.#ports.clock, limitMs, over.signal)
   }
 
-  #awaitsReleaseOf({ purpose }: HeldClaim): boolean {
-    return this.#call?.options.waitFor === 'release' && this.#call.policy.awaitsReleaseOf(purpose)
-  }
-
-  /** A claim may have been admitted only for work that then ends. Returns a function that stops this. */
-  #refuseAfterWork(): () => void {
-    let isDue = false
-    return this.work.onEnd(() => {
-      if (isDue) return
-      isDue = true
-      // The release that has ended the work is complete by then.
-      void Promise.resolve().then(() => {
-        isDue = false
-        this.#refuseUnadmitted()
-      })
-    })
+  /** A claim may have been admitted only for work that then ends. */
+  async #refuseAfterWork(): Promise<void> {
+    while (this.#phase === 'finishing') {
+      this.#refuseUnadmitted()
+      await this.work.until((owner) => owner !== undefined)
+    }
   }
 
   #refuseUnadmitted(): void {
-    const admits = this.#admission()
-    if (admits !== undefined && this.takesCalls) this.#keeper.session()?.refuseClaims(admits)
+    if (this.takesCalls) this.#keeper.session()?.refuseClaims(this.#admission())
   }
 
-  /** Returns the verdict on claims at this moment, or undefined if all are admitted. */
-  #admission(): ((claim: WantedClaim) => boolean) | undefined {
-    const admits = this.#phase === 'finishing' ? this.#call!.policy.admits : undefined
-    const refusesStrictWork = this.#strictWork === 'refused'
-    if (admits === undefined && !refusesStrictWork) return undefined
-    let isAwaited: boolean | undefined
-    const keeper = { awaitsLockWithoutContext: () => (isAwaited ??= this.#awaitsLockWithoutContext()) }
-    return (claim) =>
-      !(refusesStrictWork && claim.purpose === 'strictKey') && (admits?.(claim, keeper) ?? true)
-  }
-
-  #awaitsLockWithoutContext(): boolean {
-    return (this.#keeper.session()?.handles ?? []).some(
-      (held) =>
-        held.purpose === 'lock' &&
-        !held.isReleasing &&
-        !this.work.runsUnder(held, 'context') &&
-        (this.work.isAwaited(held) || this.#awaitsReleaseOf(held)),
-    )
+  /** Returns the verdict on claims at this moment. */
+  #admission(): (claim: WantedClaim) => boolean {
+    const isForRunningWork = this.#phase === 'finishing' && this.#call!.cause === 'nestjs'
+    // The calls of a holder without a context cannot be told from those of others.
+    const hasNoContext = (held: HeldClaim): boolean =>
+      held.purpose === 'lock' && !held.isReleasing && !this.work.runsUnder(held, 'context')
+    let admitsLocks: boolean | undefined
+    return ({ purpose, origin }) => {
+      if (purpose === 'strictKey' && this.#strictWork === 'refused') return false
+      if (!isForRunningWork || origin?.some(({ isRunning }) => isRunning)) return true
+      admitsLocks ??= this.#handles.some(hasNoContext)
+      return purpose === 'lock' && admitsLocks
+    }
   }
 
   #abortSignals(error: KeeperClosedError): void {
     this.#finishing.abort(error)
     this.#closed.abort(error)
   }
+}
+
+/** A close ends a membership, and `once` ends its claims itself. */
+function needsRelease({ purpose, isReleasing }: HeldClaim): boolean {
+  return !isReleasing && (purpose === 'lock' || purpose === 'leadership')
 }

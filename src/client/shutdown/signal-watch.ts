@@ -1,4 +1,4 @@
-import { SIGNALS } from './exit-watch.js'
+export const SIGNALS = ['SIGINT', 'SIGTERM'] as const
 
 /**
  * Calls `onSignal` at a signal that asks the process to end, before the listeners of the program. It listens only next to another listener,

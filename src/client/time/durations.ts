@@ -2,15 +2,15 @@ const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000, 
 
 type DurationUnit = 'ms' | 's' | 'm' | 'h' | 'd'
 
-/** Milliseconds, or '500ms', '1.5s', '24h', '7d', '1m30s', '2h 5m', 'PT30S'. */
+/** '500ms', '1.5s', '24h', '7d', '1m30s', '2h 5m', 'PT30S', or milliseconds. An option refuses a number from 1 to 2,678,400, which could be seconds. */
 export type Duration =
   number | `${number}${DurationUnit}` | `${number}${string}${DurationUnit}` | `P${string}`
 
 /** The inverse of `parseDuration`, with the largest unit that needs no fraction: '90s', '31d'. */
-export function durationText(ms: number): string {
+export function durationText(ms: number): `${number}${DurationUnit}` {
   if (ms === 0) return '0s'
   const [unit, unitMs] = Object.entries(UNIT_MS)
     .filter(([, size]) => ms % size === 0)
     .at(-1)!
-  return `${ms / unitMs}${unit}`
+  return `${ms / unitMs}${unit as DurationUnit}`
 }

@@ -2,7 +2,7 @@ import type { Keeper } from '../keeper.js'
 import { assertKnown } from '../known-options.js'
 import { toKeptMs } from '../options.js'
 import { type Lock, runAndRelease } from '../primitives/locks/lock.js'
-import { type ClosingKeeper, IS_FINISHING } from '../shutdown/closing-keeper.js'
+import { shutdownOf } from '../shutdown/closing-keeper.js'
 import type { Duration } from '../time/durations.js'
 
 export interface CronTaskOptions {
@@ -25,7 +25,7 @@ export function cronTask<T>(
   assertKnown(options, { atLeast: true })
   const minHoldMs = toKeptMs('atLeast', options.atLeast)
   return async () => {
-    if ((keeper as ClosingKeeper)[IS_FINISHING]?.()) return null
+    if (shutdownOf(keeper)?.phase === 'finishing') return null
     const lock = await keeper.tryLock(name, { minHoldMs })
     return lock === null ? null : await runAndRelease(lock, work)
   }

@@ -144,7 +144,7 @@ export class Client {
     this.#closing = true
     this.#watcher?.finish()
     const keeper = this.#keeper ?? (await this.#connecting)
-    await Promise.all([keeper?.close(), this.#companion?.close()])
+    await Promise.all([keeper?.close({ waitFor: 'work' }), this.#companion?.close()])
   }
 
   async #work(): Promise<void> {
@@ -318,7 +318,7 @@ export class Client {
   async #closeUnder(keeper: Keeper, name: string): Promise<void> {
     await this.#lock(keeper, name, { waitMs: this.#parts.holdMs })
     if (this.#keeper === keeper) this.#keeper = undefined
-    await keeper.close()
+    await keeper.close({ waitFor: 'work' })
     this.#note('keeper', 'closed')
   }
 
@@ -402,7 +402,7 @@ export class Client {
   }
 
   #dropKeeper(): void {
-    void this.#keeper?.close()
+    void this.#keeper?.close({ waitFor: 'work' })
     this.#keeper = undefined
   }
 

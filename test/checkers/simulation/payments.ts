@@ -42,7 +42,7 @@ export class Payments {
       throw new NotDoneError('declined')
     }
     const options = {
-      ttl: TTL_MS,
+      ttl: `${TTL_MS}ms` as const,
       label,
       waitMs: random.pick([0, 200, 3_000]),
       lockDelayMs: random.pick([0, 300]),

@@ -28,7 +28,7 @@ describe('every client', { skip: NO_TOOLS }, () => {
     // The new leader is elected first, so the new cluster has reached the revision of the observers.
     for (const observer of observers) observer.signal('SIGSTOP')
     await cluster.node(1).kill()
-    await old.close()
+    await old.close({ waitFor: 'work' })
     rmSync(cluster.dataDirectory(1), { recursive: true })
     await initNode(`${cluster.directory}/node-1.yaml`, 1)
     await cluster.node(1).start()

@@ -26,11 +26,34 @@ describe('a program that ends', () => {
     return program
   }
 
-  it('releases its locks at SIGTERM with releaseOnShutdown, and ends by that signal', async () => {
-    await using program = await holding('term', 'releaseOnShutdown(keeper); setInterval(() => {}, 1_000)')
+  it('frees a lock for life at SIGTERM with waitFor: work, and ends by that signal', async () => {
+    await using program = await holding(
+      'term',
+      "releaseOnShutdown(keeper, { waitFor: 'work' }); setInterval(() => {}, 1_000)",
+    )
     program.signal('SIGTERM')
     assert.deepEqual(await program.ended(), { code: null, stdout: 'holding\naborted\n', stderr: '' })
     await (await served.connect()).lock('term', { waitMs: 30_000 })
+  })
+
+  it('names a lock that it has not released at SIGTERM, and leaves it to expire', async () => {
+    await using program = await holding(
+      'forgotten',
+      'releaseOnShutdown(keeper, { finishMs: 50, waitMs: 50 })',
+    )
+    program.signal('SIGTERM')
+    assert.match((await program.ended()).stderr, /LOCKKEEPER_NOT_RELEASED.*"forgotten"/)
+    assert.equal((await (await served.connect()).get('forgotten')).holderCount, 1)
+  })
+
+  it('lets a holder finish at SIGTERM by default, without aborting its signal', async () => {
+    await using program = await holding(
+      'finishing',
+      `releaseOnShutdown(keeper); process.once('SIGTERM', () => setTimeout(() => lock.release().then(() => keeper.close()), 500))`,
+    )
+    program.signal('SIGTERM')
+    assert.deepEqual(await program.ended(), { code: 0, stdout: 'holding\n', stderr: '' })
+    assert.ok(await (await served.connect()).tryLock('finishing'))
   })
 
   it('lets running work end before it releases', async () => {
@@ -40,7 +63,7 @@ describe('a program that ends', () => {
     })`
     await using program = await holding(
       'idle',
-      `releaseOnShutdown(keeper); keeper.withLock('busy', ${work}).catch(String)`,
+      `releaseOnShutdown(keeper, { finishMs: 0, waitFor: 'work' }); keeper.withLock('busy', ${work}).catch(String)`,
     )
     await program.line(/working/)
     program.signal('SIGTERM')
@@ -54,17 +77,14 @@ describe('a program that ends', () => {
   for (const [how, handler, signals, code] of [
     ['its own handler', `process.on('SIGTERM', () => setTimeout(process.exit, 200, 3))`, 1, 3],
     ['a handler that exits at once', `process.once('SIGTERM', () => process.exit(4))`, 1, 4],
-    // The listener for a second signal is added only after the handlers of the first have returned.
     ['a second signal', `lock.signal.onabort = () => setImmediate(console.log, 'aborted')`, 2, null],
   ] as const)
-    it(`frees only the names without work if ${how} cuts the work off`, async () => {
+    it(`frees nothing if ${how} cuts the work off`, async () => {
       await using program = await holding(
         how,
-        `releaseOnShutdown(keeper, { waitMs: 600_000 }); ${handler}
+        `releaseOnShutdown(keeper, { finishMs: 0, waitMs: 600_000, waitFor: 'work' }); ${handler}
         const hang = (start) => new Promise((begun) => start(() => new Promise(begun)))
-        await hang((work) => keeper.withLock('${how}/plain', work))
-        const last = await new Promise((begun) => keeper.withLock('${how}/last', (lock) => new Promise(() => begun(lock))))
-        process.on('exit', () => last.release({ cooldownMs: 600_000 }))`,
+        await hang((work) => keeper.withLock('${how}/plain', work))`,
       )
       const other = await served.connect()
       program.signal('SIGTERM')
@@ -74,23 +94,26 @@ describe('a program that ends', () => {
         program.signal('SIGTERM')
       }
       assert.deepEqual(await program.ended(), { code, stdout: 'holding\naborted\n', stderr: '' })
-      assert.ok(await other.tryLock(how))
+      assert.equal((await other.get(how)).holderCount, 1)
       assert.equal((await other.get(`${how}/plain`)).holderCount, 1)
-      if (signals === 1) assert.ok((await other.get(`${how}/last`)).cooldownLeftMs > 500_000)
     })
 
   for (const [when, setUp, step] of [
     ['after the close', '', 'await keeper.close(); if (process.listenerCount(signal) > 0) return'],
-    ['after the first of two keepers', 'releaseOnShutdown(await connect(addresses))', 'await keeper.close()'],
+    [
+      'after the first of two keepers',
+      'releaseOnShutdown(await connect(addresses), { finishMs: 0 })',
+      'await keeper.close()',
+    ],
     [
       'after the first of two keepers whose closes are confirmed together',
-      `const second = await connect(addresses); await second.lock('second'); releaseOnShutdown(second)
+      `const second = await connect(addresses); await second.lock('second'); releaseOnShutdown(second, { finishMs: 0, waitFor: 'work' })
       const block = () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 300)`,
       'setTimeout(() => setImmediate(setImmediate, block)); await keeper.close()',
     ],
     [
       'after its own earlier close',
-      `process.prependOnceListener('SIGTERM', () => keeper.close())`,
+      `process.prependOnceListener('SIGTERM', () => keeper.close({ waitFor: 'work' }))`,
       'await keeper.close()',
     ],
     [
@@ -107,42 +130,23 @@ describe('a program that ends', () => {
       'await new Promise(setImmediate)',
     ],
   ] as const)
-    it(`frees its names and ends if it raises its signal again ${when}`, async () => {
+    it(`ends if it raises its signal again ${when}`, async () => {
       await using program = await holding(
         when,
-        `releaseOnShutdown(keeper, { waitMs: 600_000 }); setInterval(() => {}, 1_000); ${setUp}
+        `releaseOnShutdown(keeper, { finishMs: 0, waitMs: 600_000, waitFor: 'work' }); setInterval(() => {}, 1_000); ${setUp}
         process.once('SIGTERM', async (signal) => { ${step}; process.kill(process.pid, signal) })`,
       )
       program.signal('SIGTERM')
       assert.deepEqual(await program.ended(), { code: null, stdout: 'holding\naborted\n', stderr: '' })
-      assert.ok(await (await served.connect()).tryLock(when))
+      if (when.startsWith('after')) assert.ok(await (await served.connect()).tryLock(when))
     })
-
-  it('says so if it cannot free its names at exit, and still exits', async (t) => {
-    const node = await OneNode.start()
-    t.after(() => node.stop())
-    await using program = script(
-      node.address,
-      `import { connect, releaseOnShutdown } from 'lockkeeper'
-      const keeper = await connect(addresses, { ttlMs: 600_000, connectTimeoutMs: 20_000 })
-      releaseOnShutdown(keeper)
-      process.on('SIGTERM', () => process.exit(5))
-      await keeper.lock('a')
-      console.log('holding')`,
-    )
-    await program.line(/holding/)
-    await node.stopNode()
-    program.signal('SIGTERM')
-    assert.equal((await program.ended()).code, 5)
-    assert.match(program.stderr, /has not confirmed the release at exit/)
-  })
 
   for (const protocol of ['auto', 'grpc']) {
     const closeUnder = (name, work) =>
       holding(
         `idle ${name}`,
         `await new Promise((begun) => keeper.withLock('${name}', { maxHoldMs: 600_000 }, () => begun() ?? (${work})).catch(String))
-        await keeper.close()`,
+        await keeper.close({ waitFor: 'work' })`,
         { protocol },
       )
 
@@ -183,7 +187,7 @@ describe('a program that ends', () => {
   it('keeps its exit code if it listens to the signal itself', async () => {
     await using program = await holding(
       'own',
-      `process.once('SIGINT', () => { process.exitCode = 7 }); releaseOnShutdown(keeper)`,
+      `process.once('SIGINT', () => { process.exitCode = 7; lock.release(); keeper.close() }); releaseOnShutdown(keeper)`,
     )
     program.signal('SIGINT')
     assert.equal((await program.ended()).code, 7)

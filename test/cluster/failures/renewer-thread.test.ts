@@ -1,6 +1,9 @@
 import assert from 'node:assert/strict'
+import { resolve } from 'node:path'
 import { describe, it } from 'node:test'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
+import { runCli } from '../../support/harness/cli.js'
+import { Program } from '../../support/harness/program.js'
 import { script } from '../../unit/client/script.js'
 import { Served } from '../../unit/client/served.js'
 
@@ -30,9 +33,59 @@ describe('the thread that renews for a blocked program', { concurrency: true }, 
       const locks = await Promise.all(keepers.map((keeper, k) => keeper.lock('blocked' + k, k ? {} : { maxHoldMs: 1_000 })))
       block(8_000)
       console.log(keepers.map(({ session }) => session.state).join(), locks[1].state)
-      await Promise.all(keepers.map((keeper) => keeper.close()))
+      await Promise.all(keepers.map((keeper) => keeper.close({ waitFor: 'work' })))
       console.log(threads.length)`)
     assert.equal(stdout, '0\nlost,held,held held\n1\n')
+  })
+
+  it('tells a blocked holder which of its locks was taken by force', async () => {
+    await using holder = script(
+      served.address,
+      `import { connect } from 'lockkeeper'
+      const keeper = await connect(addresses, { ttlMs: 6_000, connectTimeoutMs: 20_000 })
+      const [taken, other] = [await keeper.lock('taken'), await keeper.lock('not taken')]
+      console.log('holding')
+      while (taken.state !== 'lost') Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 50)
+      console.log(taken.signal.reason.reason, await other.release())
+      await keeper.close()`,
+    )
+    await holder.line(/holding/)
+    await (await served.connect()).forceRelease('taken')
+    assert.equal((await holder.ended()).stdout, 'holding\nit was taken by force released\n')
+  })
+
+  it('asks for a token only while something is held', async () => {
+    await using cluster = await LocalCluster.start({ nodes: 1, isSecure: true })
+    const admin = (line: string) =>
+      runCli(['--connect', cluster.addresses, '--tls', cluster.tls, ...line.split(' ')])
+    await admin('role set asker --allow acquire:asking')
+    await admin('user set asker --role asker')
+    const token = (await admin('token create asker')).stdout.trim()
+    const code = `
+      import { setTimeout as sleep } from 'node:timers/promises'
+      let asked = 0
+      const keeper = await open({ ttlMs: 3_000, tls: '${cluster.tls}', token: () => ++asked && '${token}' })
+      await keeper.withLock('asking', async () => { for (const before = asked; asked === before; ) await sleep(50) })
+      const idle = asked
+      await sleep(2_500)
+      console.log(asked - idle)
+      await keeper.withLock('asking', () => console.log(asked - idle))
+      await keeper.close()`
+    assert.equal((await outputOf(code, cluster.addresses)).stdout, '0\n1\n')
+  })
+
+  it('is not needed under the permissions of Node.js, which let a program read only its own files', async () => {
+    const code = `
+      const keeper = await (await import('lockkeeper')).connect('${served.address}', { connectTimeoutMs: 20_000 })
+      await keeper.withLock('permitted', () => console.log('worked'))
+      await keeper.close()`
+    const readable = ['dist', 'node_modules', 'package.json'].map(
+      (path) => `--allow-fs-read=${resolve(path)}`,
+    )
+    const flags = ['--permission', '--allow-net', ...readable, '--input-type=module']
+    await using program = new Program(process.execPath, [...flags, '--eval', code])
+    const { stdout, stderr } = await program.ended()
+    assert.equal(stdout, 'worked\n', stderr)
   })
 
   it('finds certificates with a relative path after the program has changed its directory', async () => {
@@ -44,7 +97,7 @@ describe('the thread that renews for a blocked program', { concurrency: true }, 
       const lock = await keeper.lock('moved')
       block(8_000)
       console.log(lock.state)
-      await keeper.close()`
+      await keeper.close({ waitFor: 'work' })`
     assert.equal((await outputOf(code, cluster.addresses)).stdout, 'held\n')
   })
 
@@ -66,7 +119,7 @@ describe('the thread that renews for a blocked program', { concurrency: true }, 
       const alive = setInterval(() => {}, 1_000)
       for (const round of [0, 1]) {
         const keeper = await open()
-        await keeper.lock('again')
+        await keeper.withLock('again', () => {})
         await keeper.close()
         if (round === 0) await once(threads[0], 'exit')
       }

@@ -181,18 +181,18 @@ describe('a module that closes its keeper', () => {
     assert.equal(await t.other.once('key', refuse, STRICT), 'paid')
   })
 
-  for (const [kind, signal, isBlock, isAwaited] of [
-    ['an "await using" block', undefined, true, true],
-    ['a handle after a signal', 'SIGTERM', false, true],
-    ['a handle that it does not wait for', undefined, false, false],
+  for (const [kind, signal, isBlock] of [
+    ['an "await using" block', undefined, true],
+    ['a handle after a signal', 'SIGTERM', false],
+    ['a handle without a signal', undefined, false],
   ] as const)
-    it(`${isAwaited ? 'grants' : 'refuses'} a plain lock during ${kind}`, async () => {
+    it(`grants a plain lock during ${kind}`, async () => {
       await using t = await start()
       const first = await t.keeper.lock('first')
       const release = isBlock ? first[Symbol.asyncDispose] : () => first.release()
       const finish = await t.beginClose(signal)
       const second = await t.keeper.withLock('second', () => 'granted').catch(({ code }) => code)
-      assert.equal(second, isAwaited ? 'granted' : 'CLOSED')
+      assert.equal(second, 'granted')
       await assert.rejects(t.keeper.once('key', refuse, STRICT), REFUSED)
       await release()
       await assert.rejects(t.keeper.lock('third'), REFUSED)
@@ -208,7 +208,7 @@ it('ends app.close() under the fake timers of Jest', async (context) => {
   const source = `
     const { Test } = require('@nestjs/testing')
     const { KEEPER, LockkeeperModule } = require('../packages/client/cjs/nestjs.js')
-    const USES = [(keeper) => keeper.withLock('job', () => {}), (keeper) => keeper.election('leader').campaign('')]
+    const USES = [(keeper) => keeper.withLock('job', () => {}), (keeper) => keeper.election('leader' + keeper.session.id).campaign('')]
     for (const doNotFake of [[], ['nextTick', 'setImmediate']])
       for (const use of USES)
         test(use + doNotFake, async () => {

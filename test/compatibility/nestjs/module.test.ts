@@ -242,27 +242,25 @@ describe('the shutdown of the module', () => {
     ])
   })
 
-  it('waits for a lock that is released in a finally block, and for no leadership or membership', async () => {
-    await using t = await testCluster({ nodes: 1 })
-    const { app, keeper } = await startPatiently(t)
-    await Promise.all([keeper.election('leader').campaign(''), keeper.group('hosts').join('')])
-    const lock = await keeper.lock('job')
-    const closed = app.close('SIGTERM')
-    await t.advance('5s')
-    lock.assertHeld()
-    await lock.release()
-    await closed
-  })
-
-  it('does not let a lock that is held for life delay app.close()', { timeout: 30_000 }, async () => {
-    await using t = await testCluster({ nodes: 1 })
-    const { app, keeper } = await startPatiently(t)
-    const lock = await keeper.lock('singleton')
-    const closed = app.close()
-    await t.advance('1s')
-    assert.equal(lock.state, 'released')
-    await closed
-  })
+  for (const signal of ['SIGTERM', undefined])
+    it(`waits for a lock in a finally block, and then tells a leader to stop, ${signal ? 'after' : 'without'} a signal`, async () => {
+      await using t = await testCluster({ nodes: 1 })
+      const { app, keeper } = await startPatiently(t)
+      const [leadership] = await Promise.all([
+        keeper.election('leader').campaign(''),
+        keeper.group('hosts').join(''),
+      ])
+      const lock = await keeper.lock('job')
+      const closed = app.close(signal)
+      await t.advance('5s')
+      lock.assertHeld()
+      await lock.release()
+      await t.advance('1s')
+      assert.ok(leadership.signal.aborted)
+      assert.equal(await (await t.connect()).tryLock('leader'), null)
+      await leadership.resign()
+      await closed
+    })
 
   it('starts no work that still waits, but lets running work take further locks', async () => {
     await using t = await testCluster({ nodes: 1 })

@@ -34,25 +34,27 @@ const LAYERS = `
   test/                 raft/index.ts src/ scripts/
 `
 
-/** The layers within `src/client`, from the bottom up. A file imports from its own row and those above it, and belongs to the last row that it lies in. */
+/** The layers within `src/client`, from the bottom up. A file imports from its own row and those above it, and belongs to the row with the longest path that it lies in. */
 const CLIENT_LAYERS = [
   [''],
   ['connection/'],
   ['renewal/', 'reports/'],
   ['reading/'],
-  ['handles/'],
-  ['session/'],
-  ['shutdown/'],
+  ['handles/', 'shutdown/running-work.ts'],
+  ['session/', 'shutdown/'],
   ['primitives/'],
   ['keeper.ts', 'work/acquire-listeners.ts'],
-  ['connect.ts', 'lifecycle/'],
+  ['connect.ts', 'lifecycle/', 'shutdown/release-on-shutdown.ts'],
   ['index.ts', 'opentelemetry.ts', 'work/run-locked.ts', 'work/cron-task.ts'],
   ['guards/'],
   ['nestjs/'],
 ]
 
 function clientLayerOf(path: string): number {
-  return CLIENT_LAYERS.findLastIndex((row) => row.some((place) => path.startsWith(`src/client/${place}`)))
+  const [longest] = CLIENT_LAYERS.flat()
+    .filter((place) => path.startsWith(`src/client/${place}`))
+    .sort((one, other) => other.length - one.length)
+  return CLIENT_LAYERS.findIndex((row) => row.includes(longest!))
 }
 
 interface Layer {

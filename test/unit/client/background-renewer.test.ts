@@ -5,6 +5,8 @@ import { UnreachableError } from '../../../src/client/errors.js'
 import { reportProgress } from '../../../src/client/index.js'
 import { BackgroundRenewer } from '../../../src/client/renewal/background-renewer.js'
 import { Lease } from '../../../src/client/renewal/lease.js'
+import { SharedLosses } from '../../../src/client/renewal/shared-losses.js'
+import { NoticeKind } from '../../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import { led, TTL_MS, World } from './peer.js'
 
 const MAX_STALL_MS = 30_000
@@ -38,7 +40,8 @@ function renewer(world: World, answer: (address: string) => Promise<unknown>) {
   return { clock, lease, asked, run, it }
 }
 
-const renewed = () => Promise.resolve({ ttlMs: TTL_MS })
+const renewed = () => Promise.resolve({ ttlMs: TTL_MS, notices: [] })
+const lossesOf = (...tokens: number[]) => tokens.map((token) => ({ kind: NoticeKind.LOST, token, note: '' }))
 
 describe('a background renewer', () => {
   it('sends nothing for an owner whose event loop runs, even if its renewals fail', async () => {
@@ -89,7 +92,7 @@ describe('a background renewer', () => {
     const sentMs = clock.nowMs()
     await clock.pass(4_700)
     assert.deepEqual(asked, ['n1:1 at 3500', 'n2:1 at 4000', 'n3:1 at 4500'])
-    sayYes({ ttlMs: TTL_MS })
+    sayYes({ ttlMs: TTL_MS, notices: [] })
     await clock.pass(0)
     assert.equal(lease.deadlineMs, new Lease(sentMs + 3_500, TTL_MS, undefined).deadlineMs)
   })
@@ -101,6 +104,18 @@ describe('a background renewer', () => {
     await clock.pass(4_000)
     assert.equal(asked.at(-1), 'n4:1 at 3500')
   })
+
+  for (const [knownToken, state] of [
+    [2, 'held'],
+    [1, 'lost'],
+  ] as const)
+    it(`leaves the lease ${state} if ${state === 'held' ? 'no' : 'a'} loss may be missing from a full response`, async () => {
+      const notices = lossesOf(...Array.from({ length: 64 }, (_, k) => k + 2))
+      const { clock, lease } = renewer(new World(), async () => ({ ttlMs: TTL_MS, notices }))
+      new SharedLosses(lease.memory).onKnown(lossesOf(knownToken))
+      await clock.pass(TTL_MS)
+      assert.equal(lease.state(clock.nowMs()), state)
+    })
 
   it('renews nothing after the earliest maximum hold', async () => {
     const { clock, lease, asked } = renewer(new World(), renewed)
@@ -143,7 +158,7 @@ describe('a session', () => {
     assert.equal(handed.length, 0)
     await granted(keeper.lock('a'))
     await granted(keeper.lock('b'))
-    void keeper.close()
+    void keeper.close({ waitFor: 'work' })
     assert.deepEqual(
       handed.map(({ maxStallMs, isStopped }) => [maxStallMs, isStopped]),
       [[300_000, true]],
@@ -175,8 +190,32 @@ describe('a session', () => {
     const run = () => {
       duringRun = limit()
     }
-    await granted(keeper.schedule('c', { every: '1h', atMost: 100, onError() {} }, run) && undefined)
+    await granted(keeper.schedule('c', { every: '1h', atMost: '100ms', onError() {} }, run) && undefined)
     assert.deepEqual([duringRun, limit()], [1_100, 3_000])
+  })
+
+  it('shows the thread the earliest of many different limits, in whatever order they end', async () => {
+    const { world, keeper, handed, granted } = await connected()
+    const beganMs = world.clock.nowMs()
+    const locks = new Map()
+    for (let k = 0; k < 41; k++) {
+      const maxHoldMs = 1_000 + ((k * 17) % 41)
+      locks.set(maxHoldMs, await granted(keeper.lock(`${k}`, { maxHoldMs })))
+    }
+    for (let k = 0; k < 41; k++) {
+      assert.equal(handed[0].lease.limitMs - beganMs, Math.min(...locks.keys()))
+      const maxHoldMs = 1_000 + ((k * 7) % 41)
+      void locks.get(maxHoldMs).release()
+      locks.delete(maxHoldMs)
+    }
+  })
+
+  it('learns from the thread which lock was taken, without a turn of its event loop', async () => {
+    const { keeper, handed, granted } = await connected()
+    const [taken, other] = [await granted(keeper.lock('a')), await granted(keeper.lock('b'))]
+    new SharedLosses(handed[0].memory).publish(lossesOf(99, taken.token))
+    assert.throws(() => taken.assertHeld(), { name: 'LockLostError', message: /taken by force/ })
+    assert.equal(other.state, 'held')
   })
 
   it('works without the thread, and reports that', async () => {

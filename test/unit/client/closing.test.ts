@@ -1,11 +1,14 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { runInLockContext } from '../../../src/client/index.js'
 import { testCluster } from '../../../src/testing/index.js'
+
+const QUIET = { info() {}, warn() {} }
 
 /** Two keepers, and work that runs until the test ends it. */
 async function setUp() {
   const t = await testCluster({ nodes: 1 })
-  const [keeper, other] = [await t.connect({ ttlMs: 2_000 }), await t.connect()]
+  const [keeper, other] = [await t.connect({ ttlMs: 2_000, logger: QUIET }), await t.connect()]
   const running = {}
   return Object.assign(t, {
     keeper,
@@ -41,13 +44,13 @@ describe('a keeper that is closed', () => {
       keeper.withLock('parent', async (parent) => {
         const child = await keeper.lock('job')
         await parent.release()
-        await work(child)
+        await work(child).finally(() => child.release())
       }),
     'a lock whose taker has lost its own': (keeper, work) =>
       keeper.withLock('parent', async () => {
         const child = await keeper.lock('job')
         await keeper.forceRelease('parent')
-        await work(child)
+        await work(child).finally(() => child.release())
       }),
     finally: async (keeper, work) => {
       const lock = await keeper.lock('job')
@@ -61,7 +64,7 @@ describe('a keeper that is closed', () => {
         await using t = await setUp()
         run(t.keeper, t.work).catch(String)
         await t.advance('1s')
-        const closed = t.keeper.close({ waitMs: 5_000, ...(wrapper === 'finally' && { waitFor: 'release' }) })
+        const closed = t.keeper.close({ waitMs: 5_000 })
         assert.equal(t.running.signal.reason.code, 'CLOSED')
         await t.advance(isLate ? '6s' : '4s')
         if (isLate) await closed.then(() => t.advance('1m'))
@@ -74,16 +77,99 @@ describe('a keeper that is closed', () => {
         if (wrapper === 'once') assert.equal(await WRAPPERS.once(t.other, assert.fail), 'paid')
       })
 
-  it('waits two seconds by default, and frees at once what no work runs under', async () => {
+  const HANDLES = {
+    lock: (keeper) => keeper.tryLock('job', { lockDelayMs: 20_000 }),
+    permit: (keeper) => keeper.semaphore('job', { capacity: 1 }).acquire(),
+    leadership: (keeper) => keeper.election('job').campaign(''),
+  }
+  for (const [kind, take] of Object.entries(HANDLES)) {
+    it(`waits two seconds for a ${kind}, reports it, and keeps it until it is released`, async () => {
+      await using t = await setUp()
+      const reports = []
+      t.keeper.onReport(({ topic, names }) => reports.push([topic, names]))
+      const held = await take(t.keeper)
+      assert.equal(await t.secondsOf(t.keeper.close()), 2)
+      assert.deepEqual([held.signal.reason.code, reports], ['CLOSED', [['unreleased', ['job']]]])
+      await t.advance('1m')
+      assert.equal(await t.holders('job'), 1)
+      assert.equal(await t.advanceUntil(held.release()), 'released')
+      assert.equal(await t.holders('job'), 0)
+    })
+
+    it(`frees a ${kind} at once with waitFor: 'work'`, async () => {
+      await using t = await setUp()
+      await take(t.keeper)
+      assert.equal(await t.secondsOf(t.keeper.close({ waitFor: 'work' })), 0)
+      assert.equal(await t.holders('job'), 0)
+    })
+  }
+
+  it('lets a handle expire after five minutes, with its lock delay', async () => {
     await using t = await setUp()
-    await t.keeper.lock('idle')
-    t.keeper.withLock('job', (lock) => t.keeper.lock('inner').then(() => t.work(lock))).catch(String)
+    const lock = await HANDLES.lock(t.keeper)
+    await t.keeper.close()
+    const seconds = await t.secondsOf(t.advanceUntil(t.other.lock('job'), '6m'))
+    assert.ok(seconds >= 320 && seconds <= 323, `${seconds}`)
+    assert.deepEqual([lock.state, await lock.release()], ['lost', 'lost'])
+  })
+
+  it('renews for scoped work beyond five minutes, and then frees only what that releases', async () => {
+    await using t = await setUp()
+    await HANDLES.lock(t.keeper)
+    t.keeper.withLock('scoped', t.work).catch(String)
     await t.advance('100ms')
-    const idle = t.other.lock('idle')
-    assert.deepEqual(await Promise.all([t.secondsOf(idle), t.secondsOf(t.keeper.close())]), [0, 2])
-    assert.deepEqual([await t.holders('job'), await t.holders('inner')], [1, 1])
+    await t.keeper.close()
+    await t.advance('6m')
+    assert.equal(await t.holders('scoped'), 1)
     t.running.end()
-    await t.advanceUntil(t.other.lock(['job', 'inner']), '100ms')
+    await t.advanceUntil(t.other.lock('scoped'), '100ms')
+    assert.ok((await t.secondsOf(t.advanceUntil(t.other.lock('job')))) >= 20)
+  })
+
+  it('keeps a handle after a function has run in its context', async () => {
+    await using t = await setUp()
+    void runInLockContext(await t.keeper.lock('job'), t.work)
+    await t.keeper.close()
+    t.running.end()
+    await t.advance('10s')
+    assert.equal(await t.holders('job'), 1)
+  })
+
+  it('ends a membership at once, also in a block and next to a lock that it keeps', async () => {
+    await using t = await setUp()
+    await t.keeper.lock('job')
+    await using _member = await t.keeper.group('workers').join('')
+    void t.keeper.close({ waitMs: 5_000 })
+    await t.advance('100ms')
+    assert.deepEqual(await t.other.group('workers').members(), [])
+  })
+
+  for (const wrapper of ['an upgrade', 'a lock whose taker has lost its own'])
+    it(`frees nothing with waitFor: 'work' before the function with ${wrapper} has ended`, async () => {
+      await using t = await setUp()
+      await t.keeper.lock('for life')
+      WRAPPERS[wrapper](t.keeper, t.work).catch(String)
+      await t.advance('1s')
+      await t.keeper.close({ waitFor: 'work' })
+      await t.advance('10s')
+      assert.equal(await t.holders('job'), 1)
+      t.running.end()
+      await t.advanceUntil(t.other.lock(['job', 'for life']), '100ms')
+    })
+
+  it('has everything freed at the teardown of its test cluster, without a wait or a report', async () => {
+    const t = await setUp()
+    const [kept, open] = [await t.keeper.lock('kept'), await t.other.lock('open')]
+    await t.keeper.close()
+    t.other.onReport(assert.fail)
+    assert.equal(await t.secondsOf(t.close()), 0)
+    assert.deepEqual([await kept.release(), await open.release()], ['released', 'released'])
+  })
+
+  it('refuses an unknown waitFor, and stays open', async () => {
+    await using t = await setUp()
+    await assert.rejects(t.keeper.close({ waitFor: 'all', waitMs: 1 }), { code: 'INVALID' })
+    assert.ok(await t.keeper.tryLock('job'))
   })
 
   it('does not wait for the work from which it is called, and keeps its lock', async () => {
@@ -96,15 +182,15 @@ describe('a keeper that is closed', () => {
       await using _lock = await second.lock('job')
       seen.push(await t.secondsOf(second.close()), await t.holders('job'))
     }
-    assert.deepEqual([...seen, await t.holders('job')], [0, 1, 0, 1, 0])
+    assert.deepEqual([...seen, await t.holders('job')], [0, 1, 2, 1, 0])
   })
 
-  it('frees at once what the work of another keeper has taken, if that work closes it', async () => {
+  it('does not wait for what the work of another keeper has taken, if that work closes it', async () => {
     await using t = await setUp()
     await t.other.withLock('parent', async () => {
-      await t.keeper.lock('job')
+      await using _lock = await t.keeper.lock('job')
       assert.equal(await t.secondsOf(t.keeper.close()), 0)
-      assert.equal(await t.holders('job'), 0)
+      assert.equal(await t.holders('job'), 1)
     })
   })
 
@@ -137,6 +223,7 @@ describe('a keeper that is closed', () => {
     const first = t.keeper.lock('first').then(() => t.keeper.close())
     await assert.rejects(t.keeper.withLock('second', assert.fail), { code: 'CLOSED', outcome: 'notDone' })
     await first
+    assert.equal(await t.holders('second'), 0)
   })
 
   it('leaves the queues and starts no work meanwhile', async () => {
@@ -148,13 +235,5 @@ describe('a keeper that is closed', () => {
     await Promise.all([refused, assert.rejects(t.keeper.lock('new'), { code: 'CLOSED' }), t.advance('100ms')])
     const { holderCount, waiters } = await t.other.get('job')
     assert.deepEqual([holderCount, waiters], [1, []])
-  })
-
-  it('does not wait for a handle without work', async () => {
-    await using t = await setUp()
-    await t.keeper.lock('idle')
-    void t.keeper.close({ waitMs: 5_000 })
-    await t.advance('100ms')
-    assert.ok(await t.other.tryLock('idle'))
   })
 })

@@ -79,3 +79,19 @@ describe('consumeOnce', () => {
     assert.equal(await handle(job(1), 'worker'), 'paid')
   })
 })
+
+describe('an error of a strict job that only resembles one of BullMQ', () => {
+  for (const [name, message, runs] of [
+    ['RateLimitError', 'the mail service has answered 429', 1],
+    ['RateLimitError', 'bullmq:rateLimitExceeded', 2],
+    ['Error', 'bullmq:rateLimitExceeded', 2],
+    ['DelayedError', '', 2],
+  ] as const)
+    it(`${runs === 1 ? 'leaves the key unknown' : 'frees the key'} if it is ${name}: ${message}`, async (context) => {
+      await using t = await testCluster({ nodes: 1 })
+      const handler = context.mock.fn(() => Promise.reject(Object.assign(new Error(message), { name })))
+      const process = consumeOnce(await t.connect(), { key: () => 'job', ttl: '1h' }, handler)
+      for (let k = 0; k < 2; k++) await assert.rejects(process({ moveToDelayed: assert.fail }, 'worker'))
+      assert.equal(handler.mock.callCount(), runs)
+    })
+})

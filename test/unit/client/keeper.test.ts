@@ -72,7 +72,7 @@ describe('a keeper', () => {
     await world.clock.turn()
     const lock = await locking
     const { signal } = lock
-    const closing = keeper.close()
+    const closing = keeper.close({ waitFor: 'work' })
     assert.equal(world.link.count('closeSession'), 0)
     assert.ok(signal.aborted)
     assert.equal(lock.state, 'released')
@@ -115,7 +115,7 @@ describe('a keeper', () => {
     await world.clock.turn()
     const lock = await locking
     world.link.send = () => undefined
-    const closing = keeper.close()
+    const closing = keeper.close({ waitFor: 'work' })
     const releasing = lock.release()
     await world.clock.pass(2_000)
     await closing

@@ -55,6 +55,8 @@ describe('locks', () => {
     mine.onStateChange(() => void keeper.close())
     const writer = await mine.upgrade()
     assert.deepEqual([writer.state, writer.signal.aborted], ['released', true])
+    assert.deepEqual(await countsOf(bob, 'twig'), [1, 0, 0])
+    await writer.release()
     await keeper.close()
     assert.deepEqual(await countsOf(bob, 'twig'), [0, 0, 0])
   })

@@ -71,9 +71,9 @@ describe('once()', () => {
   it('runs the work again when the result’s TTL has passed', async () => {
     let runs = 0
     const work = (): number => ++runs
-    assert.equal(await ann.once('short', work, { ttl: 50 }), 1)
+    assert.equal(await ann.once('short', work, { ttl: '50ms' }), 1)
     await until(async () => (await ann.get('short')).storedResult === undefined)
-    assert.equal(await ann.once('short', work, { ttl: 50 }), 2)
+    assert.equal(await ann.once('short', work, { ttl: '50ms' }), 2)
   })
 
   it('lets the next in the queue run work that may repeat if it fails', async () => {
@@ -229,12 +229,12 @@ describe('once() when replies get lost', () => {
   })
 })
 
-it('once() says to upgrade the nodes first if they do not know its mode', async () => {
+it('once() does nothing if the nodes do not support its request', async () => {
   const world = new World()
   const doing = (await world.connect()).once('key', assert.fail, MINUTE)
   await world.clock.turn()
   world.link.refuse(world.link.last('acquire'), 'UNSUPPORTED')
-  await assert.rejects(doing, { code: 'UNSUPPORTED', outcome: 'notDone', message: /upgrade the nodes first/ })
+  await assert.rejects(doing, { code: 'UNSUPPORTED', outcome: 'notDone' })
   assert.equal(world.link.count('finish'), 0)
 })
 

@@ -1,11 +1,29 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { connect } from '../../../src/client/index.js'
+import { consumeOnce } from '../../../src/client/guards/index.js'
+import { connect, cronTask } from '../../../src/client/index.js'
 import { Served } from './served.js'
 
 describe('options from plain JavaScript', () => {
   const served = new Served()
   const never = (): never => assert.fail('ran')
+
+  it('are refused if a number without a unit could be seconds', async () => {
+    const keeper = await served.connect()
+    const calls = [
+      (ttl) => keeper.once('x', never, { ttl }),
+      (ttl) => consumeOnce(keeper, { key: String, ttl }, never),
+      (atLeast) => cronTask(keeper, 'x', { atLeast }, never),
+      (every) => keeper.schedule('x', { every, onError: never }, never),
+      (atMost) => keeper.schedule('x', { every: '1h', atMost, onError: never }, never),
+      (atLeast) => keeper.schedule('x', { every: '1h', atLeast, onError: never }, never),
+    ]
+    for (const call of calls)
+      for (const number of [1, 1.5, 3_600, 2_678_400])
+        await assert.rejects(async () => call(number), { code: 'INVALID', message: RegExp(`'${number}s'`) })
+    for (const ttl of [2_678_401, '3600ms'])
+      assert.equal(await consumeOnce(keeper, { key: String, ttl }, () => 'done')(ttl), 'done')
+  })
 
   it('are refused by every call if one is unknown, or if they are not an object', async () => {
     const keeper = await served.connect()

@@ -31,7 +31,7 @@ const WRAPPERS = {
   withLock: { run: (keeper, work) => keeper.withLock('pay', work) },
   'mutex.run': { run: (keeper, work) => keeper.mutex('').run('pay', work) },
   'mutex.tryRun': { run: (keeper, work) => keeper.mutex('').tryRun('pay', work) },
-  cronTask: { run: (keeper, work) => cronTask(keeper, 'pay', { atLeast: 1 }, work)() },
+  cronTask: { run: (keeper, work) => cronTask(keeper, 'pay', { atLeast: '1ms' }, work)() },
   once: { run: (keeper, work) => keeper.once('pay', work, HOUR) },
   consumeOnce: { run: consume, resolvesIfDone: true },
   bullmqProcessor: {

@@ -21,8 +21,8 @@ describe('a schedule', () => {
     const on = (host: string) => (run: ScheduledRun) => {
       runs.push({ host, atMs: performance.now(), token: run.token })
     }
-    await using _ann = ann.schedule('tick', { every: everyMs, onError: fail }, on('ann'))
-    await using _bob = bob.schedule('tick', { every: everyMs, onError: fail }, on('bob'))
+    await using _ann = ann.schedule('tick', { every: `${everyMs}ms`, onError: fail }, on('ann'))
+    await using _bob = bob.schedule('tick', { every: `${everyMs}ms`, onError: fail }, on('bob'))
     await until(() => runs.length >= 6)
     for (const [k, run] of runs.entries()) {
       if (k === 0) continue
@@ -35,7 +35,7 @@ describe('a schedule', () => {
 
   it('keeps other hosts from running until the period is over that began with the run', async () => {
     let ran = 0
-    await using schedule = ann.schedule('rest', { every: 60_000, onError: fail }, () => {
+    await using schedule = ann.schedule('rest', { every: '60000ms', onError: fail }, () => {
       ran++
     })
     await until(async () => ran === 1 && (await bob.get('rest')).cooldownLeftMs > 0)
@@ -52,7 +52,7 @@ describe('a schedule', () => {
     let runs = 0
     await using _schedule = ann.schedule(
       'throws',
-      { every: 50, onError: (error) => errors.push(error) },
+      { every: '50ms', onError: (error) => errors.push(error) },
       () => {
         runs++
         if (runs === 1) throw new Error('first')
@@ -79,7 +79,7 @@ describe('a schedule', () => {
         }
       })
     }
-    const options = { every: 100, atMost: 150, onError: (error: unknown) => errors.push(error) }
+    const options = { every: '100ms', atMost: '150ms', onError: (error: unknown) => errors.push(error) }
     const schedule = ann.schedule('stuck', options, stuck)
     await until(() => errors.length > 0)
     assert.ok(errors[0] instanceof ScheduleOverrunError)
@@ -98,8 +98,8 @@ describe('a schedule', () => {
     const tokens: number[] = []
     let end = (): void => undefined
     const options = {
-      every: everyMs,
-      atLeast: 300,
+      every: `${everyMs}ms`,
+      atLeast: '300ms',
       strict: false,
       onError: (error: unknown) => errors.push(error),
     }
@@ -113,7 +113,7 @@ describe('a schedule', () => {
     await until(() => tokens.length === 1)
     // Later than `atLeast` after its beginning: then only the loss can cause a cooldown.
     const beganMs = performance.now()
-    await until(() => performance.now() - beganMs > options.atLeast)
+    await until(() => performance.now() - beganMs > 300)
     await bob.forceRelease('taken', { note: 'host on fire' })
     await until(() => errors.length === 1)
     assert.match(String(errors[0]), /host on fire/)
@@ -122,7 +122,7 @@ describe('a schedule', () => {
     assert.ok(cooldownMs > 0 && cooldownMs <= 300, `${cooldownMs}`)
     await using _other = bob.schedule(
       'taken',
-      { every: everyMs, onError: fail },
+      { every: `${everyMs}ms`, onError: fail },
       (run) => void tokens.push(run.token),
     )
     await until(() => tokens.length === 2)
@@ -133,7 +133,7 @@ describe('a schedule', () => {
   it('ends when its keeper is closed, and leaves no claim in the queue', async () => {
     const closed = await served.connect()
     await using _held = await ann.lock('closed')
-    const schedule = closed.schedule('closed', { every: 1_000, onError: fail }, () => assert.fail('ran'))
+    const schedule = closed.schedule('closed', { every: '1000ms', onError: fail }, () => assert.fail('ran'))
     await until(async () => (await bob.get('closed')).waiterCount === 1)
     await closed.close()
     await schedule.stop()
@@ -145,13 +145,13 @@ describe('a schedule', () => {
     const never = (): never => assert.fail('ran')
     for (const every of [0, -1, Number.NaN, '32d', '0s', 'soon' as '1s'] as const)
       assert.throws(() => ann.schedule('x', { every, onError: fail }, never), invalid)
-    assert.throws(() => ann.schedule('x', { every: 1, atMost: 0, onError: fail }, never), invalid)
+    assert.throws(() => ann.schedule('x', { every: '1ms', atMost: 0, onError: fail }, never), invalid)
     assert.throws(
-      () => ann.schedule('x', { every: 1, whenLate: 'panic' as 'skip', onError: fail }, never),
+      () => ann.schedule('x', { every: '1ms', whenLate: 'panic' as 'skip', onError: fail }, never),
       invalid,
     )
     const errors: unknown[] = []
-    await using _schedule = ann.schedule('', { every: 1, onError: (error) => errors.push(error) }, never)
+    await using _schedule = ann.schedule('', { every: '1ms', onError: (error) => errors.push(error) }, never)
     await until(() => errors.length > 0)
     assert.equal((errors[0] as { code: string }).code, 'INVALID')
   })
@@ -165,7 +165,7 @@ describe('a schedule by a fake clock', () => {
     const world = new World()
     const keeper = await world.connect()
     const work = () => new Promise<void>((resolve) => void world.clock.after(tookMs, resolve))
-    const schedule = keeper.schedule('late', { every: everyMs, whenLate, onError: fail }, work)
+    const schedule = keeper.schedule('late', { every: `${everyMs}ms`, whenLate, onError: fail }, work)
     await world.clock.turn()
     world.link.grant(world.link.last('acquire'), 7)
     await world.clock.pass(tookMs)
@@ -192,7 +192,7 @@ describe('a schedule by a fake clock', () => {
     const keeper = await world.connect()
     const errors: unknown[] = []
     let runs = 0
-    const options = { every: everyMs, onError: (error: unknown) => errors.push(error) }
+    const options = { every: `${everyMs}ms`, onError: (error: unknown) => errors.push(error) }
     const schedule = keeper.schedule('full', options, () => {
       runs++
     })

@@ -14,7 +14,7 @@ export class Served {
       this.#node = await OneNode.inline()
     })
     after(async () => {
-      await Promise.all(this.#keepers.map((keeper) => keeper.close()))
+      await Promise.all(this.#keepers.map((keeper) => keeper.close({ waitFor: 'work' })))
       await this.#node?.stop()
     })
   }

@@ -10,7 +10,7 @@ import { DESCRIPTION } from '../../primitives/once/description.js'
 import { NotDoneError } from '../../primitives/once/not-done.js'
 import type { OnceOptions } from '../../primitives/once/once.js'
 import { NoResultError } from '../../primitives/once/stored-result.js'
-import type { Duration } from '../../time/durations.js'
+import { type Duration, durationText } from '../../time/durations.js'
 import { digestOf } from '../fingerprints.js'
 import { type HandlerLimits, toHandlerLimits } from './handler-run.js'
 import { HttpHandler, rawOf } from './http-handler.js'
@@ -88,7 +88,7 @@ export function idempotencyMiddleware<Request extends MiddlewareRequest>(
     assertFunction('describe', options.describe, "(request) => 'order ' + request.body.order")
   const { scope, describe = () => '', required = false, atMostOnce = true, onError = console.error } = options
   const { waitMs, abandonMs } = toHandlerLimits(options)
-  const ttl = toKeptMs('ttl', options.ttl ?? '24h')
+  const ttl = durationText(toKeptMs('ttl', options.ttl ?? '24h'))
 
   async function handleOnce(
     request: Request,

@@ -147,8 +147,11 @@ export async function runAndRelease<T>(
   work: (lock: Lock) => T | Promise<T>,
   onReleasing?: () => void,
 ): Promise<T> {
-  // A close between the grant and this moment has found no work, and has freed the names.
-  if (lock instanceof HeldClaim && lock.isFreedByClose) throw new KeeperClosedError()
+  // The keeper may have been closed between the grant and this moment.
+  if (lock instanceof HeldClaim && lock.isAbortedByClose) {
+    await releaseQuietly(lock)
+    throw new KeeperClosedError()
+  }
   let result: T
   try {
     result = await runInLockContext(lock, work)
@@ -156,7 +159,7 @@ export async function runAndRelease<T>(
     await Promise.all([releaseQuietly(lock), onReleasing?.()])
     throw thrownByWork(error)
   }
-  // The work may have released the lock itself. Closing the keeper releases it, too, but aborts the signal.
+  // The work may have released the lock itself. After a close it counts as released too, but its signal is aborted.
   const wasAborted = lock.state === 'released' && lock.signal.aborted
   const isQueued = lock instanceof HeldClaim && lock.queueRelease()
   const releasing = lock.release()

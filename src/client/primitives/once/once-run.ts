@@ -69,7 +69,6 @@ export class OnceRun {
         if (outcome.kind === 'storedResult') return outcome.result.data
         throw new RefusedError('INTERNAL', 'refused as unavailable, although it was to wait')
       } catch (error) {
-        if (hasCode(error, 'UNSUPPORTED')) throw oldNodesError(error)
         // There was a stored result, the reply got lost, and the result's TTL passed before the request was repeated.
         if (!hasCode(error, 'STALE_REQUEST')) throw error
         const pauseMs = backoffMs(failures, RETRY_FIRST_MS, RETRY_MAX_MS, context.random)
@@ -116,13 +115,6 @@ export class OnceRun {
       fingerprint: repeatable ? fingerprint : '',
     }
   }
-}
-
-function oldNodesError({ message }: LockkeeperError): RefusedError {
-  return new RefusedError(
-    'UNSUPPORTED',
-    `the work was not started, because once needs nodes of 0.10.0 or later; upgrade the nodes first (${message})`,
-  )
 }
 
 function hasCode(error: unknown, code: LockkeeperError['code']): error is LockkeeperError {

@@ -1,7 +1,7 @@
 import type { LockkeeperError } from '../../errors.js'
 import type { HandleEvent } from '../../handles/handle-state.js'
 import { HeldClaim } from '../../handles/held-claim.js'
-import { LOST_KEYS, type WorkKind } from '../../handles/running-work.js'
+import { LOST_KEYS, type WorkKind } from '../../shutdown/running-work.js'
 
 /** The handle of a key of `once()`. */
 export class WorkClaim extends HeldClaim {

@@ -106,7 +106,12 @@ export class CronTurns {
   /** Resolves with the mark that the key has now. A refusal, as by a full quota, must not keep the job from running. */
   async #mark(key: string, ttlMs: number): Promise<'new' | 'earlier' | 'none'> {
     const { context, settings } = this.#job
-    const options = { ttl: Math.max(1, ttlMs), lockDelayMs: 0, strict: false, signal: settings.over }
+    const options = {
+      ttl: `${Math.max(1, Math.ceil(ttlMs))}ms` as const,
+      lockDelayMs: 0,
+      strict: false,
+      signal: settings.over,
+    }
     let mark: 'new' | 'earlier' = 'earlier'
     const store = (): boolean => {
       mark = 'new'
@@ -128,7 +133,7 @@ export class CronTurns {
   async #settle(dueMs: number, nowMs: number): Promise<boolean> {
     const { context, name, settings } = this.#job
     const options = {
-      ttl: this.#keptMs(dueMs) + SKEW_MS_MAX,
+      ttl: `${Math.ceil(this.#keptMs(dueMs)) + SKEW_MS_MAX}ms` as const,
       label: settings.request.label,
       strict: false,
       signal: settings.over,

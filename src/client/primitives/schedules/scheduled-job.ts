@@ -100,8 +100,8 @@ export class ScheduledJob {
     due?: Date,
   ): Promise<{ readonly end: RunEnd; readonly isCutShort: boolean }> {
     const overrun = new AbortController()
-    // The release below ends it, also after an overrun.
-    held.beginWork('context')
+    // It ends with the release below, also after an overrun.
+    using _work = { [Symbol.dispose]: held.beginWork('context') }
     const end = await this.#atMost(held, overrun, () => {
       const working = this.#work(held, AbortSignal.any([held.signal, overrun.signal]), due)
       this.working = working

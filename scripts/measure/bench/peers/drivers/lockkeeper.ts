@@ -54,7 +54,7 @@ await drive({
         return () => own.close()
       }
       case 'once':
-        return void (await keeper.once(newKey(name), () => round.result, { ttl: RESULT_TTL_MS }))
+        return void (await keeper.once(newKey(name), () => round.result, { ttl: `${RESULT_TTL_MS}ms` }))
       case 'read':
         return void assert.ok(await keeper.election(name).leader())
       case 'list':

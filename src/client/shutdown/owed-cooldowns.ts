@@ -1,6 +1,6 @@
-import type { Clock } from '../../../platform/clock.js'
-import { pause } from '../../../platform/pause.js'
-import { releaseWithCooldown } from '../../handles/cooldown.js'
+import type { Clock } from '../../platform/clock.js'
+import { pause } from '../../platform/pause.js'
+import { releaseWithCooldown } from '../handles/cooldown.js'
 
 /**
  * The cooldowns that stand in for lock delays. A node starts a lock delay only when a session expires, and not at a release or a close.

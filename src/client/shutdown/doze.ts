@@ -1,5 +1,5 @@
-import type { Clock, Timer } from '../../../platform/clock.js'
-import type { Lease } from '../../renewal/lease.js'
+import type { Clock, Timer } from '../../platform/clock.js'
+import type { Lease } from '../renewal/lease.js'
 
 /** Work that has closed its own keeper usually ends within this time. */
 const FIRST_WAKE_MS = 100
@@ -10,7 +10,8 @@ export interface DozingSession {
   realTimeout(delayMs: number): AbortSignal | undefined
   readonly lease: Lease
   readonly connectTimeoutMs: number
-  /** True if it is attached, and no request waits for a reply. */
+  isAttached(): boolean
+  /** True if no request waits for a reply. */
   isIdle(): boolean
   /** Leaves its node, and stops its timers. */
   suspend(): void
@@ -31,15 +32,17 @@ export class Doze {
 
   constructor(session: DozingSession) {
     this.#session = session
-    this.#timer = session.clock.after(FIRST_WAKE_MS, () => this.#attempt(), true)
+    const begin = (): void => (session.isIdle() ? this.#sleep(session.lease.renewAtMs) : this.#attempt())
+    this.#timer = session.clock.after(FIRST_WAKE_MS, begin, true)
     // Under fake timers, the stream would keep the test runner from ending.
     this.#firstWake = session.realTimeout(FIRST_WAKE_MS)
-    this.#firstWake?.addEventListener('abort', () => this.#firstWake && this.#attempt())
+    this.#firstWake?.addEventListener('abort', () => this.#firstWake && begin())
   }
 
   /** A node has sent its welcome, or replies. */
   onAnswered(): void {
-    if (this.#isAwake && this.#session.isIdle()) this.#sleep(this.#session.lease.renewAtMs)
+    if (this.#isAwake && this.#session.isAttached() && this.#session.isIdle())
+      this.#sleep(this.#session.lease.renewAtMs)
   }
 
   wake(): void {

@@ -1,39 +1,40 @@
 /**
  * `context`: a function that finds its lock with `currentLock()`. `block`: code of which only the end is seen, such as an `await using` block.
+ * These two are scoped work. `handle`: whatever the program does until it releases the handle.
  */
-export type WorkKind = 'context' | 'block'
+export type WorkKind = 'context' | 'block' | 'handle'
 
 /** Owns the work of `once` whose key is lost. Its result can still be stored. */
 export const LOST_KEYS: object = {}
 
-interface OwnerState {
-  readonly counts: Record<WorkKind, number>
-  isAwaited: boolean
-}
+type OwnerState = Record<WorkKind, number> & { isAwaited: boolean }
 
 /**
  * The work that runs under the handles of one keeper, also under those that are lost. A shutdown waits for the work of an owner until that
  * work ends, or the owner is released. An owner that the program drops is forgotten, but stays awaited.
  */
 export class RunningWork {
+  /** It includes the functions whose locks are released or lost. */
+  functionCount = 0
+  awaitedCount = 0
   #owners: WeakMap<object, OwnerState> | undefined
-  #awaitedCount = 0
   #listeners: Set<(owner: object) => void> | undefined
 
   /** Returns the function that ends this work. */
   begin(owner: object, kind: WorkKind, isAwaited = true): () => void {
     this.#owners ??= new WeakMap()
-    const state = this.#owners.get(owner) ?? { counts: { context: 0, block: 0 }, isAwaited: false }
+    const state = this.#owners.get(owner) ?? { context: 0, block: 0, handle: 0, isAwaited: false }
     this.#owners.set(owner, state)
-    const { counts } = state
-    counts[kind]++
+    state[kind]++
+    if (kind === 'context') this.functionCount++
     if (isAwaited && !state.isAwaited) {
       state.isAwaited = true
-      this.#awaitedCount++
+      this.awaitedCount++
     }
     return () => {
-      counts[kind]--
-      if (counts.context + counts.block === 0) this.release(owner)
+      state[kind]--
+      if (kind === 'context') this.functionCount--
+      if (state.context + state.block + state.handle === 0) this.release(owner)
       else this.#notify(owner)
     }
   }
@@ -43,49 +44,40 @@ export class RunningWork {
     const state = this.#owners?.get(owner)
     if (state?.isAwaited) {
       state.isAwaited = false
-      this.#awaitedCount--
+      this.awaitedCount--
     }
     this.#notify(owner)
   }
 
+  /** Without a kind, it asks for scoped work. */
   runsUnder(owner: object, kind?: WorkKind): boolean {
-    const counts = this.#owners?.get(owner)?.counts
-    return counts !== undefined && (kind === undefined ? counts.context + counts.block : counts[kind]) > 0
+    const state = this.#owners?.get(owner)
+    return state !== undefined && (kind === undefined ? state.context + state.block : state[kind]) > 0
   }
 
   isAwaited(owner: object): boolean {
     return this.#owners?.get(owner)?.isAwaited ?? false
   }
 
-  /** Resolves when none of these owners is awaited. Returns undefined if none is now. */
-  ended(owners: readonly object[]): Promise<void> | undefined {
-    const left = new Set(owners.filter((owner) => this.isAwaited(owner)))
-    return this.#until((owner) => {
-      if (owner !== undefined && !this.isAwaited(owner)) left.delete(owner)
+  /** Resolves when each of these owners has stopped running. Returns undefined if none runs now. */
+  ended(owners: readonly object[], isRunning = this.isAwaited.bind(this)): Promise<void> | undefined {
+    const left = new Set(owners.filter(isRunning))
+    return this.until((owner) => {
+      if (owner !== undefined && !isRunning(owner)) left.delete(owner)
       return left.size === 0
     })
   }
 
-  /** The same for all owners but these few. */
-  endedExcept(owners: readonly object[]): Promise<void> | undefined {
-    return this.#until(() => this.#awaitedCount === owners.filter((owner) => this.isAwaited(owner)).length)
-  }
-
-  /** Calls `listener` whenever some work ends, or an owner is released. Returns a function that removes it. */
-  onEnd(listener: (owner: object) => void): () => void {
-    this.#listeners ??= new Set()
-    this.#listeners.add(listener)
-    return () => this.#listeners?.delete(listener)
-  }
-
-  #until(isOver: (owner?: object) => boolean): Promise<void> | undefined {
+  /** Resolves when `isOver` holds, which is asked whenever some work ends. Returns undefined if it holds now. */
+  until(isOver: (owner?: object) => boolean): Promise<void> | undefined {
     if (isOver()) return undefined
     return new Promise((resolve) => {
-      const stopListening = this.onEnd((owner) => {
+      const listener = (owner: object): void => {
         if (!isOver(owner)) return
-        stopListening()
+        this.#listeners?.delete(listener)
         resolve()
-      })
+      }
+      this.#listeners = (this.#listeners ?? new Set()).add(listener)
     })
   }
 

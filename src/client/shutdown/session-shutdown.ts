@@ -1,11 +1,10 @@
-import type { Clock } from '../../../platform/clock.js'
-import { KeeperClosedError } from '../../errors.js'
-import type { WantedClaim } from '../../handles/claim-purpose.js'
-import type { HeldClaim } from '../../handles/held-claim.js'
-import type { LastRequests } from '../../ports.js'
-import type { Handles } from '../handles.js'
-import type { SessionReleases } from '../releases.js'
-import type { SessionRequests } from '../requests.js'
+import type { Clock } from '../../platform/clock.js'
+import { KeeperClosedError } from '../errors.js'
+import type { WantedClaim } from '../handles/claim-purpose.js'
+import type { HeldClaim } from '../handles/held-claim.js'
+import type { Handles } from '../session/handles.js'
+import type { SessionReleases } from '../session/releases.js'
+import type { SessionRequests } from '../session/requests.js'
 import { leavesRecord, SessionClosing } from './session-closing.js'
 
 /** What the shutdown of a session needs of it. */
@@ -22,8 +21,6 @@ export interface ClosableSession {
   sendClose(): void
   /** Ends the session here without a confirmation. The cluster lets it expire. */
   giveUp(error: KeeperClosedError): void
-  /** Says how another thread can resume and close it. */
-  handOver(): Omit<LastRequests, 'releases'>
 }
 
 /** Callers share no error, because a wrapper changes the outcome of the error that its work throws. */
@@ -51,14 +48,9 @@ export class SessionShutdown {
     return this.#session.handles.all
   }
 
-  /** Resolves when the calls in progress have their replies. Returns undefined if there are none. */
-  answered(): Promise<unknown> | undefined {
-    return this.#session.requests.answered((_, isAwaited) => isAwaited)
-  }
-
-  /** Resolves when the outcomes of work have their replies. Returns undefined if there are none. */
-  recorded(): Promise<unknown> | undefined {
-    return this.#session.requests.answered(({ $case }) => $case === 'finish')
+  /** See `SessionRequests.answered`. By default it waits for all requests. */
+  answered(isWanted: Parameters<SessionRequests['answered']>[0] = () => true): Promise<unknown> | undefined {
+    return this.#session.requests.answered(isWanted)
   }
 
   /** Rejects the calls that wait for a grant, except those that are admitted. */
@@ -66,20 +58,14 @@ export class SessionShutdown {
     this.#session.requests.cancelClaims(newError, isAdmitted)
   }
 
-  /** Resolves when no request is in progress that is now. Returns undefined if there are none. */
-  settled(): Promise<unknown> | undefined {
-    return this.#session.requests.answered(() => true)
-  }
-
-  /** Ends all waits, aborts all handles, and releases those that are not to be kept. `once` ends its claims itself. */
-  keepOnly(isKept: (held: HeldClaim) => boolean): void {
+  /** Ends all waits and memberships, and tells every holder to stop. */
+  abort(): void {
     const { handles } = this.#session
     handles.checkLimits()
     this.refuseClaims()
     const { all } = handles
     for (const held of all) held.transition('abort', newError())
-    for (const held of all)
-      if (!isKept(held) && held.purpose !== 'key' && held.purpose !== 'strictKey') void held.releaseWith()
+    for (const held of all) if (held.isMember) void held.releaseWith()
   }
 
   doze(): void {
@@ -114,17 +100,9 @@ export class SessionShutdown {
     return this.#closing.ended
   }
 
-  /** For a process that exits in any phase of the shutdown. What is kept, or has a lock delay, ends as after a crash. */
-  lastRequests(isKept: (held: HeldClaim) => boolean): LastRequests | 'none' | 'must expire' {
-    const session = this.#session
-    const { overdue, cooldowns } = session.releases
-    if (session.state() !== 'open') return 'none'
-    const isLeft = (held: HeldClaim): boolean => isKept(held) || held.entry.lockDelayMs > 0
-    if (this.#closing === undefined) this.keepOnly(isLeft)
-    if (overdue.isUncertain || cooldowns.isKeeping) return 'must expire'
-    for (const held of this.handles) held.beforeCutOff()
-    const last = { ...session.handOver(), releases: session.requests.releases() }
-    if (!this.handles.some((held) => !held.isReleasing && isLeft(held))) return last
-    return last.releases.length === 0 ? 'none' : { ...last, close: undefined }
+  /** Stops renewing, and frees nothing. So the session expires as after a crash, with its lock delays. */
+  abandon(): void {
+    this.#session.handles.endAll('lose', newError)
+    if (this.#session.state() !== 'over') this.#session.giveUp(newError())
   }
 }

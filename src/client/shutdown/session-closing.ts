@@ -1,6 +1,6 @@
-import type { Clock, Timer } from '../../../platform/clock.js'
-import type { Operation } from '../../../protocol/operations.js'
-import type { KeeperClosedError } from '../../errors.js'
+import type { Clock, Timer } from '../../platform/clock.js'
+import type { Operation } from '../../protocol/operations.js'
+import type { KeeperClosedError } from '../errors.js'
 
 const CLOSE_TIMEOUT_MS = 2_000
 
