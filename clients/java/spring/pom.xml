@@ -74,7 +74,7 @@
     <dependency>
       <groupId>org.springframework.boot</groupId>
       <artifactId>spring-boot-actuator</artifactId>
-      <version>3.5.7</version>
+      <version>3.5.16</version>
       <optional>true</optional>
       <exclusions>
         <exclusion>

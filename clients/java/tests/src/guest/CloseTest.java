@@ -2,6 +2,7 @@ package guest;
 
 import static guest.KeeperTest.connect;
 import static guest.KeeperTest.newName;
+import static guest.KeeperTest.wasFree;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -25,6 +26,7 @@ import lockkeeper.Keeper;
 import lockkeeper.LockkeeperException;
 import lockkeeper.spring.KeeperLockProvider;
 import lockkeeper.spring.KeeperLockRegistry;
+import lockkeeper.testing.TestNode;
 import net.javacrumbs.shedlock.core.LockConfiguration;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -36,6 +38,7 @@ class CloseTest {
   private static final int KINDS = 7;
 
   private final String prefix = newName();
+  private final Claim inner = Claim.exclusive(prefix + "inner");
   private final CountDownLatch begun = new CountDownLatch(KINDS);
   private final CountDownLatch notified = new CountDownLatch(KINDS);
   private final CompletableFuture<String> mayEnd = new CompletableFuture<>();
@@ -81,7 +84,7 @@ class CloseTest {
   }
 
   @Test
-  void freesAHandleAtOnceAndEachOtherNameWhenItsWorkEnds() throws Exception {
+  void freesEachNameWhenItsWorkEnds() throws Exception {
     try (var other = connect()) {
       var keeper = connect();
       var kinds = kindsOfLocks(keeper);
@@ -95,20 +98,18 @@ class CloseTest {
                 keeper.election(prefix + "observed").observe(leader -> observes.countDown());
                 return null;
               });
-      keeper.lock(prefix + "bare");
       begun.await();
       observes.await();
       keeper.close();
       notified.await();
       var error = assertThrows(ExecutionException.class, observer::get).getCause();
       assertEquals(ErrorCode.CLOSED, ((LockkeeperException) error).code());
-      assertTrue(other.tryLock(prefix + "bare").isPresent());
       for (var kind : kinds.keySet()) assertFalse(other.tryLock(prefix + kind).isPresent(), kind);
       mayEnd.complete("charged");
       assertEquals("charged", once.get());
       assertEquals("charged", other.once(prefix + "once", HOUR).run(key -> "charged twice"));
       Lines.until(() -> tasks.stream().allMatch(FutureTask::isDone));
-      for (var kind : kinds.keySet()) assertTrue(other.tryLock(prefix + kind).isPresent(), kind);
+      for (var kind : kinds.keySet()) assertTrue(wasFree(other.tryLock(prefix + kind)), kind);
     }
     Lines.until(() -> KeeperTest.ownThreads().isEmpty());
   }
@@ -127,53 +128,126 @@ class CloseTest {
           };
       var error = assertThrows(LockkeeperException.class, () -> keeper.runWithLock(prefix, work));
       assertEquals(ErrorCode.LOCK_LOST, error.code());
-      assertTrue(other.tryLock(prefix).isPresent());
+      assertTrue(wasFree(other.tryLock(prefix)));
     }
     Lines.until(() -> KeeperTest.ownThreads().isEmpty());
   }
 
   @Test
-  void keepsABareHandleThatRunningWorkHasTaken() throws Exception {
-    try (var other = connect()) {
-      for (var kind : List.of("lock", "once")) {
-        var name = prefix + kind;
-        var keeper = connect();
-        keeper.lock(name + "/old");
-        Keeper.Action<InterruptedException> work =
-            outer -> {
-              var released = keeper.lock(name + "/released");
-              var left = keeper.lock(name + "/left");
-              keeper.close();
-              assertFalse(left.isHeld());
-              assertTrue(other.tryLock(name + "/old").isPresent());
-              assertFalse(other.tryLock(name + "/released").isPresent());
-              released.release();
-              assertTrue(other.tryLock(name + "/released").isPresent());
-              assertFalse(other.tryLock(name + "/left").isPresent());
-            };
-        if (kind.equals("lock")) {
-          assertThrows(LockkeeperException.class, () -> keeper.runWithLock(name, work));
-        } else {
-          keeper
-              .once(name, HOUR)
-              .run(
-                  key -> {
-                    work.run(key);
-                    return null;
-                  });
-        }
-        assertTrue(other.tryLock(name + "/left", Duration.ofSeconds(30)).isPresent());
+  void keepsAndNamesEachHandleUntilItsReleaseButEndsAMembership() throws Exception {
+    try (var other = connect();
+        var lines = new Lines()) {
+      var keeper = connect();
+      var handles =
+          List.of(
+              keeper.lock(prefix + "lock"),
+              keeper.tryLock(prefix + "tried").orElseThrow(),
+              keeper.acquireAsync(Claim.shared(prefix + "shared")).join(),
+              keeper.acquire(Claim.permits(prefix + "permit", 1, 1)),
+              keeper.election(prefix + "leader").campaign(""),
+              keeper.withLock(prefix + "outer", _ -> keeper.acquireAsync(inner).join()));
+      var told = new CountDownLatch(handles.size());
+      for (var each : handles) each.onLost(_ -> told.countDown());
+      keeper.group(prefix + "group").join("");
+      keeper.close();
+      told.await();
+      assertEquals(List.of(), other.group(prefix + "group").members());
+      var report = lines.await("was closed before the release");
+      assertFalse(report.contains(prefix + "group") || report.contains(prefix + "outer"));
+      for (var each : handles) {
+        var name = each.names().getFirst();
+        var rival = name.endsWith("permit") ? Claim.permits(name, 1, 1) : Claim.exclusive(name);
+        assertTrue(report.contains('"' + name + '"'), report);
+        assertFalse(each.isHeld());
+        assertFalse(other.tryAcquire(rival).isPresent(), name);
+        each.release();
+        assertTrue(wasFree(other.tryAcquire(rival)), name);
       }
     }
     Lines.until(() -> KeeperTest.ownThreads().isEmpty());
   }
 
-  /** One stage never ends, and the other ends just before this program. */
+  @Test
+  void waitsForTheReleaseOfAHolderThatItHasNotified() throws Exception {
+    try (var other = connect()) {
+      var keeper = connect();
+      var lock = keeper.lock(prefix);
+      lock.onLost(_ -> lock.release());
+      keeper.close();
+      assertTrue(wasFree(other.tryLock(prefix, HOUR)));
+    }
+    Lines.until(() -> KeeperTest.ownThreads().isEmpty());
+  }
+
+  @Test
+  void releasesAGrantThatNeverReachesItsCaller() throws Exception {
+    for (int k = 0; k < 20; k++) {
+      var keeper = connect();
+      var loop =
+          start(
+              () -> {
+                while (true) keeper.lock(prefix).release();
+              });
+      Thread.sleep(k);
+      keeper.close();
+      assertThrows(ExecutionException.class, loop::get);
+    }
+    Lines.until(() -> KeeperTest.ownThreads().isEmpty());
+  }
+
+  @Test
+  void letsAHandleExpireAfterFiveMinutesButOnlyWhenNoWorkRuns() throws Exception {
+    try (var other = connect()) {
+      var keeper = KeeperTest.settings().ttl(Duration.ofSeconds(4)).connect();
+      var bare = keeper.acquire(Claim.exclusive(prefix).withLockDelay(HOUR));
+      keeper.lock(prefix + "plain");
+      var work = keeper.withLock(prefix + "work", this::begin);
+      keeper.close();
+      var closing = field(keeper, "session", "closing");
+      var deadline = closing.getClass().getDeclaredField("renewsUntilMs");
+      deadline.setAccessible(true);
+      deadline.setLong(closing, deadline.getLong(closing) - 300_000);
+      assertFalse(other.tryLock(prefix + "plain", Duration.ofSeconds(5)).isPresent());
+      mayEnd.complete("");
+      assertThrows(ExecutionException.class, work::get);
+      assertTrue(wasFree(other.tryLock(prefix + "work")));
+      assertTrue(wasFree(other.tryLock(prefix + "plain", HOUR)));
+      assertEquals(Held.State.LOST, bare.state());
+      assertFalse(other.tryLock(prefix).isPresent(), "an expiry starts the lock delay");
+    }
+    Lines.until(() -> KeeperTest.ownThreads().isEmpty());
+  }
+
+  private static Object field(Object owner, String... path) throws ReflectiveOperationException {
+    var value = owner;
+    for (var name : path) {
+      var field = value.getClass().getDeclaredField(name);
+      field.setAccessible(true);
+      value = field.get(value);
+    }
+    return value;
+  }
+
+  @Test
+  void endsEverythingWithTheTestNode() throws Exception {
+    try (var lines = new Lines()) {
+      try (var node = TestNode.start()) {
+        var keeper = node.connect();
+        keeper.lock(prefix);
+        var _ = keeper.withLock(prefix + "work", this::begin);
+      }
+      Lines.until(() -> KeeperTest.ownThreads().isEmpty());
+      assertEquals(List.of(), lines.with("was closed before the release"));
+    }
+  }
+
+  /** One handle is never released, one stage never ends, and the other ends just before this program. */
   public static void main(String[] names) throws InterruptedException {
     var last = new CompletableFuture<String>();
     try (var keeper = connect()) {
       var _ =
           List.of(
+              keeper.lock(names[0] + "/bare"),
               keeper.withLock(names[0], lock -> new CompletableFuture<String>()),
               keeper.withLock(names[1], lock -> last));
     }
@@ -197,7 +271,8 @@ class CloseTest {
     try (var other = connect()) {
       assertEquals(0, process.waitFor());
       assertFalse(other.tryLock(prefix + "endless").isPresent());
-      assertTrue(other.tryLock(prefix + "last").isPresent());
+      assertFalse(other.tryLock(prefix + "endless/bare").isPresent());
+      assertTrue(wasFree(other.tryLock(prefix + "last")));
     } finally {
       process.destroyForcibly();
     }

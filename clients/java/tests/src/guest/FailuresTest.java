@@ -2,6 +2,7 @@ package guest;
 
 import static guest.KeeperTest.connect;
 import static guest.KeeperTest.newName;
+import static guest.KeeperTest.wasFree;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -47,12 +48,12 @@ class FailuresTest {
       keeper.lock(newName()).close();
       throwErrorIn(job);
       // The reader notices the error when a reply arrives.
-      var _ = keeper.acquireAsync(Claim.exclusive(newName()));
+      var _ = keeper.acquireAsync(Claim.exclusive(newName())).thenAccept(Held::release);
       lost.await();
       assertEquals(Held.State.LOST, lock.state());
       var error = assertThrows(ExecutionException.class, waiting::get).getCause();
       assertTrue(error.getMessage().contains("the client has failed"), error.getMessage());
-      assertTrue(keeper.tryLock(newName()).isPresent());
+      assertTrue(wasFree(keeper.tryLock(newName())));
     }
   }
 
@@ -133,7 +134,7 @@ class FailuresTest {
                             throw new OutOfMemoryError("injected");
                           }));
       assertEquals(ErrorCode.WORK_FAILED, error.code());
-      assertTrue(keeper.tryLock(name).isPresent());
+      assertTrue(wasFree(keeper.tryLock(name)));
     }
   }
 

@@ -20,6 +20,7 @@ import lockkeeper.Held;
 import lockkeeper.Keeper;
 import lockkeeper.LockkeeperException;
 import lockkeeper.Outcome;
+import lockkeeper.internal.Holds;
 import lockkeeper.jdbc.PostgresGuard;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -54,7 +55,7 @@ class FenceTest {
 
   @AfterEach
   void close() {
-    keeper.close();
+    Holds.tearDown(keeper);
     pool.close();
   }
 

@@ -17,6 +17,7 @@ import lockkeeper.Held;
 import lockkeeper.Keeper;
 import lockkeeper.LockkeeperException;
 import lockkeeper.Outcome;
+import lockkeeper.internal.Holds;
 import lockkeeper.jdbc.GuardedTransaction;
 import lockkeeper.jdbc.PostgresGuard;
 import org.junit.jupiter.api.AfterEach;
@@ -42,7 +43,7 @@ class GuardTest {
 
   @AfterEach
   void close() {
-    keeper.close();
+    Holds.tearDown(keeper);
     pool.close();
   }
 

@@ -20,6 +20,7 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicInteger;
 import lockkeeper.Claim;
 import lockkeeper.ErrorCode;
+import lockkeeper.Held;
 import lockkeeper.Keeper;
 import lockkeeper.LockkeeperException;
 import lockkeeper.Outcome;
@@ -46,6 +47,12 @@ class KeeperTest {
 
   static String newName() {
     return "java/" + ThreadLocalRandom.current().nextLong();
+  }
+
+  /** Releases the handle, which the close of its keeper would wait for. */
+  static boolean wasFree(Optional<Held> tried) {
+    tried.ifPresent(Held::release);
+    return tried.isPresent();
   }
 
   static List<String> ownThreads() {
@@ -83,7 +90,7 @@ class KeeperTest {
     assertEquals(List.of(), ownThreads());
     assertEquals(ErrorCode.CLOSED, leading.get().code());
     try (var next = connect()) {
-      assertTrue(next.tryLock(name).isPresent());
+      assertTrue(wasFree(next.tryLock(name)));
     }
   }
 
@@ -120,7 +127,7 @@ class KeeperTest {
         Thread.sleep(15);
       }
       for (var task : tasks) task.get();
-      assertTrue(keeper.tryLock(name, MINUTE).isPresent());
+      assertTrue(wasFree(keeper.tryLock(name, MINUTE)));
       assertTrue(kept.isHeld());
     }
   }
@@ -244,7 +251,7 @@ class KeeperTest {
         var kept = keeper.lock(newName())) {
       while (step.incrementAndGet() <= 3) {
         relay.dropConnections();
-        assertTrue(keeper.lock(newName()).token() > kept.token());
+        assertTrue(keeper.withLock(newName(), Held::token) > kept.token());
       }
     }
     assertEquals(List.of(), ownThreads());
@@ -282,6 +289,7 @@ class KeeperTest {
       // With so many, the first listeners run while the last are still being queued.
       for (int k = 0; k < 5_000; k++) answers.add(new FutureTask<>(lock::isHeld));
       for (var answer : answers) lock.onLost(error -> answer.run());
+      lock.onLost(error -> lock.release());
     }
     for (var answer : answers) assertFalse(answer.get());
   }

@@ -23,6 +23,7 @@ import lockkeeper.Held;
 import lockkeeper.Keeper;
 import lockkeeper.LockkeeperException;
 import lockkeeper.Outcome;
+import lockkeeper.internal.Holds;
 import lockkeeper.jdbc.PostgresGuard;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -61,7 +62,7 @@ class PoolEvictionTest {
 
   @AfterEach
   void close() throws ReflectiveOperationException {
-    keeper.close();
+    Holds.tearDown(keeper);
     observer.close();
     pool.getClass().getMethod("close").invoke(pool);
   }

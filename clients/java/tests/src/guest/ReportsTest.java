@@ -10,6 +10,7 @@ import java.time.Duration;
 import java.util.List;
 import lockkeeper.Claim;
 import lockkeeper.LockkeeperException;
+import lockkeeper.internal.Holds;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -31,6 +32,8 @@ class ReportsTest {
           });
       assertFalse(keeper.tryLock(name).isPresent());
       assertEquals(List.of(), lines.with(kept.names().get(0)));
+      kept.release();
+      Holds.tearDown(keeper);
     }
   }
 

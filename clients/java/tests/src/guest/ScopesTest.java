@@ -2,11 +2,11 @@ package guest;
 
 import static guest.KeeperTest.connect;
 import static guest.KeeperTest.newName;
+import static guest.KeeperTest.wasFree;
 import static java.util.concurrent.TimeUnit.MICROSECONDS;
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
-import static org.junit.jupiter.api.Assertions.assertSame;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -16,6 +16,8 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.Flow;
 import java.util.concurrent.FutureTask;
 import java.util.function.Function;
 import lockkeeper.Claim;
@@ -27,6 +29,9 @@ import lockkeeper.Outcome;
 import lockkeeper.testing.TestNode;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.function.Executable;
+import reactor.core.publisher.Flux;
+import reactor.core.publisher.Mono;
 
 @Timeout(120)
 class ScopesTest {
@@ -47,7 +52,32 @@ class ScopesTest {
                   lock -> {
                     throw new IOException();
                   }));
-      assertTrue(keeper.tryLock(name).isPresent());
+      assertTrue(wasFree(keeper.tryLock(name)));
+    }
+  }
+
+  @Test
+  void refusesWorkThatWouldRunAfterTheRelease() throws Exception {
+    var task = new FutureTask<>(() -> "late");
+    Flow.Publisher<String> flow = _ -> {};
+    try (var keeper = connect()) {
+      for (var lazy : List.of(task, flow, Mono.just(1), Flux.just(1))) {
+        var stage = CompletableFuture.completedFuture(lazy);
+        for (var call :
+            List.<Executable>of(
+                () -> keeper.withLock(name, _ -> lazy),
+                () -> keeper.withLock(name, _ -> stage).join(),
+                () -> keeper.withLockAsync(claim, _ -> stage).join())) {
+          var thrown = assertThrows(RuntimeException.class, call);
+          var error = thrown instanceof LockkeeperException own ? own : thrown.getCause();
+          assertEquals(ErrorCode.INVALID, ((LockkeeperException) error).code());
+          assertEquals(Outcome.UNKNOWN, ((LockkeeperException) error).outcome());
+          assertTrue(wasFree(keeper.tryLock(name)));
+        }
+      }
+      task.run();
+      assertEquals("late", keeper.withLock(name, _ -> task).get());
+      assertEquals(1, keeper.withLock(name, _ -> Mono.just(1).toFuture()).join());
     }
   }
 
@@ -66,7 +96,7 @@ class ScopesTest {
             .exceptionally(timeout -> null)
             .join();
       }
-      assertTrue(keeper.tryLock(name, MINUTE).isPresent());
+      assertTrue(wasFree(keeper.tryLock(name, MINUTE)));
     }
   }
 
@@ -89,7 +119,7 @@ class ScopesTest {
       assertTrue(begun.join().isHeld());
       work.complete("first");
       assertEquals("next", next.join());
-      assertTrue(keeper.tryLock(name).isPresent());
+      assertTrue(wasFree(keeper.tryLock(name)));
     }
   }
 
@@ -107,9 +137,6 @@ class ScopesTest {
       assertTrue(
           assertThrows(CompletionException.class, result.toCompletableFuture()::join).getCause()
               instanceof IOException);
-      var neverRun = new FutureTask<>(() -> "");
-      assertSame(neverRun, keeper.withLock(name, lock -> neverRun));
-      assertTrue(keeper.tryLock(name).isPresent());
     }
   }
 
@@ -202,7 +229,7 @@ class ScopesTest {
       assertTrue(Thread.interrupted());
       assertEquals(Outcome.UNKNOWN, error.outcome());
       assertTrue(error.getCause() instanceof InterruptedException);
-      assertTrue(keeper.tryLock(name).isPresent());
+      assertTrue(wasFree(keeper.tryLock(name)));
     }
   }
 }

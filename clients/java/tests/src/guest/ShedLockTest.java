@@ -44,6 +44,7 @@ class ShedLockTest extends AbstractExtensibleLockProviderIntegrationTest {
   }
 
   @AfterEach
+  @Timeout(60)
   void close() throws InterruptedException {
     List.copyOf(open).forEach(SimpleLock::unlock);
     keeper.close();
@@ -147,7 +148,7 @@ class ShedLockTest extends AbstractExtensibleLockProviderIntegrationTest {
       cutOff.lock(prefix + "session");
       relay.close();
       assertThrows(LockException.class, () -> own.lock(lockConfig("other")));
-      keeper.lock(prefix + "session");
+      keeper.lock(prefix + "session").release();
       assertLocked("job");
       keeper.lock(prefix + "extended").release();
       assertEquals(Optional.empty(), provider.lock(lockConfig("extended")));

@@ -87,7 +87,9 @@ final class AsyncAcquire<T> {
           if (failure == null) ended.complete(value);
           else ended.completeExceptionally(ofWork(failure));
         });
-    if (ended.isDone()) return null;
+    if (ended.isDone()
+        && (ended.isCompletedExceptionally() || LazyResults.refusalOf(ended.join()) == null))
+      return null;
     held.continueElsewhere();
     var result = new CompletableFuture<T>();
     ended.whenComplete((value, failure) -> finish(held, result, value, failure));
@@ -110,10 +112,12 @@ final class AsyncAcquire<T> {
   @SuppressWarnings("FutureReturnValueIgnored") // A release does not fail.
   private static <T> void finish(
       Held held, CompletableFuture<T> result, T value, Throwable failure) {
+    var refusal = LazyResults.refusalOf(value);
     held.releaseAsync()
         .thenRun(
             () -> {
               if (failure != null) result.completeExceptionally(unwrap(failure));
+              else if (refusal != null) result.completeExceptionally(refusal);
               else if (held.isRevoked()) result.completeExceptionally(held.error(Outcome.UNKNOWN));
               else result.complete(value);
             });

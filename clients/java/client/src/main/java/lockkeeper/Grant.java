@@ -3,7 +3,6 @@ package lockkeeper;
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
 
 import java.lang.ref.WeakReference;
-import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -38,16 +37,10 @@ final class Grant {
   Grant older;
 
   /**
-   * This has the users that are work, which outlasts the close of the keeper. Each has the thread
-   * that runs it, or null.
+   * This has the users that are work, for which a closed keeper renews without a limit. Each has
+   * the thread that runs it, or null.
    */
   final Map<Object, Thread> work = new HashMap<>();
-
-  /** This thread of the application has asked for the lock. It may be null. */
-  Thread taker;
-
-  /** A close has kept these bare handles for the work under this one. It is null until then. */
-  private List<Grant> inner;
 
   long maxHoldMs;
 
@@ -56,11 +49,13 @@ final class Grant {
 
   long cooldownMs;
 
-  long cooldownAtCloseMs;
+  /** It is negative unless the program wants the close to release this. */
+  long cooldownAtCloseMs = -1;
+
   long progressMs = grantedMs;
   CompletableFuture<NumberedReply> released;
 
-  /** It is set when the keeper is closed during the work, and completes when the hold ends. */
+  /** It is set when the keeper is closed during the hold, and completes when the hold ends. */
   volatile CompletableFuture<Void> stopped;
 
   volatile String releaseNote;
@@ -155,27 +150,12 @@ final class Grant {
       weakHandle = null;
     }
     cooldownMs = Math.max(cooldownMs, wantedCooldownMs);
-    if (work.isEmpty()) releaseInner();
-    if (--users == 0 || (stopped != null && work.isEmpty())) {
+    if (--users == 0) {
       var _ = release(0);
     }
   }
 
-  void addInner(Grant bare) {
-    if (inner == null) inner = new ArrayList<>();
-    inner.add(bare);
-    bare.addWork(this, bare.taker);
-  }
-
-  void releaseInner() {
-    synchronized (session) {
-      while (inner != null && !inner.isEmpty()) {
-        var _ = inner.remove(inner.size() - 1).release(0);
-      }
-    }
-  }
-
-  /** Tells the work that its keeper is closed, and keeps the claim. */
+  /** Tells the holder that its keeper is closed, and keeps the claim. */
   void stop() {
     stopped = new CompletableFuture<>();
     revocation = CLOSED;

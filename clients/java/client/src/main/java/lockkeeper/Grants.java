@@ -36,7 +36,6 @@ final class Grants {
   /** The reply to an acquire can be repeated after a notice about its token. */
   private final Map<Long, ClaimNotice> earlyNotices = new LinkedHashMap<>();
 
-  private boolean isClosing;
   private long dropCheckMs;
 
   Grants(Session session) {
@@ -68,7 +67,7 @@ final class Grants {
 
   Requests.Request submit(AcquireRequest wanted, LocalOptions options) {
     synchronized (session) {
-      if (isClosing) throw LockkeeperException.closed();
+      if (session.closing.hasBegun()) throw LockkeeperException.closed();
       if (session.isOver()) throw session.ended.join().forCaller();
       if (session.requests.size() >= ACQUIRES_MAX) {
         throw new LockkeeperException(
@@ -80,10 +79,8 @@ final class Grants {
       request.acquire = wanted;
       request.isCampaign = options.isCampaign();
       request.sinceMs = BootClock.nowMs();
-      var taker = options.isObserved() && !wanted.hasRun() ? Thread.currentThread() : null;
       request.granted =
-          request.reply.thenApply(
-              answer -> onAcquired(wanted, options, taker, answer.getAcquire()));
+          request.reply.thenApply(answer -> onAcquired(wanted, options, answer.getAcquire()));
       return request;
     }
   }
@@ -112,8 +109,11 @@ final class Grants {
   static Reply resultOf(Requests.Request request) {
     try {
       var result = Waits.resultNow(request.granted);
-      if (result.held() != null) result.held().assertHeld();
-      return result;
+      var held = result.held();
+      if (held == null || held.isHeld()) return result;
+      // The program never gets this handle, which a close would keep for it.
+      var _ = held.grant.release(0);
+      throw held.error(Outcome.NOT_DONE);
     } catch (LockkeeperException error) {
       if (error.is(RefusalCode.REFUSAL_CODE_TIMEOUT)) return new Reply(null, null);
       throw error;
@@ -132,13 +132,11 @@ final class Grants {
     }
   }
 
-  private Reply onAcquired(
-      AcquireRequest wanted, LocalOptions options, Thread taker, AcquireResponse response) {
+  private Reply onAcquired(AcquireRequest wanted, LocalOptions options, AcquireResponse response) {
     try {
       if (response.hasStoredResult()) return new Reply(null, response.getStoredResult());
       if (response.getAskAgain()) return new Reply(null, null);
       var grant = new Grant(session, wanted, response, options.maxHoldMs());
-      grant.taker = taker;
       grant.older = byToken.put(grant.token(), grant);
       if (grant.older != null) {
         grant.lockDelayMs = Math.max(grant.lockDelayMs, grant.older.lockDelayMs);
@@ -213,8 +211,8 @@ final class Grants {
               Reports.inform(
                   "the handle of "
                       + grant.quotedNames()
-                      + " was dropped while it was held; it stays held until the keeper is"
-                      + " closed"));
+                      + " was dropped while it was held; it stays held until five minutes after"
+                      + " the keeper is closed"));
     }
   }
 
@@ -224,54 +222,5 @@ final class Grants {
 
   boolean isEmpty() {
     return byToken.isEmpty();
-  }
-
-  /**
-   * Ends all waits, and notifies all holders. Returns the grants that it has kept for their work.
-   * If there are none, the end of the session frees the names.
-   */
-  List<Grant> stopAll() {
-    if (isClosing) return List.of();
-    isClosing = true;
-    if (!session.isOver()) {
-      session.requests.cancelAcquires(LockkeeperException.closed());
-      session.maxHolds.expireDue(BootClock.nowMs());
-    }
-    keepForOuterWork();
-    var working = all().stream().filter(grant -> !grant.work.isEmpty()).toList();
-    for (long token : List.copyOf(byToken.keySet())) {
-      var grants = withToken(token);
-      long cooldownMs = 0;
-      for (var grant : grants)
-        cooldownMs = Math.max(cooldownMs, Math.max(grant.cooldownMs, grant.cooldownAtCloseMs));
-      for (var grant : grants) {
-        grant.cooldownMs = cooldownMs;
-        if (!grant.work.isEmpty()) {
-          grant.stop();
-          continue;
-        }
-        if (cooldownMs > 0 || grant.isUnusedKey() || !working.isEmpty()) {
-          var _ = grant.release(0);
-        }
-        grant.revoke(Grant.CLOSED);
-      }
-    }
-    return working;
-  }
-
-  /** A bare handle belongs to the work that its thread was already running when it took that. */
-  private void keepForOuterWork() {
-    Map<Thread, Grant> outermost = new HashMap<>();
-    for (var grant : all()) {
-      for (var thread : grant.work.values()) {
-        if (thread != null && !grant.isRecording)
-          outermost.merge(thread, grant, (one, other) -> one.token() < other.token() ? one : other);
-      }
-    }
-    for (var grant : all()) {
-      var outer = outermost.get(grant.taker);
-      if (outer != null && grant.work.isEmpty() && outer.token() < grant.token())
-        outer.addInner(grant);
-    }
   }
 }

@@ -119,7 +119,10 @@ public final class Held implements AutoCloseable {
     }
   }
 
-  /** Calls the listener when the names are lost, or the keeper is closed while they are held. */
+  /**
+   * Calls the listener when the names are lost, or the keeper is closed while they are held. After
+   * a close, they stay held until you release them.
+   */
   public void onLost(Consumer<LockkeeperException> listener) {
     Arguments.present("the listener", listener);
     listen(each -> each.lost, each -> listener.accept(each.error(Outcome.UNKNOWN)));
@@ -190,9 +193,9 @@ public final class Held implements AutoCloseable {
   }
 
   /**
-   * Keeps everybody out for this long if the keeper is closed while the names are held. That frees
-   * a handle at once, and starts no lock delay. Throws {@link ErrorCode#LOCK_LOST} if it is too
-   * late for that.
+   * Asks the close of the keeper to release this handle, and to keep everybody out for this long.
+   * Work that runs under it still ends first. Throws {@link ErrorCode#LOCK_LOST} if it is too late
+   * for that.
    */
   public void coolDownAtClose(Duration cooldown) {
     synchronized (session) {

@@ -17,8 +17,15 @@ final class HoldsOfClient extends Holds {
 
   @Override
   protected void addWork(Held handle) {
-    if (handle.grant != null && !handle.beginWork(Thread.currentThread()))
-      throw handle.error(Outcome.NOT_DONE);
+    if (handle.grant == null || handle.beginWork(Thread.currentThread())) return;
+    var error = handle.error(Outcome.NOT_DONE);
+    handle.abandon();
+    throw error;
+  }
+
+  @Override
+  protected void closeAndFree(Keeper keeper) {
+    keeper.close(true);
   }
 
   @Override

@@ -134,7 +134,9 @@ public final class Keeper implements AutoCloseable {
    * Outcome#NOT_DONE} becomes the cause of one with {@link Outcome#UNKNOWN}.
    *
    * <p>If the work returns a {@link CompletionStage}, the lock is held until that has completed.
-   * This call does not wait for it, and returns a stage that completes after the release.
+   * This call does not wait for it, and returns a stage that completes after the release. A
+   * publisher or any other unfinished {@code Future} would run after the release, so it is refused
+   * with {@link ErrorCode#INVALID} and {@link Outcome#UNKNOWN}.
    */
   public <T, E extends Exception> T withLock(Claim claim, Work<T, E> work)
       throws E, InterruptedException {
@@ -157,6 +159,8 @@ public final class Keeper implements AutoCloseable {
 
     @SuppressWarnings("unchecked") // The rest has the class of the result.
     <T> T endWith(T result) {
+      var refusal = LazyResults.refusalOf(result);
+      if (refusal != null) throw refusal;
       if (result instanceof CompletionStage<?> stage)
         rest = AsyncAcquire.holdUntilComplete(held, stage);
       return rest == null ? result : (T) rest;
@@ -269,19 +273,24 @@ public final class Keeper implements AutoCloseable {
   }
 
   /**
-   * Notifies all holders, and releases their handles. The names of work that the keeper runs, as in
-   * {@link #withLock}, and those that its thread has taken, stay held until that work has ended.
-   * This call waits for it for up to two seconds.
+   * Notifies all holders, ends all waits and memberships, and waits up to two seconds for the
+   * releases. It frees no name that the program has not released. Afterwards the keeper renews for
+   * as long as work runs, as in {@link #withLock}, and for up to five minutes for any other handle.
+   * That keeps no process running.
    */
   @Override
   public void close() {
+    close(false);
+  }
+
+  void close(boolean freesAll) {
     Session last;
     synchronized (monitor) {
       isClosed = true;
       last = session;
       for (var watch : watches) watch.fail(LockkeeperException.closed());
     }
-    if (last == null || last.close()) threads.awaitEnd(settings.connectTimeoutMs());
+    if (last == null || last.closing.close(freesAll)) threads.awaitEnd(settings.connectTimeoutMs());
   }
 
   /** The session and its connection may outlast the close. */

@@ -2,6 +2,7 @@ package lockkeeper;
 
 import java.util.ArrayList;
 import java.util.HashSet;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -24,7 +25,7 @@ final class MaxHolds {
 
   private final Session session;
   private final Set<Grant> limited = new HashSet<>();
-  private final Set<Expiry> expiries = new HashSet<>();
+  private final Set<Expiry> expiries = new LinkedHashSet<>();
 
   MaxHolds(Session session) {
     this.session = session;
@@ -116,6 +117,8 @@ final class MaxHolds {
 
   /** Fails the grants that are on their way. The result completes when the cluster has none. */
   private CompletableFuture<Void> settleOthers(AcquireRequest claim, Grant grant) {
+    // Only a claim with an owner can be entered again, and thousands may expire in one tick.
+    if (claim.getOwner().isEmpty()) return CompletableFuture.completedFuture(null);
     for (var request : List.copyOf(session.requests.all())) {
       if (request.isWaiting() && mayReenter(request.acquire, claim))
         session.requests.cancel(request, grant.error(Outcome.NOT_DONE));

@@ -1,6 +1,5 @@
 package lockkeeper;
 
-import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
@@ -10,7 +9,6 @@ import java.util.concurrent.Future;
 import java.util.concurrent.locks.LockSupport;
 import lockkeeper.v1.AttachResponse;
 import lockkeeper.v1.ClientHello;
-import lockkeeper.v1.CloseSessionRequest;
 import lockkeeper.v1.KeepAliveRequest;
 import lockkeeper.v1.KeepAliveResponse;
 import lockkeeper.v1.NumberedReply;
@@ -25,9 +23,6 @@ import lockkeeper.v1.Topology;
  * application waits or does I/O in that monitor, and no code of the application runs in it.
  */
 final class Session {
-  /** A close gives the work that it has notified this long to end. */
-  private static final long WORK_ENDS_MS = 2_000;
-
   static {
     // A class that is first used while the heap is full stays unusable, so these are loaded early.
     var _ =
@@ -49,6 +44,7 @@ final class Session {
   final Wakeups wakeups = new Wakeups(this);
   final Grants grants = new Grants(this);
   final MaxHolds maxHolds = new MaxHolds(this);
+  final Closing closing = new Closing(this);
   final CompletableFuture<LockkeeperException> ended = new CompletableFuture<>();
 
   /** These run in the monitor when the session ends, and perhaps more than once. */
@@ -68,7 +64,6 @@ final class Session {
   private int leaderToTry;
   private volatile Thread renewer;
   private volatile Throwable failure;
-  private CompletableFuture<NumberedReply> closeReply;
   private boolean isCleanedUp;
 
   Session(Settings.Chosen settings, Route route, Threads threads, Acquirer acquirer) {
@@ -179,48 +174,6 @@ final class Session {
     return CompletableFuture.completedFuture(current.connection);
   }
 
-  /** Returns false if work still runs. The session then ends after the last release. */
-  boolean close() {
-    List<CompletableFuture<Void>> ofOtherThreads = new ArrayList<>();
-    synchronized (this) {
-      for (var grant : grants.stopAll()) {
-        if (!grant.work.containsValue(Thread.currentThread())) ofOtherThreads.add(grant.stopped);
-        var _ = grant.stopped.thenRunAsync(this::endIfUnused, threads.closer);
-      }
-    }
-    Waits.isDoneDespiteInterrupts(
-        CompletableFuture.allOf(ofOtherThreads.toArray(CompletableFuture<?>[]::new)), WORK_ENDS_MS);
-    return endIfUnused();
-  }
-
-  /**
-   * Releases may carry a result or a cooldown, so the session is closed only after their replies.
-   * Otherwise it expires.
-   */
-  private boolean endIfUnused() {
-    boolean isUnused;
-    CompletableFuture<Void> released;
-    synchronized (this) {
-      isUnused = grants.isEmpty();
-      released = CompletableFuture.allOf(requests.allAnswered(), maxHolds.allReleased());
-    }
-    boolean isReleased =
-        isOpen() && Waits.isDoneDespiteInterrupts(released, settings.connectTimeoutMs());
-    if (!isUnused) return false;
-    if (isReleased) Waits.isDoneDespiteInterrupts(sendClose(), settings.connectTimeoutMs());
-    end(LockkeeperException.closed());
-    return true;
-  }
-
-  private synchronized CompletableFuture<NumberedReply> sendClose() {
-    if (closeReply == null)
-      closeReply =
-          submit(
-              NumberedRequest.newBuilder()
-                  .setCloseSession(CloseSessionRequest.getDefaultInstance()));
-    return closeReply;
-  }
-
   synchronized CompletableFuture<NumberedReply> submit(NumberedRequest.Builder request) {
     if (isOver()) return CompletableFuture.failedFuture(ended.join());
     return requests.submit(request, null).reply;
@@ -260,6 +213,7 @@ final class Session {
     if (!current.isHealthy(nowMs)) notifyAll();
     longWaits.check(nowMs);
     grants.reportDropped(nowMs);
+    closing.giveUpIfDue(nowMs);
     return true;
   }
 

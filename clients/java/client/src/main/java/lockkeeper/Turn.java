@@ -54,7 +54,6 @@ final class Turn {
       } catch (LockkeeperException error) {
         // The stored result that was the reply has expired.
         if (error.is(RefusalCode.REFUSAL_CODE_STALE_REQUEST)) continue;
-        if (error.is(RefusalCode.REFUSAL_CODE_UNSUPPORTED)) throw oldNodes(error);
         if (isReserved || !error.isRefusal()) withdraw();
         throw error;
       }
@@ -64,14 +63,6 @@ final class Turn {
   private void withdraw() {
     if (held != null) finish(null, keeper.settings.connectTimeoutMs());
     else if (session != null && session.isOpen()) finish(null, 0);
-  }
-
-  private static LockkeeperException oldNodes(LockkeeperException refusal) {
-    var message =
-        "the work was not started, because once needs nodes of 0.10.0 or later; upgrade the nodes"
-            + " first: "
-            + refusal.getMessage();
-    return new LockkeeperException(ErrorCode.REFUSED, Outcome.NOT_DONE, message, refusal);
   }
 
   /** Returns the result as JSON. */
@@ -144,10 +135,7 @@ final class Turn {
    */
   private boolean finish(String text, long waitMs) {
     var finished = new CompletableFuture<Boolean>();
-    if (held != null) {
-      held.grant.isRecording = true;
-      held.grant.releaseInner();
-    }
+    if (held != null) held.grant.isRecording = true;
     keeper.threads.startVital(
         "store",
         () -> {
@@ -194,9 +182,7 @@ final class Turn {
         current.await(reply, Waits.FOREVER_MS);
         return Waits.resultNow(reply).getFinish().getRecorded();
       } catch (LockkeeperException error) {
-        if (error.code() == ErrorCode.CLOSED
-            || error.code() == ErrorCode.INVALID
-            || error.is(RefusalCode.REFUSAL_CODE_UNSUPPORTED)) break;
+        if (error.code() == ErrorCode.CLOSED || error.code() == ErrorCode.INVALID) break;
         failures.pauseAfter(error);
       }
     } while (BootClock.nowMs() < endMs);

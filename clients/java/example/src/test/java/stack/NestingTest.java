@@ -19,6 +19,7 @@ import lockkeeper.ErrorCode;
 import lockkeeper.Keeper;
 import lockkeeper.LockkeeperException;
 import lockkeeper.Outcome;
+import lockkeeper.internal.Holds;
 import lockkeeper.jdbc.PostgresGuard;
 import lockkeeper.spring.TransactionFence;
 import org.junit.jupiter.api.AfterEach;
@@ -48,7 +49,7 @@ class NestingTest {
 
   @AfterEach
   void close() {
-    keeper.close();
+    Holds.tearDown(keeper);
   }
 
   private static LockkeeperException refusal(Runnable call) {

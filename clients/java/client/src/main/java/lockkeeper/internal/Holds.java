@@ -2,6 +2,7 @@ package lockkeeper.internal;
 
 import lockkeeper.Claim;
 import lockkeeper.Held;
+import lockkeeper.Keeper;
 
 /**
  * Gives the other packages of the library what must not become a part of the public API. Each
@@ -17,15 +18,15 @@ public abstract class Holds {
 
   /**
    * Returns true while the keeper has the claim of this handle. That may be for a transaction, for
-   * another handle of a reentrant claim, or for work that outlasts the close of the keeper.
+   * another handle of a reentrant claim, or for a holder that outlasts the close of the keeper.
    */
   public static boolean isClaimed(Held handle) {
     return client == null ? handle.isHeld() : client.hasClaim(handle);
   }
 
   /**
-   * Declares that this thread works under the handle until that is released, so that a close keeps
-   * its names. Throws if it is too late for that.
+   * Declares that this thread works under the handle until that is released, so that a closed
+   * keeper renews it without a limit. If it is too late for that, this releases it, and throws.
    */
   public static void beginWork(Held handle) {
     if (client != null) client.addWork(handle);
@@ -35,6 +36,13 @@ public abstract class Holds {
   public static Claim unobserved(Claim claim) {
     return client == null ? claim : client.hide(claim);
   }
+
+  /** Closes a keeper at the end of a test, and frees all its names at once. */
+  public static void tearDown(Keeper keeper) {
+    client.closeAndFree(keeper);
+  }
+
+  protected abstract void closeAndFree(Keeper keeper);
 
   protected abstract boolean hasClaim(Held handle);
 

@@ -13,6 +13,7 @@ import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.regex.Pattern;
 import lockkeeper.Keeper;
+import lockkeeper.internal.Holds;
 
 /**
  * Gives a test a real node: an empty {@code lockkeeper dev} on free ports. That command must be on
@@ -81,11 +82,11 @@ public final class TestNode implements AutoCloseable {
     }
   }
 
-  /** Closes the keepers of {@link #connect}, and stops the node. */
+  /** Closes the keepers of {@link #connect}, frees all that they hold, and stops the node. */
   @Override
   public void close() {
     try {
-      keepers.forEach(Keeper::close);
+      keepers.forEach(Holds::tearDown);
     } finally {
       stop();
       try {
