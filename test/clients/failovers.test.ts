@@ -47,7 +47,7 @@ describe('the SQL guard of every client', { skip: NO_TOOLS || NO_POSTGRES }, () 
   describe('with PostgreSQL', () =>
     storeFailuresContract(postgresStore, {
       ...Object.fromEntries(PYTHON_POOLS.map((pool) => [pool, python(pool)])),
-      'lib/pq': async (...args) => ({ ...(await writer('Go')(...args)), overrides: 'read-only default' }),
+      'lib/pq': writer('Go'),
       pgxpool: writer('Go', [pgxWriter, 'pool']),
       HikariCP: writer('Java'),
       'serializable Session': python('Session on psycopg', 'serializable'),

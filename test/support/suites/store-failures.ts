@@ -21,8 +21,6 @@ export interface FailingStore extends AsyncDisposable {
 export interface CounterWriter extends AsyncDisposable {
   /** The size of its pool. */
   readonly connections: number
-  /** The manual says that this kind of failover does not stop the library. */
-  readonly overrides?: string
   /** Adds 1 to its counter. After an error, it applies the remedy of the manual, if that names one. */
   write(): Promise<{ outcome: Outcome; message?: string }>
 }
@@ -75,11 +73,10 @@ export function storeFailuresContract(
   })
 
   it('leaves an old primary that is read-only', async () => {
-    for (const [kind, failOver] of store.failovers) {
+    for (const [, failOver] of store.failovers) {
       await forEach((row) => row.fillPool())
       await failOver()
       await forEach(async (row) => {
-        if (row.writer.overrides === kind) return
         // After a restart, the first writes only find their connections broken.
         for (let k = 0; k <= row.writer.connections; k++) await row.write()
         row.relay.redirect(store.url)

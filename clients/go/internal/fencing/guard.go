@@ -25,6 +25,8 @@ const (
 	forbidCommit = "declare lockkeeper_guard cursor with hold for select current_setting('lockkeeper.only_the_guard_may_commit')"
 	allowCommit  = "close lockkeeper_guard"
 	noSuchCursor = "34000"
+	// lib/pq begins each transaction with READ WRITE, which overrides the setting of a demoted primary.
+	obeyReadOnly = "select set_config('transaction_read_only', 'on', true) where current_setting('default_transaction_read_only') = 'on'"
 	// This fails on a read-only server. The work could hide the same error of its own statements.
 	// The rollback frees the table, so that the transaction still locks it after those of the work.
 	requireWritable = "savepoint lockkeeper; select from lockkeeper_fences where false for share; rollback to lockkeeper; release lockkeeper"
@@ -180,7 +182,7 @@ func (g Guard[T]) run(ctx context.Context, isForWork bool, body func(T) error) e
 		return notDone(err)
 	}
 	defer tx.Rollback(ctx)
-	err = tx.Exec(ctx, fmt.Sprint("set local idle_in_transaction_session_timeout = ", idle.Milliseconds()))
+	err = tx.Exec(ctx, fmt.Sprint("set local idle_in_transaction_session_timeout = ", idle.Milliseconds(), "; ", obeyReadOnly))
 	if err == nil && isForWork {
 		err = tx.Exec(ctx, requireWritable+"; "+forbidCommit)
 	}
