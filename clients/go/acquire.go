@@ -70,7 +70,6 @@ func (k *Keeper) perform(ctx context.Context, message *wire.NumberedRequest, t t
 	if ctx.Err() != nil {
 		return result{err: ended(ctx)}
 	}
-	t.outer, _ = ctx.Value(outerKey{}).(*handle)
 	k.mu.Lock()
 	if err := k.current.awaitQueued(ctx, message, t); err != nil {
 		k.mu.Unlock()

@@ -2,8 +2,12 @@ package lockkeeper
 
 import (
 	"context"
+	"fmt"
 	"testing"
 	"time"
+
+	"lockkeeper/internal/testnode"
+	"lockkeeper/internal/wire"
 )
 
 func (f *fixture) tryName(name string, want error) {
@@ -12,7 +16,7 @@ func (f *fixture) tryName(name string, want error) {
 	f.expect(err, want)
 }
 
-func TestCloseFreesABareHandleAtOnceAndOtherNamesWhenTheirWorkEnds(t *testing.T) {
+func TestCloseFreesEachNameWhenItIsReleased(t *testing.T) {
 	f, other := setUp(t, Config{TTL: time.Minute}), setUp(t, Config{})
 	begun, mayEnd := make(chan bool), make(chan bool)
 	work := func(ctx context.Context, _ *Lock) error {
@@ -43,6 +47,9 @@ func TestCloseFreesABareHandleAtOnceAndOtherNamesWhenTheirWorkEnds(t *testing.T)
 	f.expect(<-watched, ErrClosed)
 	f.expect(bare.Err(), ErrClosed)
 	f.untilReported("until the work has ended")
+	f.untilReported(fmt.Sprintf("keeps %q for up to five minutes", f.name))
+	other.tryName(f.name, ErrLocked)
+	f.expect(bare.Release(), nil)
 	other.tryName(f.name, nil)
 	other.tryName(f.name+"/lock", ErrLocked)
 	other.tryName(f.name+"/lead", ErrLocked)
@@ -76,7 +83,7 @@ func TestCloseWaitsForALeaderThatObeys(t *testing.T) {
 func TestCloseDoesNotWaitForTheWorkThatCallsItAndItsMaximumHoldStays(t *testing.T) {
 	f, other := setUp(t, Config{TTL: time.Minute}), setUp(t, Config{})
 	err := f.WithLock(f.ctx, f.name, func(_ context.Context, lock *Lock) error {
-		if f.Close(); now() >= f.current.closing.workEndsBy {
+		if f.Close(); now() >= f.current.closing.waitEndsBy {
 			t.Error("Close has waited for its caller")
 		}
 		other.tryName(f.name, ErrLocked)
@@ -87,29 +94,55 @@ func TestCloseDoesNotWaitForTheWorkThatCallsItAndItsMaximumHoldStays(t *testing.
 	f.expect(err, ErrMaxHold)
 }
 
-func TestCloseKeepsABareHandleThatRunningWorkHasTaken(t *testing.T) {
+func TestCloseEndsAMembershipAndWaitsForTheReleaseOfEveryOtherHandle(t *testing.T) {
 	f, other := setUp(t, Config{TTL: time.Minute}), setUp(t, Config{})
-	take := func(ctx context.Context, name string) *Lock {
-		lock, err := f.Lock(ctx, f.name+name)
+	take := func(lock *Lock, err error) *Lock {
 		f.expect(err, nil)
 		return lock
 	}
-	f.WithLock(f.ctx, f.name, func(ctx context.Context, _ *Lock) error { return take(ctx, "/old").Err() })
-	_, err := Once(f.ctx, f.Keeper, f.name+"/once", OnceOptions{TTL: time.Hour}, func(ctx context.Context, key *Lock) (int, error) {
-		released := take(ctx, "/released")
-		f.WithLock(key.Context(), f.name, func(ctx context.Context, _ *Lock) error { return take(ctx, "/left").Err() })
-		if f.Close(); now() >= f.current.closing.workEndsBy {
-			t.Error("Close has waited for its caller")
-		}
-		f.expect(released.Err(), ErrClosed)
-		other.tryName(f.name+"/old", nil)
-		other.tryName(f.name+"/released", ErrLocked)
-		f.expect(released.Release(), nil)
-		other.tryName(f.name+"/released", nil)
-		other.tryName(f.name+"/left", ErrLocked)
-		return 0, nil
-	})
-	f.expect(err, nil)
+	permit := take(f.Semaphore(f.name+"/permit", 1).Acquire(f.ctx, 1))
+	handles := []*Lock{f.take(Shared()), permit, take(f.Election(f.name+"/lead").Campaign(f.ctx, ""))}
+	take(f.Group(f.name+"/group").Join(f.ctx, ""))
+	closed := make(chan error)
+	go func() { closed <- f.Close() }()
+	other.untilState(f.name+"/group", func(state *wire.NameState) bool { return state.MemberCount == 0 })
+	other.tryName(f.name, ErrLocked)
+	other.tryName(f.name+"/lead", ErrLocked)
+	_, err := other.Semaphore(f.name+"/permit", 1).TryAcquire(f.ctx, 1)
+	f.expect(err, ErrLocked)
+	for _, each := range handles {
+		f.expect(context.Cause(each.Context()), ErrClosed)
+		f.expect(each.Release(), nil)
+	}
+	f.expect(<-closed, nil)
 	f.until("the end of the session", func() bool { return f.current.ctx.Err() != nil })
-	other.tryName(f.name+"/left", nil)
+	other.tryName(f.name, nil)
+}
+
+func TestAHandleThatIsNeverReleasedExpiresAfterItsTimeAndTheLastWork(t *testing.T) {
+	f, other := setUp(t, Config{TTL: 3 * time.Second}), setUp(t, Config{})
+	bare, s := f.take(LockDelay(time.Hour)), f.current
+	f.WithLock(f.ctx, f.name+"/work", func(context.Context, *Lock) error {
+		f.Close()
+		s.locked(func() {
+			s.closing.keepsUntil = now()
+			s.tick()
+		})
+		f.expect(bare.Err(), ErrClosed)
+		return nil
+	})
+	f.untilReported(fmt.Sprintf("no longer renews %q", f.name))
+	f.expect(bare.Release(), ErrLost)
+	other.untilState(f.name, isCoolingDown)
+}
+
+func TestTheTeardownOfATestFreesWhatItHasLeft(t *testing.T) {
+	var teardown func()
+	other := setUp(t, Config{})
+	keeper, err := Connect(testnode.Context(&teardown), Config{TTL: time.Hour, ConnectTimeout: time.Minute})
+	other.expect(err, nil)
+	_, err = keeper.Lock(other.ctx, other.name, LockDelay(time.Hour))
+	other.expect(err, nil)
+	teardown()
+	other.tryName(other.name, nil)
 }

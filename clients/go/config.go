@@ -30,7 +30,7 @@ type Config struct {
 	// Label shows operators which client this is. The default has the program, the host and the process id.
 	Label string
 	// Logger gets failures that the client handles by itself, and the causes of long waits. Without one, only a
-	// wait for oneself and work that outlives its lock are reported, to [slog.Default].
+	// wait for oneself, work that outlives its lock and a lock that outlives Close are reported, to [slog.Default].
 	Logger *slog.Logger
 	// Lazy lets [Connect] return at once, so that a program can start while the cluster is down. The first call
 	// that needs the cluster connects.

@@ -42,6 +42,7 @@ func ExampleSemaphore() {
 		if permits, err := keeper.Semaphore("licences", 4).TryAcquire(ctx, 2); err != nil {
 			fmt.Println(err)
 		} else {
+			defer permits.Release()
 			fmt.Println(permits.PermitNumbers())
 		}
 	}

@@ -22,7 +22,6 @@ type handle struct {
 	grant
 	session   *session
 	claim     *wire.AcquireRequest // is nil after TryLockAny
-	outer     *handle              // has lent the context in which this one was taken, or is nil
 	owner     string
 	lockDelay time.Duration
 	grantedAt time.Duration
@@ -47,13 +46,13 @@ type handle struct {
 func (s *session) newHandle(r *request, g grant) *handle {
 	wanted, at := r.message.GetAcquireAny(), now()
 	l := &handle{
-		grant: g, session: s, claim: r.claim, outer: r.outer, older: s.locks[g.token],
+		grant: g, session: s, claim: r.claim, older: s.locks[g.token],
 		owner:     cmp.Or(r.claim.GetOwner(), wanted.GetOwner()),
 		lockDelay: time.Duration(cmp.Or(r.claim.GetLockDelayMs(), wanted.GetLockDelayMs())) * time.Millisecond,
 		grantedAt: at, progressAt: at, maxHold: r.maxHold,
 		requested: make(chan struct{}),
 	}
-	l.ctx, l.cancel = context.WithCancelCause(context.WithValue(context.WithoutCancel(r.values), outerKey{}, l))
+	l.ctx, l.cancel = context.WithCancelCause(context.WithoutCancel(r.values))
 	if s.locks[l.token] = l; l.older != nil {
 		l.older.newer = l
 	}
@@ -72,7 +71,7 @@ func (s *session) newHandle(r *request, g grant) *handle {
 // isLive asks the clock, because a timer may be late.
 func (l *handle) isLive() bool { return l.hasName() && l.final == "" }
 
-// hasName is also true for a handle that a close has ended, until its work returns.
+// hasName is also true for a handle that a close has ended, until the program releases it.
 func (l *handle) hasName() bool {
 	if l.session.isOver() || (l.final != "" && !l.isKept()) {
 		return false

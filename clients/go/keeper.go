@@ -14,6 +14,8 @@ import (
 	"log/slog"
 	"runtime/debug"
 	"sync"
+
+	"lockkeeper/internal/testnode"
 )
 
 // Keeper has a session with a cluster, renews it, and moves it to another node if one fails.
@@ -42,6 +44,7 @@ func Connect(ctx context.Context, config Config) (*Keeper, error) {
 	k := &Keeper{config: config, route: route{seeds: seeds, triedAt: map[string]int{}, problems: map[string]error{}}}
 	k.ctx, k.cancel = context.WithCancel(context.Background())
 	k.reports.logger = config.Logger
+	testnode.SetTeardown(ctx, func() { k.close(true) })
 	if config.Lazy {
 		return k, nil
 	}
@@ -52,22 +55,27 @@ func Connect(ctx context.Context, config Config) (*Keeper, error) {
 	return k, nil
 }
 
-// Close ends all waits, cancels the contexts of all locks, and releases those that no work runs under.
+// Close ends all waits and memberships, and cancels the contexts of all locks. It frees no lock, permit or
+// leadership that the program has not released.
 //
-// The work of [Keeper.WithLock], [Election.Lead] and [Once] keeps its names, and the locks that were taken with
-// its context, until it returns. Close waits for it for up to two seconds, unless that work is the caller, and as
-// long for the cluster. If the process ends first, the locks expire after the TTL. The keeper's goroutines end with
-// the last work. The error is always nil.
+// It waits for those releases for up to two seconds, except for the work that calls it, and as long for the cluster.
+// After that, the keeper renews its session while the work of [Keeper.WithLock], [Election.Lead] or [Once] runs, and
+// for up to five minutes for any other [Lock]. If the process ends first, the locks expire after the TTL. The keeper's
+// goroutines end with the session. The error is always nil.
 func (k *Keeper) Close() error {
+	k.close(false)
+	return nil
+}
+
+func (k *Keeper) close(freesAll bool) {
 	k.mu.Lock()
 	k.cancel()
 	s := k.current
 	k.mu.Unlock()
-	if s != nil && s.close(workOfCaller()) {
+	if s != nil && s.close(workOfCaller(), freesAll) {
 		k.goroutines.Wait()
 	}
 	k.reports.flush()
-	return nil
 }
 
 // session needs k.mu.

@@ -19,14 +19,17 @@ import (
 	"time"
 
 	"lockkeeper"
+	"lockkeeper/internal/testnode"
 )
 
 func start(t *testing.T) (context.Context, *lockkeeper.Keeper, string) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
-	keeper := connect()
+	var teardown func()
+	keeper, err := lockkeeper.Connect(testnode.Context(&teardown), lockkeeper.Config{ConnectTimeout: time.Minute})
+	expect(t, err, nil)
 	t.Cleanup(func() {
 		cancel()
-		keeper.Close()
+		teardown()
 	})
 	return ctx, keeper, fmt.Sprint("go/", rand.Int64())
 }

@@ -19,7 +19,7 @@ const (
 	Unsure State = "unsure"
 	// Lost means that somebody else may hold the lock now, or soon. It is final.
 	Lost State = "lost"
-	// Released means that this program has released the lock, or closed the keeper.
+	// Released means that this program has released the lock, or has closed the keeper and should release it now.
 	Released State = "released"
 )
 
@@ -39,7 +39,7 @@ func (l *Lock) Token() uint64 { return l.token }
 // PermitNumbers returns which permits of a semaphore these are, from 0. No other holder has the same.
 func (l *Lock) PermitNumbers() []uint32 { return slices.Clone(l.permits) }
 
-// Context is cancelled when the lock is lost or released; [context.Cause] says why. That is before anybody
+// Context is cancelled when the lock is lost or released, or the keeper is closed; [context.Cause] says why. That is before anybody
 // else is granted the lock, unless this process was stopped or an operator took the lock by force.
 // It has the values of the context in which the lock was acquired, but not its deadline.
 func (l *Lock) Context() context.Context {
@@ -116,10 +116,10 @@ func (l *Lock) releaseIfHeld() *request {
 
 // bind returns a context for work that ends with ctx, and with the lock. Call the function when the work has returned.
 func (l *Lock) bind(ctx context.Context) (context.Context, func()) {
-	bound, cancel := context.WithCancelCause(context.WithValue(ctx, outerKey{}, l.handle))
+	bound, cancel := context.WithCancelCause(ctx)
 	stop := context.AfterFunc(l.ctx, func() { cancel(context.Cause(l.ctx)) })
 	return bound, func() {
-		l.endWork()
+		l.isWorking.Store(false)
 		stop()
 		cancel(errReleased)
 	}

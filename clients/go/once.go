@@ -45,7 +45,8 @@ type OnceOptions struct {
 // get [ErrNoResult] with the outcome [Unknown]. If Once returns an error with the outcome [Done], do not repeat the
 // work. If this call ran it, the result is returned along with that error.
 //
-// The context limits both the wait and the work.
+// The context limits the wait. Work that has begun gets its values and its deadline, but only repeatable work is
+// cancelled with it: a caller that hangs up would otherwise make the key unknown.
 func Once[T any](ctx context.Context, k *Keeper, key string, options OnceOptions, work func(context.Context, *Lock) (T, error)) (T, error) {
 	var none T
 	options.LockDelay = cmp.Or(options.LockDelay, k.config.TTL)
@@ -64,12 +65,18 @@ func Once[T any](ctx context.Context, k *Keeper, key string, options OnceOptions
 			t.fail(ctx, hasReturned || !options.Repeatable)
 		}
 	}()
-	working, end := t.lock.bind(ctx)
+	outer := ctx
+	if !options.Repeatable {
+		var stop context.CancelFunc
+		outer, stop = withOnlyDeadline(ctx)
+		defer stop()
+	}
+	working, end := t.lock.bind(outer)
 	defer end()
 	var value T
 	callWork(func() { value, err = work(working, t.lock) })
 	hasReturned = true
-	t.lock.endWork()
+	t.lock.isWorking.Store(false)
 	loss := t.lock.Err()
 	if err != nil {
 		hasOutcome = true
@@ -97,6 +104,14 @@ func Once[T any](ctx context.Context, k *Keeper, key string, options OnceOptions
 		return value, nil
 	}
 	return value, failure(Done, "the work for %q is done, but JSON can't be decoded into its result type", key)
+}
+
+// withOnlyDeadline returns a context that has the values and the deadline of ctx, and is not cancelled with it.
+func withOnlyDeadline(ctx context.Context) (context.Context, context.CancelFunc) {
+	if deadline, hasDeadline := ctx.Deadline(); hasDeadline {
+		return context.WithDeadline(context.WithoutCancel(ctx), deadline)
+	}
+	return context.WithoutCancel(ctx), func() {}
 }
 
 // withMaxHold adds a passed limit to err, because work often returns only the error of its context.

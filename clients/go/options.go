@@ -106,7 +106,6 @@ func MaxHold(d time.Duration) Option {
 type terms struct {
 	maxHold     time.Duration
 	isCandidate bool
-	outer       *handle
 }
 
 func (t *terms) apply(claim *wire.AcquireRequest, options []Option) error {

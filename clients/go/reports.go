@@ -127,7 +127,7 @@ func (l *handle) reportDropped() {
 	l.session.mu.Lock()
 	defer l.session.mu.Unlock()
 	if l.isLive() && !l.hasLentContext.Load() {
-		l.session.keeper.reports.add(slog.LevelWarn, fmt.Sprintf("the handle of %s was dropped while it was held; the lock stays held until the keeper is closed", quoted(l.names)))
+		l.session.keeper.reports.add(slog.LevelWarn, fmt.Sprintf("the handle of %s was dropped while it was held; the lock stays held until the session ends", quoted(l.names)))
 	}
 }
 

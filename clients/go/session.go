@@ -133,6 +133,7 @@ func (s *session) tickInterval() time.Duration { return min(s.config.TTL/20, 250
 func (s *session) tick() {
 	s.lease.awake()
 	s.updateUnsure()
+	s.expireIfAbandoned()
 	if s.isOver() || s.link == nil {
 		return
 	}

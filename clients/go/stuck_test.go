@@ -57,7 +57,7 @@ func setUp(t *testing.T, config Config) *fixture {
 	var err error
 	f.Keeper, err = Connect(ctx, config)
 	f.expect(err, nil)
-	t.Cleanup(func() { f.Close() })
+	t.Cleanup(func() { f.close(true) })
 	return f
 }
 

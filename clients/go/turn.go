@@ -3,7 +3,6 @@ package lockkeeper
 import (
 	"cmp"
 	"context"
-	"errors"
 	"time"
 
 	"lockkeeper/internal/wire"
@@ -58,9 +57,6 @@ func (t *turn) acquire(ctx context.Context) result {
 		case code == "STALE_REQUEST": // Its reply, a stored result, was lost and has expired since.
 			sleep(ctx, backoff(failures))
 			failures++
-		case code == "UNSUPPORTED":
-			const why = "the work was not started, because Once needs nodes of 0.10.0 or later; upgrade the nodes first"
-			return result{err: failure(NotDone, "%s: %w", why, errors.Unwrap(got.err))}
 		default:
 			if got.err != nil && !t.Repeatable && t.session != nil && (isReserved || code == "") {
 				t.record(nil)

@@ -49,7 +49,9 @@ func TestWorkThatReturnsTheErrorOfAnotherCallDoesNotReportItAsItsOwn(t *testing.
 		key, options := fmt.Sprint(name, isStrict), lockkeeper.OnceOptions{TTL: time.Hour, Repeatable: !isStrict}
 		group, cancel := context.WithCancelCause(ctx)
 		work := func(ctx context.Context, _ *lockkeeper.Lock) (int, error) {
-			cancel(other)
+			if cancel(other); isStrict { // Its own context is not cancelled.
+				ctx = group
+			}
 			return 0, context.Cause(ctx)
 		}
 		_, err := lockkeeper.Once(group, keeper, key, options, work)
@@ -62,5 +64,23 @@ func TestWorkThatReturnsTheErrorOfAnotherCallDoesNotReportItAsItsOwn(t *testing.
 		if _, err := lockkeeper.Once(ctx, keeper, key, options, work); (err != nil) != isStrict {
 			t.Fatalf("with Repeatable %v, the next caller got %v", !isStrict, err)
 		}
+	}
+}
+
+func TestStrictWorkKeepsTheValuesAndTheDeadlineOfItsCallerButIsNotCancelledWithIt(t *testing.T) {
+	type key struct{}
+	for isRepeatable, want := range map[bool]error{false: nil, true: context.Canceled} {
+		ctx, keeper, name := start(t)
+		caller, hangUp := context.WithCancel(context.WithValue(ctx, key{}, 7))
+		options := lockkeeper.OnceOptions{TTL: time.Hour, Repeatable: isRepeatable}
+		_, err := lockkeeper.Once(caller, keeper, name, options, func(working context.Context, _ *lockkeeper.Lock) (int, error) {
+			hangUp()
+			got, _ := working.Deadline()
+			if wanted, _ := ctx.Deadline(); !got.Equal(wanted) || working.Value(key{}) != 7 {
+				t.Errorf("the work has the deadline %v and the value %v", got, working.Value(key{}))
+			}
+			return 1, working.Err()
+		})
+		expect(t, err, want)
 	}
 }

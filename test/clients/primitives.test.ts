@@ -36,6 +36,7 @@ describe('every client', { skip: NO_TOOLS }, () => {
     await assert.rejects(waiting, { kind: 'closed', outcome: 'not done' })
     await assert.rejects(client.call('lock', { name }), { kind: 'closed' })
     assert.equal(await client.call('state', { token }), 'released')
+    await client.call('release', { token })
     await node.other.lock(name, { waitMs: 20_000 })
   })
 

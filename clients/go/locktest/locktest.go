@@ -69,14 +69,15 @@ func start(t testing.TB, flags ...string) *Node {
 	return nil
 }
 
-// Connect returns a new keeper, which is closed when the test ends.
+// Connect returns a new keeper, which is closed when the test ends. That also frees the locks that it still holds.
 func (n *Node) Connect() *lockkeeper.Keeper {
 	n.t.Helper()
-	keeper, err := lockkeeper.Connect(testnode.Context(), lockkeeper.Config{Addresses: n.Address, ConnectTimeout: timeout})
+	var teardown func()
+	keeper, err := lockkeeper.Connect(testnode.Context(&teardown), lockkeeper.Config{Addresses: n.Address, ConnectTimeout: timeout})
 	if err != nil {
 		n.t.Fatal(err)
 	}
-	n.t.Cleanup(func() { keeper.Close() })
+	n.t.Cleanup(teardown)
 	return keeper
 }
 
