@@ -2,11 +2,14 @@ import assert from 'node:assert/strict'
 import { cpSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, it } from 'node:test'
-import { CLIENTS, JAVA_TOOLS } from '../../scripts/cluster/client-tools.js'
+import { CLIENTS, CLIENTS_ENVIRONMENT, JAVA_TOOLS } from '../../scripts/cluster/client-tools.js'
 import { NO_POSTGRES } from '../compatibility/guards/database-server.js'
 import { fullTest } from '../support/full-run.js'
+import { eventually } from '../support/harness/eventually.js'
+import { Program } from '../support/harness/program.js'
 import { blocksOf, commandsIn, outputPattern } from '../support/pages.js'
 import { CounterDatabase } from './counters.js'
+import { STEP_MS_MAX } from './driver.js'
 import { ProxiedNode } from './proxied-node.js'
 import { buildJava, emptyFolder, NO_TOOLS, pathWithCommand, shell } from './tools.js'
 
@@ -47,6 +50,28 @@ describe('in an empty folder next to a checkout', { skip: NO_TOOLS || NO_POSTGRE
   const followPython = () => (python ??= follow('docs/use/python.md'))
 
   it('the page on Python works word for word', async () => void (await followPython()))
+
+  it('the recipe for FastAPI loses no deposit, also with more requests than the server has threads', async () => {
+    const [recipe] = blocksOf('docs/use/python.md', { heading: 'Lock around a session of SQLAlchemy' })
+    const cwd = emptyFolder()
+    writeFileSync(join(cwd, recipe!.file!), recipe!.code)
+    await database.pool.query('create table accounts as select 1 as id, 0 as balance')
+    const env = { ...CLIENTS_ENVIRONMENT, LOCKKEEPER_ADDRESSES: node.address, DATABASE_URL: database.url }
+    await using server = new Program('uvicorn', ['accounts:app', '--port', '0'], { cwd, env })
+    const url = await eventually(
+      'the server listens',
+      STEP_MS_MAX,
+      () => /http:\/\/[\d.:]+/.exec(server.stderr)?.[0],
+    )
+    const deposit = async () =>
+      (await fetch(`${url}/accounts/1/deposits?amount=1`, { method: 'POST' })).json()
+    const balances = await Promise.all(Array.from({ length: 50 }, deposit))
+    assert.deepEqual(new Set(balances), new Set(Array.from({ length: 50 }, (_, k) => k + 1)))
+    assert.deepEqual((await database.pool.query('delete from accounts returning balance')).rows, [
+      { balance: 50 },
+    ])
+    await database.pool.query('drop table accounts')
+  })
 
   fullTest('pip also installs from a wheel and from git', async () => {
     const run = await followPython()

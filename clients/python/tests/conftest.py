@@ -24,6 +24,7 @@ pytest_plugins = ["lockkeeper.testing"]
 def keeper():
     with lockkeeper.connect(ttl=60, connect_timeout=30) as keeper:
         yield keeper
+        keeper._core.close(frees_all=True).block()
 
 
 @pytest.fixture

@@ -1,9 +1,10 @@
 """A lock that is taken inside Django's `atomic` lasts until the transaction has ended."""
 
 import os
+import subprocess
 import threading
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from unittest import mock
 
 import django.db
@@ -12,10 +13,10 @@ from django.conf import settings
 from django.db import connection, transaction
 from django.test import TestCase
 from psycopg.conninfo import conninfo_to_dict
-from test_stuck import HOUR, age
+from test_stuck import HOUR, age, state_of, until
 
 import lockkeeper
-from lockkeeper import _atomic, _django, guard
+from lockkeeper import _atomic, _django, _snapshots, guard
 
 
 @pytest.fixture(autouse=True)
@@ -102,9 +103,8 @@ def test_a_handle_may_outlast_the_transaction(keeper, name, is_free):
     assert is_free(name)
 
 
-def test_keeps_nothing_shared_nor_in_a_read_only_transaction_nor_in_a_test_case(keeper, name, is_free):
+def test_keeps_no_permit_and_nothing_in_a_read_only_transaction_or_a_test_case(keeper, name, is_free):
     with transaction.atomic():
-        keeper.lock(name, shared=True).release()
         keeper.semaphore(name, 1).acquire().release()
         execute("set transaction read only")
         keeper.lock(name).release()
@@ -174,6 +174,33 @@ def test_refuses_an_old_snapshot_before_the_work(keeper, name, is_free, level):
 
 
 @pytest.mark.parametrize("has_read", [False, True])
+def test_finds_an_old_snapshot_in_any_language(keeper, name, monkeypatch, has_read):
+    def translated(*arguments):
+        if error := _django.refusal(*arguments):
+            error.args = (str(error)[::-1],)
+        return error
+
+    monkeypatch.setattr(_snapshots, "refusal", translated)
+    monkeypatch.setattr(_snapshots, "_meanings", {})
+    with transaction.atomic():
+        execute("set transaction isolation level repeatable read" + "; select 1" * has_read)
+        keeper.lock(f"{name}/shared", shared=True).release()
+        with pytest.raises(lockkeeper.InvalidError) if has_read else nullcontext():
+            keeper.lock([name, f"{name}/shared"]).release()
+            keeper.lock(f"{name}/second").release()
+
+
+def test_refuses_above_read_committed_if_the_control_fails(keeper, name, monkeypatch):
+    monkeypatch.setattr(_snapshots, "_meanings", {})
+    with transaction.atomic():
+        execute("set transaction isolation level repeatable read")
+        monkeypatch.setitem(connection.settings_dict["OPTIONS"], "dbname", "missing")
+        with pytest.raises(lockkeeper.InvalidError, match="snapshot"):
+            keeper.lock(name)
+
+
+@pytest.mark.parametrize("refused", ["set transaction", "execute"], ids=["directly", "behind a proxy"])
+@pytest.mark.parametrize("has_read", [False, True])
 @pytest.mark.parametrize(
     ("configured", "of_server", "uses_snapshot"),
     [
@@ -183,23 +210,43 @@ def test_refuses_an_old_snapshot_before_the_work(keeper, name, is_free, level):
         (None, "READ-COMMITTED", False),
     ],
 )
-def test_finds_an_old_snapshot_by_the_replies_of_mysql(monkeypatch, configured, of_server, uses_snapshot, has_read):
+def test_finds_an_old_snapshot_by_the_replies_of_mysql(
+    monkeypatch, configured, of_server, uses_snapshot, has_read, refused
+):
     def reply(_, statement):
-        if statement.startswith("set transaction") and has_read:
+        if statement.startswith(refused) and has_read:
             raise django.db.OperationalError(1568, "a transaction is in progress")
         return of_server if statement == "select @@transaction_isolation" else ""
 
-    monkeypatch.setattr(_django, "_run", reply)
+    for module in (_django, _snapshots):
+        monkeypatch.setattr(module, "run", reply)
     mysql = mock.Mock(vendor="mysql", isolation_level=configured, mysql_is_mariadb=False)
-    assert _django.has_snapshot(mysql) == (uses_snapshot and has_read)
+    assert _snapshots.has_snapshot(mysql) == (uses_snapshot and has_read)
 
 
 def test_rolls_back_if_a_kept_lock_is_lost_before_the_commit(keeper, row, name):
-    with pytest.raises(lockkeeper.MaxHoldError), transaction.atomic():
-        with keeper.lock(f"{name}/inner", max_hold=HOUR) as lock:
+    with pytest.raises(lockkeeper.LockLostError, match="by force"), transaction.atomic():
+        with keeper.lock(f"{name}/inner") as lock:
             execute(row.sql)
-        age(lock)
+        subprocess.run(["lockkeeper", "force-release", f"{name}/inner"], check=True, timeout=60)
+        until(lambda: lock.state == "lost")
     assert (row.read(), connection.get_autocommit()) == (0, True)
+
+
+def test_a_maximum_hold_ends_with_its_block(keeper, row, name, is_free):
+    with transaction.atomic():
+        for _ in range(2):
+            with keeper.lock(f"{name}/inner", max_hold=HOUR) as lock:
+                execute(row.sql)
+            age(lock)
+        assert (lock.state, is_free(f"{name}/inner")) == ("released", False)
+    with pytest.raises(lockkeeper.MaxHoldError), transaction.atomic():
+        keeper.lock(f"{name}/inner").release()
+        with suppress(lockkeeper.MaxHoldError), keeper.lock(f"{name}/inner", max_hold=HOUR) as lock:
+            execute(row.sql)
+            age(lock)
+            until(lambda: state_of(keeper, f"{name}/inner").holder_count == 0)
+    assert row.read() == 2
 
 
 def test_a_guard_keeps_a_second_lock_until_its_commit(keeper, row, name, is_free):
@@ -231,3 +278,109 @@ def test_takes_a_kept_lock_again_before_a_manual_commit(keeper, name, is_free):
 def test_ignores_a_mock_of_django(keeper, name):
     with mock.patch.dict("sys.modules", {"django": mock.MagicMock(), "django.db": mock.MagicMock()}):
         assert keeper.lock(name).state == "held"
+
+
+@pytest.mark.parametrize("shared", [False, True])
+def test_keeps_a_lock_from_before_the_transaction_that_is_released_in_it(keeper, name, is_free, shared):
+    lock = keeper.lock(name, shared=shared)
+    with transaction.atomic():
+        lock.release()
+        assert not is_free(name)
+        with keeper.lock(name, timeout=5) as again:
+            assert (again.token > lock.token) == shared
+        assert not is_free(name)
+    assert is_free(name)
+
+
+@pytest.mark.parametrize("alias", ["default", "lite"])
+@pytest.mark.parametrize("end", ["commit", "rollback"])
+def test_without_autocommit_keeps_a_lock_only_while_writes_are_uncommitted(keeper, name, is_free, alias, end):
+    database = django.db.connections[alias]
+    database.cursor().execute("create temp table if not exists written (n int)")
+    database.set_autocommit(False)
+    for statement, ends_inside, is_kept in [
+        ("select * from written", False, False),
+        ("insert into written values (1)", True, False),
+        ("insert into written values (1)", False, True),
+    ]:
+        with keeper.lock(name):
+            database.cursor().execute(statement)
+            if ends_inside:
+                getattr(database, end)()
+        assert is_free(name) != is_kept
+    getattr(database, end)()
+    assert is_free(name)
+    database.set_autocommit(True)
+
+
+def test_a_second_shared_request_passes_a_writer_that_waits(keeper, name, until_waiters):
+    with ThreadPoolExecutor(1) as pool, transaction.atomic():
+        with keeper.lock(name, shared=True) as first:
+            writer = pool.submit(keeper.lock, name, timeout=60)
+            until_waiters(1)
+            keeper.lock(name, shared=True, timeout=0).release()
+        with keeper.lock(name, shared=True, timeout=0) as second:
+            assert second.token == first.token
+        with keeper.lock(name, timeout=0) as upgraded:
+            assert upgraded.token > first.token
+        assert not writer.done()
+    assert writer.result().token > upgraded.token
+
+
+def test_an_upgrade_that_times_out_leaves_the_shared_lock(keeper, name, is_free):
+    reader = keeper.lock(name, shared=True)
+    with transaction.atomic():
+        keeper.lock(name, shared=True).release()
+        assert (keeper.try_lock(name), keeper.try_lock_any([name])) == (None, [])
+        in_thread(reader.release)
+        assert not is_free(name)
+    assert is_free(name)
+
+
+def test_two_transactions_that_upgrade_take_turns(keeper, name):
+    both = threading.Barrier(2, timeout=60)
+
+    def read_then_write():
+        with transaction.atomic():
+            keeper.lock(name, shared=True).release()
+            both.wait()
+            with keeper.lock(name) as lock:
+                return lock.token
+
+    with ThreadPoolExecutor(2) as pool:
+        ends = [pool.submit(in_thread, read_then_write) for _ in range(2)]
+    assert len({each.result() for each in ends}) == 2
+
+
+def test_try_lock_any_gets_the_kept_names_that_are_released_in_its_order(keeper, name, is_free):
+    a, b, c = names = [f"{name}/{each}" for each in "abc"]
+    with transaction.atomic():
+        keeper.lock(b).release()
+        for count in (1, 2, 3, 3):
+            locks = keeper.try_lock_any(names, count)
+            assert [each.names[0] for each in locks] == names[:count]
+            assert keeper.try_lock_any(names[:count]) == []
+            for each in locks:
+                each.release()
+    assert is_free([a, b, c])
+
+
+def test_a_handle_that_outlasts_the_transaction_has_all_its_names(keeper, name, is_free):
+    a, b = f"{name}/a", f"{name}/b"
+    for names in ([a], [a, b]):
+        with transaction.atomic():
+            keeper.lock(a).release()
+            lock = keeper.lock(names)
+        assert not any(map(is_free, names))
+        lock.release()
+        assert is_free(names)
+
+
+def test_the_end_of_a_transaction_frees_no_handle_that_only_a_close_has_ended(name, is_free):
+    with transaction.atomic():
+        own = lockkeeper.connect(ttl=600, connect_timeout=30)
+        lock = own.lock(name)
+        own.close()
+    assert not is_free(name)
+    lock.release()
+    assert is_free(name)

@@ -5,6 +5,7 @@ import queue
 import threading
 
 import pytest
+from test_stuck import until
 
 import lockkeeper
 from lockkeeper import _background, aio
@@ -12,7 +13,7 @@ from lockkeeper import _background, aio
 
 def test_a_finalizer_in_the_background_thread_can_release_and_close_but_not_acquire(keeper, name):
     other, errors = lockkeeper.connect(ttl=600, connect_timeout=30), queue.Queue()
-    other.lock(f"{name}/closed")
+    other.group(f"{name}/closed").join()
 
     def rows():
         try:
@@ -27,7 +28,8 @@ def test_a_finalizer_in_the_background_thread_can_release_and_close_but_not_acqu
     next(abandoned[0])
     _background.call_soon(abandoned.clear)
     errors.get(timeout=30).match("finalizer")
-    keeper.lock([name, f"{name}/closed"], timeout=30)
+    keeper.lock(name, timeout=30)
+    until(lambda: not keeper.group(f"{name}/closed").members())
 
 
 def test_calls_end_and_holders_notice_their_loss_while_the_background_thread_is_stalled(keeper, name):
@@ -64,7 +66,7 @@ def test_a_generator_that_is_finalized_during_the_exit_does_not_hang(keeper, nam
     """
     process = program(script)
     assert (process.communicate(), process.returncode) == (("held\n", ""), 0)
-    assert keeper.try_lock(name) is None  # The block was still open at the exit, so its lock expires.
+    assert keeper.try_lock(name)
 
 
 @pytest.mark.parametrize("step", ["lock.assert_held()", "keeper.try_lock(name)"])
@@ -130,13 +132,16 @@ def test_greenlets_wait_without_blocking_each_other_and_see_no_event_loop(progra
             os.wait()
         print({each.get() for each in [gevent.spawn(work) for _ in range(10)]})
         sleeper = gevent.spawn(gevent.sleep, 600)
-        keeper.lock(name).on_lost(lambda _: sleeper.kill())
+        lock = keeper.lock(name)
+        lock.on_lost(lambda _: (lock.release(), sleeper.kill()))
         signal.signal(signal.SIGALRM, lambda *_: (keeper.close(), signal.signal(signal.SIGALRM, signal.SIG_DFL)))
         signal.setitimer(signal.ITIMER_REAL, 0.2, 60)
         sleeper.join()
         print("stopped")
     """
-    assert program(script, gevent=True).communicate() == ("None\n{None}\nstopped\n", "")
+    output, reports = program(script, gevent=True).communicate()
+    assert output == "None\n{None}\nstopped\n"
+    assert all(line.startswith("the keeper is closed, but keeps") for line in reports.splitlines())
 
 
 def test_gevent_may_patch_a_child_whose_parent_has_connected(program):

@@ -1,14 +1,17 @@
-"""A close frees no name while work runs under it."""
+"""A close frees no name that the program has not released."""
 
 import asyncio
+import os
 import threading
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack
 
 import pytest
 from test_stuck import HOUR, age, until, until_cooldown
 
 import lockkeeper
 from lockkeeper import _closing, aio
+from lockkeeper.testing import Node
 
 
 @pytest.fixture
@@ -19,10 +22,10 @@ def closed():
 
 @pytest.fixture
 def patience(monkeypatch):
-    return lambda seconds: monkeypatch.setattr(_closing, "_WORK_TIMEOUT", seconds)
+    return lambda seconds: monkeypatch.setattr(_closing, "_WAIT_TIMEOUT", seconds)
 
 
-def test_frees_a_bare_handle_at_once_and_other_names_when_their_work_ends(keeper, closed, name, patience, caplog):
+def test_frees_each_name_when_it_is_released(keeper, closed, name, patience, caplog):
     patience(0.1)
     begun, may_end = threading.Barrier(4, timeout=60), threading.Event()
 
@@ -35,7 +38,7 @@ def test_frees_a_bare_handle_at_once_and_other_names_when_their_work_ends(keeper
         with closed.lock(f"{name}/block", lock_delay=HOUR) as lock:
             work(lock)
 
-    closed.lock(name, lock_delay=HOUR)
+    bare = closed.lock(name, lock_delay=HOUR)
     leaders = closed.election(name).observe()
     next(leaders)
     with ThreadPoolExecutor(5) as pool:
@@ -47,6 +50,9 @@ def test_frees_a_bare_handle_at_once_and_other_names_when_their_work_ends(keeper
         closed.close()
         try:
             assert [type(each.exception(60)) for each in waits] == [lockkeeper.ClosedError] * 2
+            assert (bare.state, keeper.try_lock(name)) == ("released", None)
+            until(lambda: f'keeps "{name}" for up to five minutes' in caplog.text)
+            bare.release()
             assert keeper.try_lock(name)
             assert keeper.try_lock_any([f"{name}/block", f"{name}/lead"]) == []
             with pytest.raises(lockkeeper.LockTimeoutError):
@@ -101,42 +107,104 @@ def test_the_maximum_hold_still_ends_work_that_hangs(keeper, closed, name):
         until_cooldown(keeper, name)
 
 
-def test_an_exit_leaves_the_lock_of_a_daemon_thread_to_expire(keeper, name, program):
-    script = """
-        import threading
+def test_ends_a_membership_and_waits_for_the_release_of_every_other_handle(keeper, closed, name, patience):
+    patience(HOUR)
+    permit, leadership = closed.semaphore(f"{name}/permit", 1).acquire(), closed.election(f"{name}/lead").campaign()
+    handles = [closed.lock(name, shared=True), permit, leadership]
+    closed.group(f"{name}/group").join()
+    with ThreadPoolExecutor(1) as pool:
+        closing = pool.submit(closed.close)
+        try:
+            until(lambda: not keeper.group(f"{name}/group").members())
+            assert keeper.try_lock_any([name, f"{name}/permit", f"{name}/lead"]) == []
+            assert all(each.wait_ended(0) for each in handles) and not closing.done()
+        finally:
+            for each in handles:
+                each.release()
+    assert keeper.try_lock([name, f"{name}/permit", f"{name}/lead"])
+
+
+def test_a_task_that_releases_in_finally_keeps_its_lock_until_then(keeper, name, patience):
+    patience(HOUR)
+
+    async def work(lock):
+        try:
+            await lock.wait_ended()
+            await asyncio.sleep(0.1)
+            return keeper.try_lock(name)
+        finally:
+            await lock.release()
+
+    async def main():
+        async with aio.connect(ttl=600, connect_timeout=30) as own:
+            working = asyncio.create_task(work(await own.lock(name)))
+        assert await working is None and keeper.try_lock(name)
+
+    asyncio.run(asyncio.wait_for(main(), 60))
+
+
+def test_a_block_that_begins_after_the_close_releases_its_lock(keeper, closed, name, patience):
+    patience(0)
+    lock = closed.lock(name)
+    closed.close()
+    with pytest.raises(lockkeeper.LockLostError, match="closed"), lock:
+        pytest.fail()
+    keeper.lock(name, timeout=60)
+
+
+def test_a_handle_that_is_never_released_expires_after_its_time_and_the_last_work(keeper, name, monkeypatch, caplog):
+    monkeypatch.setattr(_closing, "_KEPT_MAX", 0)
+    closed = lockkeeper.connect(ttl=4, connect_timeout=30)
+    bare = closed.lock(name, lock_delay=HOUR)
+    with closed.lock(f"{name}/work"):
+        closed.close()
+        assert bare.state == "released"
+    until_cooldown(keeper, name)
+    assert bare.state == "lost" and f'"{name}" was not released within five minutes' in caplog.text
+
+
+def test_the_test_kit_frees_what_a_test_has_left(keeper, name):
+    node = Node()
+    node.address, node._stack = os.environ["LOCKKEEPER_ADDRESSES"], ExitStack()
+    node.connect(ttl=600).lock(name, lock_delay=HOUR)
+    node.__exit__()
+    assert keeper.try_lock(name)
+
+
+@pytest.mark.parametrize(
+    ("start", "gevent"),
+    [
+        ("threading.Thread(target=work, daemon=True).start()", False),
+        ("_thread.start_new_thread(work, ())", False),
+        ("sys.modules['gevent'].spawn(work)", True),
+    ],
+)
+def test_an_exit_leaves_the_locks_to_expire_while_another_thread_lives(keeper, name, program, start, gevent):
+    script = f"""
+        import _thread, threading
         has_begun = threading.Event()
         def work():
             with keeper.lock(name):
                 has_begun.set()
                 time.sleep(600)
         keeper.lock(name + "/bare")
-        threading.Thread(target=work, daemon=True).start()
+        {start}
         has_begun.wait()
     """
-    assert program(script).communicate() == ("", "")
-    assert keeper.try_lock(name) is None
-    assert keeper.try_lock(f"{name}/bare")
+    assert f'keeps "{name}/bare"' in program(script, gevent=gevent).communicate()[1]
+    assert keeper.try_lock_any([name, f"{name}/bare"]) == []
 
 
-@pytest.mark.parametrize("closer", ["the work", "another thread"])
-def test_keeps_a_bare_handle_that_running_work_has_taken(keeper, closed, name, patience, closer):
-    patience(HOUR if closer == "the work" else 0.1)
-    with closed.lock(f"{name}/ended"):
-        closed.lock(f"{name}/old")
-
-    def work(_):
-        with closed.lock(f"{name}/ended"):
-            released, left = closed.lock(f"{name}/released"), closed.try_lock_any([f"{name}/left"])
-        with ThreadPoolExecutor(1) as pool:
-            closed.close() if closer == "the work" else pool.submit(closed.close).result()
-        assert released.state == left[0].state == "released"
-        assert keeper.try_lock(f"{name}/old")
-        assert keeper.try_lock_any([f"{name}/released", f"{name}/left"]) == []
-        released.release()
-        assert keeper.try_lock(f"{name}/released")
-
-    closed.once(name, work, ttl=600)
-    keeper.lock(f"{name}/left", timeout=60)
+@pytest.mark.parametrize("gevent", [False, True])
+@pytest.mark.parametrize("last", ["", "keeper.close()"])
+def test_an_exit_frees_everything_if_no_other_thread_lives(keeper, name, program, last, gevent):
+    script = f"""
+        keeper.lock(name, lock_delay=3600).on_lost(id)
+        keeper.lock(name + "/block").__enter__()
+        {last}
+    """
+    assert program(script, gevent=gevent).wait() == 0
+    assert keeper.try_lock([name, f"{name}/block"])
 
 
 def test_a_child_that_was_forked_inside_a_block_frees_its_bare_handle_at_its_exit(keeper, name, program):

@@ -57,7 +57,7 @@ async def closed_blocks(keeper, name, size, measure):
 
     async def work(k):
         with suppress(lockkeeper.LockLostError):
-            async with keeper.lock(f"{name}/{k}"):
+            async with keeper.lock(f"{name}/{k}", max_hold=3600 + k):
                 entered.release()
                 await asyncio.Future()
 

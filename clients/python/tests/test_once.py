@@ -4,9 +4,11 @@ import pickle
 import signal
 import subprocess
 import uuid
+from concurrent.futures import Future
 from contextlib import closing
 from datetime import date
 from decimal import Decimal
+from functools import partial
 
 import pytest
 
@@ -88,3 +90,40 @@ def test_a_generator_does_not_count_as_work_that_is_done(keeper, name):
     with pytest.raises(lockkeeper.InvalidError, match="generator") as late:
         keeper.once(name, lambda lock: rows(lock), ttl=600)
     assert late.value.outcome == "unknown"
+
+
+class Request:
+    def __await__(self):
+        yield
+
+
+class Charge:
+    async def __call__(self, *_):
+        pytest.fail("it has run")
+
+
+@pytest.mark.parametrize("start", [Request, Future, lambda: asyncio.sleep(0)])
+def test_work_that_is_yet_to_be_awaited_does_not_count_as_done(keeper, name, start):
+    async def work(_):
+        return start()
+
+    async def in_asyncio(key):
+        async with aio.connect(ttl=60, connect_timeout=30) as other:
+            await other.once(key, work, ttl=600)
+
+    calls = {"blocking": lambda key: keeper.once(key, lambda _: start(), ttl=600)}
+    calls["asyncio"] = lambda key: asyncio.run(in_asyncio(key))
+    for kind, call in calls.items():
+        for error in (lockkeeper.InvalidError, lockkeeper.NoResultError):
+            with pytest.raises(error) as caught:
+                call(f"{name}/{kind}")
+            assert caught.value.outcome == "unknown"
+    with pytest.raises(lockkeeper.InvalidError, match="has returned"):
+        keeper.election(name).lead(lambda _: start())
+
+
+@pytest.mark.parametrize("work", [Charge(), partial(Charge(), 17), Charge().__call__])
+def test_an_async_callable_is_refused_before_the_key_is_taken(keeper, name, work):
+    with pytest.raises(lockkeeper.InvalidError, match="coroutine function") as refused:
+        keeper.once(name, work, ttl=600)
+    assert (refused.value.outcome, keeper.once(name, lambda _: "charged", ttl=600)) == ("not done", "charged")

@@ -45,7 +45,9 @@ def test_a_forked_child_has_its_own_session_and_releases_nothing_of_its_parent(p
             keeper.lock([name + "/child", name + "/new"], timeout=30)
             print(lock.state, keeper.try_lock(name))
     """
-    assert program(script).communicate() == ("lost None held\nheld\nheld None\n", "")
+    output, reports = program(script).communicate()
+    assert output == "lost None held\nheld\nheld None\n"
+    assert [line.startswith("the keeper is closed, but keeps") for line in reports.splitlines()] == [True, True]
 
 
 def test_a_forked_child_does_not_renew_the_locks_of_its_dead_parent(program):

@@ -1,4 +1,3 @@
-import inspect
 import os
 import sys
 import time
@@ -8,11 +7,11 @@ from typing import Any
 
 from . import _atomic
 from . import _wire_pb2 as wire
-from ._background import StalledError
+from ._background import Job, StalledError, ignore
 from ._campaign import Campaign
 from ._claim import Claim
 from ._core import Core
-from ._errors import InvalidError, LockTimeoutError
+from ._errors import LockTimeoutError
 from ._input import (
     Duration,
     Names,
@@ -23,7 +22,7 @@ from ._input import (
     permits_request,
     resize_request,
 )
-from ._lazy import assert_eager_function, eager
+from ._lazy import assert_blocking_function, eager, finished
 from ._listeners import Listener, listen_in_thread
 from ._lock import BaseLock
 from ._once import Turn
@@ -31,8 +30,7 @@ from ._reads import Holder, LeaderWatch, MemberWatch, holders
 from ._results import Codec
 from ._settings import Settings, Token
 from ._threads import Wakeup
-
-_NEEDS_AIO = "the work is a coroutine function; use lockkeeper.aio"
+from ._writes import Writes
 
 
 def connect(
@@ -85,6 +83,13 @@ class Lock(BaseLock):
     force. The end of a `with` block releases it, and raises `LockLostError` if anything but the block has ended it.
     """
 
+    def __init__(
+        self, claim: Claim, wait_for_release: bool = True, names: tuple[str, ...] = (), core: Core | None = None
+    ) -> None:
+        """Give `core` if a transaction may keep the claim."""
+        super().__init__(claim, wait_for_release, names)
+        self._core = core
+
     def wait_ended(self, timeout: Duration | None = None) -> bool:
         """Returns True as soon as the lock is lost or released, or False after `timeout`."""
         wakeup = Wakeup()
@@ -104,6 +109,12 @@ class Lock(BaseLock):
         if release := self._end_block():
             release.block()
         self._check_block(error)
+
+    def _release(self) -> Job[None]:
+        claim = self._claim
+        if self._core and not claim.is_released and (transaction := _atomic.current()) and claim.has_name:
+            transaction.keep(self._core, claim)
+        return super()._release()
 
     def _listen(self, listener: Listener) -> None:
         listen_in_thread(listener)
@@ -135,7 +146,7 @@ class Keeper:
     ) -> Lock:
         """Waits for one name, or for several at once. After an exception, nothing is held and nothing waits.
 
-        Inside Django's `atomic`, an exclusive lock keeps its names until the transaction has ended.
+        A lock that is taken or released inside a transaction of Django keeps its names until that has ended.
 
         Args:
             timeout: When to raise `LockTimeoutError`. Without `reentrant`, a holder would wait for itself.
@@ -156,9 +167,10 @@ class Keeper:
         request = claim_request(names, mode, timeout, lock_delay, label, "", min_hold, owner, reentrant, priority)
         limit = checked_max_hold(max_hold)
         if transaction := _atomic.current():
-            wanted = tuple(request.names)
-            return Lock(transaction.lock(self._core, request, limit), wait_for_release, wanted)
-        return Lock(self._core.hold(request, limit).block(), wait_for_release)
+            claim = transaction.lock(self._core, request, limit)
+        else:
+            claim = self._core.hold(request, limit).block()
+        return Lock(claim, wait_for_release, tuple(request.names), self._core)
 
     def try_lock(
         self,
@@ -212,7 +224,7 @@ class Keeper:
             claims = transaction.lock_any(self._core, request, limit)
         else:
             claims = self._core.hold_any(request, limit).block()
-        return [Lock(claim, wait_for_release) for claim in claims]
+        return [Lock(claim, wait_for_release, core=self._core) for claim in claims]
 
     def semaphore(self, name: str, capacity: int) -> Semaphore:
         """All users of a semaphore must give the same capacity, unless it was resized."""
@@ -251,7 +263,8 @@ class Keeper:
         """Runs `work` unless it has been done for this key. All callers get its result, through JSON of at most 16 KiB.
 
         Work that has begun runs again only if it has raised `NotDoneError`. If it fails otherwise, or this caller is
-        lost or closed, others get `NoResultError`.
+        lost or closed, others get `NoResultError`. If the work writes in a transaction of Django, its result is stored
+        after the commit, and a rollback counts as a failure of the work.
 
         Args:
             ttl: How long the result is stored, up to 31 days.
@@ -264,28 +277,35 @@ class Keeper:
             max_hold: Limits the work as it limits a lock. At the limit, a strict key becomes unknown, and any other
                 may be run by the next caller. Work that returns later still stores its result, as after any loss.
         """
-        if inspect.iscoroutinefunction(work):
-            raise InvalidError(_NEEDS_AIO)
-        assert_eager_function(work)
+        assert_blocking_function(work)
         turn = Turn(self._core, key, ttl, fingerprint, timeout, lock_delay, strict, codec, max_hold)
-        claim = _atomic.limited(turn.request, turn.take().block)
+        transaction = _atomic.current()
+        if transaction and (data := transaction.results.data_for(turn)) is not None:
+            return turn.decode(data)
+        writes, take = Writes(transaction.writers if transaction else []), turn.take().block
+        claim = transaction.wait(turn.request, take) if transaction else take()
         if not isinstance(claim, Claim):
             return turn.decode(claim.data)
         turn.begin(claim)
         try:
-            result = _run(work, Lock(claim))
+            with writes.noticing():
+                result = turn.result_of(claim, _run(work, Lock(claim)))
+            transaction = _atomic.current()  # Without autocommit, the work may have begun or ended one.
+            is_pending = transaction is not None and transaction.keep_result(turn, claim, result, writes)
         except BaseException as error:
             turn.fail(claim, error).block()
             raise
-        report = turn.succeed(claim, result).block()
-        return report()
+        if writes.are_lost() and not is_pending:
+            Job(lambda: turn.settle(claim, None), fallback=ignore).block()
+            return turn.report(claim, result, True)
+        return turn.report(claim, result, is_pending or turn.succeed(claim, result).block())
 
     def close(self) -> None:
-        """Tells all holders, and releases what no work runs under, as a normal exit does.
+        """Tells all holders, and ends all waits and memberships. It frees nothing else that is not released.
 
-        A block, the work of `once` or `lead`, and a transaction keep their names, and those that they have taken,
-        until they end. This waits for them for up to two seconds, and as long for the cluster. If the process ends
-        first, the locks expire.
+        This waits for the releases for up to two seconds, and as long for the cluster. After that, the keeper renews
+        its session while a block, a transaction or the work of `once` or `lead` runs, and for up to five minutes for
+        any other `Lock`. A normal exit frees everything, unless another thread of the program still lives.
         """
         self._core.close().block()
 
@@ -355,6 +375,7 @@ class Election:
         After a loss, this campaigns again, through outages of any length. If the work returns or raises while this
         program leads, this resigns and does the same.
         """
+        assert_blocking_function(work)
         request = claim_request(self.name, wire.CLAIM_MODE_EXCLUSIVE, None, lock_delay, value=value, priority=priority)
         campaign = Campaign(self._core, request, checked_max_hold(max_hold))
         while True:
@@ -407,9 +428,4 @@ class Group:
 
 
 def _run[T](work: Callable[[Lock], T], lock: Lock) -> T:
-    """A coroutine has not run yet, and must not count as work that is done."""
-    result = work(lock)
-    if inspect.iscoroutine(result):
-        result.close()
-        raise InvalidError(_NEEDS_AIO)
-    return eager(result)
+    return finished(eager(work(lock)), "use lockkeeper.aio")

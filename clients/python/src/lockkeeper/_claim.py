@@ -13,7 +13,7 @@ from ._errors import LockkeeperError, LockLostError, MaxHoldError, Outcome
 from ._lease import State, now
 from ._reports import duration, log_soon, quoted, report_always, report_leak
 from ._requests import Request
-from ._scopes import Chain, enter_scope, scopes
+from ._scopes import enter_scope, scopes
 from ._session_view import SessionView
 
 
@@ -48,11 +48,12 @@ class Claim:
     ) -> None:
         self.session = session
         self.names = tuple(names)
-        self.token = grant.token
+        self.token = self.fencing_token = grant.token
         self.permit_numbers = tuple(grant.permit_numbers)
         self.kind = (wire.CLAIM_MODE_EXCLUSIVE, 0)
         """The mode and the capacity."""
         self.owner, self.lock_delay_ms = wanted.owner, wanted.lock_delay_ms
+        self.min_hold = wanted.min_hold_ms / 1000
         self.hold: Hold | None = None
         self.max_hold = max_hold
         self.granted_at = self._progress_at = now()
@@ -60,13 +61,12 @@ class Claim:
         """The application's handle. A finalizer would swallow a KeyboardInterrupt, so the session looks instead."""
         self.is_working = False
         """True from the beginning of the work of `once` until its outcome is sent."""
-        self.is_kept = False
-        """True while a transaction keeps the name."""
-        self.taken_in: Chain | None = None
-        """The scopes around the call that has taken a bare handle. A close keeps its names for their work."""
+        self.is_released = False
+        """True once the program has released the handle, or its work has ended. The name may still be kept."""
+        self.kept_for: set[object] = set()
+        """Has the transactions that keep the name, and the handles that have outlasted those and rely on it."""
+        self.relies_on: list[Claim] = []
         self.release: Request | None = None
-        self.withdrawal: wire.FinishRequest | None = None
-        """A close sends this if strict work has not begun. A release would make the key unknown."""
         self.release_note: str | None = None
         self.is_in_block = False
         self.listening: object = None
@@ -95,6 +95,10 @@ class Claim:
         return self.state in ("lost", "released")
 
     @property
+    def is_kept(self) -> bool:
+        return bool(self.kept_for)
+
+    @property
     def has_work(self) -> bool:
         return self.is_in_block or self.is_working or self.is_kept
 
@@ -103,13 +107,19 @@ class Claim:
         return not self._ends or all(end.keeps_name for end in self._ends)
 
     @property
+    def has_name(self) -> bool:
+        """Asks the clock. It stays True after the end of the handle for as long as the name is kept."""
+        return self.state != "lost" and self._has_name
+
+    @property
     def is_taken_away(self) -> bool:
         """True if the claim has ended, and its holder has not caused that."""
         return self.state == "lost" or any(end.is_unexpected for end in self._ends[:1])
 
     @property
     def limit_at(self) -> float:
-        return self._progress_at + self.max_hold if self.max_hold and self._has_name else math.inf
+        is_limited = self.max_hold and self._has_name and not self.is_released
+        return self._progress_at + self.max_hold if is_limited else math.inf
 
     def report_progress(self) -> None:
         self.assert_held()
@@ -136,6 +146,10 @@ class Claim:
         if self.has_ended:
             raise self.loss()
 
+    def assert_has_name(self) -> None:
+        if not self.has_name:
+            raise self.loss()
+
     def assert_name_kept(self, outcome: Outcome) -> None:
         """Raises if the name was lost after the handle had ended, so that the application can't know of it."""
         if any(end.keeps_name for end in self._ends) and not self.is_inherited:
@@ -146,16 +160,15 @@ class Claim:
     def enter_block(self) -> None:
         self.is_in_block = True
         self._block_owner = caller()
-        self.taken_in = None  # Otherwise blocks that overlap would keep each other in memory.
         enter_scope(self)
 
     def enter_work(self) -> None:
         self.is_working = True
         enter_scope(self)
 
-    def enter_transaction(self) -> None:
-        if not self.is_kept:
-            self.is_kept = True
+    def keep_for(self, transaction: object) -> None:
+        if transaction not in self.kept_for:
+            self.kept_for.add(transaction)
             enter_scope(self)
 
     def is_called_by_block(self) -> bool:
@@ -210,7 +223,7 @@ class Claim:
         self.lock = None
         if not (self._ends or self.wakeups or self.kind[0] in (wire.CLAIM_MODE_MEMBER, wire.CLAIM_MODE_WORK)):
             dropped = f"the handle of {quoted(*self.names)} was dropped while it was held"
-            report_leak(f"{dropped}; the lock stays held until the keeper is closed")
+            report_leak(f"{dropped}; the lock stays held until the session ends")
 
     def warn_of_release_by_other_task(self) -> None:
         """A task inherits the context of a block, and asyncio does not show whether that block awaits it."""
@@ -233,11 +246,25 @@ class Claim:
         return self.session.requests.submit(wire.NumberedRequest(release=effects), self.token if self.hold else 0)
 
     def release_soon(self) -> Request | None:
-        if self.is_kept or self.is_inherited or self.session.is_over() or not self.session.forget(self):
+        if self.is_kept or self.is_inherited:
+            return None
+        while self.relies_on:
+            other = self.relies_on.pop()
+            other.kept_for.discard(self)
+            other.release_if_unused()
+        if self.session.is_over() or not self.session.forget(self):
+            return None
+        if self.hold and self.hold.shares:
+            self.hold.shares -= 1
+            self.end("released", "it was released")
+            self.session.close_if_drained()
             return None
         self.release = release = self.release_with(wire.ReleaseRequest())
         release.then(lambda: self._check_release(release.outcome))
         return release
+
+    def release_if_unused(self) -> Request | None:
+        return self.release_soon() if self.is_released and not self.has_work else None
 
     def confirm(self, release: Request | None) -> asyncio.Future[None]:
         if release:
@@ -265,7 +292,7 @@ class Claim:
 
 
 class Hold:
-    """What the claims of one token share. Only a claim with an owner or a maximum hold has one."""
+    """What the claims of one token share. Only a claim with an owner, a maximum hold or a share has one."""
 
     def __init__(self, first: Claim, on_overdue: Callable[[Hold], None]) -> None:
         self._on_overdue = on_overdue
@@ -275,6 +302,8 @@ class Hold:
         """The background thread has not released these, and no other thread reads them."""
         self.limited: tuple[Claim, ...] = ()
         """Has the claims with a maximum hold."""
+        self.shares = 0
+        """This many of the claims are unknown to the cluster, so as many releases are not sent."""
         self.overdue = ""
         """The reason for the loss, once a limit has passed."""
         self.was_idle = False

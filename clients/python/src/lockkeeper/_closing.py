@@ -1,21 +1,24 @@
-"""Closes a session, and frees no name while work runs under it."""
+"""Closes a session, and frees no lock, permit or leadership that the program has not released."""
 
 import asyncio
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from contextlib import suppress
 
 from . import _wire_pb2 as wire
+from ._background import call_soon
 from ._claim import Claim
 from ._errors import ClosedError, UnavailableError
 from ._hold import Claims
 from ._lease import now
-from ._reports import quoted, report
-from ._scopes import Scope, running
+from ._reports import quoted, report, report_always, write_soon
 from ._session_view import SessionView
 from ._waiting import within
 
-_WORK_TIMEOUT = 2
+_WAIT_TIMEOUT = 2
 _REPLY_TIMEOUT = 2
+_REPORT_TIMEOUT = 1
+# This limits the renewals for handles that the program may never release.
+_KEPT_MAX = 300
 # A session may have more claims than slots.
 _RELEASES_MAX = 1024
 _NAMES_REPORTED = 5
@@ -26,72 +29,76 @@ class Closing:
 
     def __init__(self, session: SessionView, claims: Claims) -> None:
         self._session, self._claims = session, claims
-        self._work_ends_by = now() + _WORK_TIMEOUT
-        self._idle: list[Claim] = []
-        self._inner: dict[Claim, Scope] = {}
-        """Has the bare handles that running work has taken, each with that work."""
-        self._outer: list[Scope] = []
+        self._wait_ends_by = now() + _WAIT_TIMEOUT
+        self._keeps_until = now() + _KEPT_MAX
+        self._members = [claim for claim in claims.held if claim.kind[0] == wire.CLAIM_MODE_MEMBER]
         self._progress = asyncio.Event()
         self._is_reported = False
 
     def begin(self, cause: ClosedError) -> None:
-        requests, claims = self._session.requests, self._claims
-        for claim in claims.all():
+        for claim in self._claims.all():
             claim.end_by_close()
-        claims.check_limits()
-        for request in list(requests.pending.values()):
+        self._claims.check_limits()
+        for request in list(self._session.requests.pending.values()):
             if request.acquires:
-                requests.withdraw(request, cause)
-        # Work announces itself before it checks its claim, so none can begin under these any more.
-        self._sort([claim for claim in claims.all() if not claim.has_work])
-        if len(self._idle) == len(claims.held):  # The end of the session frees them all at once.
-            for claim in self._idle:
-                if not claim.withdrawal:
-                    claim.end("released", str(cause))
-                    claims.remove(claim)
+                self._session.requests.withdraw(request, cause)
+
+    def free_all(self) -> None:
+        """Leaves the names to the end of the session, which frees them all at once."""
+        self._members.clear()
+        for claim in self._claims.all():
+            claim.end("released", "the keeper is closed")
+            self._claims.remove(claim)
 
     def advance(self) -> bool:
         """Returns True if nothing is left but to end the session."""
         self._progress.set()
-        while self._outer and not self._outer[-1].has_work:
-            self._outer.pop()
-        if self._inner and not self._outer:
-            self._sort([claim for claim in self._inner if claim in self._claims.held])
-        while self._idle and len(self._session.requests.pending) < _RELEASES_MAX:
-            self._free(self._idle.pop())
+        while self._members and len(self._session.requests.pending) < _RELEASES_MAX:
+            self._members.pop().release_soon()
         return self._is_drained() and not self._claims.held
 
     async def wait(self, own: set[Claim]) -> bool:
-        """Returns True if work still runs. The caller is itself the work of the claims in `own`."""
+        """Returns True if the program still holds a name. The caller is itself the work of the claims in `own`."""
         held = self._claims.held
-        own = own | {claim for claim, work in self._inner.items() if work in own}
-        await self._until(lambda: held <= own, self._work_ends_by)
+        await self._until(lambda: held <= own, self._wait_ends_by)
         await self._until(lambda: bool(held) and self._is_drained(), now() + _REPLY_TIMEOUT)
-        if not self._is_reported and (names := sorted({name for claim in held - own for name in claim.names})):
+        if not self._is_reported and (kept := held - own - set(self._members)):
             self._is_reported = True
-            more = f" and {len(names) - _NAMES_REPORTED} more" if len(names) > _NAMES_REPORTED else ""
-            report(f"the keeper is closed, but keeps {quoted(*names[:_NAMES_REPORTED])}{more} until the work has ended")
-        return not held <= set(self._idle)
+            if names := _listed(claim for claim in kept if claim.has_work):
+                report(f"the keeper is closed, but keeps {names} until the work has ended")
+            if names := _listed(claim for claim in kept if not claim.has_work):
+                remedy = "release each lock before the close"
+                report_always(f"the keeper is closed, but keeps {names} for up to five minutes; {remedy}")
+                await _until_written()
+        return not held <= set(self._members)
 
-    def _sort(self, bare: list[Claim]) -> None:
-        chains = ((claim, running(claim.taken_in)) for claim in bare)
-        self._inner = {claim: chain.scope for claim, chain in chains if chain and not chain.scope.is_inherited}
-        self._outer = list(self._inner.values())
-        self._idle += [claim for claim in bare if claim not in self._inner]
-
-    def _free(self, claim: Claim) -> None:
-        if not claim.withdrawal:
-            claim.release_soon()
-        elif self._claims.remove(claim):
-            claim.end("released", "it was released")
-            self._session.requests.submit(wire.NumberedRequest(finish=claim.withdrawal))
+    def give_up(self) -> str | None:
+        """Returns a reason if the renewals must stop. The session then expires as after a crash."""
+        held = self._claims.held
+        if now() < self._keeps_until or not held or not self._is_drained() or any(each.has_work for each in held):
+            return None
+        return f"{_listed(held)} was not released within five minutes of the close"
 
     def _is_drained(self) -> bool:
         """Releases must finish first, because they may carry a result or a cooldown."""
-        return not (self._idle or self._session.requests.pending or self._claims.freeing)
+        return not (self._members or self._session.requests.pending or self._claims.freeing)
 
     async def _until(self, is_reached: Callable[[], bool], deadline: float) -> None:
         while not self._session.is_over() and not is_reached() and now() < deadline:
             self._progress.clear()
             with suppress(UnavailableError):
                 await within(deadline - now(), self._progress.wait())
+
+
+async def _until_written() -> None:
+    """The process may end as soon as the close returns."""
+    written = asyncio.Event()
+    write_soon(lambda: call_soon(written.set))
+    with suppress(UnavailableError):
+        await within(_REPORT_TIMEOUT, written.wait())
+
+
+def _listed(claims: Iterable[Claim]) -> str:
+    names = sorted({name for claim in claims for name in claim.names})
+    more = f" and {len(names) - _NAMES_REPORTED} more" if len(names) > _NAMES_REPORTED else ""
+    return quoted(*names[:_NAMES_REPORTED]) + more

@@ -10,7 +10,7 @@ from ._claim import Claim
 from ._errors import ClosedError, UnavailableError
 from ._exit import unclosed
 from ._route import Route
-from ._scopes import current_chain, scopes
+from ._scopes import scopes
 from ._session import Session
 from ._settings import Settings
 from ._threads import note_main_hub
@@ -44,14 +44,7 @@ class Core:
         return Job(attached)
 
     def hold(self, request: wire.AcquireRequest, max_hold: float = 0, *, is_candidate: bool = False) -> Job[Claim]:
-        chain = current_chain()
-
-        async def acquire() -> Claim:
-            claim = await self.acquire(request, max_hold, is_candidate=is_candidate)
-            claim.taken_in = chain
-            return claim
-
-        return Job(acquire, Claim.release_soon)
+        return Job(lambda: self.acquire(request, max_hold, is_candidate=is_candidate), Claim.release_soon)
 
     async def acquire(self, request: wire.AcquireRequest, max_hold: float = 0, *, is_candidate: bool = False) -> Claim:
         claim = await self.session().acquire(request, max_hold, is_candidate=is_candidate)
@@ -59,15 +52,16 @@ class Core:
         return claim
 
     def hold_any(self, request: wire.AcquireAnyRequest, max_hold: float) -> Job[list[Claim]]:
-        chain = current_chain()
-
         async def acquire() -> list[Claim]:
-            claims = await self.session().acquire_any(request, max_hold)
-            for claim in claims:
-                claim.taken_in = chain
-            return claims
+            return await self.session().acquire_any(request, max_hold)
 
         return Job(acquire, lambda claims: [claim.release_soon() for claim in claims])
+
+    def share(self, kept: Claim, names: list[str], max_hold: float) -> Job[Claim]:
+        async def share() -> Claim:
+            return self.session().share(kept, names, max_hold)
+
+        return Job(share, Claim.release_soon)
 
     def resize(self, request: wire.ResizeRequest) -> Job[None]:
         async def resize() -> None:
@@ -81,7 +75,7 @@ class Core:
     def holds(self, owner: str, names: list[str]) -> bool:
         return any(claim.owner == owner and set(names) <= set(claim.names) for claim in self._claims())
 
-    def close(self, *, is_exiting: bool = False) -> Job[object]:
+    def close(self, *, is_exiting: bool = False, frees_all: bool = False) -> Job[object]:
         """Ends the locks in the calling thread, so that their holders know before the cluster does."""
         own, closer = {each for each in scopes() if isinstance(each, Claim)}, caller()
         claims = [] if self.is_closed else self._claims()
@@ -92,14 +86,14 @@ class Core:
 
         def start() -> Coroutine[Any, Any, object]:
             self.is_closed = True
-            return asyncio.wait([spawn(self._close(own))])  # It goes on if the caller is interrupted.
+            return asyncio.wait([spawn(self._close(own, frees_all))])  # It goes on if the caller is interrupted.
 
         return Job(start, fallback=ignore)
 
-    async def _close(self, own: set[Claim]) -> None:
+    async def _close(self, own: set[Claim], frees_all: bool) -> None:
         if session := self._sessions.get(os.getpid()):
             session.on_end(lambda: unclosed().discard(self))  # Until then, an exit waits for its last releases.
-            await session.close(own)
+            await session.close(own, frees_all)
 
     def _claims(self) -> list[Claim]:
         session = self._sessions.get(os.getpid())

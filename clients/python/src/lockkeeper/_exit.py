@@ -8,10 +8,11 @@ from importlib import import_module
 from typing import Protocol
 
 from ._background import Job
+from ._threads import has_other_threads
 
 
 class Closable(Protocol):
-    def close(self, *, is_exiting: bool) -> Job[object]: ...
+    def close(self, *, is_exiting: bool, frees_all: bool) -> Job[object]: ...
 
 
 _unclosed: dict[int, set[Closable]] = {}
@@ -29,8 +30,16 @@ def unclosed() -> set[Closable]:
 
 @atexit.register
 def _close_all() -> None:
-    closes = [core.close(is_exiting=True) for core in list(_unclosed.get(os.getpid(), ()))]
-    for close in closes[1:]:  # All keepers give their work the same two seconds.
+    """Frees everything unless another thread may still work under it. Such a thread may end during the close."""
+    if _unclosed.get(os.getpid()) and has_other_threads():
+        _close_each(frees_all=False)
+    if _unclosed.get(os.getpid()) and not has_other_threads():
+        _close_each(frees_all=True)
+
+
+def _close_each(*, frees_all: bool) -> None:
+    closes = [core.close(is_exiting=True, frees_all=frees_all) for core in list(_unclosed[os.getpid()])]
+    for close in closes[1:]:  # All keepers give their holders the same two seconds.
         close.detach()
     for close in closes:
         close.block()

@@ -36,7 +36,7 @@ class Claims:
         return (self._plain[token],) if token in self._plain else ()
 
     def add(self, claim: Claim) -> None:
-        if not (claim.owner or claim.max_hold):
+        if not (claim.owner or claim.max_hold or claim.token in self._holds):
             self._plain[claim.token] = claim
             self.held.add(claim)
         elif (hold := self._hold_of(claim)) in self.freeing:
@@ -44,6 +44,13 @@ class Claims:
         else:
             hold.add(claim)
             self.held.add(claim)
+
+    def expect_share(self, kept: Claim) -> None:
+        """Prepares for another claim with this token, which the cluster does not count."""
+        hold = kept.hold or self._hold_of(kept)
+        if self._plain.pop(kept.token, None):
+            hold.add(kept)
+        hold.shares += 1
 
     def _hold_of(self, claim: Claim) -> Hold:
         claim.hold = self._holds.get(claim.token) or self._holds.setdefault(claim.token, Hold(claim, self.enforce))

@@ -16,7 +16,7 @@ from ._claim import Claim
 from ._lease import now
 from ._loops import Timer, shared
 from ._reports import report_always
-from ._threads import Wakeup, call_in
+from ._threads import Wakeup, call_in, run_as_own
 from ._waiting import spawn_callback
 
 _PAUSE_AFTER_FAILURE = 0.05
@@ -76,7 +76,8 @@ def listen_in_thread(listener: Listener) -> None:
     dispatcher = _dispatchers.setdefault(os.getpid(), new)
     if dispatcher is new:
         try:
-            _thread.start_new_thread(new.run, ())  # Under gevent, a Thread would fail at its end in a forked child.
+            # Under gevent, a Thread would fail at its end in a forked child.
+            _thread.start_new_thread(run_as_own, (new.run,))
         except RuntimeError, MemoryError:
             del _dispatchers[os.getpid()]
             raise

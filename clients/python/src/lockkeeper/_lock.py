@@ -30,7 +30,7 @@ class BaseLock(ABC):
     @property
     def token(self) -> int:
         """The fencing token, which is greater than every token granted before it. Send it with every write."""
-        return self._claim.token
+        return self._claim.fencing_token
 
     @property
     def permit_numbers(self) -> tuple[int, ...]:
@@ -101,12 +101,14 @@ class BaseLock(ABC):
             if claim.is_in_block:
                 claim.warn_of_release_by_other_task()
             claim.end("released", "it was released", keeps_name=is_kept)
+            claim.is_released = True
         return Job(lambda: claim.confirm(claim.release_soon()), fallback=ignore)
 
     def _begin_block(self) -> None:
-        self.assert_held()
+        if self._claim.is_in_block:
+            self.assert_held()
         self._claim.enter_block()
-        if self._claim.has_ended:  # A close has come in between, and may have kept the name for this block.
+        if self._claim.has_ended:  # A close has kept the name for this block, which will not run.
             self._claim.is_in_block = False
             self._release().detach()
             raise self._claim.loss()

@@ -1,9 +1,8 @@
 import asyncio
 import itertools
 import secrets
-from collections.abc import Callable, Coroutine
-from functools import partial
-from typing import Any
+from collections.abc import Coroutine
+from typing import Any, NamedTuple
 
 from . import _wire_pb2 as wire
 from ._background import Job, call_soon, ignore
@@ -21,13 +20,23 @@ from ._errors import (
 from ._failures import Failures, declares_not_done, raised_by_work
 from ._input import KEPT_MAX, Duration, checked_max_hold, checked_text, claim_request, to_ms
 from ._lease import now
+from ._reports import quoted, report_always
 from ._results import DONE, UNKNOWN, Codec, decode, encode
 from ._session import Session
 from ._waiting import backoff, spawn
 
 # A caller waits this long for its result to be stored. The keeper goes on trying after that.
 _STORE_TIMEOUT = 60
-_OLD_NODES = "the work was not started, because once needs nodes of 0.10.0 or later; upgrade the nodes first"
+
+
+class Result(NamedTuple):
+    """What work has returned, and the text that is stored for it."""
+
+    value: object
+    data: str
+    problem: BaseException | None
+    """Is the reason why `data` is only a marker."""
+    was_lost: bool
 
 
 class Turn:
@@ -54,6 +63,7 @@ class Turn:
             raise InvalidError(f"strict is {strict!r}; give True or False")
         self._core = core
         self._key = key
+        self.identity = (core, key)
         self._strict = strict
         self._codec = codec
         self._max_hold = checked_max_hold(max_hold)
@@ -74,32 +84,55 @@ class Turn:
             call_soon(lambda: self._give_up(claim))
             raise claim.loss()
 
-    def succeed(self, claim: Claim, result: object) -> Job[Callable[[], Any]]:
-        """The job returns a function that reports the result, so that the codec runs in the caller's thread."""
-        was_lost, problem = claim.state == "lost", None
+    def result_of(self, claim: Claim, value: object) -> Result:
+        was_lost = claim.state == "lost"
         try:
-            data = encode(result, self._codec)
+            return Result(value, encode(value, self._codec), None, was_lost)
         except BaseException as error:
-            data, problem = DONE, error
+            return Result(value, DONE, error, was_lost)
 
-        def report(is_stored: bool) -> Any:
-            done = f"the work for {self._key!r} is done"
-            if isinstance(problem, Exception):
-                raise NoResultError(f"{done}, but its result can't be stored: {problem}", outcome="done", result=result)
-            if problem:
-                raise problem
-            lost = f"{done}, but the lock is lost" + ("" if self._strict else ", so another caller may run it too")
-            if was_lost and claim.hold and claim.hold.overdue:
-                raise MaxHoldError(f"{lost}: {claim.hold.overdue}", outcome="done", result=result)
-            if was_lost or not is_stored:
-                raise LockLostError(lost, outcome="done", result=result)
-            return self.decode(data)
+    def succeed(self, claim: Claim, result: Result) -> Job[bool]:
+        """The job says whether the result was stored in time."""
 
-        async def wait(storing: asyncio.Task[bool]) -> Callable[[], Any]:
+        async def wait(storing: asyncio.Task[bool]) -> bool:
             await asyncio.wait([storing], timeout=_STORE_TIMEOUT)
-            return partial(report, storing.done() and storing.result())
+            return storing.done() and storing.result()
 
-        return Job(lambda: wait(spawn(self._store(claim, data))), fallback=lambda _: partial(report, False))
+        return Job(lambda: wait(spawn(self._store(claim, result.data))), fallback=lambda _: False)
+
+    def report(self, claim: Claim, result: Result, is_stored: bool) -> Any:
+        """Runs in the caller's thread, because it calls the codec."""
+        done, value = f"the work for {self._key!r} is done", result.value
+        if isinstance(result.problem, Exception):
+            unstored = f"{done}, but its result can't be stored: {result.problem}"
+            raise NoResultError(unstored, outcome="done", result=value)
+        if result.problem:
+            raise result.problem
+        lost = f"{done}, but the lock is lost" + ("" if self._strict else ", so another caller may run it too")
+        if result.was_lost and claim.hold and claim.hold.overdue:
+            raise MaxHoldError(f"{lost}: {claim.hold.overdue}", outcome="done", result=value)
+        if result.was_lost or not is_stored:
+            raise LockLostError(lost, outcome="done", result=value)
+        return self.decode(result.data)
+
+    def settle(self, claim: Claim, data: str | None) -> asyncio.Future[Any]:
+        """Ends a turn whose transaction has committed `data`, or without that has rolled back."""
+        if data is None and not self._strict:
+            claim.is_working = False
+            return claim.confirm(claim.release_soon())
+
+        async def wait(storing: asyncio.Task[bool]) -> None:
+            await asyncio.wait([storing], timeout=_STORE_TIMEOUT)
+            if data is not None and not (storing.done() and storing.result()):
+                report_always(f"the work for {quoted(self._key)} is committed, but its result is not stored")
+
+        return spawn(wait(spawn(self._store(claim, UNKNOWN if data is None else data))))
+
+    def assert_same_work(self, other: Turn) -> None:
+        """Applies the cluster's rule to a key whose result the cluster does not have yet."""
+        own, others = self.request.fingerprint, other.request.fingerprint
+        if own and others and own != others:
+            raise RefusedError(f"CONFLICT: {quoted(self._key)} is in use with another fingerprint", code="CONFLICT")
 
     def fail(self, claim: Claim, error: BaseException) -> Job[object]:
         """Lets the next caller run the work, unless it may have taken effect."""
@@ -132,15 +165,11 @@ class Turn:
                 try:
                     got = await self._session.acquire(self.request, self._max_hold)
                 except RefusedError as error:
-                    if error.code == "UNSUPPORTED":
-                        raise RefusedError(f"{_OLD_NODES} ({error})", code=error.code) from None
                     # The request is stale if its reply, a stored result, was lost and has expired since.
                     if error.code != "STALE_REQUEST":
                         raise
                     await asyncio.sleep(backoff(next(failures)))
                     continue
-                if isinstance(got, Claim) and self._strict:
-                    got.withdrawal = self._finish(None)
                 if got is not None:
                     return got
                 is_reserved = True

@@ -1,4 +1,7 @@
-"""Knows under which claims the calling code works: in a block, in the work of `once`, or in a transaction."""
+"""Knows under which claims the calling code works: in a block, in the work of `once`, or in a transaction.
+
+A close must not wait for the code that calls it.
+"""
 
 from collections.abc import Iterator
 from contextvars import ContextVar
@@ -8,8 +11,6 @@ from typing import NamedTuple, Protocol
 class Scope(Protocol):
     @property
     def has_work(self) -> bool: ...
-    @property
-    def is_inherited(self) -> bool: ...
 
 
 class Chain(NamedTuple):
@@ -23,19 +24,10 @@ class Chain(NamedTuple):
 _chain: ContextVar[Chain | None] = ContextVar("lockkeeper.scopes", default=None)
 
 
-def running(chain: Chain | None) -> Chain | None:
-    """Skips the innermost scopes that have ended."""
-    while chain and not chain.scope.has_work:
-        chain = chain.outer
-    return chain
-
-
-def current_chain() -> Chain | None:
-    return running(_chain.get())
-
-
 def enter_scope(scope: Scope) -> None:
-    outer = current_chain()
+    outer = _chain.get()
+    while outer and not outer.scope.has_work:
+        outer = outer.outer
     if outer and outer.room == 0:
         live, outer = list(scopes()), None
         for k, each in enumerate(reversed(live)):

@@ -2,7 +2,7 @@ import asyncio
 import copy
 import logging
 import secrets
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from typing import Any
 
 from . import _wire_pb2 as wire
@@ -159,6 +159,16 @@ class Session:
             claim.handle(notice)
         return claim
 
+    def share(self, kept: Claim, names: Iterable[str], max_hold: float) -> Claim:
+        """Returns one more handle of a claim that is held, without asking the cluster."""
+        self._assert_usable()
+        kept.assert_has_name()
+        wanted = wire.AcquireRequest(owner=kept.owner, lock_delay_ms=kept.lock_delay_ms)
+        claim = Claim(self, names, wire.AcquireResponse(token=kept.token), wanted, max_hold)
+        claim.kind = kept.kind
+        self.claims.expect_share(kept)
+        return self._granted(claim)
+
     def forget(self, claim: Claim) -> bool:
         return self.claims.remove(claim)
 
@@ -293,7 +303,9 @@ class Session:
         open_by = now() + self.settings.connect_timeout
         while not self.is_over():
             self.lease.awake()
-            if self.link:
+            if self._closing and (reason := self._closing.give_up()):
+                self.lose(reason)
+            elif self.link:
                 self._tick(self.link)
             elif not self.is_open and now() >= open_by:
                 self.finish(self.route.outage())
@@ -349,10 +361,13 @@ class Session:
     def on_end(self, callback: Callable[[], object]) -> None:
         self._end.add_done_callback(lambda _: callback())
 
-    async def close(self, own: set[Claim]) -> None:
-        """The session goes on while work runs. If the cluster does not confirm its end in time, it expires there."""
+    async def close(self, own: set[Claim], frees_all: bool) -> None:
+        """The session goes on while names are held. If the cluster does not confirm its end in time, it expires."""
         if self.is_open and not self.is_over():
             closing = self._closing or self._begin_closing()
+            if frees_all:
+                closing.free_all()
+            self.close_if_drained()
             if await closing.wait(own):
                 return
         self.finish(_closed())
@@ -363,7 +378,6 @@ class Session:
         self._link_changed.set()
         if self.link:
             self.link.call.connection.end_calls(_closed(), but=self.link.call)
-        self.close_if_drained()
         return self._closing
 
     def close_if_drained(self) -> None:

@@ -2,6 +2,9 @@
 
 import _thread
 import asyncio
+import gc
+import inspect
+import os
 import sys
 import threading
 from collections.abc import Callable
@@ -12,6 +15,8 @@ from typing import Any
 from ._loops import Timer, shared
 
 _main_hub: Any = None
+# The key has the process id, because a forked child may give the ids of its parent's threads to others.
+_own_threads: set[tuple[int, int]] = set()
 
 
 def _gevent() -> Any:
@@ -35,14 +40,36 @@ def thread_id() -> int:
     return int(unpatched(_thread.__name__, "get_ident")())
 
 
+def run_as_own(work: Callable[[], object]) -> None:
+    """Marks the calling thread or greenlet as one of the client, which does no work under a lock."""
+    keys = {(os.getpid(), thread_id()), (os.getpid(), threading.get_ident())}
+    _own_threads.update(keys)
+    try:
+        work()
+    finally:
+        _own_threads.difference_update(keys)
+
+
+def has_other_threads() -> bool:
+    """True if the program has a thread or a greenlet besides the main one and the calling one."""
+    living = {each for each, frame in sys._current_frames().items() if frame is not inspect.currentframe()}
+    if _gevent() or is_under_eventlet():
+        hub = _gevent().get_hub() if _gevent() else sys.modules["eventlet.hubs"].get_hub().greenlet
+        kind = sys.modules["greenlet"].greenlet
+        greenlets = (each for each in gc.get_objects() if issubclass(type(each), kind))
+        living |= {id(each) for each in greenlets if each is not hub and each.parent is hub and each}
+    living -= {threading.get_ident(), threading.main_thread().ident}
+    return any((os.getpid(), each) not in _own_threads for each in living)
+
+
 def start_native_thread(work: Callable[[], object]) -> None:
     """A greenlet would stop during a blocking C call, and would share its event loop with the application."""
     if not (gevent := _gevent()):
-        return threading.Thread(target=work, name="lockkeeper", daemon=True).start()
+        return threading.Thread(target=run_as_own, args=[work], name="lockkeeper", daemon=True).start()
 
     def run() -> None:
         try:
-            work()
+            run_as_own(work)
         finally:
             gevent.get_hub().destroy()  # Each thread that touches a socket gets a hub, with file descriptors.
 
@@ -59,7 +86,7 @@ def start_or_run(work: Callable[[], object]) -> None:
 def start_in_application(work: Callable[[], object]) -> None:
     """Under gevent, starts a greenlet of the main thread: the application's mutexes and sockets work only there."""
     if _main_hub is not None and (loop := _main_hub.loop):
-        loop.run_callback_threadsafe(sys.modules["gevent"].spawn, work)
+        loop.run_callback_threadsafe(sys.modules["gevent"].spawn, run_as_own, work)
     else:
         start_or_run(work)
 

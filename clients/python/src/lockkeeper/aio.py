@@ -12,7 +12,7 @@ from contextlib import closing, suppress
 from typing import Any
 
 from . import _wire_pb2 as wire
-from ._background import Job, StalledError
+from ._background import Job, StalledError, call_soon
 from ._block import AsyncBlock
 from ._campaign import Campaign
 from ._claim import Claim
@@ -29,7 +29,7 @@ from ._input import (
     permits_request,
     resize_request,
 )
-from ._lazy import assert_eager_function, eager
+from ._lazy import assert_eager_function, eager, finished
 from ._listeners import InLoop, Listener
 from ._lock import BaseLock
 from ._once import Turn
@@ -114,7 +114,9 @@ class Lock(BaseLock):
 def _hold(acquiring: Job[Claim], wait_for_release: bool = True) -> Entering[Lock]:
     async def granted() -> Lock:
         lock = Lock(await acquiring.wait(), wait_for_release)
-        lock.assert_held()  # The loop may have been blocked since the grant.
+        if lock._claim.has_ended:  # The loop may have been blocked since the grant.
+            lock._release().detach()
+            raise lock._claim.loss()
         return lock
 
     return Entering(granted())
@@ -193,8 +195,13 @@ class Keeper:
         claims = await self._core.hold_any(
             any_request(names, count, lock_delay, label, owner), checked_max_hold(max_hold)
         ).wait()
-        # The loop may have been blocked since the grant.
-        return [Lock(claim, wait_for_release) for claim in claims if not claim.has_ended]
+        locks = []
+        for claim in claims:
+            if claim.has_ended:  # The loop may have been blocked since the grant.
+                call_soon(claim.release_soon)
+            else:
+                locks.append(Lock(claim, wait_for_release))
+        return locks
 
     def semaphore(self, name: str, capacity: int) -> Semaphore:
         return Semaphore(self._core, checked_name(name), capacity)
@@ -235,11 +242,14 @@ class Keeper:
             started = work(Lock(claim))
             # A plain function has done its work by now, which a TypeError would let the next caller repeat.
             result = eager(await started if inspect.isawaitable(started) else started)
+            # A codec may be meant for a value that can also be awaited, as the models of some ORMs can.
+            if codec is None or inspect.iscoroutine(result):
+                finished(result, "await it inside the work")
         except BaseException as error:
             await turn.fail(claim, error).clean_up(error)
             raise
-        report = await turn.succeed(claim, result).wait()
-        return report()
+        ended = turn.result_of(claim, result)
+        return turn.report(claim, ended, await turn.succeed(claim, ended).wait())
 
     async def close(self) -> None:
         await self._core.close().wait()

@@ -52,8 +52,10 @@ class Node:
         self._stack.close()
 
     def connect(self, *, ttl: Duration = 10) -> Keeper:
-        """Returns a new keeper, which is closed with the node."""
-        return self._stack.enter_context(connect(self.address, ttl=ttl, connect_timeout=_TIMEOUT, tls="", token=""))
+        """Returns a new keeper, which is closed with the node. That also frees the locks that it still holds."""
+        keeper = connect(self.address, ttl=ttl, connect_timeout=_TIMEOUT, tls="", token="")
+        self._stack.callback(lambda: keeper._core.close(frees_all=True).block())
+        return keeper
 
     def lose(self, name: str) -> None:
         """Takes the name from its holders by force. They are notified a moment later. Somebody must hold it."""

@@ -1,0 +1,93 @@
+"""Asks whether a transaction of Django reads from a snapshot, without giving it one.
+
+Each database tells that by refusing a statement that must come first. The transaction stays usable.
+"""
+
+from contextlib import closing
+from typing import Any
+
+from ._django import FAILED, IDLE, database_error, refusal, run, state
+
+_ACTIVE_TRANSACTION = "25001"
+
+_meanings: dict[tuple[str, str], bool] = {}
+"""Says for an alias and a refusal of PostgreSQL whether that refusal means a snapshot."""
+
+
+def has_snapshot(connection: Any) -> bool:
+    """True if later reads may miss what others commit from now on. Above read committed, doubt counts as True."""
+    if connection.vendor == "mysql":
+        level = _level_in_mysql(connection)
+        return level == "repeatable read" and has_begun_in_mysql(connection, level)
+    if connection.vendor != "postgresql" or state(connection) == IDLE:
+        return False
+    if state(connection) == FAILED:  # It answers no query, but may go on after a rollback to a savepoint.
+        return getattr(connection.isolation_level, "name", "") in ("REPEATABLE_READ", "SERIALIZABLE")
+    return _uses_snapshot(connection) and _meaning(connection) is not False
+
+
+def would_get_snapshot(connection: Any) -> bool:
+    """True if a query would give this transaction of PostgreSQL its snapshot. It has then written nothing."""
+    return _uses_snapshot(connection) and _meaning(connection) is False
+
+
+def _uses_snapshot(connection: Any) -> bool:
+    return run(connection, "show transaction_isolation") not in ("read committed", "read uncommitted")
+
+
+def _meaning(connection: Any) -> bool | None:
+    """The probe is refused either for a snapshot or for its own savepoint, with the same SQLSTATE."""
+    if (text := _probe(connection)) is None:
+        return None
+    if (connection.alias, text) not in _meanings:
+        _learn_meanings(connection)
+    return _meanings.get((connection.alias, text))
+
+
+def _probe(connection: Any) -> str | None:
+    run(connection, "savepoint lockkeeper")
+    error = refusal(connection, "set transaction isolation level read committed")
+    run(connection, "rollback to savepoint lockkeeper")
+    run(connection, "release savepoint lockkeeper")
+    cause = error and error.__cause__
+    code = getattr(cause, "sqlstate", None) or getattr(cause, "pgcode", None)
+    return str(error) if code == _ACTIVE_TRANSACTION else None
+
+
+def _learn_meanings(connection: Any) -> None:
+    """Provokes both refusals in the server's language. That takes a snapshot, so it needs a connection of its own."""
+    language = run(connection, "show lc_messages")
+    control = connection.copy()
+    control.settings_dict["OPTIONS"].pop("pool", None)  # Transactions that wait for locks may have emptied the pool.
+    try:
+        with closing(control):
+            control.set_autocommit(False)
+            run(control, "set transaction isolation level repeatable read")
+            if run(control, "show lc_messages") != language:
+                run(control, "set local lc_messages = '{}'".format(language.replace("'", "''")))
+            without = _probe(control)
+            run(control, "select 1")
+            after_query = _probe(control)
+    except database_error():
+        return
+    if without and after_query and without != after_query:
+        _meanings.update({(connection.alias, without): False, (connection.alias, after_query): True})
+
+
+def has_begun_in_mysql(connection: Any, level: str = "") -> bool:
+    """A proxy may accept the statement by itself. So the control prepares it, which only the server can do."""
+    probe = f"set transaction isolation level {level or _level_in_mysql(connection)}"
+    if refusal(connection, probe) or refusal(connection, f"prepare lockkeeper from '{probe}'"):
+        return True
+    error = refusal(connection, "execute lockkeeper")
+    run(connection, "deallocate prepare lockkeeper")
+    return error is not None
+
+
+def _level_in_mysql(connection: Any) -> str:
+    """Django may leave it to the server. A query without a table begins no transaction."""
+    if connection.isolation_level:
+        return str(connection.isolation_level)
+    is_old = connection.mysql_is_mariadb and connection.mysql_version < (11, 1)
+    level = run(connection, "select @@tx_isolation" if is_old else "select @@transaction_isolation")
+    return level.lower().replace("-", " ")

@@ -1,0 +1,92 @@
+"""Finds out whether a transaction of Django has written."""
+
+import re
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, contextmanager, suppress
+from typing import Any
+
+from ._django import IDLE, IN_TRANSACTION, database_error, run, state
+from ._snapshots import has_begun_in_mysql, would_get_snapshot
+
+# Each write locks its table until the transaction ends. The statistics also show further writes to such a table.
+_WRITES_IN_POSTGRES = """
+    select count(*) + coalesce(sum(
+        (select n_tup_ins + n_tup_upd + n_tup_del from pg_stat_xact_all_tables where relid = relation)), 0)
+    from pg_locks where pid = pg_backend_pid() and locktype = 'relation'
+        and mode not in ('AccessShareLock', 'RowShareLock', 'SIReadLock')"""
+_FIRST_WORD = re.compile(r"(?:\s|\(|--.*|/\*(?s:.*?)\*/)*+(\w+)")
+_READS = frozenset({"select", "show", "values", "table", "set", "savepoint", "release", "rollback"})
+# These may write too, which only a count shows.
+_READS_IF_COUNTED = _READS | {"with", "explain", "declare", "fetch", "close"}
+
+
+def has_written(connection: Any) -> bool:
+    """Doubt counts as True."""
+    with suppress(database_error()):
+        if connection.vendor == "postgresql":
+            return _count(connection) != 0
+        if connection.vendor == "mysql":
+            return has_begun_in_mysql(connection)
+    return bool(getattr(connection.connection, "in_transaction", True))
+
+
+def has_locked_rows(connection: Any) -> bool:
+    """Only in PostgreSQL does a wait for a row have no end. A transaction there gets its id with its first lock."""
+    query = "select count(txid_current_if_assigned())"
+    return connection.vendor == "postgresql" and _ask_postgres(connection, query) != 0
+
+
+def _count(connection: Any) -> int | None:
+    """Changes with each write of the transaction, also with one of a function. It is None if nobody counts."""
+    if connection.vendor == "sqlite":
+        return int(connection.connection.total_changes)
+    return _ask_postgres(connection, _WRITES_IN_POSTGRES) if connection.vendor == "postgresql" else None
+
+
+def _ask_postgres(connection: Any, query: str) -> int:
+    """Neither begins a transaction nor gives it a snapshot. The answer is -1 if the connection can't answer."""
+    if state(connection) not in (IDLE, IN_TRANSACTION, None):
+        return -1
+    return 0 if state(connection) == IDLE or would_get_snapshot(connection) else int(run(connection, query))
+
+
+class Writes:
+    """Notices what some work sends to the transactions that are open around it."""
+
+    def __init__(self, connections: list[Any]) -> None:
+        self._counts = {each: _count(each) for each in connections}
+        self._sent: set[Any] = set()
+
+    @contextmanager
+    def noticing(self) -> Iterator[None]:
+        with ExitStack() as stack:
+            for connection in self._counts:
+                stack.enter_context(connection.execute_wrapper(self._notice))
+            yield
+
+    def are_pending_in(self, connection: Any) -> bool:
+        """Without autocommit, the work may have begun the transaction, or may have committed it."""
+        if not connection.in_atomic_block and not has_written(connection):
+            return False
+        if connection in self._sent or connection not in self._counts:
+            return True
+        try:
+            return _count(connection) != self._counts[connection]
+        except database_error():
+            return True
+
+    def are_lost(self) -> bool:
+        """True if the work has written, and has then closed the connection, which rolls back."""
+        return any(each.closed_in_transaction for each in self._sent)
+
+    def _notice(self, execute: Callable[..., object], sql: object, values: object, many: bool, context: Any) -> object:
+        connection = context["connection"]
+        is_counted = self._counts[connection] is not None
+        if isinstance(sql, str):
+            word = _FIRST_WORD.match(sql)
+            is_read = word is not None and word[1].lower() in (_READS_IF_COUNTED if is_counted else _READS)
+        else:
+            is_read = is_counted
+        if not is_read:
+            self._sent.add(connection)
+        return execute(sql, values, many, context)
