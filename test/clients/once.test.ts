@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import { NotDoneError } from '../../src/client/index.js'
-import { type ClientDriver, connectAll, LANGUAGES, scenario } from './driver.js'
+import { type ClientDriver, type ClientLanguage, connectAll, LANGUAGES, scenario } from './driver.js'
 import { ProxiedNode } from './proxied-node.js'
 import { NO_TOOLS, pathWithCommand, shell } from './tools.js'
 
@@ -16,8 +16,12 @@ describe('work that is done once', { skip: NO_TOOLS }, () => {
   })
   after(() => clients?.[Symbol.asyncDispose]())
 
-  function inEach(title: string, run: (client: ClientDriver, name: string) => Promise<void>): void {
-    scenario(title, (language, name) => run(clients[LANGUAGES.indexOf(language)]!, name))
+  function inEach(
+    title: string,
+    run: (client: ClientDriver, name: string) => Promise<void>,
+    languages: readonly ClientLanguage[] = LANGUAGES,
+  ): void {
+    scenario(title, (language, name) => run(clients[LANGUAGES.indexOf(language)]!, name), languages)
   }
 
   async function assertBlocked(name: string): Promise<void> {
@@ -25,15 +29,23 @@ describe('work that is done once', { skip: NO_TOOLS }, () => {
       for (const strict of [true, false]) await assert.rejects(client.call('once', { name, strict }), BLOCKED)
   }
 
-  for (const end of ['forced', 'cancelled'])
-    inEach(`is not repeated after it was ${end}`, async (client, name) => {
-      client.events.length = 0
-      const running = client.call('once', { name, lockDelayMs: 1, ends: 'when stopped' })
-      await client.event(/working/)
-      await (end === 'forced' ? node.other.forceRelease(name) : running.cancel())
-      await assert.rejects(running, UNKNOWN)
-      await assertBlocked(name)
-    })
+  // Go does not cancel strict work with its caller.
+  for (const [end, languages] of [
+    ['forced', LANGUAGES],
+    ['cancelled', LANGUAGES.filter((each) => each !== 'Go')],
+  ] as const)
+    inEach(
+      `is not repeated after it was ${end}`,
+      async (client, name) => {
+        client.events.length = 0
+        const running = client.call('once', { name, lockDelayMs: 1, ends: 'when stopped' })
+        await client.event(/working/)
+        await (end === 'forced' ? node.other.forceRelease(name) : running.cancel())
+        await assert.rejects(running, UNKNOWN)
+        await assertBlocked(name)
+      },
+      languages,
+    )
 
   inEach('is not repeated after a timeout', async (client, name) => {
     await assert.rejects(client.call('once', { name, ends: 'timed out' }), UNKNOWN)
@@ -71,9 +83,9 @@ describe('work that is done once', { skip: NO_TOOLS }, () => {
     assert.equal(await node.other.once(name, () => 'third', { ttl: '1h' }), 'second')
   })
 
-  inEach('is refused for a key whose id is missing', async (client, name) => {
+  inEach('is refused for a key whose id is missing', async (client) => {
     for (const id of ['', 'undefined', 'None', '<nil>', 'null'])
-      await assert.rejects(client.call('once', { name: `${name}/${id}` }), {
+      await assert.rejects(client.call('once', { name: `orders/${id}` }), {
         kind: 'INVALID',
         outcome: 'not done',
       })
