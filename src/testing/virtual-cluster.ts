@@ -50,6 +50,7 @@ class VirtualCluster implements TestCluster {
   /** By token. */
   readonly #holders = new Map<number, Keeper>()
   #clientCount = 0
+  #closing: Promise<void> | undefined
   /** The wall clock does not run before this. */
   #readyAtMs = Number.POSITIVE_INFINITY
 
@@ -150,7 +151,12 @@ class VirtualCluster implements TestCluster {
     await this.#recover()
   }
 
-  async close(): Promise<void> {
+  close(): Promise<void> {
+    this.#closing ??= this.#tearDown()
+    return this.#closing
+  }
+
+  async #tearDown(): Promise<void> {
     await Promise.all(
       [...this.#hosts].map(async ([keeper, host]) => {
         await keeper.close({ waitFor: 'work' })

@@ -201,7 +201,10 @@ export async function everyCall(address) {
     for (const part of [work, reads, services, stores]) await part(keeper, name)
     assert.ok(await client.runLocked(address, name('short'), { connect: OPTIONS }, ({ token }) => token))
     stopMeasuring()
-    await Promise.all([keeper.close({ finishMs: 1, waitMs: 1_000 }), other[Symbol.asyncDispose]()])
+    await Promise.all([
+      keeper.close({ finishMs: 1, waitMs: 1_000, waitFor: 'work' }),
+      other[Symbol.asyncDispose](),
+    ])
   }
   await assert.rejects(client.connectWith({}, []), { code: 'INVALID' })
   await testKit()

@@ -23,7 +23,7 @@ async function work() {
   keeper.onReport(({ topic, message }) => (trouble += topic === 'noThread' ? message : ''))
   const lock = await keeper.lock('orders/42')
   await new Promise((resolve) => setTimeout(resolve, 500))
-  await keeper.close()
+  await keeper.close({ waitFor: 'work' })
   return trouble || 'token ' + lock.token.toFixed()
 }
 `

@@ -62,7 +62,7 @@ export class MonthWorkload {
   async stop(): Promise<void> {
     this.#isOver = true
     await Promise.all(this.#loops)
-    await this.#keeper?.close()
+    await this.#keeper?.close({ waitFor: 'work' })
   }
 
   /** `from` says whether the time counts from the start or the end of the previous step. */

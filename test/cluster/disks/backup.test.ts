@@ -228,7 +228,7 @@ fullTest(
     await old.node(2).start()
     await keeper.withLock('a', () => {})
     const missed = await keeper.withLock('a', ({ token }) => token)
-    await keeper.close()
+    await keeper.close({ waitFor: 'work' })
     await Promise.all(old.nodes.map((node) => node.kill()))
 
     const verifyDisk = () => cli('verify', '--data', old.dataDirectory(3))

@@ -18,7 +18,7 @@ test('tokensFromClock leaves a cluster alone, and gives greater tokens to one th
     await Promise.all(ids.map((id) => cluster.node(id).start()))
     const keeper = await connect(cluster.addresses, { connectTimeoutMs: 60_000 })
     const { token } = await keeper.lock('payout')
-    await keeper.close()
+    await keeper.close({ waitFor: 'work' })
     await Promise.all(ids.map((id) => cluster.node(id).stop()))
     return token
   }

@@ -71,7 +71,7 @@ test(
     await site.voters(...ALL)
     {
       await using keeper = await site.connect()
-      assert.ok((await keeper.lock('payout')).token > least)
+      assert.ok(await keeper.withLock('payout', ({ token }) => token > least))
     }
     assert.equal((await site.run('transfer', '3')).code, 0, 'the forgotten node knows the members')
     const late = await onNode(site, 3, 'init')

@@ -23,7 +23,7 @@ describe('lockkeeper verify, on the data of a real node,', { timeout: 120_000 },
     for (let k = 0; k < LOCKS; k++) lastToken = (await keeper.lock(`held/${k}`)).token
     // Its session stays open in the log when the node is killed.
     await cluster.node(1).kill()
-    await keeper.close()
+    await keeper.close({ waitFor: 'work' })
   })
   after(() => cluster.stop())
 

@@ -34,7 +34,7 @@ describe('a job with a maximum hold or a hook', { skip: needsLinux('/proc'), con
     process.env.LOCKKEEPER_ADDRESSES = cluster.addresses
   })
   after(async () => {
-    await keeper.close()
+    await keeper.close({ waitFor: 'work' })
     await cluster.stop()
   })
 

@@ -23,7 +23,7 @@ describe('a sidecar', { skip: needsLinux('/proc'), concurrency: 2 }, () => {
     process.env.LOCKKEEPER_ADDRESSES = cluster.addresses
   })
   after(async () => {
-    await keeper.close()
+    await keeper.close({ waitFor: 'work' })
     await cluster.stop()
   })
   const queued = (name: string) =>

@@ -235,7 +235,7 @@ describe('a job', { skip: needsLinux('/proc') || needs('script', 'pgrep'), concu
     for (const { code, stdout } of [lock, once]) assert.deepEqual([code, stdout], [0, 'uploaded\n'])
     const args = ['once', 'stopped', '--', 'sh', '-c', '(sleep 100; true) &']
     await using cli = new Program('lk', args)
-    await eventually('it is named', 30_000, () => /waiting for sleep/.exec(cli.stderr) ?? undefined)
+    await eventually('it is named', 30_000, () => /waiting for .*sleep/.exec(cli.stderr) ?? undefined)
     cli.signal('SIGTERM')
     assert.deepEqual([(await cli.ended()).code, (await runCli(args)).code], [70, 73])
   })

@@ -41,7 +41,7 @@ async function makeGarbage(locks: number, ...flags: string[]): Promise<GarbageRe
     }
     throw new Error('the node has ended without a report')
   } finally {
-    await keeper?.close()
+    await keeper?.close({ waitFor: 'work' })
     core.stdout.resume()
     core.kill()
     await closed

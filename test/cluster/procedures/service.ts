@@ -37,7 +37,7 @@ export class UsingService {
 
   /** Releases the lock. The next check starts the service again. */
   async stop(): Promise<void> {
-    await this.#holder?.keeper.close()
+    await this.#holder?.keeper.close({ waitFor: 'work' })
     this.#holder = undefined
     this.#certificates = undefined
   }

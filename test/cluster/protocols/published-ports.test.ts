@@ -45,7 +45,7 @@ test('nodes can be reached at other addresses than those at which they listen', 
     topology?.members.map(({ clientAddress, peerAddress }) => [clientAddress, peerAddress]),
     members.map(({ client, peer }) => [client, peer]),
   )
-  await keeper.close()
+  await keeper.close({ waitFor: 'work' })
   await Promise.all(nodes.map((node) => node.stop()))
   for (const proxy of published) await proxy[Symbol.asyncDispose]()
   await rm(directory, { recursive: true })

@@ -52,7 +52,7 @@ describe('the Redis port of a cluster with TLS and roles', { timeout: 240_000 },
     keeper = await connect(network.cluster.addresses, { tls: network.cluster.tls })
   })
   after(async () => {
-    await keeper?.close()
+    await keeper?.close({ waitFor: 'work' })
     await network?.[Symbol.asyncDispose]()
   })
 

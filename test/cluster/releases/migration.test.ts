@@ -86,7 +86,7 @@ describe('a cluster of format 0 whose three nodes were killed with different log
       })
       assert.equal(await keeper.once('b/mail', assert.fail, { ttl: '1h' }), undefined)
       assert.equal(await keeper.once('late/charge', assert.fail, { ttl: '1h' }), 7)
-      await keeper.close()
+      await keeper.close({ waitFor: 'work' })
       await cluster.settled()
       await Promise.all(cluster.nodes.map((node) => node.kill('SIGTERM')))
       const states = new Set()

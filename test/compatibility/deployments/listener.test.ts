@@ -81,7 +81,7 @@ describe("the manual's listener for a shutdown", () => {
 
   it('is the one that the shop has', () => {
     const shop = readFileSync('examples/shop/shop.ts', 'utf8').replace(/<ServerResponse>|: void/g, '')
-    const lines = RECIPE.split('\n').filter((line) => !/import |finishMs|keeper\.close/.test(line))
+    const lines = RECIPE.split('\n').filter((line) => !/import |releaseOnShutdown|keeper\.close/.test(line))
     assert.deepEqual(
       lines.filter((line) => !shop.includes(line)),
       [],

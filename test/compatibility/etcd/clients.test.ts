@@ -36,7 +36,7 @@ describe('the clients of etcd', () => {
     keeper = await connect(cluster.addresses, { ttlMs: 60_000 })
   })
   after(async () => {
-    await keeper?.close()
+    await keeper?.close({ waitFor: 'work' })
     await cluster?.stop()
     project[Symbol.dispose]()
   })

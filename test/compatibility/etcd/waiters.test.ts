@@ -26,7 +26,7 @@ describe('calls of Lock and Campaign that wait', { timeout: 120_000 }, () => {
   })
   after(async () => {
     connector.close()
-    await keeper?.close()
+    await keeper?.close({ waitFor: 'work' })
     await network?.[Symbol.asyncDispose]()
   })
 

@@ -95,7 +95,7 @@ describe('unmodified Redisson 3 and 4, with TLS and roles', {
   after(async () => {
     for (const stop of stops) stop()
     balancer.close()
-    await keeper?.close()
+    await keeper?.close({ waitFor: 'work' })
     await cluster?.stop()
   })
 

@@ -60,7 +60,7 @@ describe('a sidecar leaves its host demoted, and its name to another', {
     process.env.LOCKKEEPER_ADDRESSES = cluster.addresses
   })
   after(async () => {
-    await keeper.close()
+    await keeper.close({ waitFor: 'work' })
     await cluster.stop()
   })
   const queued = ({ name }: HookedHost) =>

@@ -144,7 +144,7 @@ for (const fate of ['removed', 'SIGKILL', 'SIGTERM'] as const)
           await sleep(200 * k)
           const options = { logger: SILENT, connectTimeoutMs: 20_000 }
           const keeper = await connect(cluster.clientAddresses[follower.id - 1]!, options)
-          t.after(() => keeper.close())
+          t.after(() => keeper.close({ waitFor: 'work' }))
           return await keeper.lock(`held/${k}`)
         }
         const locks = await Promise.all(Array.from({ length: 16 }, hold))

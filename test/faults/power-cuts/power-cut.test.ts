@@ -73,7 +73,7 @@ test('a power cut on all nodes at once loses nothing that was acknowledged (faul
       'no token is granted twice',
     )
   }
-  await keeper.close()
+  await keeper.close({ waitFor: 'work' })
   await agree(cluster)
   await assertSameLogs(cluster)
 })

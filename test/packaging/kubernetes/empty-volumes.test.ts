@@ -42,7 +42,7 @@ test('the chart begins with tokens from the clock, and then creates no second cl
   await succeed('kubectl wait --for=condition=complete job --all --timeout=100s')
   {
     await using keeper = await connect(ADDRESS)
-    assert.ok((await keeper.lock('payout')).token > tokenMin)
+    assert.ok(await keeper.withLock('payout', ({ token }) => token > tokenMin))
   }
 
   await succeed('kubectl delete pvc/data-lockkeeper-1 pod/lockkeeper-1')

@@ -53,7 +53,7 @@ async function startClient(tls: string) {
   const stop = async () => {
     isStopped = true
     await work
-    await keeper.close()
+    await keeper.close({ waitFor: 'work' })
   }
   return { keeper, tokens, assertServed, stop }
 }

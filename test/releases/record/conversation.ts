@@ -51,5 +51,5 @@ async function converse(keeper: Keeper): Promise<void> {
   await keeper.group('team').join('host:1')
   for (const result of ['first', 'second']) await keeper.once('charge', () => result, { ttl: DAY_MS })
   for await (const _ of keeper.watch('leader')) break
-  await keeper.close()
+  await keeper.close({ waitFor: 'work' })
 }

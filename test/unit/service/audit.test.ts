@@ -224,7 +224,7 @@ describe('an audit log of all operations', { timeout: 60_000 }, () => {
     await lock.release()
     const names = ['b', 'c']
     const { token } = await ann.lock(names)
-    await ann.close()
+    await ann.close({ waitFor: 'work' })
     await audited.linesAfter(1, [
       { client, roles: [], call: 'acquire', names: ['a'], result: 'OK', token: lock.token },
       { client, roles: [], call: 'release', names: ['a'], token: lock.token, result: 'OK' },

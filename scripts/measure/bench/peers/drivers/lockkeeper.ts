@@ -51,7 +51,7 @@ await drive({
       case 'churn': {
         const own = await open()
         await own.lock(name)
-        return () => own.close()
+        return () => own.close({ waitFor: 'work' })
       }
       case 'once':
         return void (await keeper.once(newKey(name), () => round.result, { ttl: `${RESULT_TTL_MS}ms` }))
@@ -65,6 +65,6 @@ await drive({
       }
     }
   },
-  close: (keeper) => keeper.close(),
+  close: (keeper) => keeper.close({ waitFor: 'work' }),
   openIdleSessions: (count, spreadMs) => openIdleSessions(ADDRESSES, count, spreadMs),
 })
