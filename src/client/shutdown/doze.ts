@@ -58,10 +58,11 @@ export class Doze {
     this.#timer.cancel()
   }
 
-  /** In an outage, the process gets a chance to end after each attempt. */
+  /** In an outage, the process gets a chance to end after each attempt. None outlasts the lease. */
   #attempt(): void {
     const { clock, lease, connectTimeoutMs } = this.#session
-    this.#at(clock.nowMs() + connectTimeoutMs, () => this.#sleep(clock.nowMs() + lease.renewalTimeoutMs))
+    const untilMs = Math.min(clock.nowMs() + connectTimeoutMs, lease.deadlineMs)
+    this.#at(untilMs, () => this.#sleep(clock.nowMs() + lease.renewalTimeoutMs))
     this.onAnswered()
   }
 

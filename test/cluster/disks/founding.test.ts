@@ -92,7 +92,7 @@ test(
     await assert.rejects(asBilling(), { message: /has no role.*lockkeeper user set/ })
     await site.run('user', 'set', 'billing', '--role', 'client')
     await using billing = await asBilling()
-    await billing.lock('payout')
+    await using _lock = await billing.lock('payout')
     await assert.rejects(billing.forceRelease('payout'), { code: 'PERMISSION_DENIED' })
     assert.doesNotMatch((await site.run('status')).stdout, /Access control is off/)
     await site.run('auth', 'disable')

@@ -171,6 +171,23 @@ describe('a program that ends', () => {
     })
   }
 
+  it('is not kept running by a handle that it has not released, if the cluster stops after close()', async (t) => {
+    const node = await OneNode.start()
+    t.after(() => node.stop())
+    await using program = script(
+      node.address,
+      `import { connect } from 'lockkeeper'
+      const keeper = await connect(addresses, { ttlMs: 5_000, connectTimeoutMs: 600_000 })
+      await keeper.lock('a')
+      await keeper.close({ waitMs: 0 })
+      console.log('closed')
+      setTimeout(() => {}, 3_000)`,
+    )
+    await program.line(/closed/)
+    await node.stopNode()
+    assert.equal((await program.ended()).code, 0)
+  })
+
   it('is not kept running by work that never ends after close(), if a test has stopped its timers', async () => {
     await using program = script(
       served.address,
