@@ -1,6 +1,7 @@
 """A lock that is taken inside Django's `atomic` lasts until the transaction has ended."""
 
 import os
+import signal
 import subprocess
 import threading
 from concurrent.futures import ThreadPoolExecutor
@@ -384,3 +385,36 @@ def test_the_end_of_a_transaction_frees_no_handle_that_only_a_close_has_ended(na
     assert not is_free(name)
     lock.release()
     assert is_free(name)
+
+
+def test_rolls_back_after_an_interrupted_upgrade_because_the_shared_lock_may_be_gone(keeper, row, name, is_free):
+    def interrupt():
+        until(lambda: state_of(keeper, books).waiter_count == 1)
+        signal.pthread_kill(threading.main_thread().ident, signal.SIGUSR1)
+
+    books, before = f"{name}/books", signal.signal(signal.SIGUSR1, lambda *_: fail())
+    with (
+        keeper.lock(books, shared=True),
+        pytest.raises(lockkeeper.LockLostError, match="upgrade"),
+        transaction.atomic(),
+    ):
+        with keeper.lock(books, shared=True):
+            execute(row.sql)
+        threading.Thread(target=interrupt).start()
+        with pytest.raises(KeyError):
+            keeper.lock(books)
+    signal.signal(signal.SIGUSR1, before)
+    assert row.read() == 0
+    until(lambda: is_free(books))
+
+
+def test_keeps_the_lock_if_the_settings_turn_autocommit_off_and_the_work_connects(keeper, row, name, is_free):
+    def work():
+        connection.settings_dict = {**connection.settings_dict, "AUTOCOMMIT": False}
+        with keeper.lock(f"{name}/inner"):
+            execute(row.sql)
+        was_free = is_free(f"{name}/inner")
+        transaction.commit()
+        return was_free, is_free(f"{name}/inner")
+
+    assert in_thread(work) == (False, True)
