@@ -47,6 +47,14 @@ export class Digest {
         this.#mix(reply.token)
         this.#text(reply.data)
         break
+      case 'began':
+        this.#mix(reply.token)
+        this.#mix(reply.dueMs)
+        break
+      case 'reported':
+        this.#text(reply.reason)
+        this.#mix(reply.dueMs)
+        break
       case 'done':
         this.#mix(reply.count)
         break

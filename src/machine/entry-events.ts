@@ -21,6 +21,7 @@ export class EntryEvents {
   #otherNames: string[] = []
   #refusedNames: string[] = []
   #expiries: Expiry[] = []
+  #scheduleNames: string[] = []
 
   get events(): readonly MachineEvent[] {
     return this.#events
@@ -42,7 +43,12 @@ export class EntryEvents {
     return this.#expiries
   }
 
+  get scheduleNames(): readonly string[] {
+    return this.#scheduleNames
+  }
+
   beginEntry(): void {
+    this.#scheduleNames = []
     this.#expiries = []
     this.#refusedNames = []
     this.#otherNames = []
@@ -62,6 +68,11 @@ export class EntryEvents {
   /** An attribute of the name has begun or ended, perhaps without a change of any claim. */
   noteAttribute(name: string): void {
     this.#otherNames.push(name)
+  }
+
+  /** The schedule or its offers may have changed. */
+  noteSchedule(name: string): void {
+    if (this.#scheduleNames.at(-1) !== name) this.#scheduleNames.push(name)
   }
 
   /** A claim that may not wait was refused these names. */

@@ -10,6 +10,7 @@ import { DEFAULT_ACQUIRE_OPTIONS, textSizeOfPrincipal } from './commands/generat
 import { LIMITS } from './commands/limits.js'
 import type { Claim, NameAttribute } from './names/queues.js'
 import {
+  type ScheduleRecord,
   textSizeOfClaimRecord,
   textSizeOfMachineRecord,
   textSizeOfNotice,
@@ -58,6 +59,9 @@ export const BYTES = {
   nameAttribute: 210,
   /** What a stored result takes more, without its text. */
   storedResult: 132,
+  /** A schedule without its texts, and each of its runs. */
+  schedule: 1_500,
+  run: 170,
   /** Of any text. Half of it if all characters are Latin. */
   character: 2,
 } as const
@@ -127,6 +131,10 @@ export function nameAttributeBytes(attribute: NameAttribute): number {
   const bytes = BYTES.nameAttribute + textSizeOfMachineRecord(attribute, textBytes)
   if (attribute.kind !== 'storedResult') return bytes
   return bytes + BYTES.storedResult + attribute.dataHeapBytes - textBytes(attribute.data)
+}
+
+export function scheduleBytes(schedule: ScheduleRecord): number {
+  return BYTES.schedule + schedule.runs.length * BYTES.run + textSizeOfMachineRecord(schedule, textBytes)
 }
 
 export function textBytes(text: string): number {

@@ -11,7 +11,6 @@
 import { AccessControl, mayRevoke } from './access/access-control.js'
 import { Revocations } from './access/revocations.js'
 import { Backlog } from './backlog/backlog.js'
-import { workOfName } from './backlog/budget.js'
 import { ClaimLifecycle } from './claims/claim-lifecycle.js'
 import { Claims } from './claims/claims.js'
 import { InterventionHandler } from './claims/intervention-handler.js'
@@ -56,12 +55,16 @@ import { BacklogByArrival } from './old-levels/backlog.js'
 import { DirtyRecords, type RecordChange } from './records/dirty-records.js'
 import { type SummaryRecord, writeMachineRecord } from './records/generated.js'
 import { changeOf, RECORD_FORMAT, RecordReader, SUMMARY_KEY } from './records/records.js'
+import { adoptBackup, restoreRecords } from './records/restoring.js'
 import { Requests } from './requests.js'
 import type { Rules } from './rules.js'
 import { raisedRules, rulesAt } from './rules-by-level.js'
+import { advanceSchedules } from './schedules/advance.js'
+import type { ScheduleReading } from './schedules/context.js'
+import { Schedules } from './schedules/schedules.js'
 import { checkUse } from './sessions/session-uses.js'
 import { isOver, isRenewable, NEVER, Sessions } from './sessions/sessions.js'
-import { finish, forEach, type Steps, sortedById } from './steps.js'
+import { finish, type Steps } from './steps.js'
 
 export interface EntryResult {
   /** One per command, in the same order. */
@@ -74,6 +77,8 @@ export interface EntryResult {
   readonly otherNames: readonly string[]
   /** Names that were not free for a claim that may not wait. */
   readonly refusedNames: readonly string[]
+  /** Names whose schedule may have changed. */
+  readonly scheduleNames: readonly string[]
   /** These are for the node's log. Unlike events, they are not in the digest. */
   readonly expiries: readonly Expiry[]
 }
@@ -92,6 +97,7 @@ export class Machine {
   readonly members = new Members(this.dirtyRecords)
   readonly disks = new Disks(this.dirtyRecords)
   readonly nameAttributes: NameAttributes
+  readonly schedules: Schedules
   readonly interventions: InterventionLog
   readonly keys: KeyViews
   readonly founding = new Founding()
@@ -128,12 +134,14 @@ export class Machine {
       this.claims.queues,
       this.sessions.usages,
     )
+    this.schedules = new Schedules(this.dirtyRecords, this.sessions.usages, hashSeed)
     this.#lifecycle = new ClaimLifecycle(
       this.expiries,
       this.deadlines,
       this.sessions,
       this.claims,
       this.nameAttributes,
+      this.schedules,
       this.access,
       this.interventions,
       this.#entryEvents,
@@ -177,6 +185,11 @@ export class Machine {
     return this.#backlogs[this.#lifecycle.rules.backlogOrder]
   }
 
+  /** What `nextStep` needs. */
+  get scheduleReading(): ScheduleReading {
+    return this.#lifecycle
+  }
+
   get resultQuota(): ResultQuota {
     return this.#lifecycle.resultQuota
   }
@@ -195,7 +208,12 @@ export class Machine {
 
   /** Estimated memory, the same on every node: see `BYTES`. */
   get heldBytes(): number {
-    return this.claims.heldBytes + this.sessions.heldBytes + this.nameAttributes.heldBytes
+    return (
+      this.claims.heldBytes +
+      this.sessions.heldBytes +
+      this.nameAttributes.heldBytes +
+      this.schedules.heldBytes
+    )
   }
 
   /**
@@ -215,12 +233,13 @@ export class Machine {
   /** Throws if `at` goes back (the log is broken), or a `FeatureLevelError`. The node must stop then. */
   apply(entry: EntryCommands): EntryResult {
     this.#lifecycle.advanceTo(entry.at)
+    this.schedules.clock.entryTerm = entry.term ?? 0
     this.#entryEvents.beginEntry()
     this.#backlog.beginEntry()
     const replies = entry.commands.map((command) => this.#perform(command))
-    const { events, changes, otherNames, refusedNames, expiries } = this.#entryEvents
+    const { events, changes, otherNames, refusedNames, scheduleNames, expiries } = this.#entryEvents
     this.#digestStep(replies, events)
-    return { replies, events, changes, otherNames, refusedNames, expiries }
+    return { replies, events, changes, otherNames, refusedNames, scheduleNames, expiries }
   }
 
   /**
@@ -251,6 +270,8 @@ export class Machine {
       recheckedUpTo: this.#lifecycle.recheckedUpTo,
       resultQuotaBytes: this.resultQuota.setting,
       searchDebt: this.#lifecycle.deadlocks.debt,
+      wallClock: this.schedules.clock.setting,
+      wallClockTerm: this.schedules.clock.term,
     }
   }
 
@@ -277,14 +298,8 @@ export class Machine {
     restored.#lifecycle.rules = this.rules
     restored.#lifecycle.advanceTo(this.at)
     restored.#digest = new Digest(this.digest)
-    restored.access.adopt(this.access)
     restored.revocations.adopt(this.revocations)
-    restored.resultQuota.setting = this.resultQuota.setting
-    for (const intervention of this.interventions.all) restored.interventions.add(intervention)
-    for (const attribute of finish(sortedById([...this.nameAttributes.values()])))
-      restored.nameAttributes.set(attribute)
-    restored.claims.nextId = this.claims.nextId
-    restored.#lifecycle.startCooldownsOf(this.#lifecycle)
+    adoptBackup(restored.#lifecycle, this.#lifecycle)
     const counters = [this.#newestCounter, restored.claims.nextId, this.founding.awaitedAfter]
     const newest = Math.max(...counters, firstTokenAt(takenAtMs))
     restored.founding.awaitedAfter = newest
@@ -342,8 +357,7 @@ export class Machine {
   }
 
   *#restore(records: RecordReader): Steps<void> {
-    const { summary, sessions, slots, claims, nameAttributes, members, disks, interventions, access } =
-      records
+    const { summary, members, disks, revocations } = records
     if (summary === undefined)
       throw new RangeError(
         `the records are incomplete: '${SUMMARY_KEY}' is missing; use another copy of them`,
@@ -355,32 +369,10 @@ export class Machine {
     this.founding.id = summary.foundingId
     this.founding.awaitedAfter = summary.awaitedAfter
     this.#digest = new Digest(summary.digest)
-    this.sessions.nextId = summary.nextSession
-    this.claims.nextId = summary.nextClaim
-    this.claims.nextToken = summary.nextToken
-    this.#entryEvents.revision = summary.revision
-    yield* forEach(yield* sortedById(sessions), (session) => this.sessions.restore(session))
-    yield* forEach(slots, (slot) => this.sessions.restoreSlot(slot))
     if (members !== undefined) this.members.restore(members.all)
     if (disks !== undefined) this.disks.restore(disks.registered)
-    if (interventions !== undefined) this.interventions.restore(interventions.all)
-    if (access !== undefined) this.access.restore(access)
-    if (records.revocations !== undefined) this.revocations.restore(records.revocations)
-    yield* this.claims.restoreAll(
-      claims,
-      (claim) => this.sessions.addClaim(claim),
-      (claim) => this.sessions.startHolding(claim),
-    )
-    yield* forEach(
-      yield* sortedById(nameAttributes),
-      (record) => this.nameAttributes.restore(record),
-      ({ name }) => workOfName(name),
-    )
-    yield* this.claims.grantQueue.restore(summary, records.waiterGroups)
-    for (const eviction of summary.evictions) this.#lifecycle.evictions.add(eviction)
-    this.#lifecycle.recheckedUpTo = summary.recheckedUpTo
-    this.resultQuota.setting = summary.resultQuotaBytes
-    this.#lifecycle.deadlocks.debt = summary.searchDebt
+    if (revocations !== undefined) this.revocations.restore(revocations)
+    yield* restoreRecords(this.#lifecycle, records, summary)
   }
 
   #digestStep(replies: readonly CommandReply[], events: readonly MachineEvent[]): void {
@@ -415,7 +407,8 @@ export class Machine {
       return this.revocations.change(command, this.access.rules, this.rules)
     if (command.op === 'endSession') return this.#endSession(command)
     if (command.op === 'setResultQuota') return this.#setResultQuota(command)
-    this.#raise(command.level)
+    if (command.op === 'advanceSchedules') advanceSchedules(this.#lifecycle, command)
+    else this.#raise(command.level)
     return ACCEPTED
   }
 

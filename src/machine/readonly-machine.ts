@@ -23,6 +23,7 @@ export interface ReadonlyMachine
     | 'nextDeadline'
     | 'revision'
     | 'rules'
+    | 'scheduleReading'
     | 'workMax'
     // Views for people:
     | 'hasLeftovers'
@@ -34,6 +35,9 @@ export interface ReadonlyMachine
   > {
   readonly sessions: ReadonlySessions
   readonly claims: ReadonlyClaims
+  readonly schedules: Pick<Machine['schedules'], 'get' | 'names' | 'size' | 'values'> & {
+    readonly clock: Pick<Machine['schedules']['clock'], 'isSetIn' | 'momentAt'>
+  }
   readonly keys: Omit<Machine['keys'], 'claimOf'>
   readonly members: Readonly<Pick<Machine['members'], 'all' | 'get' | 'revision'>>
   readonly disks: Readonly<Pick<Machine['disks'], 'all' | 'revision'>>
@@ -88,6 +92,7 @@ interface ReadonlyQueue {
   readonly waiting: ReadonlyClaimList
   readonly granted: ReadonlyClaimList
   readonly cooldown: object | undefined
+  readonly suspension: object | undefined
   readonly storedResult: { readonly data: string; readonly token: Token; readonly run: number } | undefined
 }
 

@@ -16,6 +16,7 @@ import type {
   Cancel,
   CommandReply,
   Downgrade,
+  Offer,
   Refused,
   Release,
   Request,
@@ -31,6 +32,8 @@ import type { Claim, Queue } from './names/queues.js'
 import { finish, settle } from './once/outcomes.js'
 import { keepResult, storedAnswer } from './once/records.js'
 import { begin, replyByRecord, withFittingDescription } from './once/runs.js'
+import { forgetSchedule, runSchedule } from './schedules/interventions.js'
+import { offer } from './schedules/offers.js'
 import type { RequestSlot, Session } from './sessions/sessions.js'
 
 const RELEASED: CommandReply = { kind: 'released' }
@@ -130,6 +133,8 @@ export class Requests {
       case 'suspend':
       case 'resume':
       case 'resize':
+      case 'runSchedule':
+      case 'forgetSchedule':
         return rules.check(principal, 'force', [request.name])
       case 'finish':
         return request.notDone ? undefined : rules.check(principal, 'acquire', [request.name])
@@ -166,7 +171,13 @@ export class Requests {
       case 'unknownRequest':
         return refusals.UNSUPPORTED
       case 'acquire':
-        return this.#acquire(session, request)
+        return request.offer === undefined
+          ? this.#acquire(session, request)
+          : this.#offer(session, request, request.offer)
+      case 'runSchedule':
+        return runSchedule(this.#lifecycle, request.name)
+      case 'forgetSchedule':
+        return forgetSchedule(this.#lifecycle, request.name)
       case 'acquireAny':
         return acquireAny(this.#lifecycle, session, request)
       case 'resize':
@@ -187,6 +198,14 @@ export class Requests {
       default:
         return this.#interventionHandler.perform(session, request)
     }
+  }
+
+  #offer(session: Session, command: Acquire, offered: Offer): CommandReply {
+    if (!this.#lifecycle.rules.hasSchedules) return refusals.UNSUPPORTED
+    // Its run may leave a cooldown.
+    const checkRoom = (): Refused | undefined =>
+      this.#lifecycle.checkAttributes() ?? this.#checkRoom(session, command)
+    return offer(this.#lifecycle, session, { ...command, offer: offered }, checkRoom)
   }
 
   #acquire(session: Session, command: Acquire): CommandReply {
@@ -457,6 +476,7 @@ const CANCELLABLE: ReadonlySet<CommandReply['kind']> = new Set([
   'grantedAny',
   'storedResult',
   'askAgain',
+  'began',
 ] as const)
 
 function permitsOf(request: Request): number {

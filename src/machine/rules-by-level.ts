@@ -30,6 +30,7 @@ export function rulesAt(level: number): Rules {
     allowsTokensFromClock: level >= 6,
     revokesOtherClusters: level >= 6,
     recordsWork: level >= 7,
+    hasSchedules: level >= 8,
     lacksId: level >= 8 ? lacksId : lacksIdAtLevel7,
   }
 }

@@ -36,6 +36,8 @@ export interface Rules {
   readonly revokesOtherClusters: boolean
   /** The machine keeps the record of work that is done once: see `src/machine/once`. */
   readonly recordsWork: boolean
+  /** The machine has schedules: see `src/machine/schedules`. */
+  readonly hasSchedules: boolean
   /** True if new work is refused because its key has no id. */
   readonly lacksId: (key: string, priority: number) => boolean
 }

@@ -24,6 +24,7 @@ const CALLS: Readonly<Record<LinkedMethod, PurposeRow>> = {
   listClaims: TAKES,
   listNames: TAKES,
   listSessions: TAKES,
+  listSchedules: TAKES,
   watch: TAKES,
   backup: TAKES,
   getStatus: TAKES,

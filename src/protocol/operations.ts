@@ -38,8 +38,8 @@ export const OPERATIONS: {
     field: 3,
     purpose: 'takes',
     nameCount: ({ names }) => names.length,
-    responseBytes: ({ permitNumbers, storedResult }) =>
-      8 * permitNumbers.length + (storedResult?.data.length ?? 0),
+    responseBytes: ({ permitNumbers, storedResult, report }) =>
+      8 * permitNumbers.length + (storedResult?.data.length ?? report?.message.length ?? 0),
   },
   release: { field: 4, purpose: 'keeps', ...SMALL },
   cancel: { field: 5, purpose: 'keeps', ...SMALL },
@@ -60,6 +60,8 @@ export const OPERATIONS: {
   resize: { field: 15, purpose: 'takes', ...SMALL },
   finish: { field: 16, purpose: 'keeps', ...SMALL },
   settle: { field: 17, purpose: 'takes', ...SMALL },
+  runSchedule: { field: 18, purpose: 'takes', ...SMALL },
+  forgetSchedule: { field: 19, purpose: 'takes', ...SMALL },
 }
 
 /** The functions of the result take only the value of this request or response. */

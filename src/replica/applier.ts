@@ -34,6 +34,7 @@ export interface AppliedEntry {
   /** See `EntryResult`. */
   readonly otherNames: readonly string[]
   readonly refusedNames: readonly string[]
+  readonly scheduleNames: readonly string[]
   readonly expiries: readonly Expiry[]
   /** To decode and apply it, on this node. */
   readonly tookMs: number
@@ -173,14 +174,14 @@ export class Applier {
     return count
   }
 
-  #perform({ index, payload }: Entry, beganMs: number): number {
+  #perform({ index, term, payload }: Entry, beganMs: number): number {
     const { at, batches } = decodePayload(payload)
     const before = this.machine.at
     const commands = commandsOf(batches, this.machine.level, ({ origin }, op) =>
       this.#handlers.onForbidden(origin, op),
     )
-    const result = this.machine.apply({ at, commands })
-    const { replies, events, changes, otherNames, refusedNames, expiries } = result
+    const result = this.machine.apply({ at, term, commands })
+    const { replies, events, changes, otherNames, refusedNames, scheduleNames, expiries } = result
     this.#divergence.onApplied(index, before, at, this.machine.digest)
     this.#appliedAtMs = this.#clock.nowMs()
     let start = 0
@@ -196,6 +197,7 @@ export class Applier {
       changes,
       otherNames,
       refusedNames,
+      scheduleNames,
       expiries,
       tookMs: this.#appliedAtMs - beganMs,
     })

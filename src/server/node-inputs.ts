@@ -52,6 +52,8 @@ export interface NodePorts {
   readonly clock: Clock
   /** The wall clock, in ms since 1970. */
   readonly wallMs: () => number
+  /** Replaces `wallMs` for the first token of a new cluster. The test kit takes that from the real time. */
+  readonly foundingWallMs?: (() => number) | undefined
   /** Uniform in [0, 1). On a server it must not be predictable. */
   readonly random: () => number
   readonly disk: NodeDisk

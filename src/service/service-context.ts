@@ -23,6 +23,8 @@ export interface ServiceContext {
   readonly attachments: Attachments
   readonly reserves: Reserves
   readonly clock: Clock
+  /** The time of day by the clock of this node. */
+  readonly wallMs: () => number
   /** Requests that take, and watches, take turns here. */
   readonly workQueue: WorkQueue
   /** Sessions depend on replies, timeouts and the requests that keep, so those do not wait behind other work. */

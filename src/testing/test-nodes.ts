@@ -74,11 +74,12 @@ export class TestNodes {
     return this.#running.size > this.ids.length / 2
   }
 
-  /** The leader, once every running node is connected to it and has applied what it has. */
+  /** The leader, once it has set the wall clock, and every running node is connected to it and has applied what it has. */
   get leader(): NodeId | undefined {
     const nodes = [...this.#running.values()].map(({ node }) => node.parts)
     const leader = nodes.find(({ replica }) => replica.status.serving)?.replica
     if (leader === undefined || !this.hasMajority) return undefined
+    if (!leader.machine.schedules.clock.isSetIn(leader.status.term)) return undefined
     const id = leader.status.leader
     const isFollowed = nodes.every(
       ({ replica, servedClients }) =>
@@ -142,7 +143,8 @@ export class TestNodes {
       random: this.random.fork(),
       tuning: TUNING,
       tokensFromClock: this.tokensFromClock,
-      wallMs: this.tokensFromClock ? realWallMs : this.wallMs,
+      wallMs: this.wallMs,
+      foundingWallMs: this.tokensFromClock ? realWallMs : undefined,
       logger,
       // From an event of its own, so that it reaches the test and not a `catch` of the node.
       onFatal: (error) =>

@@ -65,7 +65,9 @@ function commands(): string {
 function records(): string {
   const elsewhere = {
     declared: { '../commands/command.js': ['CommandReply', 'Notice'] },
-    generated: { '../commands/generated.js': ['AcquireOptions', 'Mode', 'Policy', 'Principal', 'WorkRun'] },
+    generated: {
+      '../commands/generated.js': ['AcquireOptions', 'Mode', 'Offer', 'Policy', 'Principal', 'WorkRun'],
+    },
   }
   const code = `${codeOf([RECORD], 'not checked', elsewhere)}\n\n${textSizesOf(typesIn([RECORD], elsewhere))}`
   return fileOf(code, elsewhere, {

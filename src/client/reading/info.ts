@@ -20,6 +20,7 @@ const MODES = {
   [ClaimMode.MEMBER]: 'member',
   [ClaimMode.ONCE]: 'once',
   [ClaimMode.WORK]: 'once',
+  [ClaimMode.SCHEDULE]: 'exclusive',
 } as const
 
 const INTERVENTIONS = {

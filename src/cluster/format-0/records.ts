@@ -49,7 +49,7 @@ export function readRecord(key: string, fields: OldFields): MachineRecord {
     case 'c':
       return toClaim(fields)
     case 'q':
-      return { kind: 'cooldown', id, name, untilAt, user: '' }
+      return { kind: 'cooldown', id, name, untilAt, user: '', isOfRun: false }
     case 'u':
       return { kind: 'suspension', id, name, untilAt: untilAt ?? undefined, note }
     case 'k':
@@ -141,6 +141,8 @@ function toClaim(fields: OldFields): MachineRecord {
     keyed: undefined,
     work: undefined,
     hasBegun: false,
+    offer: undefined,
+    isRun: false,
   }
 }
 

@@ -123,10 +123,10 @@ function replay(restored: Machine, { entries, checkpoint }: RecoveredDisk): Mach
   try {
     checkMachine(restored)
     const machine = migrated.length === 0 ? restored : new MigratedEntries().apply(restored, migrated)
-    for (const { payload, config } of entries.after(appliedIndex)) {
+    for (const { term, payload, config } of entries.after(appliedIndex)) {
       if (payload.length === 0 || config !== undefined || isMigrated(payload)) continue
       const { at, batches } = decodePayload(payload)
-      machine.apply({ at, commands: commandsOf(batches, machine.level) })
+      machine.apply({ at, term, commands: commandsOf(batches, machine.level) })
     }
     checkMachine(machine)
     return machine

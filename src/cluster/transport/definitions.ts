@@ -121,6 +121,7 @@ export const NODE_ITEM = union('NodeItem', 'Item', 'kind', '', {
   priority: { number: 25, since: 4, common: { priority: [COUNT], canLead: [flag] } },
   chosen: { number: 26, since: 4, common: { term: [COUNT] } },
   fitness: { number: 27, since: 5, common: { reaches: [list(COUNT)], writeMs: [optional(COUNT)] } },
+  wall_clock: { number: 28, since: 8, common: { wallMs: [COUNT] } },
 })
 
 export const HELLO = struct('Hello', {

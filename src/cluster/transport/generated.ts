@@ -191,6 +191,8 @@ export function writeNodeItem(value: NodeItem): unknown[] {
       return [26, value.term]
     case 'fitness':
       return [27, value.reaches, value.writeMs ?? null]
+    case 'wall_clock':
+      return [28, value.wallMs]
   }
 }
 
@@ -685,6 +687,8 @@ export function readNodeItem(tuple: unknown): NodeItem | undefined {
       return readChosenItem(tuple)
     case 27:
       return readFitnessItem(tuple)
+    case 28:
+      return readWallClockItem(tuple)
     default:
       return undefined
   }
@@ -806,6 +810,12 @@ function readFitnessItem(tuple: readonly unknown[]): Extract<NodeItem, { kind: '
   )
     return undefined
   return { kind: 'fitness', reaches, writeMs: writeMs ?? undefined }
+}
+
+function readWallClockItem(tuple: readonly unknown[]): Extract<NodeItem, { kind: 'wall_clock' }> | undefined {
+  const wallMs = tuple[1]
+  if (tuple.length !== 2 || !isInteger(wallMs, 0, Number.MAX_SAFE_INTEGER)) return undefined
+  return { kind: 'wall_clock', wallMs }
 }
 
 export function readHello(tuple: unknown): Hello | undefined {
@@ -1002,4 +1012,5 @@ export const LEVELS: Readonly<Record<Message['kind'] | NodeItem['kind'], number>
   priority: 4,
   chosen: 4,
   fitness: 5,
+  wall_clock: 8,
 }

@@ -14,6 +14,7 @@ import type {
   CommandReply,
   GrantedReply,
   Refused,
+  ReportedReply,
   StoredResultReply,
   Token,
 } from '../commands/command.js'
@@ -31,6 +32,8 @@ import { keepUnknown, storedAnswer } from '../once/records.js'
 import { dropExcusedMarker } from '../once/released-keys.js'
 import type { Eviction } from '../records/generated.js'
 import type { Rules } from '../rules.js'
+import { onOfferLeft, onRunLeft } from '../schedules/run-ends.js'
+import type { Schedules } from '../schedules/schedules.js'
 import type { Session, Sessions } from '../sessions/sessions.js'
 import { type ClaimRequest, type Claims, checkPermits } from './claims.js'
 import { forgetEndedGrants } from './ended-grants.js'
@@ -62,6 +65,7 @@ export class ClaimLifecycle {
     readonly sessions: Sessions,
     readonly claims: Claims,
     readonly nameAttributes: NameAttributes,
+    readonly schedules: Schedules,
     readonly access: AccessControl,
     readonly interventions: InterventionLog,
     readonly entryEvents: EntryEvents,
@@ -194,7 +198,7 @@ export class ClaimLifecycle {
     let left: number = LIMITS.recheckedAtOnceMax
     for (const claim of claims) {
       if (left-- === 0) return
-      if (claim.token === undefined) this.claims.newWaiters.add(claim)
+      if (claim.token === undefined && claim.offer === undefined) this.claims.newWaiters.add(claim)
     }
   }
 
@@ -232,7 +236,7 @@ export class ClaimLifecycle {
     this.claims.uncountWait(claim)
     const granted = this.claims.grant(claim, this.#nextToken, this.at)
     // The waiter may have died, so only its next request begins strict work.
-    this.#decide(claim, claim.work?.repeatable === false ? { kind: 'askAgain', claim: claim.id } : granted)
+    this.decide(claim, claim.work?.repeatable === false ? { kind: 'askAgain', claim: claim.id } : granted)
     this.#granted(claim, waitedMs)
   }
 
@@ -309,8 +313,10 @@ export class ClaimLifecycle {
   }
 
   /** Removes a claim that waits. `outcome` is the reply to its request. */
-  endWait(claim: Claim, outcome: Refused | StoredResultReply, reason: EndReason): void {
-    this.#decide(claim, outcome)
+  endWait(claim: Claim, outcome: Refused | StoredResultReply | ReportedReply, reason: EndReason): void {
+    // An offer that was told to ask again has had its reply.
+    const isAnswered = claim.offer && this.schedules.get(claim.names[0]!)!.reservation?.claim === claim.id
+    if (!isAnswered) this.decide(claim, outcome)
     this.leave(claim, reason)
   }
 
@@ -319,6 +325,10 @@ export class ClaimLifecycle {
    * that waits to replace it is refused. Work that has begun under it becomes unknown, unless its client never had the grant.
    */
   leave(claim: Claim, reason: EndReason, cooldownMs = 0): void {
+    if (claim.offer !== undefined) {
+      this.retract(claim)
+      return onOfferLeft(this, claim)
+    }
     const upgrade = claim.token === undefined ? undefined : upgradeOf(claim)
     if (upgrade !== undefined) this.#endUpgrade(upgrade)
     if (claim.token === undefined) this.claims.uncountWait(claim)
@@ -327,8 +337,9 @@ export class ClaimLifecycle {
     if (this.rules.forgetsEndedGrants && claim.keyed === undefined)
       forgetEndedGrants(this.sessions, this.claims, claim)
     this.entryEvents.change('left', claim, reason, this.at - claim.since)
-    this.#startCooldowns(claim, cooldownEndOf(claim, reason, this.at))
-    if (cooldownMs > 0) this.#startCooldowns(claim, this.at + cooldownMs)
+    this.startCooldowns(claim, cooldownEndOf(claim, reason, this.at), claim.isRun)
+    if (cooldownMs > 0) this.startCooldowns(claim, this.at + cooldownMs, false)
+    if (claim.isRun) onRunLeft(this, claim, reason)
     if (claim.hasBegun && reason !== 'cancelled') keepUnknown(this, claim, this.userOf(claim))
   }
 
@@ -374,7 +385,7 @@ export class ClaimLifecycle {
     this.entryEvents.change('updated', claim)
   }
 
-  /** Removes a claim that has just entered. Nobody has seen it, so nothing is reported. */
+  /** Removes a claim that has just entered, or an offer. No watcher has seen it, so nothing is reported. */
   retract(claim: Claim): void {
     this.sessions.dropClaim(claim)
     this.claims.leave(claim)
@@ -412,18 +423,23 @@ export class ClaimLifecycle {
   startCooldownsOf(backup: ClaimLifecycle): void {
     for (const claim of backup.claims.values()) {
       const isClosed = backup.#reasonToExpire(claim) === 'closed' && !backup.evictions.covers(claim)
-      this.#startCooldowns(claim, cooldownEndOf(claim, isClosed ? 'closed' : 'expired', this.at), backup)
+      this.startCooldowns(
+        claim,
+        cooldownEndOf(claim, isClosed ? 'closed' : 'expired', this.at),
+        claim.isRun,
+        backup,
+      )
       if (claim.hasBegun) keepUnknown(this, claim, backup.userOf(claim))
     }
   }
 
   /** The names of the claim are granted to nobody until then. A cooldown that lasts longer stays as it is. */
-  #startCooldowns(claim: Claim, untilAt: number, origin: ClaimLifecycle = this): void {
+  startCooldowns(claim: Claim, untilAt: number, isOfRun: boolean, origin: ClaimLifecycle = this): void {
     if (untilAt <= this.at) return
     const user = origin.userOf(claim)
     for (const name of claim.names)
       if (untilAt > (this.claims.queues.get(name)?.cooldown?.untilAt ?? 0))
-        this.nameAttributes.set({ kind: 'cooldown', id: this.claims.nextId++, name, untilAt, user })
+        this.nameAttributes.set({ kind: 'cooldown', id: this.claims.nextId++, name, untilAt, user, isOfRun })
   }
 
   userOf({ session }: Claim): string {
@@ -431,7 +447,7 @@ export class ClaimLifecycle {
   }
 
   /** Stores the outcome as the reply of the request that waits, and reports it. No request waits for a key. */
-  #decide(claim: Claim, outcome: ClaimOutcome): void {
+  decide(claim: Claim, outcome: ClaimOutcome): void {
     if (claim.keyed !== undefined) return
     const session = this.sessions.get(claim.session)!
     const slot = session.slots.get(claim.slot)!

@@ -14,6 +14,7 @@ import type {
   ClaimId,
   GrantedReply,
   Mode,
+  Offer,
   PermitsMode,
   Refused,
   SessionId,
@@ -47,6 +48,8 @@ export interface ClaimRequest
   extends Pick<Acquire, 'slot' | 'seq' | 'names' | 'mode' | 'label' | 'data' | 'options'> {
   readonly keyed?: KeyFields
   readonly work?: WorkRun | undefined
+  readonly offer?: Offer | undefined
+  readonly isRun?: boolean
 }
 
 export class Claims {
@@ -142,7 +145,7 @@ export class Claims {
 
   /** Enters the queues of all its names, each behind the claims of the same rank. */
   enter(session: SessionId, request: ClaimRequest, at: number): Claim {
-    const { slot, seq, names, mode, label, data, options, keyed, work } = request
+    const { slot, seq, names, mode, label, data, options, keyed, work, offer, isRun = false } = request
     const rank = options.steal ? RANK.stealing : options.upgradeToken > 0 ? RANK.first : options.priority
     const claim = newClaim({
       id: this.nextId++,
@@ -157,6 +160,8 @@ export class Claims {
       keyed,
       work,
       hasBegun: false,
+      offer,
+      isRun,
       rank,
       holdCount: 1,
       permitNumbers: undefined,
@@ -183,7 +188,7 @@ export class Claims {
       this.#add(claim)
       if (record.waitLimit !== undefined) this.limitWait(claim, record.waitLimit.at)
       if (record.token !== undefined) holders.push({ claim, token: record.token })
-      else this.countWait(claim)
+      else if (record.offer === undefined) this.countWait(claim)
       onEntered(claim)
     }
     yield* forEach(yield* sortedById(records), enter, workOf)
@@ -295,7 +300,7 @@ export class Claims {
   }
 
   #add(claim: Claim): void {
-    claim.places = claim.names.map((name) => this.queues.enter(name, claim))
+    if (claim.offer === undefined) claim.places = claim.names.map((name) => this.queues.enter(name, claim))
     this.#byId.add(claim.id, claim)
     this.queueKeys.add(claim)
     this.leasedKeys.add(claim)
@@ -369,6 +374,8 @@ function newClaim(record: Omit<ClaimRecord, 'kind' | 'token' | 'waitLimit'>): Cl
     keyed: record.keyed,
     work: record.work,
     hasBegun: record.hasBegun,
+    offer: record.offer,
+    isRun: record.isRun,
     dataHeapBytes: heapBytesOf(data),
     rank,
     holdCount,

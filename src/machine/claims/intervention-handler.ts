@@ -19,6 +19,7 @@ import { LIMITS } from '../commands/limits.js'
 import * as refusals from '../commands/refusals.js'
 import type { Claim } from '../names/queues.js'
 import type { Eviction, Intervention } from '../records/generated.js'
+import { onSteal } from '../schedules/interventions.js'
 import type { Session } from '../sessions/sessions.js'
 import type { ClaimLifecycle } from './claim-lifecycle.js'
 
@@ -55,7 +56,10 @@ export class InterventionHandler {
     if (tooMuch !== undefined) return tooMuch
     const note =
       label === '' ? `stolen by session ${session.id}` : `stolen by session ${session.id}, ${label}`
-    for (const name of names) this.#evict('steal', session, name, note)
+    for (const name of names) {
+      this.#evict('steal', session, name, note)
+      onSteal(this.#lifecycle, name)
+    }
     return undefined
   }
 

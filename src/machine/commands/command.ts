@@ -20,6 +20,8 @@ export type Token = number
 /** The commands of one log entry. `at` never decreases from one entry to the next. */
 export interface EntryCommands {
   readonly at: number
+  /** The term of the entry. The wall clock counts only in the term in which it was set. */
+  readonly term?: number
   readonly commands: readonly Command[]
 }
 
@@ -44,7 +46,42 @@ export interface StoredResultReply {
   readonly data: string
 }
 
-/** A waiter for strict work holds the key now. The work begins with its next acquire. */
+/** A scheduled run has begun, and holds its name. `dueMs` is 0 unless its host has a cron expression. */
+interface BeganReply {
+  readonly kind: 'began'
+  readonly claim: ClaimId
+  readonly token: Token
+  readonly dueMs: number
+}
+
+/** Why a run is held up, was skipped or was interrupted. */
+export type RunReason =
+  | ''
+  | 'suspended'
+  | 'running'
+  | 'held'
+  | 'atLeast'
+  | 'oldHost'
+  | 'clockSetBack'
+  | 'noHost'
+  | 'late'
+  | 'superseded'
+  | 'missed'
+  | 'dropped'
+  | 'restored'
+  | 'lost'
+  | 'released'
+  | 'forced'
+
+/** An offer gets this in place of a run. */
+export interface ReportedReply {
+  readonly kind: 'reported'
+  readonly about: 'skipped' | 'interrupted' | 'heldUp'
+  readonly reason: RunReason
+  readonly dueMs: number
+}
+
+/** A waiter for strict work holds the key now, or a scheduled run is reserved for an offer. The work begins with its next acquire. */
 interface AskAgainReply {
   readonly kind: 'askAgain'
   readonly claim: ClaimId
@@ -71,6 +108,8 @@ export type CommandReply =
   | GrantedAnyReply
   | StoredResultReply
   | AskAgainReply
+  | BeganReply
+  | ReportedReply
   | { readonly kind: 'queued'; readonly claim: ClaimId }
   | { readonly kind: 'released' }
   /** `count`: of the claims that it concerned. */
@@ -84,7 +123,7 @@ export type CommandReply =
   | Refused
 
 /** How a claim that was queued is decided. */
-export type ClaimOutcome = GrantedReply | StoredResultReply | AskAgainReply | Refused
+export type ClaimOutcome = GrantedReply | StoredResultReply | AskAgainReply | ReportedReply | Refused
 
 export type MachineEvent =
   /** A claim that was queued has been granted, answered, or refused (TIMEOUT, CANCELLED, SESSION_EXPIRED, NOT_HELD). */

@@ -18,6 +18,7 @@ import {
   text,
   union,
 } from '../../protocol/schema/kinds.js'
+import { ADVANCE, OFFER, WALL_MS } from '../schedules/command-fields.js'
 import { LIMITS } from './limits.js'
 import { POLICY_VERBS } from './policy.js'
 
@@ -320,6 +321,12 @@ export const COMMAND = union('Command', '', 'op', 'What the log tells the machin
     },
     rare: { by: [inline(PRINCIPAL)] },
   },
+  advanceSchedules: {
+    number: 16,
+    since: 8,
+    doc: 'The leader sets the wall clock, and lets these schedules do what is due by then.',
+    common: { wallMs: [WALL_MS], schedules: [list(ADVANCE, 0, LIMITS.advancedSchedulesMax)] },
+  },
   acquire: {
     number: 64,
     doc: 'Claims names.',
@@ -343,7 +350,10 @@ export const COMMAND = union('Command', '', 'op', 'What the log tells the machin
       mode: [MODE],
       options: [inline(OPTIONS)],
     },
-    later: { 7: { work: [optional(WORK), 'It needs a fingerprint, which may be empty.'] } },
+    later: {
+      7: { work: [optional(WORK), 'It needs a fingerprint, which may be empty.'] },
+      8: { offer: [optional(OFFER)] },
+    },
   },
   release: {
     number: 65,
@@ -463,6 +473,9 @@ export const COMMAND = union('Command', '', 'op', 'What the log tells the machin
       repeatable: [flag, 'A free key gets the result too.'],
       fingerprint: [LABEL],
     },
+    later: {
+      8: { failed: [flag, 'This and the next are for a scheduled run.'], exitCode: [optional(ID_OR_0)] },
+    },
   },
   settle: {
     number: 78,
@@ -475,6 +488,20 @@ export const COMMAND = union('Command', '', 'op', 'What the log tells the machin
       token: [ID_OR_0, 'The token that the record must have; 0: any.'],
       ttlMs: [COOLDOWN_MS, 'For a key without a record; 0: such a key is refused.'],
     },
+  },
+  runSchedule: {
+    number: 79,
+    since: 8,
+    doc: 'Makes a run pending now.',
+    base: REQUEST,
+    common: { name: [NAME] },
+  },
+  forgetSchedule: {
+    number: 80,
+    since: 8,
+    doc: 'Its reply counts the hosts.',
+    base: REQUEST,
+    common: { name: [NAME] },
   },
   unknownRequest: { number: 127, doc: 'Like `unknown`, but its reply is remembered.', base: REQUEST },
 })

@@ -76,6 +76,20 @@ export interface RenewedSession {
   readonly key: number
 }
 
+/** The leader has found that something is to be done for a schedule. */
+export interface ScheduleAdvance {
+  readonly name: string
+  /** The latest time of its cron expressions that has come; 0: none. */
+  readonly dueMs: number
+  /** The keys of the expressions that name this time: see `timeKeyOf`. */
+  readonly times: readonly string[]
+  /** The first of the earlier times that have come since the last due time; 0: none. */
+  readonly firstMissedMs: number
+  readonly lastMissedMs: number
+  /** Three of its periods have passed without a host. */
+  readonly isAbandoned: boolean
+}
+
 /**
  * A request is known by (session, slot, seq). A session has many slots. In each, requests are numbered upwards,
  * and one is in progress at a time. The newest reply of a slot is remembered until the next request uses the
@@ -151,6 +165,24 @@ export interface WorkRun {
   /** For operators, if its outcome is unknown. */
   readonly description: string
   /** If its claim ends without an outcome, the key is free instead of unknown. */
+  readonly repeatable: boolean
+}
+
+/**
+ * A host offers to run a scheduled job. Without `cron` and `everyMs`, it has its own scheduler, and wants to
+ * begin now.
+ */
+export interface Offer {
+  /** Drawn at random by the client. No view shows it. */
+  readonly run: number
+  /** The machine never reads it, because nodes may have different tables of zones. */
+  readonly cron: string
+  readonly timeZone: string
+  readonly everyMs: number
+  readonly atLeastMs: number
+  /** A run that cannot begin at its time waits, and is not skipped. */
+  readonly queues: boolean
+  /** If its run is interrupted, it is pending again. */
   readonly repeatable: boolean
 }
 
@@ -326,6 +358,13 @@ export interface RevokeCertificates {
   readonly by: Principal
 }
 
+/** The leader sets the wall clock, and lets these schedules do what is due by then. */
+export interface AdvanceSchedules {
+  readonly op: 'advanceSchedules'
+  readonly wallMs: number
+  readonly schedules: readonly ScheduleAdvance[]
+}
+
 /** Claims names. */
 export interface Acquire extends RequestId {
   readonly op: 'acquire'
@@ -340,6 +379,7 @@ export interface Acquire extends RequestId {
   readonly mode: Mode
   /** It needs a fingerprint, which may be empty. */
   readonly work: WorkRun | undefined
+  readonly offer: Offer | undefined
   readonly options: AcquireOptions
 }
 
@@ -483,6 +523,9 @@ export interface Finish extends RequestId {
   /** A free key gets the result too. */
   readonly repeatable: boolean
   readonly fingerprint: string
+  /** This and the next are for a scheduled run. */
+  readonly failed: boolean
+  readonly exitCode: number | undefined
 }
 
 /** An operator records the outcome of work that is unknown. */
@@ -499,6 +542,18 @@ export interface Settle extends RequestId {
   readonly token: number
   /** For a key without a record; 0: such a key is refused. */
   readonly ttlMs: number
+}
+
+/** Makes a run pending now. */
+export interface RunSchedule extends RequestId {
+  readonly op: 'runSchedule'
+  readonly name: string
+}
+
+/** Its reply counts the hosts. */
+export interface ForgetSchedule extends RequestId {
+  readonly op: 'forgetSchedule'
+  readonly name: string
 }
 
 /** Like `unknown`, but its reply is remembered. */
@@ -524,6 +579,7 @@ export type Command =
   | OpenAdapter
   | OpenOperator
   | RevokeCertificates
+  | AdvanceSchedules
   | Acquire
   | Release
   | Cancel
@@ -539,6 +595,8 @@ export type Command =
   | Resize
   | Finish
   | Settle
+  | RunSchedule
+  | ForgetSchedule
   | UnknownRequest
 
 export const DEFAULT_PRINCIPAL: Principal = Object.freeze({ name: '', roles: [] })
@@ -639,6 +697,18 @@ export function writeRenewedSession(value: RenewedSession): unknown[] {
   return [value.session, value.key]
 }
 
+export function writeScheduleAdvance(value: ScheduleAdvance): unknown[] {
+  if (
+    value.dueMs === 0 &&
+    value.times.length === 0 &&
+    value.firstMissedMs === 0 &&
+    value.lastMissedMs === 0 &&
+    !value.isAbandoned
+  )
+    return [value.name]
+  return [value.name, value.dueMs, value.times, value.firstMissedMs, value.lastMissedMs, value.isAbandoned]
+}
+
 export function writeMode(value: Mode): unknown[] {
   switch (value.kind) {
     case 'exclusive':
@@ -654,6 +724,18 @@ export function writeMode(value: Mode): unknown[] {
 
 export function writeWorkRun(value: WorkRun): unknown[] {
   return [value.run, value.ttlMs, value.description, value.repeatable]
+}
+
+export function writeOffer(value: Offer): unknown[] {
+  return [
+    value.run,
+    value.cron,
+    value.timeZone,
+    value.everyMs,
+    value.atLeastMs,
+    value.queues,
+    value.repeatable,
+  ]
 }
 
 export function writeWorkResult(value: WorkResult): unknown[] {
@@ -709,6 +791,8 @@ export function writeCommand(value: Command): unknown[] {
       return writeOpenOperator(value)
     case 'revokeCertificates':
       return writeRevokeCertificates(value)
+    case 'advanceSchedules':
+      return [16, value.wallMs, value.schedules.map(writeScheduleAdvance)]
     case 'acquire':
       return writeAcquire(value)
     case 'release':
@@ -769,6 +853,10 @@ export function writeCommand(value: Command): unknown[] {
         value.token,
         value.ttlMs,
       ]
+    case 'runSchedule':
+      return [79, value.session, value.key, value.slot, value.seq, value.name]
+    case 'forgetSchedule':
+      return [80, value.session, value.key, value.slot, value.seq, value.name]
     case 'unknownRequest':
       return [127, value.session, value.key, value.slot, value.seq]
   }
@@ -844,6 +932,7 @@ function writeAcquire(value: Acquire): unknown[] {
     value.data === '' &&
     value.mode.kind === 'exclusive' &&
     value.work === undefined &&
+    value.offer === undefined &&
     (value.options === DEFAULT_ACQUIRE_OPTIONS ||
       (value.options.owner === '' &&
         !value.options.reentrant &&
@@ -865,7 +954,7 @@ function writeAcquire(value: Acquire): unknown[] {
       value.waitMs ?? null,
       value.label,
     ]
-  if (value.work === undefined)
+  if (value.work === undefined && value.offer === undefined)
     return [
       64,
       value.session,
@@ -886,6 +975,29 @@ function writeAcquire(value: Acquire): unknown[] {
       value.options.minHoldMs,
       value.options.fingerprint ?? null,
       value.options.traceParent,
+    ]
+  if (value.offer === undefined)
+    return [
+      64,
+      value.session,
+      value.key,
+      value.slot,
+      value.seq,
+      value.names,
+      value.waitMs ?? null,
+      value.label,
+      value.data,
+      writeMode(value.mode),
+      value.options.owner,
+      value.options.reentrant,
+      value.options.priority,
+      value.options.steal,
+      value.options.upgradeToken,
+      value.options.lockDelayMs,
+      value.options.minHoldMs,
+      value.options.fingerprint ?? null,
+      value.options.traceParent,
+      value.work === undefined ? null : writeWorkRun(value.work),
     ]
   return [
     64,
@@ -908,6 +1020,7 @@ function writeAcquire(value: Acquire): unknown[] {
     value.options.fingerprint ?? null,
     value.options.traceParent,
     value.work === undefined ? null : writeWorkRun(value.work),
+    value.offer === undefined ? null : writeOffer(value.offer),
   ]
 }
 
@@ -978,7 +1091,13 @@ function writeAcquireAny(value: AcquireAny): unknown[] {
 }
 
 function writeFinish(value: Finish): unknown[] {
-  if (value.afterSession === 0 && !value.repeatable && value.fingerprint === '')
+  if (
+    value.afterSession === 0 &&
+    !value.repeatable &&
+    value.fingerprint === '' &&
+    !value.failed &&
+    value.exitCode === undefined
+  )
     return [
       77,
       value.session,
@@ -990,6 +1109,22 @@ function writeFinish(value: Finish): unknown[] {
       value.result ?? null,
       value.notDone,
       value.ttlMs,
+    ]
+  if (!value.failed && value.exitCode === undefined)
+    return [
+      77,
+      value.session,
+      value.key,
+      value.slot,
+      value.seq,
+      value.name,
+      value.run,
+      value.result ?? null,
+      value.notDone,
+      value.ttlMs,
+      value.afterSession,
+      value.repeatable,
+      value.fingerprint,
     ]
   return [
     77,
@@ -1005,6 +1140,8 @@ function writeFinish(value: Finish): unknown[] {
     value.afterSession,
     value.repeatable,
     value.fingerprint,
+    value.failed,
+    value.exitCode ?? null,
   ]
 }
 
@@ -1101,6 +1238,29 @@ export function readRenewedSession(tuple: unknown): RenewedSession | undefined {
   return { session, key }
 }
 
+export function readScheduleAdvance(tuple: unknown): ScheduleAdvance | undefined {
+  if (!Array.isArray(tuple)) return undefined
+  const name = tuple[0]
+  if (typeof name !== 'string') return undefined
+  if (tuple.length === 1)
+    return { name, dueMs: 0, times: [], firstMissedMs: 0, lastMissedMs: 0, isAbandoned: false }
+  const dueMs = tuple[1]
+  const times = tuple[2]
+  const firstMissedMs = tuple[3]
+  const lastMissedMs = tuple[4]
+  const isAbandoned = tuple[5]
+  if (
+    tuple.length !== 6 ||
+    typeof dueMs !== 'number' ||
+    !isTexts(times) ||
+    typeof firstMissedMs !== 'number' ||
+    typeof lastMissedMs !== 'number' ||
+    typeof isAbandoned !== 'boolean'
+  )
+    return undefined
+  return { name, dueMs, times, firstMissedMs, lastMissedMs, isAbandoned }
+}
+
 export function readMode(tuple: unknown): Mode | undefined {
   if (!Array.isArray(tuple)) return undefined
   switch (tuple[0]) {
@@ -1154,6 +1314,29 @@ export function readWorkRun(tuple: unknown): WorkRun | undefined {
   )
     return undefined
   return { run, ttlMs, description, repeatable }
+}
+
+export function readOffer(tuple: unknown): Offer | undefined {
+  if (!Array.isArray(tuple)) return undefined
+  const run = tuple[0]
+  const cron = tuple[1]
+  const timeZone = tuple[2]
+  const everyMs = tuple[3]
+  const atLeastMs = tuple[4]
+  const queues = tuple[5]
+  const repeatable = tuple[6]
+  if (
+    tuple.length !== 7 ||
+    typeof run !== 'number' ||
+    typeof cron !== 'string' ||
+    typeof timeZone !== 'string' ||
+    typeof everyMs !== 'number' ||
+    typeof atLeastMs !== 'number' ||
+    typeof queues !== 'boolean' ||
+    typeof repeatable !== 'boolean'
+  )
+    return undefined
+  return { run, cron, timeZone, everyMs, atLeastMs, queues, repeatable }
 }
 
 export function readWorkResult(tuple: unknown): WorkResult | undefined {
@@ -1229,6 +1412,8 @@ export function readCommand(tuple: unknown): Command | undefined {
       return readOpenOperator(tuple)
     case 15:
       return readRevokeCertificates(tuple)
+    case 16:
+      return readAdvanceSchedules(tuple)
     case 64:
       return readAcquire(tuple)
     case 65:
@@ -1259,6 +1444,10 @@ export function readCommand(tuple: unknown): Command | undefined {
       return readFinish(tuple)
     case 78:
       return readSettle(tuple)
+    case 79:
+      return readRunSchedule(tuple)
+    case 80:
+      return readForgetSchedule(tuple)
     case 127:
       return readUnknownRequest(tuple)
     default:
@@ -1454,6 +1643,13 @@ function readRevokeCertificates(tuple: readonly unknown[]): RevokeCertificates |
   }
 }
 
+function readAdvanceSchedules(tuple: readonly unknown[]): AdvanceSchedules | undefined {
+  const wallMs = tuple[1]
+  const schedules = readList(tuple[2], readScheduleAdvance)
+  if (tuple.length !== 3 || typeof wallMs !== 'number' || schedules === undefined) return undefined
+  return { op: 'advanceSchedules', wallMs, schedules }
+}
+
 function readAcquire(tuple: readonly unknown[]): Acquire | undefined {
   const session = tuple[1]
   const key = tuple[2]
@@ -1485,6 +1681,7 @@ function readAcquire(tuple: readonly unknown[]): Acquire | undefined {
       data: '',
       mode: DEFAULT_MODE,
       work: undefined,
+      offer: undefined,
       options: DEFAULT_ACQUIRE_OPTIONS,
     }
   const data = tuple[8]
@@ -1525,6 +1722,7 @@ function readAcquire(tuple: readonly unknown[]): Acquire | undefined {
       data,
       mode,
       work: undefined,
+      offer: undefined,
       options:
         owner === '' &&
         !reentrant &&
@@ -1549,7 +1747,46 @@ function readAcquire(tuple: readonly unknown[]): Acquire | undefined {
             },
     }
   const work = tuple[19] === null ? undefined : readWorkRun(tuple[19])
-  if (tuple.length !== 20 || (work === undefined && tuple[19] !== null)) return undefined
+  if (work === undefined && tuple[19] !== null) return undefined
+  if (tuple.length === 20)
+    return {
+      op: 'acquire',
+      session,
+      key,
+      slot,
+      seq,
+      names,
+      waitMs: waitMs ?? undefined,
+      label,
+      data,
+      mode,
+      work,
+      offer: undefined,
+      options:
+        owner === '' &&
+        !reentrant &&
+        priority === 0 &&
+        !steal &&
+        upgradeToken === 0 &&
+        lockDelayMs === 0 &&
+        minHoldMs === 0 &&
+        fingerprint === null &&
+        traceParent === ''
+          ? DEFAULT_ACQUIRE_OPTIONS
+          : {
+              owner,
+              reentrant,
+              priority,
+              steal,
+              upgradeToken,
+              lockDelayMs,
+              minHoldMs,
+              fingerprint: fingerprint ?? undefined,
+              traceParent,
+            },
+    }
+  const offer = tuple[20] === null ? undefined : readOffer(tuple[20])
+  if (tuple.length !== 21 || (offer === undefined && tuple[20] !== null)) return undefined
   return {
     op: 'acquire',
     session,
@@ -1562,6 +1799,7 @@ function readAcquire(tuple: readonly unknown[]): Acquire | undefined {
     data,
     mode,
     work,
+    offer,
     options:
       owner === '' &&
       !reentrant &&
@@ -1923,15 +2161,38 @@ function readFinish(tuple: readonly unknown[]): Finish | undefined {
       afterSession: 0,
       repeatable: false,
       fingerprint: '',
+      failed: false,
+      exitCode: undefined,
     }
   const afterSession = tuple[10]
   const repeatable = tuple[11]
   const fingerprint = tuple[12]
+  if (typeof afterSession !== 'number' || typeof repeatable !== 'boolean' || typeof fingerprint !== 'string')
+    return undefined
+  if (tuple.length === 13)
+    return {
+      op: 'finish',
+      session,
+      key,
+      slot,
+      seq,
+      name,
+      run,
+      result: result ?? undefined,
+      notDone,
+      ttlMs,
+      afterSession,
+      repeatable,
+      fingerprint,
+      failed: false,
+      exitCode: undefined,
+    }
+  const failed = tuple[13]
+  const exitCode = tuple[14]
   if (
-    tuple.length !== 13 ||
-    typeof afterSession !== 'number' ||
-    typeof repeatable !== 'boolean' ||
-    typeof fingerprint !== 'string'
+    tuple.length !== 15 ||
+    typeof failed !== 'boolean' ||
+    (exitCode !== null && typeof exitCode !== 'number')
   )
     return undefined
   return {
@@ -1948,6 +2209,8 @@ function readFinish(tuple: readonly unknown[]): Finish | undefined {
     afterSession,
     repeatable,
     fingerprint,
+    failed,
+    exitCode: exitCode ?? undefined,
   }
 }
 
@@ -1989,6 +2252,42 @@ function readSettle(tuple: readonly unknown[]): Settle | undefined {
     token,
     ttlMs,
   }
+}
+
+function readRunSchedule(tuple: readonly unknown[]): RunSchedule | undefined {
+  const session = tuple[1]
+  const key = tuple[2]
+  const slot = tuple[3]
+  const seq = tuple[4]
+  const name = tuple[5]
+  if (
+    tuple.length !== 6 ||
+    typeof session !== 'number' ||
+    typeof key !== 'number' ||
+    typeof slot !== 'number' ||
+    typeof seq !== 'number' ||
+    typeof name !== 'string'
+  )
+    return undefined
+  return { op: 'runSchedule', session, key, slot, seq, name }
+}
+
+function readForgetSchedule(tuple: readonly unknown[]): ForgetSchedule | undefined {
+  const session = tuple[1]
+  const key = tuple[2]
+  const slot = tuple[3]
+  const seq = tuple[4]
+  const name = tuple[5]
+  if (
+    tuple.length !== 6 ||
+    typeof session !== 'number' ||
+    typeof key !== 'number' ||
+    typeof slot !== 'number' ||
+    typeof seq !== 'number' ||
+    typeof name !== 'string'
+  )
+    return undefined
+  return { op: 'forgetSchedule', session, key, slot, seq, name }
 }
 
 function readUnknownRequest(tuple: readonly unknown[]): UnknownRequest | undefined {
@@ -2063,6 +2362,16 @@ export function checkRenewedSessionFields(value: RenewedSession): Refused | unde
   )
 }
 
+export function checkScheduleAdvanceFields(value: ScheduleAdvance): Refused | undefined {
+  return (
+    checkText('name', value.name, 1, 512) ??
+    checkInteger('due_ms', value.dueMs, 0, Number.MAX_SAFE_INTEGER) ??
+    checkTexts('times', value.times, 0, 8, 0, 321) ??
+    checkInteger('first_missed_ms', value.firstMissedMs, 0, Number.MAX_SAFE_INTEGER) ??
+    checkInteger('last_missed_ms', value.lastMissedMs, 0, Number.MAX_SAFE_INTEGER)
+  )
+}
+
 export function checkRequestIdFields(value: RequestId): Refused | undefined {
   return (
     checkSessionAndKeyFields(value) ??
@@ -2103,6 +2412,16 @@ export function checkWorkRunFields(value: WorkRun): Refused | undefined {
     checkInteger('run', value.run, 1, Number.MAX_SAFE_INTEGER) ??
     checkInteger('ttl_ms', value.ttlMs, 1, 2_678_400_000) ??
     checkData('description', value.description, 512)
+  )
+}
+
+export function checkOfferFields(value: Offer): Refused | undefined {
+  return (
+    checkInteger('run', value.run, 1, Number.MAX_SAFE_INTEGER) ??
+    checkText('cron', value.cron, 0, 256) ??
+    checkText('time_zone', value.timeZone, 0, 64) ??
+    checkInteger('every_ms', value.everyMs, 0, 2_678_400_000) ??
+    checkInteger('at_least_ms', value.atLeastMs, 0, 2_678_400_000)
   )
 }
 
@@ -2156,6 +2475,8 @@ export function checkCommandFields(value: Command): Refused | undefined {
       return checkOpenOperatorFields(value)
     case 'revokeCertificates':
       return checkRevokeCertificatesFields(value)
+    case 'advanceSchedules':
+      return checkAdvanceSchedulesFields(value)
     case 'acquire':
       return checkAcquireFields(value)
     case 'release':
@@ -2186,6 +2507,10 @@ export function checkCommandFields(value: Command): Refused | undefined {
       return checkFinishFields(value)
     case 'settle':
       return checkSettleFields(value)
+    case 'runSchedule':
+      return checkRunScheduleFields(value)
+    case 'forgetSchedule':
+      return checkForgetScheduleFields(value)
     case 'unknownRequest':
       return checkRequestIdFields(value)
     default:
@@ -2284,6 +2609,13 @@ export function checkRevokeCertificatesFields(value: RevokeCertificates): Refuse
   )
 }
 
+export function checkAdvanceSchedulesFields(value: AdvanceSchedules): Refused | undefined {
+  return (
+    checkInteger('wall_ms', value.wallMs, 0, Number.MAX_SAFE_INTEGER) ??
+    checkEach('schedules', value.schedules, 0, 128, checkScheduleAdvanceFields)
+  )
+}
+
 export function checkAcquireFields(value: Acquire): Refused | undefined {
   return (
     checkRequestIdFields(value) ??
@@ -2293,6 +2625,7 @@ export function checkAcquireFields(value: Acquire): Refused | undefined {
     checkData('data', value.data, 16_384) ??
     checkModeFields(value.mode) ??
     (value.work === undefined ? undefined : checkWorkRunFields(value.work)) ??
+    (value.offer === undefined ? undefined : checkOfferFields(value.offer)) ??
     (value.options === DEFAULT_ACQUIRE_OPTIONS ? undefined : checkAcquireOptionsFields(value.options))
   )
 }
@@ -2406,7 +2739,10 @@ export function checkFinishFields(value: Finish): Refused | undefined {
     (value.result === undefined ? undefined : checkData('result', value.result, 16_384)) ??
     checkInteger('ttl_ms', value.ttlMs, 0, 2_678_400_000) ??
     checkInteger('after_session', value.afterSession, 0, Number.MAX_SAFE_INTEGER) ??
-    checkText('fingerprint', value.fingerprint, 0, 256)
+    checkText('fingerprint', value.fingerprint, 0, 256) ??
+    (value.exitCode === undefined
+      ? undefined
+      : checkInteger('exit_code', value.exitCode, 0, Number.MAX_SAFE_INTEGER))
   )
 }
 
@@ -2419,6 +2755,14 @@ export function checkSettleFields(value: Settle): Refused | undefined {
     checkInteger('token', value.token, 0, Number.MAX_SAFE_INTEGER) ??
     checkInteger('ttl_ms', value.ttlMs, 0, 2_678_400_000)
   )
+}
+
+export function checkRunScheduleFields(value: RunSchedule): Refused | undefined {
+  return checkRequestIdFields(value) ?? checkText('name', value.name, 1, 512)
+}
+
+export function checkForgetScheduleFields(value: ForgetSchedule): Refused | undefined {
+  return checkRequestIdFields(value) ?? checkText('name', value.name, 1, 512)
 }
 
 /** The feature level that introduced each. */
@@ -2439,6 +2783,7 @@ export const COMMAND_LEVELS: Readonly<Record<Command['op'], number>> = {
   openAdapter: 3,
   openOperator: 5,
   revokeCertificates: 5,
+  advanceSchedules: 8,
   acquire: 1,
   release: 1,
   cancel: 1,
@@ -2454,6 +2799,8 @@ export const COMMAND_LEVELS: Readonly<Record<Command['op'], number>> = {
   resize: 4,
   finish: 7,
   settle: 7,
+  runSchedule: 8,
+  forgetSchedule: 8,
   unknownRequest: 1,
 }
 
@@ -2475,7 +2822,8 @@ export const COMMAND_SIZES: Readonly<Record<number, readonly number[]>> = {
   13: [0, 0, 5],
   14: [0, 0, 0, 0, 5],
   15: [0, 0, 0, 0, 8],
-  64: [19, 19, 19, 19, 19, 19, 20],
+  16: [0, 0, 0, 0, 0, 0, 0, 3],
+  64: [19, 19, 19, 19, 19, 19, 20, 21],
   65: [9],
   66: [5],
   67: [7],
@@ -2488,8 +2836,10 @@ export const COMMAND_SIZES: Readonly<Record<number, readonly number[]>> = {
   74: [0, 0, 8, 8, 9],
   75: [0, 0, 0, 12],
   76: [0, 0, 0, 8],
-  77: [0, 0, 0, 0, 0, 0, 13],
+  77: [0, 0, 0, 0, 0, 0, 13, 15],
   78: [0, 0, 0, 0, 0, 0, 11],
+  79: [0, 0, 0, 0, 0, 0, 0, 6],
+  80: [0, 0, 0, 0, 0, 0, 0, 6],
   127: [5],
 }
 
@@ -2525,6 +2875,10 @@ export function hashCommand(hash: number, value: Command): number {
       return hashFinish(hash, value)
     case 'settle':
       return hashSettle(hash, value)
+    case 'runSchedule':
+      return hashRunSchedule(hash, value)
+    case 'forgetSchedule':
+      return hashForgetSchedule(hash, value)
     case 'unknownRequest':
       return hashNumber(hash, 127)
     default:
@@ -2541,6 +2895,7 @@ function hashAcquire(hash: number, value: Acquire): number {
     value.data === '' &&
     value.mode.kind === 'exclusive' &&
     value.work === undefined &&
+    value.offer === undefined &&
     (value.options === DEFAULT_ACQUIRE_OPTIONS ||
       (value.options.owner === '' &&
         !value.options.reentrant &&
@@ -2565,8 +2920,10 @@ function hashAcquire(hash: number, value: Acquire): number {
   next =
     value.options.fingerprint === undefined ? hashAbsent(next) : hashText(next, value.options.fingerprint)
   next = hashText(next, value.options.traceParent)
-  if (value.work === undefined) return next
+  if (value.work === undefined && value.offer === undefined) return next
   next = value.work === undefined ? hashAbsent(next) : hashWorkRun(next, value.work)
+  if (value.offer === undefined) return next
+  next = value.offer === undefined ? hashAbsent(next) : hashOffer(next, value.offer)
   return next
 }
 
@@ -2672,10 +3029,20 @@ function hashFinish(hash: number, value: Finish): number {
   next = value.result === undefined ? hashAbsent(next) : hashText(next, value.result)
   next = hashNumber(next, value.notDone ? 1 : 0)
   next = hashNumber(next, value.ttlMs)
-  if (value.afterSession === 0 && !value.repeatable && value.fingerprint === '') return next
+  if (
+    value.afterSession === 0 &&
+    !value.repeatable &&
+    value.fingerprint === '' &&
+    !value.failed &&
+    value.exitCode === undefined
+  )
+    return next
   next = hashNumber(next, value.afterSession)
   next = hashNumber(next, value.repeatable ? 1 : 0)
   next = hashText(next, value.fingerprint)
+  if (!value.failed && value.exitCode === undefined) return next
+  next = hashNumber(next, value.failed ? 1 : 0)
+  next = value.exitCode === undefined ? hashAbsent(next) : hashNumber(next, value.exitCode)
   return next
 }
 
@@ -2687,6 +3054,18 @@ function hashSettle(hash: number, value: Settle): number {
   next = hashNumber(next, value.notDone ? 1 : 0)
   next = hashNumber(next, value.token)
   next = hashNumber(next, value.ttlMs)
+  return next
+}
+
+function hashRunSchedule(hash: number, value: RunSchedule): number {
+  let next = hashNumber(hash, 79)
+  next = hashText(next, value.name)
+  return next
+}
+
+function hashForgetSchedule(hash: number, value: ForgetSchedule): number {
+  let next = hashNumber(hash, 80)
+  next = hashText(next, value.name)
   return next
 }
 
@@ -2715,6 +3094,18 @@ function hashWorkRun(hash: number, value: WorkRun): number {
   next = hashNumber(next, value.run)
   next = hashNumber(next, value.ttlMs)
   next = hashText(next, value.description)
+  next = hashNumber(next, value.repeatable ? 1 : 0)
+  return next
+}
+
+function hashOffer(hash: number, value: Offer): number {
+  let next = hash
+  next = hashNumber(next, value.run)
+  next = hashText(next, value.cron)
+  next = hashText(next, value.timeZone)
+  next = hashNumber(next, value.everyMs)
+  next = hashNumber(next, value.atLeastMs)
+  next = hashNumber(next, value.queues ? 1 : 0)
   next = hashNumber(next, value.repeatable ? 1 : 0)
   return next
 }
@@ -2759,6 +3150,8 @@ export function textSizeOfCommand(value: Command, sizeOf: (text: string) => numb
       return textSizeOfOpenOperator(value, sizeOf)
     case 'revokeCertificates':
       return textSizeOfRevokeCertificates(value, sizeOf)
+    case 'advanceSchedules':
+      return textSizeOfAdvanceSchedules(value, sizeOf)
     case 'acquire':
       return textSizeOfAcquire(value, sizeOf)
     case 'release':
@@ -2785,6 +3178,10 @@ export function textSizeOfCommand(value: Command, sizeOf: (text: string) => numb
       return textSizeOfFinish(value, sizeOf)
     case 'settle':
       return textSizeOfSettle(value, sizeOf)
+    case 'runSchedule':
+      return textSizeOfRunSchedule(value, sizeOf)
+    case 'forgetSchedule':
+      return textSizeOfForgetSchedule(value, sizeOf)
     default:
       return 0
   }
@@ -2836,6 +3233,13 @@ export function textSizeOfPolicy(
   )
 }
 
+export function textSizeOfScheduleAdvance(
+  value: Pick<ScheduleAdvance, 'name' | 'times'>,
+  sizeOf: (text: string) => number,
+): number {
+  return sizeOf(value.name) + value.times.reduce((sum, each) => sum + sizeOf(each), 0)
+}
+
 export function textSizeOfAcquireOptions(
   value: Pick<AcquireOptions, 'owner' | 'fingerprint' | 'traceParent'>,
   sizeOf: (text: string) => number,
@@ -2852,6 +3256,13 @@ export function textSizeOfWorkRun(
   sizeOf: (text: string) => number,
 ): number {
   return sizeOf(value.description)
+}
+
+export function textSizeOfOffer(
+  value: Pick<Offer, 'cron' | 'timeZone'>,
+  sizeOf: (text: string) => number,
+): number {
+  return sizeOf(value.cron) + sizeOf(value.timeZone)
 }
 
 export function textSizeOfWorkResult(
@@ -2951,8 +3362,15 @@ export function textSizeOfRevokeCertificates(
   )
 }
 
+export function textSizeOfAdvanceSchedules(
+  value: Pick<AdvanceSchedules, 'schedules'>,
+  sizeOf: (text: string) => number,
+): number {
+  return value.schedules.reduce((sum, each) => sum + textSizeOfScheduleAdvance(each, sizeOf), 0)
+}
+
 export function textSizeOfAcquire(
-  value: Pick<Acquire, 'names' | 'label' | 'data' | 'options' | 'work'>,
+  value: Pick<Acquire, 'names' | 'label' | 'data' | 'options' | 'work' | 'offer'>,
   sizeOf: (text: string) => number,
 ): number {
   return (
@@ -2962,7 +3380,8 @@ export function textSizeOfAcquire(
     sizeOf(value.options.owner) +
     (value.options.fingerprint === undefined ? 0 : sizeOf(value.options.fingerprint)) +
     sizeOf(value.options.traceParent) +
-    (value.work === undefined ? 0 : textSizeOfWorkRun(value.work, sizeOf))
+    (value.work === undefined ? 0 : textSizeOfWorkRun(value.work, sizeOf)) +
+    (value.offer === undefined ? 0 : textSizeOfOffer(value.offer, sizeOf))
   )
 }
 
@@ -3046,4 +3465,18 @@ export function textSizeOfSettle(
   sizeOf: (text: string) => number,
 ): number {
   return sizeOf(value.name) + sizeOf(value.note) + (value.result === undefined ? 0 : sizeOf(value.result))
+}
+
+export function textSizeOfRunSchedule(
+  value: Pick<RunSchedule, 'name'>,
+  sizeOf: (text: string) => number,
+): number {
+  return sizeOf(value.name)
+}
+
+export function textSizeOfForgetSchedule(
+  value: Pick<ForgetSchedule, 'name'>,
+  sizeOf: (text: string) => number,
+): number {
+  return sizeOf(value.name)
 }

@@ -175,6 +175,30 @@ const LEVEL_7 = {
   descriptionBytesMax: 512,
 } as const
 
+const LEVEL_8 = {
+  schedulesMax: 100_000,
+  /** Cron expressions and periods of one schedule. */
+  timesPerScheduleMax: 8,
+  cronBytesMax: 256,
+  timeZoneBytesMax: 64,
+  /** The newest runs of a schedule are kept, each with this many characters of its message. */
+  runsKeptMax: 20,
+  runMessageLengthMax: 200,
+  /** A run is reserved for this long for the host that was told to ask again. */
+  reservationMs: 2_000,
+  /** A run that has not begun this long after its time is skipped. */
+  runLateMsMax: 60 * 60 * 1000,
+  /** A schedule is overdue this long after a time that has had no run. */
+  overdueAfterMs: 60 * 1000,
+  /** The wall clock counts as set back if the last due time is this far ahead of it. */
+  dueAheadMsMax: 2_000,
+  /** A schedule is kept for at least this long without a host or a run. */
+  scheduleKeptMsMin: 31 * 24 * 60 * 60 * 1000,
+  /** One command advances this many schedules, each by this many steps. */
+  advancedSchedulesMax: 128,
+  stepsPerScheduleMax: 8,
+} as const
+
 export const LIMITS_BY_LEVEL = {
   1: LEVEL_1,
   2: LEVEL_2,
@@ -183,7 +207,7 @@ export const LIMITS_BY_LEVEL = {
   5: LEVEL_5,
   6: {},
   7: LEVEL_7,
-  8: {},
+  8: LEVEL_8,
 } as const
 
 /** Each node makes its own views, so their limits may change at any time. */
@@ -205,5 +229,6 @@ export const LIMITS = {
   ...LEVEL_4,
   ...LEVEL_5,
   ...LEVEL_7,
+  ...LEVEL_8,
   ...OF_VIEWS,
 } as const

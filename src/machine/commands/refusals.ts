@@ -77,6 +77,13 @@ export const EARLIER_SESSION_IS_OPEN: Refused = {
   ...refuse('BUSY', 'not performed, because after_session is still open; send the same request again later'),
   onEveryNode: true,
 }
+export const CLOCK_UNKNOWN: Refused = {
+  ...refuse(
+    'BUSY',
+    'not performed, because the leader has not compared the clocks of the nodes yet; send the same request again in a moment',
+  ),
+  onEveryNode: true,
+}
 export const KEY_IS_HELD = refuse('TIMEOUT', 'a caller holds the key, and may still be working; wait for it')
 export const KEY_IS_DONE = refuse('CONFLICT', 'the work is recorded as done')
 export const KEY_HAS_OTHER_TOKEN = refuse('CONFLICT', 'the key has the record of another run; check it again')

@@ -1,16 +1,47 @@
 /** Options of a claim that contradict each other. */
-import { type Acquire, DEFAULT_ACQUIRE_OPTIONS, type Mode } from './generated.js'
+import {
+  type Acquire,
+  DEFAULT_ACQUIRE_OPTIONS,
+  isDefaultAcquireOptions,
+  type Mode,
+  type Offer,
+} from './generated.js'
 import { type Refused, refuse } from './refusals.js'
 
 export function validateClaim(command: Acquire): Refused | undefined {
   const { mode, names, waitMs, options } = command
   const broken =
+    (command.offer && ofOffer(command, command.offer)) ??
     ofMode(mode, names.length, waitMs) ??
     (command.work !== undefined && options.fingerprint === undefined
       ? 'work needs a fingerprint'
       : undefined) ??
     (options === DEFAULT_ACQUIRE_OPTIONS ? undefined : ofOptions(command))
   return broken === undefined ? undefined : refuse('INVALID', broken)
+}
+
+function ofOffer({ names, mode, waitMs, options, work }: Acquire, offer: Offer): string | undefined {
+  const hasTimes = offer.cron !== '' || offer.everyMs > 0
+  const isPlain =
+    mode.kind === 'exclusive' &&
+    work === undefined &&
+    isDefaultAcquireOptions({ ...options, traceParent: '' })
+  const rules: readonly (readonly [isBroken: boolean, message: string])[] = [
+    [names.length > 1, 'a schedule has one name'],
+    [
+      !isPlain,
+      'SCHEDULE takes no owner, reentrant, priority, steal, upgrade_token, lock_delay_ms or min_hold_ms',
+    ],
+    [offer.cron !== '' && offer.everyMs > 0, 'a schedule takes either cron or every_ms'],
+    [offer.cron === '' && offer.timeZone !== '', 'time_zone needs cron'],
+    [
+      waitMs !== undefined && (hasTimes || waitMs > 0),
+      'an offer waits as long as its session lives; leave out wait_ms and if_available',
+    ],
+    [!hasTimes && offer.atLeastMs === 0, 'a schedule needs cron, every_ms or at_least_ms'],
+    [!hasTimes && (offer.queues || offer.repeatable), 'queue_when_late and repeatable need cron or every_ms'],
+  ]
+  return rules.find(([isBroken]) => isBroken)?.[1]
 }
 
 function ofMode(mode: Mode, names: number, waitMs: number | undefined): string | undefined {

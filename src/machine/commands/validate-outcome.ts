@@ -10,6 +10,8 @@ export function validateOutcome(command: Finish | Settle): Refused | undefined {
     return result === MARKERS.unknown
       ? refuse('INVALID', `${result} settles nothing; give a result`)
       : undefined
+  if (notDone && (command.failed || command.exitCode !== undefined))
+    return refuse('INVALID', 'failed and exit_code need a result, which may be empty')
   if (command.afterSession === command.session)
     return refuse('INVALID', 'after_session is the session of this request; name the lost one, or none')
   return command.repeatable && !notDone && ttlMs === 0

@@ -12,6 +12,7 @@ import {
   promisedBytes,
   quotaBytesOf,
   reservationOf,
+  scheduleBytes,
   sessionBytes,
   slotBytes,
 } from '../held-bytes.js'
@@ -19,6 +20,7 @@ import type { Machine } from '../machine.js'
 import type { Claim, LinkedClaims, NameAttribute, Queue, QueuePlace } from '../names/queues.js'
 import { accountOf, isOver, NEVER, type Session } from '../sessions/sessions.js'
 import { checkKeys } from './key-invariants.js'
+import { checkSchedules } from './schedule-invariants.js'
 
 export function checkMachine(machine: Machine): void {
   for (const queue of machine.claims.queues.values()) checkQueue(machine, queue)
@@ -33,6 +35,7 @@ export function checkMachine(machine: Machine): void {
   checkHeldBytes(machine)
   checkResultQuota(machine)
   checkKeys(machine)
+  checkSchedules(machine)
 }
 
 function checkQueue(machine: Machine, queue: Queue): void {
@@ -148,6 +151,7 @@ function checkClaim(machine: Machine, claim: Claim): void {
   const { claims, sessions, deadlines } = machine
   assert(id < claims.nextId, 'claim ids are drawn from the counter', { id, next: claims.nextId })
   assert(sessions.get(claim.session) !== undefined, 'the session of each claim exists', { id })
+  if (claim.offer !== undefined) return
   const queues = claim.places.map((place) => place.queue)
   assert(
     queues.every((queue, i) => queue.name === claim.names[i]),
@@ -264,7 +268,9 @@ function checkOwnership({ sessions, claims: { size } }: Machine): void {
 }
 
 function checkWaits({ claims }: Machine): void {
-  const since = [...claims.values()].flatMap((claim) => (claim.token === undefined ? [claim.since] : []))
+  const since = [...claims.values()].flatMap((claim) =>
+    claim.token === undefined && claim.offer === undefined ? [claim.since] : [],
+  )
   const { count, oldestSince = Number.POSITIVE_INFINITY } = claims.waits
   const oldest = since.reduce((a, b) => Math.min(a, b), Number.POSITIVE_INFINITY)
   assert(count === since.length, 'each claim that waits is counted', { count, found: since.length })
@@ -275,8 +281,9 @@ function checkWaits({ claims }: Machine): void {
   )
 }
 
-function checkUsages({ sessions, nameAttributes }: Machine): void {
+function checkUsages({ sessions, nameAttributes, schedules }: Machine): void {
   const expected = new UserUsages(0)
+  for (const { user } of schedules.values()) expected.countAttribute(user, 1)
   for (const each of nameAttributes.values()) if ('user' in each) expected.countAttribute(each.user, 1)
   for (const { use, principal, claims, ended } of sessions.values()) {
     const usage = expected.join(accountOf({ use, principal }))
@@ -335,7 +342,7 @@ function checkResultQuota({ claims, nameAttributes, resultQuota }: Machine): voi
   assert(isRight, 'the quota of results counts each result and each reservation', { count, bytes })
 }
 
-function checkHeldBytes({ claims, sessions, nameAttributes, heldBytes }: Machine): void {
+function checkHeldBytes({ claims, sessions, nameAttributes, schedules, heldBytes }: Machine): void {
   let promised = 0
   for (const claim of claims.values())
     promised += promisedBytes(claim, sessions.get(claim.session)!.principal.name)
@@ -349,6 +356,7 @@ function checkHeldBytes({ claims, sessions, nameAttributes, heldBytes }: Machine
     for (const slot of session.slots.values()) expected += slotBytes(slot)
   }
   for (const each of nameAttributes.values()) expected += nameAttributeBytes(each)
+  for (const each of schedules.values()) expected += scheduleBytes(each)
   assert(heldBytes === expected, 'the estimate of the memory is the sum of its parts', {
     heldBytes,
     expected,

@@ -129,8 +129,19 @@ function newAttribute(record: NameAttributeRecord, deadline: Deadline | undefine
   const { id, name } = record
   switch (record.kind) {
     case 'cooldown': {
-      const { kind, untilAt, user } = record
-      return { kind, id, name, untilAt, user, deadline, isRecorded: false, isGone: false, dirty: undefined }
+      const { kind, untilAt, user, isOfRun } = record
+      return {
+        kind,
+        id,
+        name,
+        untilAt,
+        user,
+        isOfRun,
+        deadline,
+        isRecorded: false,
+        isGone: false,
+        dirty: undefined,
+      }
     }
     case 'suspension': {
       const { kind, untilAt, note } = record

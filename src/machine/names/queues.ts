@@ -9,7 +9,7 @@ import type { Linked, LinkedList } from '../../collections/linked-list.js'
 import { OrderedKeys } from '../../collections/ordered-keys.js'
 import type { PermitNumbers } from '../claims/permit-numbers.js'
 import { RankMap } from '../claims/rank-map.js'
-import type { AcquireOptions, ClaimId, Mode, SessionId, Token, WorkRun } from '../commands/command.js'
+import type { AcquireOptions, ClaimId, Mode, Offer, SessionId, Token, WorkRun } from '../commands/command.js'
 import type { Deadline } from '../deadlines.js'
 import type { Bookkeeping } from '../records/dirty-records.js'
 import type {
@@ -39,6 +39,10 @@ export interface Claim extends Bookkeeping {
   readonly work: WorkRun | undefined
   /** Its strict work may have taken effect, so the key is unknown if the claim ends without an outcome. */
   hasBegun: boolean
+  /** Set if a host waits for a scheduled run. Such a claim has no place in any queue, and is never granted. */
+  readonly offer: Offer | undefined
+  /** It holds its name for a scheduled run. */
+  readonly isRun: boolean
   /** Stored, because `heapBytesOf` may read the whole text. */
   dataHeapBytes: number
   /**

@@ -7,6 +7,7 @@ import type { CommandReply, Finish, Refused, Settle } from '../commands/command.
 import * as refusals from '../commands/refusals.js'
 import { heapBytesOf, quotaBytesOf } from '../held-bytes.js'
 import type { Queue } from '../names/queues.js'
+import { finishRun } from '../schedules/run-ends.js'
 import { isOver, type Session } from '../sessions/sessions.js'
 import { keepResult, type NewRecord, store } from './records.js'
 import { dropExcusedMarker, markOf, recordOf } from './released-keys.js'
@@ -19,6 +20,9 @@ export function finish(lifecycle: ClaimLifecycle, session: Session, command: Fin
   const { name, run, result, ttlMs } = command
   const earlier = lifecycle.sessions.get(command.afterSession)
   if (earlier !== undefined && !isOver(earlier, lifecycle.at)) return refusals.EARLIER_SESSION_IS_OPEN
+  const isRunRecorded = finishRun(lifecycle, command)
+  if (isRunRecorded !== undefined || command.failed || command.exitCode !== undefined)
+    return isRunRecorded ? RECORDED : NOT_RECORDED
   const holder = cleared(lifecycle, name)?.granted.first?.claim
   if (holder === undefined)
     return result === undefined

@@ -11,6 +11,8 @@ import type { Claim } from '../names/queues.js'
 import type { ResultQuota } from '../names/result-quota.js'
 import type { StoredResultRecord } from '../records/generated.js'
 import type { Rules } from '../rules.js'
+import { resultForOldHost } from '../schedules/old-hosts.js'
+import type { Schedules } from '../schedules/schedules.js'
 import { type KeyLifecycle, recordOf } from './released-keys.js'
 
 /** What these functions need of `ClaimLifecycle`. */
@@ -18,6 +20,7 @@ interface RecordState extends KeyLifecycle {
   readonly rules: Rules
   readonly nameAttributes: NameAttributes
   readonly resultQuota: ResultQuota
+  readonly schedules: Schedules
   userOf(claim: Claim): string
 }
 
@@ -35,7 +38,7 @@ export function storedAnswer(
   }
   if (options.fingerprint === undefined) return undefined
   const record = recordOf(lifecycle, names[0]!, options.priority)
-  if (record === undefined) return undefined
+  if (record === undefined) return resultForOldHost(lifecycle, names[0]!)
   // The cooldown is the time in which a lost host can still record its result, so callers wait for that.
   const isWithheld = record.awaitsHost && claims.queues.get(names[0]!)?.cooldown !== undefined
   return isWithheld ? undefined : { kind: 'storedResult', token: record.token, data: record.data }

@@ -5,6 +5,7 @@ import type { Acquire, CommandReply, WorkRun } from '../commands/command.js'
 import * as refusals from '../commands/refusals.js'
 import { reservationOf } from '../held-bytes.js'
 import type { Claim } from '../names/queues.js'
+import { holdBackOldHost } from '../schedules/old-hosts.js'
 import type { Session } from '../sessions/sessions.js'
 import { storedAnswer } from './records.js'
 import { dropExcusedMarker, isLateMark } from './released-keys.js'
@@ -25,6 +26,7 @@ export function replyByRecord(
     return grantOf(holder)
   }
   dropExcusedMarker(lifecycle, key)
+  holdBackOldHost(lifecycle, key)
   const isRefused = lifecycle.rules.lacksId(key, options.priority)
   return storedAnswer(lifecycle, command) ?? (isRefused ? refusals.missingId(key) : undefined)
 }

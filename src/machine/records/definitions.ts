@@ -21,6 +21,8 @@ import {
 } from '../../protocol/schema/kinds.js'
 import { MODE, OPTIONS, POLICY, PRINCIPAL, WORK } from '../commands/definitions.js'
 import { REFUSAL_CODES } from '../commands/refusals.js'
+import { OFFER } from '../schedules/command-fields.js'
+import { MOMENT, REPORT_FIELDS, SCHEDULE_FIELDS } from '../schedules/record-fields.js'
 
 const NUMBER = integer(0, Number.MAX_SAFE_INTEGER)
 const TEXT = text()
@@ -65,6 +67,8 @@ const REPLY = union('CommandReply', 'Reply', 'kind', '', {
   changed: { number: 14, since: 3 },
   grantedAny: { number: 15, since: 4, common: { grants: [list(GRANT)] } },
   askAgain: { number: 16, since: 7, common: { claim: [NUMBER] } },
+  began: { number: 17, since: 8, common: { claim: [NUMBER], token: [NUMBER], dueMs: [NUMBER] } },
+  reported: { number: 18, since: 8, common: REPORT_FIELDS },
 })
 
 const KEY_FIELDS = struct('KeyFields', {
@@ -155,6 +159,7 @@ export const RECORD = union(
       later: {
         2: { resultQuotaBytes: [NUMBER, 'See `ResultQuota.setting`.'] },
         5: { searchDebt: [NUMBER, 'See `Deadlocks.debt`.'] },
+        8: { wallClock: [optional(MOMENT), 'See `WallClock`, as for the next.'], wallClockTerm: [NUMBER] },
       },
     },
     session: {
@@ -205,13 +210,18 @@ export const RECORD = union(
         mode: [MODE],
         options: [inline(OPTIONS)],
       },
-      later: { 3: { keyed: [optional(KEY_FIELDS)] }, 7: { work: [optional(WORK)], hasBegun: [flag] } },
+      later: {
+        3: { keyed: [optional(KEY_FIELDS)] },
+        7: { work: [optional(WORK)], hasBegun: [flag] },
+        8: { offer: [optional(OFFER)], isRun: [flag] },
+      },
     },
     cooldown: {
       number: 5,
       doc: 'The name is granted to nobody until then.',
       common: { ...OF_NAME, untilAt: UNTIL },
       rare: OF_USER,
+      later: { 8: { isOfRun: [flag, 'A scheduled run has left it, so the next one passes it.'] } },
     },
     suspension: {
       number: 6,
@@ -256,5 +266,6 @@ export const RECORD = union(
       common: { ...OF_NAME, permits: [NUMBER] },
     },
     revocations: { number: 14, since: 5, common: { revision: [NUMBER], all: [list(REVOCATION)] } },
+    schedule: { number: 15, since: 8, common: { ...OF_NAME, ...SCHEDULE_FIELDS } },
   },
 )

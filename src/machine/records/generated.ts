@@ -4,6 +4,7 @@ import type { CommandReply, Notice } from '../commands/command.js'
 import {
   type AcquireOptions,
   type Mode,
+  type Offer,
   type Policy,
   type Principal,
   type WorkRun,
@@ -11,6 +12,9 @@ import {
   DEFAULT_MODE,
   readMode,
   writeMode,
+  readOffer,
+  writeOffer,
+  textSizeOfOffer,
   readPolicy,
   writePolicy,
   textSizeOfPolicy,
@@ -29,6 +33,12 @@ export interface Eviction {
   /** That does it. */
   readonly session: number
   readonly note: string
+}
+
+/** A moment by both clocks. */
+export interface Moment {
+  readonly wallMs: number
+  readonly at: number
 }
 
 /** A deadline as it is recorded. */
@@ -88,6 +98,139 @@ export interface RevokedCertificates {
   readonly note: string
 }
 
+/** A cron expression with its zone, or a period. */
+export interface OfferedTime {
+  readonly cron: string
+  readonly timeZone: string
+  readonly everyMs: number
+  /** Earlier times are not due. */
+  readonly since: Moment
+}
+
+export interface CurrentPeriod {
+  readonly start: Moment
+  readonly lengthMs: number
+}
+
+/** A run that is due, and has not begun. */
+export interface PendingRun {
+  /** 0 for a period. */
+  readonly dueMs: number
+  /** When it became due. */
+  readonly sinceMs: number
+  /** The keys of the times whose hosts may run it. Without any, all hosts may. */
+  readonly times: readonly string[]
+  /** It is skipped then, unless it is held up; 0: never. */
+  readonly untilMs: number
+  /** An obstacle holds it up, whatever the policy says. */
+  readonly waits: boolean
+  readonly isManual: boolean
+  readonly isRepeat: boolean
+  /** A repeat waits until this cluster time for a late outcome. */
+  readonly notBeforeAt: number
+  /** What holds it up. */
+  readonly obstacle:
+    | ''
+    | 'suspended'
+    | 'running'
+    | 'held'
+    | 'atLeast'
+    | 'oldHost'
+    | 'clockSetBack'
+    | 'noHost'
+    | 'late'
+    | 'superseded'
+    | 'missed'
+    | 'dropped'
+    | 'restored'
+    | 'lost'
+    | 'released'
+    | 'forced'
+  readonly heldUpSinceMs: number
+}
+
+/** This offer was told to ask again, and no other is until then. */
+export interface RunReservation {
+  readonly claim: number
+  readonly untilAt: number
+}
+
+/** The run that has begun last. */
+export interface BegunRun {
+  /** 0 once it has ended. */
+  readonly claim: number
+  readonly run: number
+  readonly token: number
+  readonly host: string
+  readonly user: string
+  readonly start: Moment
+  /** The key of the time that its host offers. */
+  readonly time: string
+  readonly everyMs: number
+  readonly repeatable: boolean
+  /** What it was before; undefined if its host has its own scheduler. */
+  readonly pending: PendingRun | undefined
+}
+
+/** A run that has ended, or was skipped. */
+export interface EndedRun {
+  readonly outcome: 'skipped' | 'succeeded' | 'failed' | 'interrupted'
+  readonly reason:
+    | ''
+    | 'suspended'
+    | 'running'
+    | 'held'
+    | 'atLeast'
+    | 'oldHost'
+    | 'clockSetBack'
+    | 'noHost'
+    | 'late'
+    | 'superseded'
+    | 'missed'
+    | 'dropped'
+    | 'restored'
+    | 'lost'
+    | 'released'
+    | 'forced'
+  readonly dueMs: number
+  /** It stands for all times from then on; 0: only for `dueMs`. */
+  readonly firstDueMs: number
+  readonly isManual: boolean
+  /** Whoever knows it can still record the outcome; 0: nobody can. */
+  readonly run: number
+  readonly token: number
+  readonly host: string
+  readonly user: string
+  readonly startMs: number
+  readonly endMs: number
+  readonly message: string
+  readonly exitCode: number | undefined
+}
+
+/** A report that no host has had yet. */
+export interface OwedReport {
+  readonly about: 'skipped' | 'interrupted' | 'heldUp'
+  readonly reason:
+    | ''
+    | 'suspended'
+    | 'running'
+    | 'held'
+    | 'atLeast'
+    | 'oldHost'
+    | 'clockSetBack'
+    | 'noHost'
+    | 'late'
+    | 'superseded'
+    | 'missed'
+    | 'dropped'
+    | 'restored'
+    | 'lost'
+    | 'released'
+    | 'forced'
+  readonly dueMs: number
+  readonly notBeforeAt: number
+}
+
 /** The counters of the machine, and what an entry has left to the next. Every checkpoint has one. */
 export interface SummaryRecord {
   readonly kind: 'summary'
@@ -116,6 +259,9 @@ export interface SummaryRecord {
   readonly resultQuotaBytes: number
   /** See `Deadlocks.debt`. */
   readonly searchDebt: number
+  /** See `WallClock`, as for the next. */
+  readonly wallClock: Moment | undefined
+  readonly wallClockTerm: number
 }
 
 export interface SessionRecord {
@@ -165,6 +311,8 @@ export interface ClaimRecord {
   readonly keyed: KeyFields | undefined
   readonly work: WorkRun | undefined
   readonly hasBegun: boolean
+  readonly offer: Offer | undefined
+  readonly isRun: boolean
   readonly options: AcquireOptions
 }
 
@@ -178,6 +326,8 @@ export interface CooldownRecord {
   readonly untilAt: number
   /** Whose claim has left it. It counts as one name in their quota. */
   readonly user: string
+  /** A scheduled run has left it, so the next one passes it. */
+  readonly isOfRun: boolean
 }
 
 /** An operator has closed the name: it is granted to nobody. */
@@ -255,6 +405,43 @@ export interface RevocationsRecord {
   readonly all: readonly RevokedCertificates[]
 }
 
+export interface ScheduleRecord {
+  readonly kind: 'schedule'
+  /** From the counter of claims. */
+  readonly id: number
+  readonly name: string
+  /** It counts as one name in the quota of the user who has offered first. */
+  readonly user: string
+  readonly times: readonly OfferedTime[]
+  readonly atLeastMs: number
+  readonly queues: boolean
+  /** No time up to this one becomes due again. */
+  readonly lastDueMs: number
+  readonly period: CurrentPeriod | undefined
+  readonly pending: PendingRun | undefined
+  readonly reservation: RunReservation | undefined
+  /** The next host that asks begins a run, because one has been delayed since the last start. */
+  readonly isOpenToAll: boolean
+  readonly begun: BegunRun | undefined
+  /** The newest is the last. */
+  readonly runs: readonly EndedRun[]
+  /** The newest one about each matter. */
+  readonly reports: readonly OwedReport[]
+  /** A report has said that `lastDueMs` lies in the future. */
+  readonly isClockReported: boolean
+  /** The last run that has ended has failed or was interrupted. */
+  readonly hasFailed: boolean
+  readonly lastSuccessMs: number
+  /** The first time since the last start that should have had a run; 0: none. */
+  readonly owedSinceMs: number
+  /** When it last had a host or a run, by the cluster clock. */
+  readonly activeAt: number
+  /** The old cluster may have run the times up to this cluster time. */
+  readonly restoredAt: number | undefined
+  /** See `old-hosts.ts`. */
+  readonly heldKey: string
+}
+
 /** A part of the machine, as checkpoints have it. */
 export type MachineRecord =
   | SummaryRecord
@@ -271,9 +458,14 @@ export type MachineRecord =
   | WaiterGroupRecord
   | CapacityRecord
   | RevocationsRecord
+  | ScheduleRecord
 
 export function writeEviction(value: Eviction): unknown[] {
   return [value.kind, value.name, value.upTo, value.session, value.note]
+}
+
+export function writeMoment(value: Moment): unknown[] {
+  return [value.wallMs, value.at]
 }
 
 export function writeRecordedDeadline(value: RecordedDeadline): unknown[] {
@@ -322,6 +514,10 @@ export function writeCommandReply(value: CommandReply): unknown[] {
       return [15, value.grants.map(writeIndexedGrant)]
     case 'askAgain':
       return [16, value.claim]
+    case 'began':
+      return [17, value.claim, value.token, value.dueMs]
+    case 'reported':
+      return [18, value.about, value.reason, value.dueMs]
   }
 }
 
@@ -360,6 +556,70 @@ export function writeRevokedCertificates(value: RevokedCertificates): unknown[] 
   return [value.selector, value.note]
 }
 
+export function writeOfferedTime(value: OfferedTime): unknown[] {
+  return [value.cron, value.timeZone, value.everyMs, writeMoment(value.since)]
+}
+
+export function writeCurrentPeriod(value: CurrentPeriod): unknown[] {
+  return [writeMoment(value.start), value.lengthMs]
+}
+
+export function writePendingRun(value: PendingRun): unknown[] {
+  return [
+    value.dueMs,
+    value.sinceMs,
+    value.times,
+    value.untilMs,
+    value.waits,
+    value.isManual,
+    value.isRepeat,
+    value.notBeforeAt,
+    value.obstacle,
+    value.heldUpSinceMs,
+  ]
+}
+
+export function writeRunReservation(value: RunReservation): unknown[] {
+  return [value.claim, value.untilAt]
+}
+
+export function writeBegunRun(value: BegunRun): unknown[] {
+  return [
+    value.claim,
+    value.run,
+    value.token,
+    value.host,
+    value.user,
+    writeMoment(value.start),
+    value.time,
+    value.everyMs,
+    value.repeatable,
+    value.pending === undefined ? null : writePendingRun(value.pending),
+  ]
+}
+
+export function writeEndedRun(value: EndedRun): unknown[] {
+  return [
+    value.outcome,
+    value.reason,
+    value.dueMs,
+    value.firstDueMs,
+    value.isManual,
+    value.run,
+    value.token,
+    value.host,
+    value.user,
+    value.startMs,
+    value.endMs,
+    value.message,
+    value.exitCode ?? null,
+  ]
+}
+
+export function writeOwedReport(value: OwedReport): unknown[] {
+  return [value.about, value.reason, value.dueMs, value.notBeforeAt]
+}
+
 export function writeMachineRecord(value: MachineRecord): unknown[] {
   switch (value.kind) {
     case 'summary':
@@ -390,6 +650,31 @@ export function writeMachineRecord(value: MachineRecord): unknown[] {
       return [13, value.id, value.name, value.permits]
     case 'revocations':
       return [14, value.revision, value.all.map(writeRevokedCertificates)]
+    case 'schedule':
+      return [
+        15,
+        value.id,
+        value.name,
+        value.user,
+        value.times.map(writeOfferedTime),
+        value.atLeastMs,
+        value.queues,
+        value.lastDueMs,
+        value.period === undefined ? null : writeCurrentPeriod(value.period),
+        value.pending === undefined ? null : writePendingRun(value.pending),
+        value.reservation === undefined ? null : writeRunReservation(value.reservation),
+        value.isOpenToAll,
+        value.begun === undefined ? null : writeBegunRun(value.begun),
+        value.runs.map(writeEndedRun),
+        value.reports.map(writeOwedReport),
+        value.isClockReported,
+        value.hasFailed,
+        value.lastSuccessMs,
+        value.owedSinceMs,
+        value.activeAt,
+        value.restoredAt ?? null,
+        value.heldKey,
+      ]
   }
 }
 
@@ -400,7 +685,9 @@ function writeSummaryRecord(value: SummaryRecord): unknown[] {
     value.evictions.length === 0 &&
     value.recheckedUpTo === undefined &&
     value.resultQuotaBytes === 0 &&
-    value.searchDebt === 0
+    value.searchDebt === 0 &&
+    value.wallClock === undefined &&
+    value.wallClockTerm === 0
   )
     return [
       1,
@@ -415,7 +702,12 @@ function writeSummaryRecord(value: SummaryRecord): unknown[] {
       value.foundingId,
       value.awaitedAfter,
     ]
-  if (value.resultQuotaBytes === 0 && value.searchDebt === 0)
+  if (
+    value.resultQuotaBytes === 0 &&
+    value.searchDebt === 0 &&
+    value.wallClock === undefined &&
+    value.wallClockTerm === 0
+  )
     return [
       1,
       value.format,
@@ -433,7 +725,7 @@ function writeSummaryRecord(value: SummaryRecord): unknown[] {
       value.evictions.map(writeEviction),
       value.recheckedUpTo ?? null,
     ]
-  if (value.searchDebt === 0)
+  if (value.searchDebt === 0 && value.wallClock === undefined && value.wallClockTerm === 0)
     return [
       1,
       value.format,
@@ -451,6 +743,26 @@ function writeSummaryRecord(value: SummaryRecord): unknown[] {
       value.evictions.map(writeEviction),
       value.recheckedUpTo ?? null,
       value.resultQuotaBytes,
+    ]
+  if (value.wallClock === undefined && value.wallClockTerm === 0)
+    return [
+      1,
+      value.format,
+      value.level,
+      value.at,
+      value.digest,
+      value.nextSession,
+      value.nextClaim,
+      value.nextToken,
+      value.revision,
+      value.foundingId,
+      value.awaitedAfter,
+      value.currentGroup,
+      value.newestGroup,
+      value.evictions.map(writeEviction),
+      value.recheckedUpTo ?? null,
+      value.resultQuotaBytes,
+      value.searchDebt,
     ]
   return [
     1,
@@ -470,6 +782,8 @@ function writeSummaryRecord(value: SummaryRecord): unknown[] {
     value.recheckedUpTo ?? null,
     value.resultQuotaBytes,
     value.searchDebt,
+    value.wallClock === undefined ? null : writeMoment(value.wallClock),
+    value.wallClockTerm,
   ]
 }
 
@@ -545,6 +859,8 @@ function writeClaimRecord(value: ClaimRecord): unknown[] {
     value.keyed === undefined &&
     value.work === undefined &&
     !value.hasBegun &&
+    value.offer === undefined &&
+    !value.isRun &&
     (value.options === DEFAULT_ACQUIRE_OPTIONS ||
       (value.options.owner === '' &&
         !value.options.reentrant &&
@@ -569,7 +885,13 @@ function writeClaimRecord(value: ClaimRecord): unknown[] {
       value.since,
       value.waitLimit === undefined ? null : writeRecordedDeadline(value.waitLimit),
     ]
-  if (value.keyed === undefined && value.work === undefined && !value.hasBegun)
+  if (
+    value.keyed === undefined &&
+    value.work === undefined &&
+    !value.hasBegun &&
+    value.offer === undefined &&
+    !value.isRun
+  )
     return [
       4,
       value.id,
@@ -596,7 +918,7 @@ function writeClaimRecord(value: ClaimRecord): unknown[] {
       value.options.fingerprint ?? null,
       value.options.traceParent,
     ]
-  if (value.work === undefined && !value.hasBegun)
+  if (value.work === undefined && !value.hasBegun && value.offer === undefined && !value.isRun)
     return [
       4,
       value.id,
@@ -623,6 +945,36 @@ function writeClaimRecord(value: ClaimRecord): unknown[] {
       value.options.fingerprint ?? null,
       value.options.traceParent,
       value.keyed === undefined ? null : writeKeyFields(value.keyed),
+    ]
+  if (value.offer === undefined && !value.isRun)
+    return [
+      4,
+      value.id,
+      value.session,
+      value.slot,
+      value.seq,
+      value.names,
+      value.label,
+      value.holdCount,
+      value.token ?? null,
+      value.since,
+      value.waitLimit === undefined ? null : writeRecordedDeadline(value.waitLimit),
+      value.data,
+      value.rank,
+      value.permitNumbers ?? null,
+      writeMode(value.mode),
+      value.options.owner,
+      value.options.reentrant,
+      value.options.priority,
+      value.options.steal,
+      value.options.upgradeToken,
+      value.options.lockDelayMs,
+      value.options.minHoldMs,
+      value.options.fingerprint ?? null,
+      value.options.traceParent,
+      value.keyed === undefined ? null : writeKeyFields(value.keyed),
+      value.work === undefined ? null : writeWorkRun(value.work),
+      value.hasBegun,
     ]
   return [
     4,
@@ -652,12 +1004,15 @@ function writeClaimRecord(value: ClaimRecord): unknown[] {
     value.keyed === undefined ? null : writeKeyFields(value.keyed),
     value.work === undefined ? null : writeWorkRun(value.work),
     value.hasBegun,
+    value.offer === undefined ? null : writeOffer(value.offer),
+    value.isRun,
   ]
 }
 
 function writeCooldownRecord(value: CooldownRecord): unknown[] {
-  if (value.user === '') return [5, value.id, value.name, value.untilAt]
-  return [5, value.id, value.name, value.untilAt, value.user]
+  if (value.user === '' && !value.isOfRun) return [5, value.id, value.name, value.untilAt]
+  if (!value.isOfRun) return [5, value.id, value.name, value.untilAt, value.user]
+  return [5, value.id, value.name, value.untilAt, value.user, value.isOfRun]
 }
 
 function writeStoredResultRecord(value: StoredResultRecord): unknown[] {
@@ -696,6 +1051,14 @@ export function readEviction(tuple: unknown): Eviction | undefined {
   )
     return undefined
   return { kind, name, upTo, session, note }
+}
+
+export function readMoment(tuple: unknown): Moment | undefined {
+  if (!Array.isArray(tuple)) return undefined
+  const wallMs = tuple[0]
+  const at = tuple[1]
+  if (tuple.length !== 2 || typeof wallMs !== 'number' || typeof at !== 'number') return undefined
+  return { wallMs, at }
 }
 
 export function readRecordedDeadline(tuple: unknown): RecordedDeadline | undefined {
@@ -763,6 +1126,10 @@ export function readCommandReply(tuple: unknown): CommandReply | undefined {
       return readGrantedAnyReply(tuple)
     case 16:
       return readAskAgainReply(tuple)
+    case 17:
+      return readBeganReply(tuple)
+    case 18:
+      return readReportedReply(tuple)
     default:
       return undefined
   }
@@ -904,6 +1271,51 @@ function readAskAgainReply(
   return { kind: 'askAgain', claim }
 }
 
+function readBeganReply(tuple: readonly unknown[]): Extract<CommandReply, { kind: 'began' }> | undefined {
+  const claim = tuple[1]
+  const token = tuple[2]
+  const dueMs = tuple[3]
+  if (
+    tuple.length !== 4 ||
+    typeof claim !== 'number' ||
+    typeof token !== 'number' ||
+    typeof dueMs !== 'number'
+  )
+    return undefined
+  return { kind: 'began', claim, token, dueMs }
+}
+
+function readReportedReply(
+  tuple: readonly unknown[],
+): Extract<CommandReply, { kind: 'reported' }> | undefined {
+  const about = tuple[1]
+  const reason = tuple[2]
+  const dueMs = tuple[3]
+  if (
+    tuple.length !== 4 ||
+    (about !== 'skipped' && about !== 'interrupted' && about !== 'heldUp') ||
+    (reason !== '' &&
+      reason !== 'suspended' &&
+      reason !== 'running' &&
+      reason !== 'held' &&
+      reason !== 'atLeast' &&
+      reason !== 'oldHost' &&
+      reason !== 'clockSetBack' &&
+      reason !== 'noHost' &&
+      reason !== 'late' &&
+      reason !== 'superseded' &&
+      reason !== 'missed' &&
+      reason !== 'dropped' &&
+      reason !== 'restored' &&
+      reason !== 'lost' &&
+      reason !== 'released' &&
+      reason !== 'forced') ||
+    typeof dueMs !== 'number'
+  )
+    return undefined
+  return { kind: 'reported', about, reason, dueMs }
+}
+
 export function readKeyFields(tuple: unknown): KeyFields | undefined {
   if (!Array.isArray(tuple)) return undefined
   const key = tuple[0]
@@ -974,6 +1386,208 @@ export function readRevokedCertificates(tuple: unknown): RevokedCertificates | u
   return { selector, note }
 }
 
+export function readOfferedTime(tuple: unknown): OfferedTime | undefined {
+  if (!Array.isArray(tuple)) return undefined
+  const cron = tuple[0]
+  const timeZone = tuple[1]
+  const everyMs = tuple[2]
+  const since = readMoment(tuple[3])
+  if (
+    tuple.length !== 4 ||
+    typeof cron !== 'string' ||
+    typeof timeZone !== 'string' ||
+    typeof everyMs !== 'number' ||
+    since === undefined
+  )
+    return undefined
+  return { cron, timeZone, everyMs, since }
+}
+
+export function readCurrentPeriod(tuple: unknown): CurrentPeriod | undefined {
+  if (!Array.isArray(tuple)) return undefined
+  const start = readMoment(tuple[0])
+  const lengthMs = tuple[1]
+  if (tuple.length !== 2 || start === undefined || typeof lengthMs !== 'number') return undefined
+  return { start, lengthMs }
+}
+
+export function readPendingRun(tuple: unknown): PendingRun | undefined {
+  if (!Array.isArray(tuple)) return undefined
+  const dueMs = tuple[0]
+  const sinceMs = tuple[1]
+  const times = tuple[2]
+  const untilMs = tuple[3]
+  const waits = tuple[4]
+  const isManual = tuple[5]
+  const isRepeat = tuple[6]
+  const notBeforeAt = tuple[7]
+  const obstacle = tuple[8]
+  const heldUpSinceMs = tuple[9]
+  if (
+    tuple.length !== 10 ||
+    typeof dueMs !== 'number' ||
+    typeof sinceMs !== 'number' ||
+    !isTexts(times) ||
+    typeof untilMs !== 'number' ||
+    typeof waits !== 'boolean' ||
+    typeof isManual !== 'boolean' ||
+    typeof isRepeat !== 'boolean' ||
+    typeof notBeforeAt !== 'number' ||
+    (obstacle !== '' &&
+      obstacle !== 'suspended' &&
+      obstacle !== 'running' &&
+      obstacle !== 'held' &&
+      obstacle !== 'atLeast' &&
+      obstacle !== 'oldHost' &&
+      obstacle !== 'clockSetBack' &&
+      obstacle !== 'noHost' &&
+      obstacle !== 'late' &&
+      obstacle !== 'superseded' &&
+      obstacle !== 'missed' &&
+      obstacle !== 'dropped' &&
+      obstacle !== 'restored' &&
+      obstacle !== 'lost' &&
+      obstacle !== 'released' &&
+      obstacle !== 'forced') ||
+    typeof heldUpSinceMs !== 'number'
+  )
+    return undefined
+  return { dueMs, sinceMs, times, untilMs, waits, isManual, isRepeat, notBeforeAt, obstacle, heldUpSinceMs }
+}
+
+export function readRunReservation(tuple: unknown): RunReservation | undefined {
+  if (!Array.isArray(tuple)) return undefined
+  const claim = tuple[0]
+  const untilAt = tuple[1]
+  if (tuple.length !== 2 || typeof claim !== 'number' || typeof untilAt !== 'number') return undefined
+  return { claim, untilAt }
+}
+
+export function readBegunRun(tuple: unknown): BegunRun | undefined {
+  if (!Array.isArray(tuple)) return undefined
+  const claim = tuple[0]
+  const run = tuple[1]
+  const token = tuple[2]
+  const host = tuple[3]
+  const user = tuple[4]
+  const start = readMoment(tuple[5])
+  const time = tuple[6]
+  const everyMs = tuple[7]
+  const repeatable = tuple[8]
+  const pending = tuple[9] === null ? undefined : readPendingRun(tuple[9])
+  if (
+    tuple.length !== 10 ||
+    typeof claim !== 'number' ||
+    typeof run !== 'number' ||
+    typeof token !== 'number' ||
+    typeof host !== 'string' ||
+    typeof user !== 'string' ||
+    start === undefined ||
+    typeof time !== 'string' ||
+    typeof everyMs !== 'number' ||
+    typeof repeatable !== 'boolean' ||
+    (pending === undefined && tuple[9] !== null)
+  )
+    return undefined
+  return { claim, run, token, host, user, start, time, everyMs, repeatable, pending }
+}
+
+export function readEndedRun(tuple: unknown): EndedRun | undefined {
+  if (!Array.isArray(tuple)) return undefined
+  const outcome = tuple[0]
+  const reason = tuple[1]
+  const dueMs = tuple[2]
+  const firstDueMs = tuple[3]
+  const isManual = tuple[4]
+  const run = tuple[5]
+  const token = tuple[6]
+  const host = tuple[7]
+  const user = tuple[8]
+  const startMs = tuple[9]
+  const endMs = tuple[10]
+  const message = tuple[11]
+  const exitCode = tuple[12]
+  if (
+    tuple.length !== 13 ||
+    (outcome !== 'skipped' && outcome !== 'succeeded' && outcome !== 'failed' && outcome !== 'interrupted') ||
+    (reason !== '' &&
+      reason !== 'suspended' &&
+      reason !== 'running' &&
+      reason !== 'held' &&
+      reason !== 'atLeast' &&
+      reason !== 'oldHost' &&
+      reason !== 'clockSetBack' &&
+      reason !== 'noHost' &&
+      reason !== 'late' &&
+      reason !== 'superseded' &&
+      reason !== 'missed' &&
+      reason !== 'dropped' &&
+      reason !== 'restored' &&
+      reason !== 'lost' &&
+      reason !== 'released' &&
+      reason !== 'forced') ||
+    typeof dueMs !== 'number' ||
+    typeof firstDueMs !== 'number' ||
+    typeof isManual !== 'boolean' ||
+    typeof run !== 'number' ||
+    typeof token !== 'number' ||
+    typeof host !== 'string' ||
+    typeof user !== 'string' ||
+    typeof startMs !== 'number' ||
+    typeof endMs !== 'number' ||
+    typeof message !== 'string' ||
+    (exitCode !== null && typeof exitCode !== 'number')
+  )
+    return undefined
+  return {
+    outcome,
+    reason,
+    dueMs,
+    firstDueMs,
+    isManual,
+    run,
+    token,
+    host,
+    user,
+    startMs,
+    endMs,
+    message,
+    exitCode: exitCode ?? undefined,
+  }
+}
+
+export function readOwedReport(tuple: unknown): OwedReport | undefined {
+  if (!Array.isArray(tuple)) return undefined
+  const about = tuple[0]
+  const reason = tuple[1]
+  const dueMs = tuple[2]
+  const notBeforeAt = tuple[3]
+  if (
+    tuple.length !== 4 ||
+    (about !== 'skipped' && about !== 'interrupted' && about !== 'heldUp') ||
+    (reason !== '' &&
+      reason !== 'suspended' &&
+      reason !== 'running' &&
+      reason !== 'held' &&
+      reason !== 'atLeast' &&
+      reason !== 'oldHost' &&
+      reason !== 'clockSetBack' &&
+      reason !== 'noHost' &&
+      reason !== 'late' &&
+      reason !== 'superseded' &&
+      reason !== 'missed' &&
+      reason !== 'dropped' &&
+      reason !== 'restored' &&
+      reason !== 'lost' &&
+      reason !== 'released' &&
+      reason !== 'forced') ||
+    typeof dueMs !== 'number' ||
+    typeof notBeforeAt !== 'number'
+  )
+    return undefined
+  return { about, reason, dueMs, notBeforeAt }
+}
+
 export function readMachineRecord(tuple: unknown): MachineRecord | undefined {
   if (!Array.isArray(tuple)) return undefined
   switch (tuple[0]) {
@@ -1005,6 +1619,8 @@ export function readMachineRecord(tuple: unknown): MachineRecord | undefined {
       return readCapacityRecord(tuple)
     case 14:
       return readRevocationsRecord(tuple)
+    case 15:
+      return readScheduleRecord(tuple)
     default:
       return undefined
   }
@@ -1053,6 +1669,8 @@ function readSummaryRecord(tuple: readonly unknown[]): SummaryRecord | undefined
       recheckedUpTo: undefined,
       resultQuotaBytes: 0,
       searchDebt: 0,
+      wallClock: undefined,
+      wallClockTerm: 0,
     }
   const currentGroup = tuple[11]
   const newestGroup = tuple[12]
@@ -1084,6 +1702,8 @@ function readSummaryRecord(tuple: readonly unknown[]): SummaryRecord | undefined
       recheckedUpTo: recheckedUpTo ?? undefined,
       resultQuotaBytes: 0,
       searchDebt: 0,
+      wallClock: undefined,
+      wallClockTerm: 0,
     }
   const resultQuotaBytes = tuple[15]
   if (typeof resultQuotaBytes !== 'number') return undefined
@@ -1106,9 +1726,41 @@ function readSummaryRecord(tuple: readonly unknown[]): SummaryRecord | undefined
       recheckedUpTo: recheckedUpTo ?? undefined,
       resultQuotaBytes,
       searchDebt: 0,
+      wallClock: undefined,
+      wallClockTerm: 0,
     }
   const searchDebt = tuple[16]
-  if (tuple.length !== 17 || typeof searchDebt !== 'number') return undefined
+  if (typeof searchDebt !== 'number') return undefined
+  if (tuple.length === 17)
+    return {
+      kind: 'summary',
+      format,
+      level,
+      at,
+      digest,
+      nextSession,
+      nextClaim,
+      nextToken,
+      revision,
+      foundingId,
+      awaitedAfter,
+      currentGroup,
+      newestGroup,
+      evictions,
+      recheckedUpTo: recheckedUpTo ?? undefined,
+      resultQuotaBytes,
+      searchDebt,
+      wallClock: undefined,
+      wallClockTerm: 0,
+    }
+  const wallClock = tuple[17] === null ? undefined : readMoment(tuple[17])
+  const wallClockTerm = tuple[18]
+  if (
+    tuple.length !== 19 ||
+    (wallClock === undefined && tuple[17] !== null) ||
+    typeof wallClockTerm !== 'number'
+  )
+    return undefined
   return {
     kind: 'summary',
     format,
@@ -1127,6 +1779,8 @@ function readSummaryRecord(tuple: readonly unknown[]): SummaryRecord | undefined
     recheckedUpTo: recheckedUpTo ?? undefined,
     resultQuotaBytes,
     searchDebt,
+    wallClock,
+    wallClockTerm,
   }
 }
 
@@ -1275,6 +1929,8 @@ function readClaimRecord(tuple: readonly unknown[]): ClaimRecord | undefined {
       keyed: undefined,
       work: undefined,
       hasBegun: false,
+      offer: undefined,
+      isRun: false,
       options: DEFAULT_ACQUIRE_OPTIONS,
     }
   const data = tuple[11]
@@ -1326,6 +1982,8 @@ function readClaimRecord(tuple: readonly unknown[]): ClaimRecord | undefined {
       keyed: undefined,
       work: undefined,
       hasBegun: false,
+      offer: undefined,
+      isRun: false,
       options:
         owner === '' &&
         !reentrant &&
@@ -1371,6 +2029,8 @@ function readClaimRecord(tuple: readonly unknown[]): ClaimRecord | undefined {
       keyed,
       work: undefined,
       hasBegun: false,
+      offer: undefined,
+      isRun: false,
       options:
         owner === '' &&
         !reentrant &&
@@ -1396,7 +2056,55 @@ function readClaimRecord(tuple: readonly unknown[]): ClaimRecord | undefined {
     }
   const work = tuple[25] === null ? undefined : readWorkRun(tuple[25])
   const hasBegun = tuple[26]
-  if (tuple.length !== 27 || (work === undefined && tuple[25] !== null) || typeof hasBegun !== 'boolean')
+  if ((work === undefined && tuple[25] !== null) || typeof hasBegun !== 'boolean') return undefined
+  if (tuple.length === 27)
+    return {
+      kind: 'claim',
+      id,
+      session,
+      slot,
+      seq,
+      names,
+      label,
+      holdCount,
+      token: token ?? undefined,
+      since,
+      waitLimit,
+      data,
+      rank,
+      permitNumbers: permitNumbers ?? undefined,
+      mode,
+      keyed,
+      work,
+      hasBegun,
+      offer: undefined,
+      isRun: false,
+      options:
+        owner === '' &&
+        !reentrant &&
+        priority === 0 &&
+        !steal &&
+        upgradeToken === 0 &&
+        lockDelayMs === 0 &&
+        minHoldMs === 0 &&
+        fingerprint === null &&
+        traceParent === ''
+          ? DEFAULT_ACQUIRE_OPTIONS
+          : {
+              owner,
+              reentrant,
+              priority,
+              steal,
+              upgradeToken,
+              lockDelayMs,
+              minHoldMs,
+              fingerprint: fingerprint ?? undefined,
+              traceParent,
+            },
+    }
+  const offer = tuple[27] === null ? undefined : readOffer(tuple[27])
+  const isRun = tuple[28]
+  if (tuple.length !== 29 || (offer === undefined && tuple[27] !== null) || typeof isRun !== 'boolean')
     return undefined
   return {
     kind: 'claim',
@@ -1417,6 +2125,8 @@ function readClaimRecord(tuple: readonly unknown[]): ClaimRecord | undefined {
     keyed,
     work,
     hasBegun,
+    offer,
+    isRun,
     options:
       owner === '' &&
       !reentrant &&
@@ -1447,10 +2157,13 @@ function readCooldownRecord(tuple: readonly unknown[]): CooldownRecord | undefin
   const name = tuple[2]
   const untilAt = tuple[3]
   if (typeof id !== 'number' || typeof name !== 'string' || typeof untilAt !== 'number') return undefined
-  if (tuple.length === 4) return { kind: 'cooldown', id, name, untilAt, user: '' }
+  if (tuple.length === 4) return { kind: 'cooldown', id, name, untilAt, user: '', isOfRun: false }
   const user = tuple[4]
-  if (tuple.length !== 5 || typeof user !== 'string') return undefined
-  return { kind: 'cooldown', id, name, untilAt, user }
+  if (typeof user !== 'string') return undefined
+  if (tuple.length === 5) return { kind: 'cooldown', id, name, untilAt, user, isOfRun: false }
+  const isOfRun = tuple[5]
+  if (tuple.length !== 6 || typeof isOfRun !== 'boolean') return undefined
+  return { kind: 'cooldown', id, name, untilAt, user, isOfRun }
 }
 
 function readSuspensionRecord(tuple: readonly unknown[]): SuspensionRecord | undefined {
@@ -1567,6 +2280,79 @@ function readRevocationsRecord(tuple: readonly unknown[]): RevocationsRecord | u
   return { kind: 'revocations', revision, all }
 }
 
+function readScheduleRecord(tuple: readonly unknown[]): ScheduleRecord | undefined {
+  const id = tuple[1]
+  const name = tuple[2]
+  const user = tuple[3]
+  const times = readList(tuple[4], readOfferedTime)
+  const atLeastMs = tuple[5]
+  const queues = tuple[6]
+  const lastDueMs = tuple[7]
+  const period = tuple[8] === null ? undefined : readCurrentPeriod(tuple[8])
+  const pending = tuple[9] === null ? undefined : readPendingRun(tuple[9])
+  const reservation = tuple[10] === null ? undefined : readRunReservation(tuple[10])
+  const isOpenToAll = tuple[11]
+  const begun = tuple[12] === null ? undefined : readBegunRun(tuple[12])
+  const runs = readList(tuple[13], readEndedRun)
+  const reports = readList(tuple[14], readOwedReport)
+  const isClockReported = tuple[15]
+  const hasFailed = tuple[16]
+  const lastSuccessMs = tuple[17]
+  const owedSinceMs = tuple[18]
+  const activeAt = tuple[19]
+  const restoredAt = tuple[20]
+  const heldKey = tuple[21]
+  if (
+    tuple.length !== 22 ||
+    typeof id !== 'number' ||
+    typeof name !== 'string' ||
+    typeof user !== 'string' ||
+    times === undefined ||
+    typeof atLeastMs !== 'number' ||
+    typeof queues !== 'boolean' ||
+    typeof lastDueMs !== 'number' ||
+    (period === undefined && tuple[8] !== null) ||
+    (pending === undefined && tuple[9] !== null) ||
+    (reservation === undefined && tuple[10] !== null) ||
+    typeof isOpenToAll !== 'boolean' ||
+    (begun === undefined && tuple[12] !== null) ||
+    runs === undefined ||
+    reports === undefined ||
+    typeof isClockReported !== 'boolean' ||
+    typeof hasFailed !== 'boolean' ||
+    typeof lastSuccessMs !== 'number' ||
+    typeof owedSinceMs !== 'number' ||
+    typeof activeAt !== 'number' ||
+    (restoredAt !== null && typeof restoredAt !== 'number') ||
+    typeof heldKey !== 'string'
+  )
+    return undefined
+  return {
+    kind: 'schedule',
+    id,
+    name,
+    user,
+    times,
+    atLeastMs,
+    queues,
+    lastDueMs,
+    period,
+    pending,
+    reservation,
+    isOpenToAll,
+    begun,
+    runs,
+    reports,
+    isClockReported,
+    hasFailed,
+    lastSuccessMs,
+    owedSinceMs,
+    activeAt,
+    restoredAt: restoredAt ?? undefined,
+    heldKey,
+  }
+}
+
 export function textSizeOfCommandReply(value: CommandReply, sizeOf: (text: string) => number): number {
   switch (value.kind) {
     case 'storedResult':
@@ -1604,6 +2390,8 @@ export function textSizeOfMachineRecord(value: MachineRecord, sizeOf: (text: str
       return textSizeOfCapacityRecord(value, sizeOf)
     case 'revocations':
       return textSizeOfRevocationsRecord(value, sizeOf)
+    case 'schedule':
+      return textSizeOfScheduleRecord(value, sizeOf)
     default:
       return 0
   }
@@ -1659,6 +2447,39 @@ export function textSizeOfRevokedCertificates(
   return sizeOf(value.selector) + sizeOf(value.note)
 }
 
+export function textSizeOfOfferedTime(
+  value: Pick<OfferedTime, 'cron' | 'timeZone'>,
+  sizeOf: (text: string) => number,
+): number {
+  return sizeOf(value.cron) + sizeOf(value.timeZone)
+}
+
+export function textSizeOfPendingRun(
+  value: Pick<PendingRun, 'times'>,
+  sizeOf: (text: string) => number,
+): number {
+  return value.times.reduce((sum, each) => sum + sizeOf(each), 0)
+}
+
+export function textSizeOfBegunRun(
+  value: Pick<BegunRun, 'host' | 'user' | 'time' | 'pending'>,
+  sizeOf: (text: string) => number,
+): number {
+  return (
+    sizeOf(value.host) +
+    sizeOf(value.user) +
+    sizeOf(value.time) +
+    (value.pending === undefined ? 0 : textSizeOfPendingRun(value.pending, sizeOf))
+  )
+}
+
+export function textSizeOfEndedRun(
+  value: Pick<EndedRun, 'host' | 'user' | 'message'>,
+  sizeOf: (text: string) => number,
+): number {
+  return sizeOf(value.host) + sizeOf(value.user) + sizeOf(value.message)
+}
+
 export function textSizeOfSummaryRecord(
   value: Pick<SummaryRecord, 'evictions' | 'recheckedUpTo'>,
   sizeOf: (text: string) => number,
@@ -1690,7 +2511,7 @@ export function textSizeOfSlotRecord(
 }
 
 export function textSizeOfClaimRecord(
-  value: Pick<ClaimRecord, 'names' | 'label' | 'data' | 'options' | 'keyed' | 'work'>,
+  value: Pick<ClaimRecord, 'names' | 'label' | 'data' | 'options' | 'keyed' | 'work' | 'offer'>,
   sizeOf: (text: string) => number,
 ): number {
   return (
@@ -1701,7 +2522,8 @@ export function textSizeOfClaimRecord(
     (value.options.fingerprint === undefined ? 0 : sizeOf(value.options.fingerprint)) +
     sizeOf(value.options.traceParent) +
     (value.keyed === undefined ? 0 : textSizeOfKeyFields(value.keyed, sizeOf)) +
-    (value.work === undefined ? 0 : textSizeOfWorkRun(value.work, sizeOf))
+    (value.work === undefined ? 0 : textSizeOfWorkRun(value.work, sizeOf)) +
+    (value.offer === undefined ? 0 : textSizeOfOffer(value.offer, sizeOf))
   )
 }
 
@@ -1765,4 +2587,19 @@ export function textSizeOfRevocationsRecord(
   sizeOf: (text: string) => number,
 ): number {
   return value.all.reduce((sum, each) => sum + textSizeOfRevokedCertificates(each, sizeOf), 0)
+}
+
+export function textSizeOfScheduleRecord(
+  value: Pick<ScheduleRecord, 'name' | 'user' | 'times' | 'pending' | 'begun' | 'runs' | 'heldKey'>,
+  sizeOf: (text: string) => number,
+): number {
+  return (
+    sizeOf(value.name) +
+    sizeOf(value.user) +
+    value.times.reduce((sum, each) => sum + textSizeOfOfferedTime(each, sizeOf), 0) +
+    (value.pending === undefined ? 0 : textSizeOfPendingRun(value.pending, sizeOf)) +
+    (value.begun === undefined ? 0 : textSizeOfBegunRun(value.begun, sizeOf)) +
+    value.runs.reduce((sum, each) => sum + textSizeOfEndedRun(each, sizeOf), 0) +
+    sizeOf(value.heldKey)
+  )
 }

@@ -3,10 +3,10 @@ import type { MachineRecord } from './generated.js'
 /**
  * What becomes of each kind of record when a backup is restored. Everything is kept unless it belongs to a session or
  * describes the nodes of the old cluster. `Machine.restoredCluster` copies what is kept. What has `ended` is dropped too,
- * but leaves the cooldowns of a holder that is lost.
+ * but leaves the cooldowns of a holder that is lost. For what is `adapted`, see `restoredSchedule`.
  */
 export const AFTER_RESTORE: Readonly<
-  Record<MachineRecord['kind'], 'kept' | 'ended' | 'dropped' | 'derived'>
+  Record<MachineRecord['kind'], 'kept' | 'adapted' | 'ended' | 'dropped' | 'derived'>
 > = {
   summary: 'derived',
   access: 'kept',
@@ -15,6 +15,7 @@ export const AFTER_RESTORE: Readonly<
   suspension: 'kept',
   cooldown: 'kept',
   capacity: 'kept',
+  schedule: 'adapted',
   interventions: 'kept',
   session: 'ended',
   claim: 'ended',

@@ -11,6 +11,7 @@ import type { Disks } from '../cluster/disks.js'
 import type { Members } from '../cluster/members.js'
 import type { Refused } from '../commands/command.js'
 import type { Claim, NameAttribute, NameAttributeRecord } from '../names/queues.js'
+import type { ScheduleEntry } from '../schedules/schedules.js'
 import type { RequestSlot, Session } from '../sessions/sessions.js'
 import type { RecordChange } from './dirty-records.js'
 import {
@@ -22,6 +23,7 @@ import {
   type MembersRecord,
   type RevocationsRecord,
   readMachineRecord,
+  type ScheduleRecord,
   type SessionRecord,
   type SlotRecord,
   type SummaryRecord,
@@ -36,6 +38,7 @@ export type Recorded =
   | Claim
   | WaiterGroup
   | NameAttribute
+  | ScheduleEntry
   | Members
   | Disks
   | InterventionLog
@@ -67,6 +70,7 @@ export class RecordReader {
   readonly claims: ClaimRecord[] = []
   readonly waiterGroups: WaiterGroupRecord[] = []
   readonly nameAttributes: NameAttributeRecord[] = []
+  readonly schedules: ScheduleRecord[] = []
   /** These are undefined if there never was anything in them. */
   members: MembersRecord | undefined
   disks: DisksRecord | undefined
@@ -105,6 +109,9 @@ export class RecordReader {
       case 'suspension':
       case 'storedResult':
         this.nameAttributes.push(record)
+        break
+      case 'schedule':
+        this.schedules.push(record)
         break
       case 'members':
         this.members = record

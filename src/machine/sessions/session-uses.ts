@@ -18,6 +18,8 @@ const MADE_BY: Readonly<Record<Request['op'], 'client' | 'operator' | 'any'>> = 
   resume: 'operator',
   resize: 'operator',
   settle: 'operator',
+  runSchedule: 'operator',
+  forgetSchedule: 'operator',
   swap: 'any',
   grantLease: 'any',
   unknownRequest: 'any',

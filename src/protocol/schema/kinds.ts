@@ -36,7 +36,7 @@ export interface Bytes {
 }
 
 /** One of these texts. */
-interface Choice {
+export interface Choice {
   readonly kind: 'choice'
   readonly values: readonly string[]
 }

@@ -109,6 +109,7 @@ const TRAITS: { readonly [C in Command as C['op']]: CommandTraits<C> } = {
   raiseFeatureLevel: OF_LEADER,
   setMemberAddresses: OF_LEADER,
   forgetMember: OF_LEADER,
+  advanceSchedules: OF_LEADER,
   registerDisk: OF_NODE,
   setAccessPolicy: {
     ...SMALL,
@@ -176,6 +177,8 @@ const TRAITS: { readonly [C in Command as C['op']]: CommandTraits<C> } = {
     growsState: growth.isNew,
   },
   resume: { ...NUMBERED, ...INTERVENTION },
+  runSchedule: { ...NUMBERED, ...INTERVENTION },
+  forgetSchedule: { ...NUMBERED, ...INTERVENTION },
   resize: {
     ...NUMBERED,
     relieves: growth.isOfOperatorOnUsedName,

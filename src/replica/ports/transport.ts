@@ -12,6 +12,7 @@ export type NodeItem =
   | DurableIndexItem
   | LowItem
   | PreferenceItem
+  | WallClockItem
   | MemberRequestItem
   | MemberReplyItem
   | SnapshotItem
@@ -28,6 +29,12 @@ export interface DigestItem {
 export interface DurableIndexItem {
   readonly kind: 'durable_index'
   readonly index: LogIndex
+}
+
+/** What the clock of the sender shows, in ms since 1970: see `voter-clocks.ts`. May be lost. */
+export interface WallClockItem {
+  readonly kind: 'wall_clock'
+  readonly wallMs: number
 }
 
 export type Resource = 'disk' | 'memory'

@@ -6,6 +6,7 @@ import { addDurations, Durations } from './durations.js'
 import { LockMetrics } from './lock-metrics.js'
 import { addMetric } from './metric.js'
 import { addNodeState, type ObservedParts } from './node-state.js'
+import { addScheduleMetrics } from './schedule-metrics.js'
 import { addStuckMetrics } from './stuck-metrics.js'
 import { StuckNames } from './stuck-names.js'
 
@@ -83,6 +84,7 @@ export class NodeMetrics {
     })
     this.#stuck = new StuckNames(parts.replica)
     addStuckMetrics(registry, parts.replica, this.#stuck)
+    addScheduleMetrics(registry, parts.replica, prefixes)
     addNodeState(registry, parts)
   }
 

@@ -29,10 +29,13 @@ const NEEDS: { readonly [M in AnyMethod]: 'in the log' | ((request: RequestTo<M>
   resize: 'in the log',
   finish: 'in the log',
   settle: 'in the log',
+  runSchedule: 'in the log',
+  forgetSchedule: 'in the log',
   getName: ({ name }) => ['read', name],
   listClaims: ({ name }) => ['read', name],
-  // It has only the names that the caller may read.
+  // These two have only the names that the caller may read.
   listNames: () => 'a role',
+  listSchedules: () => 'a role',
   listSessions: () => ['read', ''],
   watch: ({ name }) => ['watch', name],
   watchFreed: ({ prefix }) => ['watch', prefix],

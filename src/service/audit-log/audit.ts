@@ -52,8 +52,11 @@ const RECORDED: { readonly [M in AuditedMethod]: PolicyVerb | 'with all' | 'if r
   resume: 'force',
   resize: 'force',
   settle: 'force',
+  runSchedule: 'force',
+  forgetSchedule: 'force',
   getName: 'if refused',
   listNames: 'if refused',
+  listSchedules: 'if refused',
   listClaims: 'if refused',
   listSessions: 'if refused',
   watch: 'if refused',
@@ -120,6 +123,7 @@ const REQUEST_FIELDS = [
   'undo',
   'rejoins',
   'notDone',
+  'failed',
 ]
 const RESPONSE_FIELDS = ['token', 'grants', 'count', 'revision', 'leaderId', 'wasOpen', 'outcome', 'recorded']
 

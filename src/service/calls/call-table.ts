@@ -25,6 +25,7 @@ import { Inspection, type PortsStatus } from './inspection.js'
 import { MemberCalls } from './member-calls.js'
 import { PolicyRequests } from './policy-requests.js'
 import { RevocationCalls } from './revocation-calls.js'
+import { ScheduleCalls } from './schedule-calls.js'
 import { WriteCalls } from './write-calls.js'
 
 /** Resolves with the response, encoded or not. One that may be large must be encoded: see `encodedInStep`. */
@@ -63,6 +64,7 @@ export class CallTable {
     this.#unary = {
       ...new WriteCalls(servedClients, reads, randomKey).handlers,
       ...new Inspection(servedClients, reads, portsStatus),
+      ...new ScheduleCalls(servedClients, reads),
       ...new MemberCalls(servedClients, reads),
       ...new AccessCalls(servedClients, reads),
       ...new RevocationCalls(servedClients, reads),

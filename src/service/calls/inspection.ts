@@ -26,13 +26,14 @@ import {
 } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import { RefusalError } from '../../protocol/refusal.js'
 import type { Caller } from '../access/caller.js'
+import { scheduleState } from '../messages/schedule-state.js'
 import { claimState, nameState, sessionState } from '../messages/state-messages.js'
 import { encodedInStep } from '../requests/call-step.js'
 import type { StateReads } from '../requests/state-reads.js'
 import type { ServedClients } from '../served-clients.js'
-import { encodedPage } from './pages.js'
+import { encodedPage, pageSizeOf } from './pages.js'
 
-const PAGE_SIZE_DEFAULT = 100
+const CLOCK_DIFFERENCE_MS_MAX = 10_000
 /** To convert this many permit numbers to JSON takes as long as one name. */
 const PERMITS_PER_ITEM = 32
 /** Even a claim with one name has many fields to encode, and slow pages make a follower fall behind its log. */
@@ -66,9 +67,12 @@ export class Inspection {
 
   readonly getName = ({ name }: GetNameRequest, caller: Caller): Promise<Buffer> =>
     this.#reads.read(caller, () => {
-      const view = this.#servedClients.context.replica.machine.name(name)
-      const state = this.#nameState(view ?? emptyView(name), caller)
-      return LockkeeperService.getName.responseSerialize({ name: state })
+      const { replica } = this.#servedClients.context
+      const { machine } = replica
+      const state = this.#nameState(machine.name(name) ?? emptyView(name), caller)
+      const record = machine.schedules.get(name)
+      const schedule = record && scheduleState(record, machine, replica.clusterNow())
+      return LockkeeperService.getName.responseSerialize({ name: state, schedule })
     })
 
   /** A page is empty only if no readable name follows, because its last name is where the next one begins. */
@@ -157,6 +161,7 @@ export class Inspection {
       featureLevel: replica.machine.level,
       leaderPriority: this.#servedClients.context.leaderPriority,
       slowWriteMs: replica.slowWriteMs,
+      clockAheadMs: this.#clockAheadMs(),
       fenceReason: fencedOff(),
       shortage: reserves.shortage ?? '',
       reserves: reserves.readings.map(({ resource, freeBytes, reserveBytes }) => ({
@@ -166,6 +171,16 @@ export class Inspection {
       })),
       ...this.#portsStatus(),
     }
+  }
+
+  /** Only a node that follows a leader, and has applied its entries, knows the wall clock of the cluster. */
+  #clockAheadMs(): number | undefined {
+    const { replica, wallMs } = this.#servedClients.context
+    const { leader, term, commitIndex } = replica.status
+    const { clock } = replica.machine.schedules
+    if (leader === 0 || !clock.isSetIn(term) || replica.appliedIndex < commitIndex) return undefined
+    const aheadMs = Math.round(wallMs() - clock.momentAt(replica.clusterNow()).wallMs)
+    return Math.abs(aheadMs) > CLOCK_DIFFERENCE_MS_MAX ? aheadMs : undefined
   }
 
   /** Responses to list are made an item at a time, and so already encoded. */
@@ -231,8 +246,4 @@ function itemsInName({
 /** How many items of a page the claim counts as. */
 function itemsOf({ names, permitNumbers }: ClaimView): number {
   return Math.max(CLAIM_ITEMS_MIN, workOfNames(names) + (permitNumbers?.length ?? 0) / PERMITS_PER_ITEM)
-}
-
-function pageSizeOf({ pageSize }: { readonly pageSize: number }): number {
-  return pageSize === 0 ? PAGE_SIZE_DEFAULT : pageSize
 }

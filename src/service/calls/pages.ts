@@ -3,6 +3,7 @@ import { NODE_LIMITS } from '../../protocol/node-limits.js'
 
 /** Items and the names of their claims together: a page with this many takes some milliseconds. */
 const ITEMS_MAX = 1_000
+const PAGE_SIZE_DEFAULT = 100
 
 /**
  * The response with as much of the page as fits a message, and at least one item, encoded. Each item is encoded once, as a response that has
@@ -30,4 +31,8 @@ export function encodedPage<View>(
 
 function joined(parts: readonly Uint8Array[], last: Uint8Array): Buffer {
   return Buffer.concat([...parts, last])
+}
+
+export function pageSizeOf({ pageSize }: { readonly pageSize: number }): number {
+  return pageSize === 0 ? PAGE_SIZE_DEFAULT : pageSize
 }

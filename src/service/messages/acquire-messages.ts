@@ -15,6 +15,7 @@ import {
   type AcquireResponse,
   ClaimMode,
 } from '../../protocol/lockkeeper/v1/lockkeeper.js'
+import { toOffer, toReport } from './schedule-messages.js'
 
 const ONCE_IS_GONE = refuse(
   'INVALID',
@@ -31,6 +32,8 @@ export function toAcquire(
   if (mode === undefined) return { op: 'unknown' }
   const problem = checkFields(request)
   if (problem !== undefined) return problem
+  const offer = request.mode === ClaimMode.SCHEDULE ? toOffer(request) : undefined
+  if (offer !== undefined && 'code' in offer) return offer
   const waitMs = ifAvailable ? 0 : request.waitMs === 0 ? undefined : request.waitMs
   return {
     op: 'acquire',
@@ -45,6 +48,7 @@ export function toAcquire(
     mode,
     options: toOptions(request),
     work: request.mode === ClaimMode.WORK ? toWork(request) : undefined,
+    offer,
   }
 }
 
@@ -75,6 +79,7 @@ function toMode({ mode, permits, capacity }: AcquireRequest): Mode | undefined {
     case ClaimMode.EXCLUSIVE:
     case ClaimMode.ONCE:
     case ClaimMode.WORK:
+    case ClaimMode.SCHEDULE:
       return EXCLUSIVE
     case ClaimMode.SHARED:
       return { kind: 'shared' }
@@ -94,6 +99,10 @@ export function toAcquireResponse(reply: CommandReply): AcquireResponse | undefi
     return { token: reply.token, permitNumbers: [...(reply.permitNumbers ?? [])], storedResult: undefined }
   if (reply.kind === 'askAgain')
     return { token: 0, permitNumbers: [], storedResult: undefined, askAgain: true }
+  if (reply.kind === 'began')
+    return { token: reply.token, permitNumbers: [], storedResult: undefined, dueMs: reply.dueMs || undefined }
+  if (reply.kind === 'reported')
+    return { token: 0, permitNumbers: [], storedResult: undefined, report: toReport(reply) }
   if (reply.kind !== 'storedResult') return undefined
   return { token: 0, permitNumbers: [], storedResult: { token: reply.token, data: reply.data } }
 }
@@ -104,21 +113,24 @@ function checkFields(request: AcquireRequest): Refused | undefined {
   if (mode === ClaimMode.ONCE) return ONCE_IS_GONE
   if (mode !== ClaimMode.PERMITS && (request.permits > 0 || request.capacity > 0))
     return needsMode(request.permits > 0 ? 'permits' : 'capacity', 'PERMITS')
+  if (mode !== ClaimMode.SCHEDULE && request.schedule !== undefined) return needsMode('schedule', 'SCHEDULE')
   const field = mode === ClaimMode.WORK ? undefined : fieldOfWork(request)
   return field === undefined ? undefined : needsMode(field, 'WORK')
 }
 
 function fieldOfWork({
+  mode,
   run,
   ttlMs,
   fingerprint,
   description,
   repeatable,
 }: AcquireRequest): string | undefined {
-  if (run) return 'run'
   if (ttlMs) return 'ttl_ms'
   if (fingerprint) return 'fingerprint'
   if (description) return 'description'
+  if (mode === ClaimMode.SCHEDULE) return undefined
+  if (run) return 'run'
   return repeatable ? 'repeatable' : undefined
 }
 

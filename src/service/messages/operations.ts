@@ -95,6 +95,14 @@ const CONVERSIONS: {
     toCommand: toFinish,
     toResponse: (reply) => (reply.kind === 'done' ? { recorded: reply.count > 0 } : undefined),
   },
+  runSchedule: {
+    toCommand: (numbers, { name }) => ({ op: 'runSchedule', ...numbers, name }),
+    toResponse: (reply) => emptyIf(reply, 'done'),
+  },
+  forgetSchedule: {
+    toCommand: (numbers, { name }) => ({ op: 'forgetSchedule', ...numbers, name }),
+    toResponse: (reply) => (reply.kind === 'done' ? { hostCount: reply.count } : undefined),
+  },
   settle: {
     toCommand: (numbers, { key, note, result, notDone, token, ttlMs }) => ({
       op: 'settle',
@@ -163,6 +171,8 @@ function toFinish({ session, key, slot, seq }: RequestId, request: FinishRequest
     afterSession,
     repeatable,
     fingerprint,
+    failed: request.failed ?? false,
+    exitCode: request.exitCode,
   }
 }
 

@@ -21,7 +21,7 @@ export interface NodeTuning
 
 export interface NodeEnvironment
   extends Pick<NodeSettings, 'self' | 'nodes' | 'joins' | 'preference' | 'tokensFromClock'>,
-    Pick<NodePorts, 'wallMs' | 'logger' | 'onFatal'> {
+    Pick<NodePorts, 'wallMs' | 'foundingWallMs' | 'logger' | 'onFatal'> {
   readonly process: Process
   readonly disk: MemoryDisk
   readonly transport: SimulatedTransport
@@ -57,6 +57,7 @@ function portsOf(environment: NodeEnvironment): NodePorts {
   return {
     clock: process.clock,
     wallMs,
+    foundingWallMs: environment.foundingWallMs,
     random: random.next,
     disk: opened,
     identity: opened.identity,

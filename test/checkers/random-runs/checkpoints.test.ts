@@ -13,6 +13,7 @@ import { keyEntriesWith } from '../../unit/machine/key-stories.js'
 import { onceEntriesWith } from '../../unit/machine/once-stories.js'
 import { poolEntriesWith } from '../../unit/machine/pool-stories.js'
 import { portrait } from '../../unit/machine/portrait.js'
+import { scheduleEntriesWith } from '../../unit/machine/schedule-stories.js'
 import { entriesWith } from '../../unit/machine/stories.js'
 import { appliedInWords } from '../../unit/machine/twin-words.js'
 
@@ -52,6 +53,7 @@ const storiesWith = (workMax: number) =>
     keyEntriesWith(workMax),
     poolEntriesWith(workMax),
     onceEntriesWith(workMax),
+    scheduleEntriesWith(workMax),
   )
 
 /** What one entry does of what nobody asked for in it: all, or so little that much is left to the next. */

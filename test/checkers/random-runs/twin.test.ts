@@ -21,13 +21,16 @@ import { keyEntriesWith } from '../../unit/machine/key-stories.js'
 import { onceEntriesWith } from '../../unit/machine/once-stories.js'
 import { poolEntriesWith } from '../../unit/machine/pool-stories.js'
 import { disksOf, membersOf, portrait } from '../../unit/machine/portrait.js'
+import { scheduleEntriesWith } from '../../unit/machine/schedule-stories.js'
 import { entries, entriesWith } from '../../unit/machine/stories.js'
 import { Twin } from '../../unit/machine/twin.js'
 import {
   appliedInWords,
   interventionsInWords,
   namesInWords,
+  schedulesInWords,
   twinNamesInWords,
+  twinSchedulesInWords,
 } from '../../unit/machine/twin-words.js'
 
 /** What the stories must have come across, and how often: a twin that is never asked agrees always. */
@@ -150,6 +153,21 @@ const WITH_RUNS = [
   'settle: TIMEOUT',
 ]
 
+const WITH_SCHEDULES = [
+  ...['succeeded', 'failed', 'not done', 'corrected'].map((end) => `run ${end}`),
+  ...['lost', 'released', 'forced'].map((reason) => `run interrupted ${reason}`),
+  ...'suspended running held atLeast oldHost noHost late superseded missed dropped'
+    .split(' ')
+    .map((reason) => `run skipped ${reason}`),
+  ...['skipped', 'interrupted', 'heldUp', 'a clock that was set back'].map((about) => `reported ${about}`),
+  'a run was reserved',
+  'a run was repeated',
+  'a run began on request',
+  'an old host waits',
+  'an old host found a run',
+  'forgetSchedule: done',
+]
+
 /** How often a command came to something, and a rule decided. */
 const tally = new Map<string, number>()
 
@@ -170,6 +188,7 @@ function play(story: readonly EntryCommands[], workMax?: number): void {
     )
       return
     assert.deepEqual(appliedInWords(applied), expected)
+    assert.deepEqual(schedulesInWords(machine), twinSchedulesInWords(twin))
     assert.deepEqual(membersOf(machine), twin.membersById())
     assert.deepEqual(disksOf(machine), twin.disksByNode())
     assert.equal(machine.founding.id, twin.foundingId)
@@ -258,6 +277,14 @@ describe('the machine', () => {
     await playWithBudgets([1, 2, LIMITS.workMax], onceEntriesWith, effort(600, 6_000))
     assert.deepEqual(
       WITH_RUNS.filter((what) => !tally.has(what)),
+      [],
+    )
+  })
+
+  it('replies like the model when hosts, operators and hosts of 0.10.0 share a schedule', async () => {
+    await playWithBudgets([1, 2, LIMITS.workMax], scheduleEntriesWith, effort(600, 6_000))
+    assert.deepEqual(
+      WITH_SCHEDULES.filter((what) => !tally.has(what)),
       [],
     )
   })

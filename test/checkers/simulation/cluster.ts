@@ -39,6 +39,7 @@ import { NodeChecks } from './node-checks.js'
 import { Repairs } from './repairs.js'
 import type { CrashPoint, Effect, Site, SyncMs } from './site.js'
 import type { Upgrade } from './upgrade.js'
+import type { WallClocks } from './wall-clocks.js'
 
 export interface ClusterParts {
   readonly world: SimulatedWorld
@@ -56,6 +57,8 @@ export interface ClusterParts {
   readonly busyness: number
   /** For every disk that no fault slows down. */
   readonly syncMs: SyncMs
+  /** Without them, all nodes have the true time of day. */
+  readonly wallClocks?: WallClocks
   readonly createDisk: (options: MemoryDiskOptions) => MemoryDisk
   readonly machines: MachineChecks
   readonly onApplied: (index: number, entry: EntryCommands, applied: EntryResult) => void
@@ -243,6 +246,7 @@ export class Cluster {
       observer: this.checks,
       upgrade: this.#parts.upgrade,
       firstAt: this.#parts.firstAt ?? 0,
+      wallMs: this.#parts.wallClocks?.of(id) ?? (() => Date.UTC(2026, 0, 1) + Math.floor(world.nowMs)),
     }).then(
       (node) => {
         // It has crashed meanwhile, because its disk was full.

@@ -77,19 +77,35 @@ export class MachineChecks {
   }
 }
 
-/** Everything that determines its behaviour, in a canonical order. */
-export function describeMachine(machine: Machine): string {
+/**
+ * Everything that determines its behaviour, in a canonical order.
+ * @param isTimeless leaves out what the first entry of a new leader changes, which only sets the wall clock
+ */
+export function describeMachine(machine: Machine, isTimeless = false): string {
   const { at, digest, level, revision, sessions, claims, nameAttributes, interventions, access } = machine
   const openSessions = [...sessions.values()]
   const slots = openSessions.flatMap((session) => [...session.slots.values()])
-  const things = [...openSessions, ...slots, ...claims.values(), ...nameAttributes.values()]
+  const things = [
+    ...openSessions,
+    ...slots,
+    ...claims.values(),
+    ...nameAttributes.values(),
+    ...machine.schedules.values(),
+  ]
   const records = things.map((thing) => JSON.stringify(changeOf(thing))).sort()
   const lines = [...claims.queues.values()]
     .map(({ name, granted, waiting, members }) =>
       JSON.stringify([name, idsOf(granted), idsOf(waiting), members === undefined ? [] : idsOf(members)]),
     )
     .sort()
-  const counters = [at, digest, level, revision, sessions.nextId, claims.nextId, claims.nextToken]
+  const counters = [
+    isTimeless ? [] : [at, digest, machine.schedules.clock.setting],
+    level,
+    revision,
+    sessions.nextId,
+    claims.nextId,
+    claims.nextToken,
+  ]
   return JSON.stringify([counters, records, lines, interventions.all, access.revision, access.policy])
 }
 

@@ -44,7 +44,7 @@ export interface LoggedError {
   readonly reason?: string
 }
 
-export interface SimulatedNodeParts extends Omit<NodeEnvironment, 'wallMs' | 'logger' | 'onFatal'> {
+export interface SimulatedNodeParts extends Omit<NodeEnvironment, 'logger' | 'onFatal'> {
   readonly observer: NodeObserver
   readonly upgrade: Upgrade
   /** See `Scenario`. */
@@ -52,8 +52,6 @@ export interface SimulatedNodeParts extends Omit<NodeEnvironment, 'wallMs' | 'lo
 }
 
 const UNUSED_NUMBER = 999
-/** The wall clock when a simulation begins. */
-const WALL_MS = Date.UTC(2026, 0, 1)
 
 /** A node of the product in a simulated process. */
 export class SimulatedNode {
@@ -118,7 +116,6 @@ export async function startNode(parts: SimulatedNodeParts): Promise<SimulatedNod
   const { self, process, observer } = parts
   const node = await createSimulatedNode({
     ...parts,
-    wallMs: () => WALL_MS + Math.floor(process.clock.nowMs()),
     logger: loggerOf(self, observer),
     onFatal: (error) => observer.fatal(self, error),
   })
@@ -132,7 +129,8 @@ export async function startNode(parts: SimulatedNodeParts): Promise<SimulatedNod
     ...ofNode,
     // Before any client gets its reply.
     onApplied: (applied) => {
-      const entry = { at: replica.machine.at, commands: commandsOf(applied, replica.machine.level) }
+      const term = wholeMachine(replica.machine).schedules.clock.entryTerm
+      const entry = { at: replica.machine.at, term, commands: commandsOf(applied, replica.machine.level) }
       observer.applied(self, applied.index, entry, asOfMachine(applied), replica.machine)
       ofNode.onApplied(applied)
       continueUpgrade()

@@ -103,6 +103,16 @@ export class Participant extends Actor {
     return { label, ...result.value }
   }
 
+  /** An acquire whose response may have no claim. Undefined: it was refused, or cancelled after a while. */
+  async offer(name: string, fields: ClaimFields): Promise<AcquireResponse | undefined> {
+    const { process, random } = this.#parts
+    const value = { ...PLAIN_CLAIM, ...fields, names: [name], label: `${process.name}-${++this.#calls}` }
+    const result = await this.#ask({ $case: 'acquire', value }, (cancel) =>
+      process.clock.after(random.exponential(2_000), cancel),
+    )
+    return result.$case === 'acquire' ? result.value : undefined
+  }
+
   /** It is often cancelled before its reply. */
   async acquireAny(names: string[], count: number): Promise<GrantedClaim[]> {
     const { log, process, random } = this.#parts
@@ -131,6 +141,10 @@ export class Participant extends Actor {
   /** Returns whether it was accepted. */
   async do(operation: Operation): Promise<boolean> {
     return (await this.#ask(operation)).$case !== 'refusal'
+  }
+
+  get wallMs(): number {
+    return this.#parts.log.now.wallMs
   }
 
   hold(): Promise<void> {

@@ -63,6 +63,15 @@ const WAYS_TO_COORDINATE = [
   'etcd: waited for the gate',
   'etcd: a waiter has lost its key',
   'keepAliveSessions: renewedEach',
+  'run succeeded',
+  'run interrupted lost',
+  'run skipped missed',
+  'run skipped oldHost',
+  'a run was repeated',
+  'a reservation lapsed',
+  'reported a clock that was set back',
+  'an old host found a run',
+  'every time of a schedule was checked',
 ]
 
 /** Events of clients and nodes. */
@@ -97,6 +106,7 @@ const EVENTS = [
   'stoppedByFullDisk',
   'drainedClients',
   'timesBeyond32Bits',
+  'clockSteps',
 ]
 const SEEDS = 20
 /** Then seeds are run for longer until the rare events have occurred, such as a node that rejoins without its disk. */

@@ -9,6 +9,7 @@ import { Random } from '../../../src/testing/simulated/random.js'
 import { SimulatedWorld } from '../../../src/testing/simulated/world.js'
 import { wholeMachine } from '../../support/suites/whole-machine.js'
 import { AccessChecks } from './access-checks.js'
+import { type AdapterClient, startAdapterClients } from './adapter-clients.js'
 import { Administrator } from './administrator.js'
 import { UnaryCaller } from './caller.js'
 import { Certificates, withCertificate } from './certificates.js'
@@ -16,10 +17,8 @@ import { Client, drawOptions } from './client.js'
 import { ClientChecks } from './client-checks.js'
 import { Cluster } from './cluster.js'
 import { isAnnounced, isLed, isSettled } from './convergence.js'
-import { ETCD_NAMES, EtcdClient } from './etcd-client.js'
 import { Faults } from './faults.js'
 import { History } from './history.js'
-import { KeyClient } from './key-client.js'
 import {
   type Calm,
   checkDueInTime,
@@ -40,9 +39,10 @@ import { type ClusterOperator, startOperators } from './operator.js'
 import { INTEGRITY, type Seams, type SimulationOptions, type SimulationResult } from './options.js'
 import { Participant } from './participant.js'
 import { Payments } from './payments.js'
-import { RedisClient } from './redis-client.js'
 import { drawScenario, type Scenario } from './scenario.js'
-import { PARTICIPANTS_NAMES, story } from './stories.js'
+import { ScheduleChecks } from './schedule-checks.js'
+import { scheduleStory } from './schedule-stories.js'
+import { PARTICIPANTS_NAMES, type Story, story } from './stories.js'
 import {
   CLIENTS_DONE_WITHIN_MS,
   CLOSED_WITHIN_MS,
@@ -56,6 +56,7 @@ import {
   VISIT_WITHIN_MS,
 } from './time-limits.js'
 import { Upgrade } from './upgrade.js'
+import { WallClocks } from './wall-clocks.js'
 
 const PARTICIPANT_HOLD_MS = 30
 /** The part of the runs in which clients have roles, and an access policy that changes. */
@@ -76,11 +77,13 @@ export class Simulation {
   readonly #checks: ClientChecks
   readonly #access: AccessChecks
   readonly #payments: Payments
+  readonly #schedules: ScheduleChecks
+  readonly #wallClocks: WallClocks
   readonly #clientNetwork: ClientNetwork
   readonly #peers: PeerNetwork
   readonly #cluster: Cluster
   readonly #clients: Client[] = []
-  readonly #callers: (UnaryCaller | KeyClient | EtcdClient | RedisClient)[] = []
+  readonly #callers: (UnaryCaller | AdapterClient)[] = []
   readonly #participants: readonly Participant[]
   readonly #observers: readonly Observer[]
   readonly #readers: NameReader[] = []
@@ -102,7 +105,7 @@ export class Simulation {
     this.#seams = { ...INTEGRITY, ...options.seams }
     this.#random = new Random(options.seed)
     this.#history = new History(this.#world, options.print)
-    const [random, company] = [this.#random, new Random(options.seed, 1)]
+    const [random, company, history] = [this.#random, new Random(options.seed, 1), this.#history]
     const scenario = drawScenario(random, company, new Random(options.seed, 3))
     this.#scenario = scenario
     this.#upgrade = new Upgrade(scenario.level1Share * options.troubleMs)
@@ -110,9 +113,10 @@ export class Simulation {
     this.#checks = new ClientChecks(this.#world, this.#log, this.#history)
     this.#payments = new Payments(this.#log, this.#history)
     this.#access = new AccessChecks(this.#log, this.#history)
+    this.#wallClocks = new WallClocks(this.#world, new Random(options.seed, 6), this.#history)
+    this.#schedules = new ScheduleChecks(this.#log, this.#history, this.#wallClocks)
     const [world, paths, certificates] = [this.#world, this.#paths, new Certificates()]
-    this.#peerWeather = { ...scenario.weather }
-    this.#clientWeather = { ...scenario.weather }
+    ;[this.#peerWeather, this.#clientWeather] = [{ ...scenario.weather }, { ...scenario.weather }]
     this.#clientNetwork = new ClientNetwork({
       world,
       paths,
@@ -141,6 +145,7 @@ export class Simulation {
       tuning: scenario.tuning,
       hasPriorities: scenario.hasPriorities,
       firstAt: scenario.firstAt,
+      wallClocks: this.#wallClocks,
       upgrade: this.#upgrade,
       busyness: scenario.busyness,
       syncMs: scenario.syncMs,
@@ -151,14 +156,12 @@ export class Simulation {
     this.#history.note('seed', `${options.seed}: ${JSON.stringify(scenario)}`)
     this.#administrator = this.#startAdministrator(new Random(options.seed, 2))
     this.#startNodesAndClients()
-    const surroundings = { world, history: this.#history, cluster: this.#cluster }
+    const [surroundings, partsOf] = [{ world, history, cluster: this.#cluster }, this.#partsOf.bind(this)]
     this.#operators = startOperators(scenario, surroundings, random)
-    this.#participants = Array.from({ length: scenario.participants }, (_, k) =>
-      this.#startParticipant(k, company),
-    )
+    this.#participants = this.#startParticipants(company, new Random(options.seed, 7))
     this.#observers = Array.from({ length: scenario.observers }, (_, k) => this.#startObserver(k, company))
     if (scenario.floodWorkers > 0) this.#startClient(scenario.floodWorkers)
-    this.#startKeyClients(new Random(options.seed, 4))
+    this.#callers.push(...startAdapterClients(scenario, partsOf, this.#seams, new Random(options.seed, 4)))
     const operator = this.#partsOf('maintainer', 0, new Random(options.seed, 5))
     this.#maintenance = new Maintenance({ ...operator, ...surroundings, paths, certificates })
   }
@@ -170,6 +173,7 @@ export class Simulation {
     if (this.#history.breach === undefined) {
       faults.end()
       this.#upgrade.finish()
+      this.#wallClocks.correct()
       for (const weather of [this.#peerWeather, this.#clientWeather]) Object.assign(weather, FAIR)
       Object.assign(this.#scenario.wild ?? {}, { lost: 0, doubled: 0, belated: 0 })
       this.#history.note('all', 'faults are over')
@@ -231,6 +235,9 @@ export class Simulation {
       TIDY_WITHIN_MS,
       () => this.#leftBehind() === undefined,
     )
+    await this.#schedules.retire(this.#demand.bind(this), (story) =>
+      this.#startParticipant('retirer', this.#random.fork(), story),
+    )
     await this.#visitAll()
     const [mortal, ...others] = this.#clients
     let closed = 0
@@ -263,11 +270,7 @@ export class Simulation {
       this.#members.every(({ shortage }) => shortage === undefined),
     )
     if (this.#history.breach !== undefined) return
-    this.#cluster.checks.checkInvariants()
-    this.#checkEqual()
-    if (this.#cluster.checks.counts.elections > elections)
-      this.#history.broken('P10 availability: an election without faults', { elections })
-    this.#cluster.checkBounds()
+    this.#checkAtRest(elections)
     await this.#restartAll()
   }
 
@@ -309,12 +312,12 @@ export class Simulation {
 
   /** The disks must contain the whole state of the nodes. */
   async #restartAll(): Promise<void> {
-    const before = describeMachine(wholeMachine(this.#cluster.leader!.replica.machine))
+    const before = describeMachine(wholeMachine(this.#cluster.leader!.replica.machine), true)
     this.#peers.losesTransfers = false
     this.#cluster.restartAll()
     await this.#demand('P8 durability: the state is the same after a restart', LEADER_WITHIN_MS, () => {
       const isSame = (): boolean =>
-        this.#members.every(({ replica }) => describeMachine(wholeMachine(replica.machine)) === before)
+        this.#members.every(({ replica }) => describeMachine(wholeMachine(replica.machine), true) === before)
       return isLed(this.#cluster) && isSettled(this.#cluster) && isSame()
     })
   }
@@ -346,10 +349,15 @@ export class Simulation {
     return this.#checks.leftBehind([...this.#past, ...this.#clients].flatMap(({ ended }) => ended))
   }
 
-  #checkEqual(): void {
+  #checkAtRest(elections: number): void {
+    this.#cluster.checks.checkInvariants()
     const states = this.#members.map(({ replica }) => describeMachine(wholeMachine(replica.machine)))
     if (new Set(states).size > 1)
       this.#history.broken('state machine safety: final states differ', { states })
+    this.#schedules.compare(this.#cluster.leader!.replica.machine)
+    if (this.#cluster.checks.counts.elections > elections)
+      this.#history.broken('P10 availability: an election without faults', { elections })
+    this.#cluster.checkBounds()
   }
 
   #applied(index: number, entry: EntryCommands, applied: EntryResult): void {
@@ -368,6 +376,7 @@ export class Simulation {
     for (const claim of times.granted) this.#checks.passedOn(claim)
     this.#access.applied(index, entry, applied)
     this.#upgrade.applied(nowMs, log)
+    this.#schedules.onApplied()
   }
 
   #startClient(
@@ -408,20 +417,15 @@ export class Simulation {
     )
   }
 
-  #startKeyClients(random: Random): void {
-    const { names, keyClients, etcdClients } = this.#scenario
-    for (let k = 1; k <= keyClients; k++)
-      this.#callers.push(new KeyClient({ ...this.#partsOf(`k${k}`, 2_000, random.fork()), names }))
-    for (let k = 1; k <= etcdClients; k++) {
-      const parts = { ...this.#partsOf(`e${k}`, 2_000, random.fork()), names: [names[0]!, ...ETCD_NAMES] }
-      this.#callers.push(new EtcdClient(parts, this.#seams))
-    }
-    if (keyClients > 0)
-      this.#callers.push(new RedisClient({ ...this.#partsOf('redis', 2_000, random.fork()), names }))
+  #startParticipants(company: Random, hosts: Random): Participant[] {
+    const start = (prefix: string, length: number, random: Random, told: Story): Participant[] =>
+      Array.from({ length }, (_, k) => this.#startParticipant(`${prefix}${k + 1}`, random, told))
+    const others = start('p', this.#scenario.participants, company, story)
+    return [...others, ...start('h', hosts.integer(0, 3), hosts, scheduleStory(this.#schedules))]
   }
 
-  #startParticipant(k: number, random: Random): Participant {
-    const parts = this.#partsOf(`p${k + 1}`, random.pick([1_000, 3_000]), random.fork())
+  #startParticipant(name: string, random: Random, story: Story): Participant {
+    const parts = this.#partsOf(name, random.pick([1_000, 3_000]), random.fork())
     // They send many requests in one story. If they were as fast as other clients, most of the log would be theirs.
     const holdMs = Math.max(PARTICIPANT_HOLD_MS, parts.holdMs)
     return new Participant({ ...parts, holdMs, checks: this.#checks, story })
@@ -473,6 +477,7 @@ export class Simulation {
     const counts: Record<string, number> = {
       entries: this.#log.newestIndex,
       faults: faults.count,
+      clockSteps: this.#wallClocks.steps,
       timesBeyond32Bits: Number(this.#log.at >= 2 ** 32),
       ...this.#checks.counts,
       ...this.#cluster.counts,

@@ -3,7 +3,7 @@ import type { Random } from '../../../src/testing/simulated/random.js'
 import { operation, waiting } from '../../unit/service/plain.js'
 import type { ClaimFields, GrantedClaim, Participant } from './participant.js'
 
-type Story = (participant: Participant) => Promise<void>
+export type Story = (participant: Participant) => Promise<void>
 
 /** Each kind of use has its own names. Sometimes a participant uses a wrong one. */
 const NAMES = {

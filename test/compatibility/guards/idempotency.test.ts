@@ -68,7 +68,7 @@ for (const [framework, serve] of Object.entries(WEB_SERVERS))
       assert.match(await summary(post(server.url, KEY, { amount: 2 })), /^422 .*use a new key/)
       assert.match(await summary(post(`${server.url}/refunds`, KEY, { amount: 1 })), /^422/)
       assert.match(await summary(post(server.url, { 'idempotency-key': 'k'.repeat(256) })), /^400/)
-      for (const key of ['undefined', 'order-null', '[object Object]'])
+      for (const key of ['undefined', 'order/null', '[object Object]'])
         assert.match(await summary(post(server.url, { 'idempotency-key': key })), /^400/)
       // The parsers of Express 4 make a body that they skip an empty object.
       const unparsed = framework === 'Express' && IS_EXPRESS_4 ? /^422/ : /^415/

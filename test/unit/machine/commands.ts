@@ -7,6 +7,7 @@ import type {
   Cancel,
   Command,
   CommandReply,
+  EntryCommands,
   GrantedReply,
   Release,
   Resize,
@@ -111,7 +112,7 @@ export function outcome(reply: CommandReply | undefined): string {
 
 /** A machine whose invariants are checked after every entry. */
 export class CheckedMachine extends Machine {
-  override apply(entry: { at: number; commands: readonly Command[] }): EntryResult {
+  override apply(entry: EntryCommands): EntryResult {
     const applied = super.apply(entry)
     checkMachine(this)
     return applied

@@ -59,6 +59,8 @@ const finishes = fc
         const known = twin.holders(KEY)[0]?.work ?? twin.found(KEY, 'storedResult')
         return {
           op: 'finish',
+          failed: false,
+          exitCode: undefined,
           ...request,
           ...it,
           name: KEY,

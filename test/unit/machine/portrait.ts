@@ -1,4 +1,6 @@
 import type { Machine } from '../../../src/machine/machine.js'
+import type { Claim } from '../../../src/machine/names/queues.js'
+import { changeOf } from '../../../src/machine/records/records.js'
 import { namesQuery } from './commands.js'
 
 /** In the order of their ids. */
@@ -27,14 +29,7 @@ export function portrait(machine: Machine): object {
     losses,
   ])
   const claims = [...machine.claims.values()].sort((a, b) => a.id - b.id)
-  const ranks = claims.map(({ id, rank, options, keyed, work, hasBegun }) => [
-    id,
-    rank,
-    options,
-    keyed,
-    work,
-    hasBegun,
-  ])
+  const ranks = claims.map(hiddenFieldsOf)
   const tasks = [...machine.sessions.tasks.values()]
     .map(({ held, waiting }) =>
       [held, waiting].map((list) => [...list].map(({ claim }) => claim.id)).join(' | '),
@@ -72,6 +67,19 @@ export function portrait(machine: Machine): object {
     names,
     nameAttributes: nameAttributes.sort(),
     interventions: machine.interventions.all,
+    schedules: schedulesOf(machine),
+    wallClock: [machine.schedules.clock.setting, machine.schedules.clock.term],
   }
   return { ...counters, ...state, ...nodes, due: machine.nextDeadline(), digest }
+}
+
+function hiddenFieldsOf({ id, rank, options, keyed, work, hasBegun, offer, isRun }: Claim): unknown[] {
+  return [id, rank, options, keyed, work, hasBegun, offer, isRun]
+}
+
+function schedulesOf({ schedules }: Machine): unknown[] {
+  const idsOf = (offers: Set<Claim>) => [...offers].map(({ id }) => id)
+  return [...schedules.values()]
+    .sort((a, b) => a.id - b.id)
+    .map((each) => [changeOf(each), [...each.offers.values()].map(idsOf).sort()])
 }

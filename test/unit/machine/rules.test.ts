@@ -24,13 +24,14 @@ describe('the rules of the machine', () => {
 
   it('lack each command below the level that introduced it', () => {
     const missingAt = (level: number) => [...rulesAt(level).missingCommands].sort()
-    const since7 = ['finish', 'settle']
+    const since8 = ['advanceSchedules', 'runSchedule', 'forgetSchedule']
+    const since7 = [...since8, 'finish', 'settle']
     const since5 = [...since7, 'openOperator', 'revokeCertificates']
     const since4 = [...since5, 'acquireAny', 'resize']
     const since3 = [...since4, 'keepAliveSessions', 'openAdapter', 'swap', 'grantLease']
-    const expected = [[...since3, 'setResultQuota'], since3, since4, since5, since7, since7, []]
+    const expected = [[...since3, 'setResultQuota'], since3, since4, since5, since7, since7, since8, []]
     assert.deepEqual(
-      [1, 2, 3, 4, 5, 6, 7].map(missingAt),
+      [1, 2, 3, 4, 5, 6, 7, 8].map(missingAt),
       expected.map((ops) => ops.sort()),
     )
   })

@@ -399,18 +399,21 @@ const FIRST_LEVELS = [FEATURE_LEVEL, FEATURE_LEVEL, 5, 4, 3, 2, 2, 1, 1]
  */
 export const entriesWith = (
   workMax: number,
-  steps = fc.array(step, { maxLength: 40 }),
+  steps: fc.Arbitrary<{ afterMs: number; wishes: Wish[]; isNewTerm?: boolean }[]> = fc.array(step, {
+    maxLength: 40,
+  }),
   firstLevels = FIRST_LEVELS,
 ): fc.Arbitrary<EntryCommands[]> =>
   fc.tuple(steps, fc.constantFrom(...firstLevels)).map(([all, level]) => {
     const twin = new Twin(workMax)
     const story: EntryCommands[] = [{ at: 10, commands: [{ op: 'raiseFeatureLevel', level }, ...FIRST] }]
     twin.apply(story[0]!)
-    for (const { afterMs, wishes } of all) {
+    for (const { afterMs, wishes, isNewTerm } of all) {
       twin.at += afterMs
+      if (isNewTerm) twin.term++
       twin.begin()
       const commands = wishes.map((each) => fulfilled(each, twin))
-      story.push({ at: twin.at, commands })
+      story.push({ at: twin.at, ...(twin.term > 0 && { term: twin.term }), commands })
     }
     return story
   })

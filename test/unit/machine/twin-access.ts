@@ -45,6 +45,8 @@ export function verbsFor(command: Command): PolicyVerb[] {
     case 'suspend':
     case 'resume':
     case 'resize':
+    case 'runSchedule':
+    case 'forgetSchedule':
       return ['force']
     default:
       return []

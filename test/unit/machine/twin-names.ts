@@ -2,7 +2,7 @@
  * The part of the naive model that knows names: their claims in order, their attributes, and which claims may be
  * granted. Every question is asked of every claim there is.
  */
-import type { Acquire, AcquireOptions, WorkRun } from '../../../src/machine/commands/command.js'
+import type { Acquire, AcquireOptions, Offer, WorkRun } from '../../../src/machine/commands/command.js'
 import { LIMITS } from '../../../src/machine/commands/limits.js'
 
 export interface TwinClaim {
@@ -26,6 +26,9 @@ export interface TwinClaim {
   isLost: boolean
   work?: WorkRun
   hasBegun?: boolean
+  /** An offer has no names of its own, so it is in no queue. */
+  offer?: Offer & { name: string }
+  isRun?: boolean
   keyed?: { key: string; modRevision: number }
 }
 
@@ -40,6 +43,7 @@ export interface TwinAttribute {
   fingerprint: string | undefined
   data: string
   run?: number
+  isOfRun?: boolean
   description?: string
 }
 

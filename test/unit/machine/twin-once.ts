@@ -85,10 +85,14 @@ export class TwinOnce extends TwinRevocations {
       return this.grantOf(mine)
     }
     this.dropExcused(name)
+    this.holdBackOldHost(name)
     const lacksId =
       (this.level >= 8 || options.priority !== 255) && MISSING_IDS.includes(name.split('/').at(-1)!)
     return this.result(command) ?? (lacksId ? 'INVALID' : undefined)
   }
+
+  /** Overridden by the class that has schedules. */
+  holdBackOldHost(_key: string): void {}
 
   isLateMark(name: string, session: number): boolean {
     const [, key] = /^(.*)#running$/.exec(name) ?? []

@@ -3,9 +3,11 @@
 import type { CommandReply, MachineEvent } from '../../../src/machine/commands/command.js'
 import type { EntryResult, Machine } from '../../../src/machine/machine.js'
 import type { NameChange } from '../../../src/machine/names/name-change.js'
+import { timeKeyOf } from '../../../src/machine/schedules/schedules.js'
 import { namesQuery } from './commands.js'
 import { ROOT } from './guarded-machine.js'
 import type { Twin, TwinApplied } from './twin.js'
+import type { TwinLine } from './twin-schedule-records.js'
 
 /** All that came of an entry. */
 export function appliedInWords({ replies, events, changes }: EntryResult): TwinApplied {
@@ -32,6 +34,10 @@ function replyInWords(reply: CommandReply): string {
       return `grantedAny ${reply.grants.map(({ index, token }) => `${index}/${token}`).join()}`
     case 'storedResult':
       return `storedResult ${reply.token} '${reply.data}'`
+    case 'began':
+      return `began ${reply.claim} token ${reply.token} due ${reply.dueMs}`
+    case 'reported':
+      return `reported ${reply.about} ${reply.reason} ${reply.dueMs}`
     case 'queued':
     case 'askAgain':
       return `${reply.kind} ${reply.claim}`
@@ -99,4 +105,41 @@ export function interventionsInWords(machine: Machine): string[] {
   return machine.interventions.all.map(
     ({ kind, name, token, session, note, at }) => `${at} ${kind} ${name} ${token} by ${session}: ${note}`,
   )
+}
+
+/** Each schedule with its times, its pending run and the runs that it keeps. */
+export function schedulesInWords({ schedules }: Machine): string[] {
+  return [...schedules.values()]
+    .map(({ name, times, lastDueMs, pending, runs }) =>
+      scheduleInWords(name, times.map(timeKeyOf), lastDueMs, pending?.dueMs, runs),
+    )
+    .sort()
+}
+
+export function twinSchedulesInWords(twin: Twin): string[] {
+  return twin.schedules
+    .map((each) =>
+      scheduleInWords(
+        each.name,
+        each.times.map(({ key }) => key),
+        each.lastDueMs,
+        each.pending?.dueMs,
+        twin.kept(each),
+      ),
+    )
+    .sort()
+}
+
+function scheduleInWords(
+  name: string,
+  times: string[],
+  lastDueMs: number,
+  pendingMs: number | undefined,
+  runs: readonly TwinLine[],
+): string {
+  const lines = runs.map(
+    ({ outcome, reason, firstDueMs = 0, dueMs, token = 0, endMs }) =>
+      `${outcome} ${reason} ${firstDueMs}-${dueMs} token ${token} until ${endMs}`,
+  )
+  return JSON.stringify([name, times, lastDueMs, pendingMs, lines])
 }

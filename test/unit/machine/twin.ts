@@ -16,8 +16,8 @@ import { LIMITS } from '../../../src/machine/commands/limits.js'
 import { isAllowed, verbsFor } from './twin-access.js'
 import { waitsForItself } from './twin-deadlock.js'
 import { FIRST, isHeld, type TwinClaim } from './twin-names.js'
-import { TwinOnce } from './twin-once.js'
 import { brokenPromise, wouldHold } from './twin-promises.js'
+import { TwinSchedules } from './twin-schedules.js'
 import type { Spoken, TwinAnswer } from './twin-sessions.js'
 
 export interface TwinApplied {
@@ -26,13 +26,14 @@ export interface TwinApplied {
   changes: string[]
 }
 
-export class Twin extends TwinOnce {
+export class Twin extends TwinSchedules {
   members: { id: number; peer: string; client: string }[] = []
   disks: { node: number; disk: number }[] = []
   foundingId = 0
 
-  apply({ at, commands }: EntryCommands): TwinApplied {
+  apply({ at, term = 0, commands }: EntryCommands): TwinApplied {
     this.at = at
+    this.term = term
     this.events = []
     this.changes = []
     this.begin()
@@ -101,6 +102,8 @@ export class Twin extends TwinOnce {
         if (!isAllowed(this.policy, command.by, 'admin', '')) return 'PERMISSION_DENIED'
         this.resultQuota = command.quotaBytes
         return 'accepted'
+      case 'advanceSchedules':
+        return this.advanceSchedules(command)
       case 'setAccessPolicy':
         return this.setPolicy(command)
       default:
@@ -115,7 +118,7 @@ export class Twin extends TwinOnce {
     if (session !== undefined) {
       if (session.principal.name !== principal.name) return 'SESSION_FOREIGN'
       const all = this.claims.filter((each) => each.session === session!.id).sort((a, b) => a.id - b.id)
-      const waiting = all.slice(0, 100).filter(({ token }) => token === undefined)
+      const waiting = all.slice(0, 100).filter(({ token, offer }) => token === undefined && !offer)
       const hasRoom = this.budget > 0 && (this.level < 2 || this.fullGroups.length === 0)
       if (this.policy.isEnabled && hasRoom) for (const claim of waiting) this.addHead(claim)
     } else {
@@ -187,7 +190,7 @@ export class Twin extends TwinOnce {
     const answer = this.answerNew(command)
     if (answer === 'BUSY' && this.sessionWith(command.session).use !== 'adapter') return answer
     // Claims are numbered, and the answer that speaks of one says its number.
-    const [, number] = /^(?:granted|queued|askAgain) (\d+)/.exec(answer) ?? []
+    const [, number] = /^(?:granted|queued|askAgain|began) (\d+)/.exec(answer) ?? []
     this.remember(command, answer, number === undefined ? undefined : Number(number), payload)
     return answer
   }
@@ -202,7 +205,9 @@ export class Twin extends TwinOnce {
     this.removeIfEnded(this.claims.find((claim) => claim.token === token))
     const answer = this.mayAsk(command) ? this.answerTo(command) : 'PERMISSION_DENIED'
     if (this.level < 2) return answer
-    const promise = brokenPromise(command, answer, { ended, awaited }, this)
+    // A run may be refused although its name is free.
+    const isOffer = command.op === 'acquire' && command.offer !== undefined
+    const promise = isOffer ? undefined : brokenPromise(command, answer, { ended, awaited }, this)
     if (promise !== undefined) this.broken(promise, { command, answer })
     return answer === 'LIMIT' && this.isBehind() ? 'BUSY' : answer
   }
@@ -242,13 +247,15 @@ export class Twin extends TwinOnce {
   answerTo(command: Exclude<Spoken, Cancel>): string {
     if (this.level < 4 && (command.op === 'acquireAny' || command.op === 'resize')) return 'UNSUPPORTED'
     if (command.op === 'finish' || command.op === 'settle') return this.recordOutcome(command)
+    if (command.op === 'runSchedule' || command.op === 'forgetSchedule')
+      return this.operate(command.op, command.name)
     if ('name' in command) {
       this.clearNames([command.name])
       this.grantOwn()
     }
     switch (command.op) {
       case 'acquire':
-        return this.acquire(command)
+        return command.offer ? this.offer(command, command.offer) : this.acquire(command)
       case 'acquireAny':
         return this.acquireAny(command)
       case 'resize':
@@ -452,7 +459,7 @@ export class Twin extends TwinOnce {
       this.remember(command, 'CANCELLED', undefined, undefined)
       return 'cancelled'
     }
-    if (command.seq < known.seq || !/^(queued|granted|storedResult|askAgain)/.test(known.answer))
+    if (command.seq < known.seq || !/^(queued|granted|storedResult|askAgain|began)/.test(known.answer))
       return 'cancelled'
     if (known.answer.startsWith('grantedAny')) this.cancelAny(known.answer)
     this.removeIfEnded(this.claims.find(({ id }) => id === known.claim))

@@ -221,6 +221,8 @@ export class HandDrivenNode {
       this.#ports(),
     )
     this.isAlive = true
+    // Tests count the entries that they cause, and each leader would add one for the wall clock.
+    this.#node.parts.scheduler.stop()
     observeReplica(this.replica, (ofNode) => this.#observed(ofNode))
     await this.#node.start()
   }

@@ -21,7 +21,7 @@ const anyText = fc
 
 async function assertTextsAreKept(): Promise<void> {
   const property = fc.property(anyText, anyText, (name, data) => {
-    const command = acquire(1, { names: [name], data, work: undefined })
+    const command = acquire(1, { names: [name], data, work: undefined, offer: undefined })
     const decoded: Command[] = []
     decodeCommands(encodeCommands([command]), 1, decoded, 1)
     assert.deepEqual(decoded, [command])

@@ -20,6 +20,8 @@ const REQUESTS = {
   resume: wire.ResumeRequest,
   finish: wire.FinishRequest,
   settle: wire.SettleRequest,
+  runSchedule: wire.RunScheduleRequest,
+  forgetSchedule: wire.ForgetScheduleRequest,
 } as const
 
 /** An exclusive claim that waits as long as the session is open. */

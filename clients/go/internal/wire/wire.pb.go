@@ -80,6 +80,7 @@ const (
 	ClaimMode_CLAIM_MODE_MEMBER      ClaimMode = 4
 	ClaimMode_CLAIM_MODE_ONCE        ClaimMode = 5
 	ClaimMode_CLAIM_MODE_WORK        ClaimMode = 6
+	ClaimMode_CLAIM_MODE_SCHEDULE    ClaimMode = 7
 )
 
 // Enum value maps for ClaimMode.
@@ -92,6 +93,7 @@ var (
 		4: "CLAIM_MODE_MEMBER",
 		5: "CLAIM_MODE_ONCE",
 		6: "CLAIM_MODE_WORK",
+		7: "CLAIM_MODE_SCHEDULE",
 	}
 	ClaimMode_value = map[string]int32{
 		"CLAIM_MODE_UNSPECIFIED": 0,
@@ -101,6 +103,7 @@ var (
 		"CLAIM_MODE_MEMBER":      4,
 		"CLAIM_MODE_ONCE":        5,
 		"CLAIM_MODE_WORK":        6,
+		"CLAIM_MODE_SCHEDULE":    7,
 	}
 )
 
@@ -129,6 +132,58 @@ func (x ClaimMode) Number() protoreflect.EnumNumber {
 // Deprecated: Use ClaimMode.Descriptor instead.
 func (ClaimMode) EnumDescriptor() ([]byte, []int) {
 	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{1}
+}
+
+type ScheduleReportKind int32
+
+const (
+	ScheduleReportKind_SCHEDULE_REPORT_KIND_UNSPECIFIED ScheduleReportKind = 0
+	ScheduleReportKind_SCHEDULE_REPORT_KIND_SKIPPED     ScheduleReportKind = 1
+	ScheduleReportKind_SCHEDULE_REPORT_KIND_INTERRUPTED ScheduleReportKind = 2
+	ScheduleReportKind_SCHEDULE_REPORT_KIND_HELD_UP     ScheduleReportKind = 3
+)
+
+// Enum value maps for ScheduleReportKind.
+var (
+	ScheduleReportKind_name = map[int32]string{
+		0: "SCHEDULE_REPORT_KIND_UNSPECIFIED",
+		1: "SCHEDULE_REPORT_KIND_SKIPPED",
+		2: "SCHEDULE_REPORT_KIND_INTERRUPTED",
+		3: "SCHEDULE_REPORT_KIND_HELD_UP",
+	}
+	ScheduleReportKind_value = map[string]int32{
+		"SCHEDULE_REPORT_KIND_UNSPECIFIED": 0,
+		"SCHEDULE_REPORT_KIND_SKIPPED":     1,
+		"SCHEDULE_REPORT_KIND_INTERRUPTED": 2,
+		"SCHEDULE_REPORT_KIND_HELD_UP":     3,
+	}
+)
+
+func (x ScheduleReportKind) Enum() *ScheduleReportKind {
+	p := new(ScheduleReportKind)
+	*p = x
+	return p
+}
+
+func (x ScheduleReportKind) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (ScheduleReportKind) Descriptor() protoreflect.EnumDescriptor {
+	return file_lockkeeper__wire_proto_enumTypes[2].Descriptor()
+}
+
+func (ScheduleReportKind) Type() protoreflect.EnumType {
+	return &file_lockkeeper__wire_proto_enumTypes[2]
+}
+
+func (x ScheduleReportKind) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use ScheduleReportKind.Descriptor instead.
+func (ScheduleReportKind) EnumDescriptor() ([]byte, []int) {
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{2}
 }
 
 type SessionEndReason int32
@@ -164,11 +219,11 @@ func (x SessionEndReason) String() string {
 }
 
 func (SessionEndReason) Descriptor() protoreflect.EnumDescriptor {
-	return file_lockkeeper__wire_proto_enumTypes[2].Descriptor()
+	return file_lockkeeper__wire_proto_enumTypes[3].Descriptor()
 }
 
 func (SessionEndReason) Type() protoreflect.EnumType {
-	return &file_lockkeeper__wire_proto_enumTypes[2]
+	return &file_lockkeeper__wire_proto_enumTypes[3]
 }
 
 func (x SessionEndReason) Number() protoreflect.EnumNumber {
@@ -177,7 +232,7 @@ func (x SessionEndReason) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use SessionEndReason.Descriptor instead.
 func (SessionEndReason) EnumDescriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{2}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{3}
 }
 
 type RefusalCode int32
@@ -270,11 +325,11 @@ func (x RefusalCode) String() string {
 }
 
 func (RefusalCode) Descriptor() protoreflect.EnumDescriptor {
-	return file_lockkeeper__wire_proto_enumTypes[3].Descriptor()
+	return file_lockkeeper__wire_proto_enumTypes[4].Descriptor()
 }
 
 func (RefusalCode) Type() protoreflect.EnumType {
-	return &file_lockkeeper__wire_proto_enumTypes[3]
+	return &file_lockkeeper__wire_proto_enumTypes[4]
 }
 
 func (x RefusalCode) Number() protoreflect.EnumNumber {
@@ -283,7 +338,7 @@ func (x RefusalCode) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use RefusalCode.Descriptor instead.
 func (RefusalCode) EnumDescriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{3}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{4}
 }
 
 type ClaimRole int32
@@ -322,11 +377,11 @@ func (x ClaimRole) String() string {
 }
 
 func (ClaimRole) Descriptor() protoreflect.EnumDescriptor {
-	return file_lockkeeper__wire_proto_enumTypes[4].Descriptor()
+	return file_lockkeeper__wire_proto_enumTypes[5].Descriptor()
 }
 
 func (ClaimRole) Type() protoreflect.EnumType {
-	return &file_lockkeeper__wire_proto_enumTypes[4]
+	return &file_lockkeeper__wire_proto_enumTypes[5]
 }
 
 func (x ClaimRole) Number() protoreflect.EnumNumber {
@@ -335,7 +390,62 @@ func (x ClaimRole) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use ClaimRole.Descriptor instead.
 func (ClaimRole) EnumDescriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{4}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{5}
+}
+
+type RunOutcome int32
+
+const (
+	RunOutcome_RUN_OUTCOME_UNSPECIFIED RunOutcome = 0
+	RunOutcome_RUN_OUTCOME_SUCCEEDED   RunOutcome = 1
+	RunOutcome_RUN_OUTCOME_FAILED      RunOutcome = 2
+	RunOutcome_RUN_OUTCOME_INTERRUPTED RunOutcome = 3
+	RunOutcome_RUN_OUTCOME_SKIPPED     RunOutcome = 4
+)
+
+// Enum value maps for RunOutcome.
+var (
+	RunOutcome_name = map[int32]string{
+		0: "RUN_OUTCOME_UNSPECIFIED",
+		1: "RUN_OUTCOME_SUCCEEDED",
+		2: "RUN_OUTCOME_FAILED",
+		3: "RUN_OUTCOME_INTERRUPTED",
+		4: "RUN_OUTCOME_SKIPPED",
+	}
+	RunOutcome_value = map[string]int32{
+		"RUN_OUTCOME_UNSPECIFIED": 0,
+		"RUN_OUTCOME_SUCCEEDED":   1,
+		"RUN_OUTCOME_FAILED":      2,
+		"RUN_OUTCOME_INTERRUPTED": 3,
+		"RUN_OUTCOME_SKIPPED":     4,
+	}
+)
+
+func (x RunOutcome) Enum() *RunOutcome {
+	p := new(RunOutcome)
+	*p = x
+	return p
+}
+
+func (x RunOutcome) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (RunOutcome) Descriptor() protoreflect.EnumDescriptor {
+	return file_lockkeeper__wire_proto_enumTypes[6].Descriptor()
+}
+
+func (RunOutcome) Type() protoreflect.EnumType {
+	return &file_lockkeeper__wire_proto_enumTypes[6]
+}
+
+func (x RunOutcome) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use RunOutcome.Descriptor instead.
+func (RunOutcome) EnumDescriptor() ([]byte, []int) {
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{6}
 }
 
 type InterventionKind int32
@@ -380,11 +490,11 @@ func (x InterventionKind) String() string {
 }
 
 func (InterventionKind) Descriptor() protoreflect.EnumDescriptor {
-	return file_lockkeeper__wire_proto_enumTypes[5].Descriptor()
+	return file_lockkeeper__wire_proto_enumTypes[7].Descriptor()
 }
 
 func (InterventionKind) Type() protoreflect.EnumType {
-	return &file_lockkeeper__wire_proto_enumTypes[5]
+	return &file_lockkeeper__wire_proto_enumTypes[7]
 }
 
 func (x InterventionKind) Number() protoreflect.EnumNumber {
@@ -393,7 +503,7 @@ func (x InterventionKind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use InterventionKind.Descriptor instead.
 func (InterventionKind) EnumDescriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{5}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{7}
 }
 
 type ChangeKind int32
@@ -435,11 +545,11 @@ func (x ChangeKind) String() string {
 }
 
 func (ChangeKind) Descriptor() protoreflect.EnumDescriptor {
-	return file_lockkeeper__wire_proto_enumTypes[6].Descriptor()
+	return file_lockkeeper__wire_proto_enumTypes[8].Descriptor()
 }
 
 func (ChangeKind) Type() protoreflect.EnumType {
-	return &file_lockkeeper__wire_proto_enumTypes[6]
+	return &file_lockkeeper__wire_proto_enumTypes[8]
 }
 
 func (x ChangeKind) Number() protoreflect.EnumNumber {
@@ -448,7 +558,7 @@ func (x ChangeKind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use ChangeKind.Descriptor instead.
 func (ChangeKind) EnumDescriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{6}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{8}
 }
 
 type LeaveReason int32
@@ -502,11 +612,11 @@ func (x LeaveReason) String() string {
 }
 
 func (LeaveReason) Descriptor() protoreflect.EnumDescriptor {
-	return file_lockkeeper__wire_proto_enumTypes[7].Descriptor()
+	return file_lockkeeper__wire_proto_enumTypes[9].Descriptor()
 }
 
 func (LeaveReason) Type() protoreflect.EnumType {
-	return &file_lockkeeper__wire_proto_enumTypes[7]
+	return &file_lockkeeper__wire_proto_enumTypes[9]
 }
 
 func (x LeaveReason) Number() protoreflect.EnumNumber {
@@ -515,7 +625,7 @@ func (x LeaveReason) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use LeaveReason.Descriptor instead.
 func (LeaveReason) EnumDescriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{7}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{9}
 }
 
 type NodeRole int32
@@ -557,11 +667,11 @@ func (x NodeRole) String() string {
 }
 
 func (NodeRole) Descriptor() protoreflect.EnumDescriptor {
-	return file_lockkeeper__wire_proto_enumTypes[8].Descriptor()
+	return file_lockkeeper__wire_proto_enumTypes[10].Descriptor()
 }
 
 func (NodeRole) Type() protoreflect.EnumType {
-	return &file_lockkeeper__wire_proto_enumTypes[8]
+	return &file_lockkeeper__wire_proto_enumTypes[10]
 }
 
 func (x NodeRole) Number() protoreflect.EnumNumber {
@@ -570,7 +680,7 @@ func (x NodeRole) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use NodeRole.Descriptor instead.
 func (NodeRole) EnumDescriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{8}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{10}
 }
 
 type ResourceKind int32
@@ -606,11 +716,11 @@ func (x ResourceKind) String() string {
 }
 
 func (ResourceKind) Descriptor() protoreflect.EnumDescriptor {
-	return file_lockkeeper__wire_proto_enumTypes[9].Descriptor()
+	return file_lockkeeper__wire_proto_enumTypes[11].Descriptor()
 }
 
 func (ResourceKind) Type() protoreflect.EnumType {
-	return &file_lockkeeper__wire_proto_enumTypes[9]
+	return &file_lockkeeper__wire_proto_enumTypes[11]
 }
 
 func (x ResourceKind) Number() protoreflect.EnumNumber {
@@ -619,7 +729,7 @@ func (x ResourceKind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use ResourceKind.Descriptor instead.
 func (ResourceKind) EnumDescriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{9}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{11}
 }
 
 type SessionCredentials struct {
@@ -936,6 +1046,7 @@ type AcquireRequest struct {
 	TtlMs         *uint64                `protobuf:"varint,22,opt,name=ttl_ms,json=ttlMs,proto3,oneof" json:"ttl_ms,omitempty"`
 	Description   *string                `protobuf:"bytes,23,opt,name=description,proto3,oneof" json:"description,omitempty"`
 	Repeatable    *bool                  `protobuf:"varint,24,opt,name=repeatable,proto3,oneof" json:"repeatable,omitempty"`
+	Schedule      *ScheduleOffer         `protobuf:"bytes,25,opt,name=schedule,proto3,oneof" json:"schedule,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1138,19 +1249,104 @@ func (x *AcquireRequest) GetRepeatable() bool {
 	return false
 }
 
+func (x *AcquireRequest) GetSchedule() *ScheduleOffer {
+	if x != nil {
+		return x.Schedule
+	}
+	return nil
+}
+
+type ScheduleOffer struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Cron          string                 `protobuf:"bytes,1,opt,name=cron,proto3" json:"cron,omitempty"`
+	TimeZone      string                 `protobuf:"bytes,2,opt,name=time_zone,json=timeZone,proto3" json:"time_zone,omitempty"`
+	EveryMs       uint64                 `protobuf:"varint,3,opt,name=every_ms,json=everyMs,proto3" json:"every_ms,omitempty"`
+	AtLeastMs     uint64                 `protobuf:"varint,4,opt,name=at_least_ms,json=atLeastMs,proto3" json:"at_least_ms,omitempty"`
+	QueueWhenLate bool                   `protobuf:"varint,5,opt,name=queue_when_late,json=queueWhenLate,proto3" json:"queue_when_late,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ScheduleOffer) Reset() {
+	*x = ScheduleOffer{}
+	mi := &file_lockkeeper__wire_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ScheduleOffer) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ScheduleOffer) ProtoMessage() {}
+
+func (x *ScheduleOffer) ProtoReflect() protoreflect.Message {
+	mi := &file_lockkeeper__wire_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ScheduleOffer.ProtoReflect.Descriptor instead.
+func (*ScheduleOffer) Descriptor() ([]byte, []int) {
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *ScheduleOffer) GetCron() string {
+	if x != nil {
+		return x.Cron
+	}
+	return ""
+}
+
+func (x *ScheduleOffer) GetTimeZone() string {
+	if x != nil {
+		return x.TimeZone
+	}
+	return ""
+}
+
+func (x *ScheduleOffer) GetEveryMs() uint64 {
+	if x != nil {
+		return x.EveryMs
+	}
+	return 0
+}
+
+func (x *ScheduleOffer) GetAtLeastMs() uint64 {
+	if x != nil {
+		return x.AtLeastMs
+	}
+	return 0
+}
+
+func (x *ScheduleOffer) GetQueueWhenLate() bool {
+	if x != nil {
+		return x.QueueWhenLate
+	}
+	return false
+}
+
 type AcquireResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Token         uint64                 `protobuf:"varint,1,opt,name=token,proto3" json:"token,omitempty"`
 	PermitNumbers []uint32               `protobuf:"varint,2,rep,packed,name=permit_numbers,json=permitNumbers,proto3" json:"permit_numbers,omitempty"`
 	StoredResult  *StoredResult          `protobuf:"bytes,3,opt,name=stored_result,json=storedResult,proto3" json:"stored_result,omitempty"`
 	AskAgain      *bool                  `protobuf:"varint,4,opt,name=ask_again,json=askAgain,proto3,oneof" json:"ask_again,omitempty"`
+	DueMs         *uint64                `protobuf:"varint,5,opt,name=due_ms,json=dueMs,proto3,oneof" json:"due_ms,omitempty"`
+	Report        *ScheduleReport        `protobuf:"bytes,6,opt,name=report,proto3,oneof" json:"report,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *AcquireResponse) Reset() {
 	*x = AcquireResponse{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[7]
+	mi := &file_lockkeeper__wire_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1162,7 +1358,7 @@ func (x *AcquireResponse) String() string {
 func (*AcquireResponse) ProtoMessage() {}
 
 func (x *AcquireResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[7]
+	mi := &file_lockkeeper__wire_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1175,7 +1371,7 @@ func (x *AcquireResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcquireResponse.ProtoReflect.Descriptor instead.
 func (*AcquireResponse) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{7}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *AcquireResponse) GetToken() uint64 {
@@ -1206,6 +1402,80 @@ func (x *AcquireResponse) GetAskAgain() bool {
 	return false
 }
 
+func (x *AcquireResponse) GetDueMs() uint64 {
+	if x != nil && x.DueMs != nil {
+		return *x.DueMs
+	}
+	return 0
+}
+
+func (x *AcquireResponse) GetReport() *ScheduleReport {
+	if x != nil {
+		return x.Report
+	}
+	return nil
+}
+
+type ScheduleReport struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Kind          ScheduleReportKind     `protobuf:"varint,1,opt,name=kind,proto3,enum=lockkeeper.wire.ScheduleReportKind" json:"kind,omitempty"`
+	DueMs         uint64                 `protobuf:"varint,2,opt,name=due_ms,json=dueMs,proto3" json:"due_ms,omitempty"`
+	Message       string                 `protobuf:"bytes,3,opt,name=message,proto3" json:"message,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ScheduleReport) Reset() {
+	*x = ScheduleReport{}
+	mi := &file_lockkeeper__wire_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ScheduleReport) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ScheduleReport) ProtoMessage() {}
+
+func (x *ScheduleReport) ProtoReflect() protoreflect.Message {
+	mi := &file_lockkeeper__wire_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ScheduleReport.ProtoReflect.Descriptor instead.
+func (*ScheduleReport) Descriptor() ([]byte, []int) {
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *ScheduleReport) GetKind() ScheduleReportKind {
+	if x != nil {
+		return x.Kind
+	}
+	return ScheduleReportKind_SCHEDULE_REPORT_KIND_UNSPECIFIED
+}
+
+func (x *ScheduleReport) GetDueMs() uint64 {
+	if x != nil {
+		return x.DueMs
+	}
+	return 0
+}
+
+func (x *ScheduleReport) GetMessage() string {
+	if x != nil {
+		return x.Message
+	}
+	return ""
+}
+
 type AcquireAnyRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Session       *SessionCredentials    `protobuf:"bytes,1,opt,name=session,proto3" json:"session,omitempty"`
@@ -1224,7 +1494,7 @@ type AcquireAnyRequest struct {
 
 func (x *AcquireAnyRequest) Reset() {
 	*x = AcquireAnyRequest{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[8]
+	mi := &file_lockkeeper__wire_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1236,7 +1506,7 @@ func (x *AcquireAnyRequest) String() string {
 func (*AcquireAnyRequest) ProtoMessage() {}
 
 func (x *AcquireAnyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[8]
+	mi := &file_lockkeeper__wire_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1249,7 +1519,7 @@ func (x *AcquireAnyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcquireAnyRequest.ProtoReflect.Descriptor instead.
 func (*AcquireAnyRequest) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{8}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *AcquireAnyRequest) GetSession() *SessionCredentials {
@@ -1331,7 +1601,7 @@ type AcquireAnyResponse struct {
 
 func (x *AcquireAnyResponse) Reset() {
 	*x = AcquireAnyResponse{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[9]
+	mi := &file_lockkeeper__wire_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1343,7 +1613,7 @@ func (x *AcquireAnyResponse) String() string {
 func (*AcquireAnyResponse) ProtoMessage() {}
 
 func (x *AcquireAnyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[9]
+	mi := &file_lockkeeper__wire_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1356,7 +1626,7 @@ func (x *AcquireAnyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcquireAnyResponse.ProtoReflect.Descriptor instead.
 func (*AcquireAnyResponse) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{9}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *AcquireAnyResponse) GetGrants() []*NameGrant {
@@ -1376,7 +1646,7 @@ type NameGrant struct {
 
 func (x *NameGrant) Reset() {
 	*x = NameGrant{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[10]
+	mi := &file_lockkeeper__wire_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1388,7 +1658,7 @@ func (x *NameGrant) String() string {
 func (*NameGrant) ProtoMessage() {}
 
 func (x *NameGrant) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[10]
+	mi := &file_lockkeeper__wire_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1401,7 +1671,7 @@ func (x *NameGrant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NameGrant.ProtoReflect.Descriptor instead.
 func (*NameGrant) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{10}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *NameGrant) GetIndex() uint32 {
@@ -1428,7 +1698,7 @@ type StoredResult struct {
 
 func (x *StoredResult) Reset() {
 	*x = StoredResult{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[11]
+	mi := &file_lockkeeper__wire_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1440,7 +1710,7 @@ func (x *StoredResult) String() string {
 func (*StoredResult) ProtoMessage() {}
 
 func (x *StoredResult) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[11]
+	mi := &file_lockkeeper__wire_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1453,7 +1723,7 @@ func (x *StoredResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StoredResult.ProtoReflect.Descriptor instead.
 func (*StoredResult) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{11}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *StoredResult) GetToken() uint64 {
@@ -1486,7 +1756,7 @@ type ReleaseRequest struct {
 
 func (x *ReleaseRequest) Reset() {
 	*x = ReleaseRequest{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[12]
+	mi := &file_lockkeeper__wire_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1498,7 +1768,7 @@ func (x *ReleaseRequest) String() string {
 func (*ReleaseRequest) ProtoMessage() {}
 
 func (x *ReleaseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[12]
+	mi := &file_lockkeeper__wire_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1511,7 +1781,7 @@ func (x *ReleaseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseRequest.ProtoReflect.Descriptor instead.
 func (*ReleaseRequest) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{12}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ReleaseRequest) GetSession() *SessionCredentials {
@@ -1578,7 +1848,7 @@ type ReleaseResponse struct {
 
 func (x *ReleaseResponse) Reset() {
 	*x = ReleaseResponse{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[13]
+	mi := &file_lockkeeper__wire_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1590,7 +1860,7 @@ func (x *ReleaseResponse) String() string {
 func (*ReleaseResponse) ProtoMessage() {}
 
 func (x *ReleaseResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[13]
+	mi := &file_lockkeeper__wire_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1603,7 +1873,7 @@ func (x *ReleaseResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseResponse.ProtoReflect.Descriptor instead.
 func (*ReleaseResponse) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{13}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{15}
 }
 
 type CancelRequest struct {
@@ -1617,7 +1887,7 @@ type CancelRequest struct {
 
 func (x *CancelRequest) Reset() {
 	*x = CancelRequest{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[14]
+	mi := &file_lockkeeper__wire_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1629,7 +1899,7 @@ func (x *CancelRequest) String() string {
 func (*CancelRequest) ProtoMessage() {}
 
 func (x *CancelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[14]
+	mi := &file_lockkeeper__wire_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1642,7 +1912,7 @@ func (x *CancelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRequest.ProtoReflect.Descriptor instead.
 func (*CancelRequest) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{14}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *CancelRequest) GetSession() *SessionCredentials {
@@ -1674,7 +1944,7 @@ type CancelResponse struct {
 
 func (x *CancelResponse) Reset() {
 	*x = CancelResponse{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[15]
+	mi := &file_lockkeeper__wire_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1686,7 +1956,7 @@ func (x *CancelResponse) String() string {
 func (*CancelResponse) ProtoMessage() {}
 
 func (x *CancelResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[15]
+	mi := &file_lockkeeper__wire_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1699,7 +1969,7 @@ func (x *CancelResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelResponse.ProtoReflect.Descriptor instead.
 func (*CancelResponse) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{15}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{17}
 }
 
 type UpdateRequest struct {
@@ -1715,7 +1985,7 @@ type UpdateRequest struct {
 
 func (x *UpdateRequest) Reset() {
 	*x = UpdateRequest{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[16]
+	mi := &file_lockkeeper__wire_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1727,7 +1997,7 @@ func (x *UpdateRequest) String() string {
 func (*UpdateRequest) ProtoMessage() {}
 
 func (x *UpdateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[16]
+	mi := &file_lockkeeper__wire_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1740,7 +2010,7 @@ func (x *UpdateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateRequest.ProtoReflect.Descriptor instead.
 func (*UpdateRequest) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{16}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *UpdateRequest) GetSession() *SessionCredentials {
@@ -1786,7 +2056,7 @@ type UpdateResponse struct {
 
 func (x *UpdateResponse) Reset() {
 	*x = UpdateResponse{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[17]
+	mi := &file_lockkeeper__wire_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1798,7 +2068,7 @@ func (x *UpdateResponse) String() string {
 func (*UpdateResponse) ProtoMessage() {}
 
 func (x *UpdateResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[17]
+	mi := &file_lockkeeper__wire_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1811,7 +2081,7 @@ func (x *UpdateResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateResponse.ProtoReflect.Descriptor instead.
 func (*UpdateResponse) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{17}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{19}
 }
 
 type DowngradeRequest struct {
@@ -1826,7 +2096,7 @@ type DowngradeRequest struct {
 
 func (x *DowngradeRequest) Reset() {
 	*x = DowngradeRequest{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[18]
+	mi := &file_lockkeeper__wire_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1838,7 +2108,7 @@ func (x *DowngradeRequest) String() string {
 func (*DowngradeRequest) ProtoMessage() {}
 
 func (x *DowngradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[18]
+	mi := &file_lockkeeper__wire_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1851,7 +2121,7 @@ func (x *DowngradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DowngradeRequest.ProtoReflect.Descriptor instead.
 func (*DowngradeRequest) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{18}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *DowngradeRequest) GetSession() *SessionCredentials {
@@ -1890,7 +2160,7 @@ type DowngradeResponse struct {
 
 func (x *DowngradeResponse) Reset() {
 	*x = DowngradeResponse{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[19]
+	mi := &file_lockkeeper__wire_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1902,7 +2172,7 @@ func (x *DowngradeResponse) String() string {
 func (*DowngradeResponse) ProtoMessage() {}
 
 func (x *DowngradeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[19]
+	mi := &file_lockkeeper__wire_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1915,7 +2185,7 @@ func (x *DowngradeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DowngradeResponse.ProtoReflect.Descriptor instead.
 func (*DowngradeResponse) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{19}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{21}
 }
 
 type FinishRequest struct {
@@ -1931,13 +2201,15 @@ type FinishRequest struct {
 	AfterSession  uint64                 `protobuf:"varint,9,opt,name=after_session,json=afterSession,proto3" json:"after_session,omitempty"`
 	Repeatable    bool                   `protobuf:"varint,10,opt,name=repeatable,proto3" json:"repeatable,omitempty"`
 	Fingerprint   string                 `protobuf:"bytes,11,opt,name=fingerprint,proto3" json:"fingerprint,omitempty"`
+	Failed        *bool                  `protobuf:"varint,12,opt,name=failed,proto3,oneof" json:"failed,omitempty"`
+	ExitCode      *uint32                `protobuf:"varint,13,opt,name=exit_code,json=exitCode,proto3,oneof" json:"exit_code,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *FinishRequest) Reset() {
 	*x = FinishRequest{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[20]
+	mi := &file_lockkeeper__wire_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1949,7 +2221,7 @@ func (x *FinishRequest) String() string {
 func (*FinishRequest) ProtoMessage() {}
 
 func (x *FinishRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[20]
+	mi := &file_lockkeeper__wire_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1962,7 +2234,7 @@ func (x *FinishRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishRequest.ProtoReflect.Descriptor instead.
 func (*FinishRequest) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{20}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *FinishRequest) GetSession() *SessionCredentials {
@@ -2042,6 +2314,20 @@ func (x *FinishRequest) GetFingerprint() string {
 	return ""
 }
 
+func (x *FinishRequest) GetFailed() bool {
+	if x != nil && x.Failed != nil {
+		return *x.Failed
+	}
+	return false
+}
+
+func (x *FinishRequest) GetExitCode() uint32 {
+	if x != nil && x.ExitCode != nil {
+		return *x.ExitCode
+	}
+	return 0
+}
+
 type FinishResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Recorded      bool                   `protobuf:"varint,1,opt,name=recorded,proto3" json:"recorded,omitempty"`
@@ -2051,7 +2337,7 @@ type FinishResponse struct {
 
 func (x *FinishResponse) Reset() {
 	*x = FinishResponse{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[21]
+	mi := &file_lockkeeper__wire_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2063,7 +2349,7 @@ func (x *FinishResponse) String() string {
 func (*FinishResponse) ProtoMessage() {}
 
 func (x *FinishResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[21]
+	mi := &file_lockkeeper__wire_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2076,7 +2362,7 @@ func (x *FinishResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishResponse.ProtoReflect.Descriptor instead.
 func (*FinishResponse) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{21}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *FinishResponse) GetRecorded() bool {
@@ -2100,7 +2386,7 @@ type ForceReleaseRequest struct {
 
 func (x *ForceReleaseRequest) Reset() {
 	*x = ForceReleaseRequest{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[22]
+	mi := &file_lockkeeper__wire_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2112,7 +2398,7 @@ func (x *ForceReleaseRequest) String() string {
 func (*ForceReleaseRequest) ProtoMessage() {}
 
 func (x *ForceReleaseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[22]
+	mi := &file_lockkeeper__wire_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2125,7 +2411,7 @@ func (x *ForceReleaseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForceReleaseRequest.ProtoReflect.Descriptor instead.
 func (*ForceReleaseRequest) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{22}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *ForceReleaseRequest) GetSession() *SessionCredentials {
@@ -2179,7 +2465,7 @@ type ForceReleaseResponse struct {
 
 func (x *ForceReleaseResponse) Reset() {
 	*x = ForceReleaseResponse{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[23]
+	mi := &file_lockkeeper__wire_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2191,7 +2477,7 @@ func (x *ForceReleaseResponse) String() string {
 func (*ForceReleaseResponse) ProtoMessage() {}
 
 func (x *ForceReleaseResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[23]
+	mi := &file_lockkeeper__wire_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2204,7 +2490,7 @@ func (x *ForceReleaseResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForceReleaseResponse.ProtoReflect.Descriptor instead.
 func (*ForceReleaseResponse) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{23}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *ForceReleaseResponse) GetCount() uint32 {
@@ -2228,7 +2514,7 @@ type RequestReleaseRequest struct {
 
 func (x *RequestReleaseRequest) Reset() {
 	*x = RequestReleaseRequest{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[24]
+	mi := &file_lockkeeper__wire_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2240,7 +2526,7 @@ func (x *RequestReleaseRequest) String() string {
 func (*RequestReleaseRequest) ProtoMessage() {}
 
 func (x *RequestReleaseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[24]
+	mi := &file_lockkeeper__wire_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2253,7 +2539,7 @@ func (x *RequestReleaseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequestReleaseRequest.ProtoReflect.Descriptor instead.
 func (*RequestReleaseRequest) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{24}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *RequestReleaseRequest) GetSession() *SessionCredentials {
@@ -2307,7 +2593,7 @@ type RequestReleaseResponse struct {
 
 func (x *RequestReleaseResponse) Reset() {
 	*x = RequestReleaseResponse{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[25]
+	mi := &file_lockkeeper__wire_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2319,7 +2605,7 @@ func (x *RequestReleaseResponse) String() string {
 func (*RequestReleaseResponse) ProtoMessage() {}
 
 func (x *RequestReleaseResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[25]
+	mi := &file_lockkeeper__wire_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2332,7 +2618,7 @@ func (x *RequestReleaseResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequestReleaseResponse.ProtoReflect.Descriptor instead.
 func (*RequestReleaseResponse) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{25}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *RequestReleaseResponse) GetCount() uint32 {
@@ -2356,7 +2642,7 @@ type SuspendRequest struct {
 
 func (x *SuspendRequest) Reset() {
 	*x = SuspendRequest{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[26]
+	mi := &file_lockkeeper__wire_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2368,7 +2654,7 @@ func (x *SuspendRequest) String() string {
 func (*SuspendRequest) ProtoMessage() {}
 
 func (x *SuspendRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[26]
+	mi := &file_lockkeeper__wire_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2381,7 +2667,7 @@ func (x *SuspendRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SuspendRequest.ProtoReflect.Descriptor instead.
 func (*SuspendRequest) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{26}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *SuspendRequest) GetSession() *SessionCredentials {
@@ -2435,7 +2721,7 @@ type SuspendResponse struct {
 
 func (x *SuspendResponse) Reset() {
 	*x = SuspendResponse{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[27]
+	mi := &file_lockkeeper__wire_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2447,7 +2733,7 @@ func (x *SuspendResponse) String() string {
 func (*SuspendResponse) ProtoMessage() {}
 
 func (x *SuspendResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[27]
+	mi := &file_lockkeeper__wire_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2460,7 +2746,7 @@ func (x *SuspendResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SuspendResponse.ProtoReflect.Descriptor instead.
 func (*SuspendResponse) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{27}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *SuspendResponse) GetCount() uint32 {
@@ -2483,7 +2769,7 @@ type ResumeRequest struct {
 
 func (x *ResumeRequest) Reset() {
 	*x = ResumeRequest{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[28]
+	mi := &file_lockkeeper__wire_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2495,7 +2781,7 @@ func (x *ResumeRequest) String() string {
 func (*ResumeRequest) ProtoMessage() {}
 
 func (x *ResumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[28]
+	mi := &file_lockkeeper__wire_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2508,7 +2794,7 @@ func (x *ResumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeRequest.ProtoReflect.Descriptor instead.
 func (*ResumeRequest) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{28}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *ResumeRequest) GetSession() *SessionCredentials {
@@ -2554,7 +2840,7 @@ type ResumeResponse struct {
 
 func (x *ResumeResponse) Reset() {
 	*x = ResumeResponse{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[29]
+	mi := &file_lockkeeper__wire_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2566,7 +2852,7 @@ func (x *ResumeResponse) String() string {
 func (*ResumeResponse) ProtoMessage() {}
 
 func (x *ResumeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[29]
+	mi := &file_lockkeeper__wire_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2579,7 +2865,7 @@ func (x *ResumeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeResponse.ProtoReflect.Descriptor instead.
 func (*ResumeResponse) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{29}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{31}
 }
 
 type ResizeRequest struct {
@@ -2596,7 +2882,7 @@ type ResizeRequest struct {
 
 func (x *ResizeRequest) Reset() {
 	*x = ResizeRequest{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[30]
+	mi := &file_lockkeeper__wire_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2608,7 +2894,7 @@ func (x *ResizeRequest) String() string {
 func (*ResizeRequest) ProtoMessage() {}
 
 func (x *ResizeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[30]
+	mi := &file_lockkeeper__wire_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2621,7 +2907,7 @@ func (x *ResizeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResizeRequest.ProtoReflect.Descriptor instead.
 func (*ResizeRequest) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{30}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *ResizeRequest) GetSession() *SessionCredentials {
@@ -2674,7 +2960,7 @@ type ResizeResponse struct {
 
 func (x *ResizeResponse) Reset() {
 	*x = ResizeResponse{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[31]
+	mi := &file_lockkeeper__wire_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2686,7 +2972,7 @@ func (x *ResizeResponse) String() string {
 func (*ResizeResponse) ProtoMessage() {}
 
 func (x *ResizeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[31]
+	mi := &file_lockkeeper__wire_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2699,7 +2985,7 @@ func (x *ResizeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResizeResponse.ProtoReflect.Descriptor instead.
 func (*ResizeResponse) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{31}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{33}
 }
 
 type SettleRequest struct {
@@ -2719,7 +3005,7 @@ type SettleRequest struct {
 
 func (x *SettleRequest) Reset() {
 	*x = SettleRequest{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[32]
+	mi := &file_lockkeeper__wire_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2731,7 +3017,7 @@ func (x *SettleRequest) String() string {
 func (*SettleRequest) ProtoMessage() {}
 
 func (x *SettleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[32]
+	mi := &file_lockkeeper__wire_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2744,7 +3030,7 @@ func (x *SettleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettleRequest.ProtoReflect.Descriptor instead.
 func (*SettleRequest) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{32}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *SettleRequest) GetSession() *SessionCredentials {
@@ -2818,7 +3104,7 @@ type SettleResponse struct {
 
 func (x *SettleResponse) Reset() {
 	*x = SettleResponse{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[33]
+	mi := &file_lockkeeper__wire_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2830,7 +3116,7 @@ func (x *SettleResponse) String() string {
 func (*SettleResponse) ProtoMessage() {}
 
 func (x *SettleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[33]
+	mi := &file_lockkeeper__wire_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2843,7 +3129,223 @@ func (x *SettleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettleResponse.ProtoReflect.Descriptor instead.
 func (*SettleResponse) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{33}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{35}
+}
+
+type RunScheduleRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Session       *SessionCredentials    `protobuf:"bytes,1,opt,name=session,proto3" json:"session,omitempty"`
+	Slot          uint32                 `protobuf:"varint,2,opt,name=slot,proto3" json:"slot,omitempty"`
+	Seq           uint64                 `protobuf:"varint,3,opt,name=seq,proto3" json:"seq,omitempty"`
+	Name          string                 `protobuf:"bytes,4,opt,name=name,proto3" json:"name,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RunScheduleRequest) Reset() {
+	*x = RunScheduleRequest{}
+	mi := &file_lockkeeper__wire_proto_msgTypes[36]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RunScheduleRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RunScheduleRequest) ProtoMessage() {}
+
+func (x *RunScheduleRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_lockkeeper__wire_proto_msgTypes[36]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RunScheduleRequest.ProtoReflect.Descriptor instead.
+func (*RunScheduleRequest) Descriptor() ([]byte, []int) {
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{36}
+}
+
+func (x *RunScheduleRequest) GetSession() *SessionCredentials {
+	if x != nil {
+		return x.Session
+	}
+	return nil
+}
+
+func (x *RunScheduleRequest) GetSlot() uint32 {
+	if x != nil {
+		return x.Slot
+	}
+	return 0
+}
+
+func (x *RunScheduleRequest) GetSeq() uint64 {
+	if x != nil {
+		return x.Seq
+	}
+	return 0
+}
+
+func (x *RunScheduleRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+type RunScheduleResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RunScheduleResponse) Reset() {
+	*x = RunScheduleResponse{}
+	mi := &file_lockkeeper__wire_proto_msgTypes[37]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RunScheduleResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RunScheduleResponse) ProtoMessage() {}
+
+func (x *RunScheduleResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_lockkeeper__wire_proto_msgTypes[37]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RunScheduleResponse.ProtoReflect.Descriptor instead.
+func (*RunScheduleResponse) Descriptor() ([]byte, []int) {
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{37}
+}
+
+type ForgetScheduleRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Session       *SessionCredentials    `protobuf:"bytes,1,opt,name=session,proto3" json:"session,omitempty"`
+	Slot          uint32                 `protobuf:"varint,2,opt,name=slot,proto3" json:"slot,omitempty"`
+	Seq           uint64                 `protobuf:"varint,3,opt,name=seq,proto3" json:"seq,omitempty"`
+	Name          string                 `protobuf:"bytes,4,opt,name=name,proto3" json:"name,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ForgetScheduleRequest) Reset() {
+	*x = ForgetScheduleRequest{}
+	mi := &file_lockkeeper__wire_proto_msgTypes[38]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ForgetScheduleRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ForgetScheduleRequest) ProtoMessage() {}
+
+func (x *ForgetScheduleRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_lockkeeper__wire_proto_msgTypes[38]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ForgetScheduleRequest.ProtoReflect.Descriptor instead.
+func (*ForgetScheduleRequest) Descriptor() ([]byte, []int) {
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{38}
+}
+
+func (x *ForgetScheduleRequest) GetSession() *SessionCredentials {
+	if x != nil {
+		return x.Session
+	}
+	return nil
+}
+
+func (x *ForgetScheduleRequest) GetSlot() uint32 {
+	if x != nil {
+		return x.Slot
+	}
+	return 0
+}
+
+func (x *ForgetScheduleRequest) GetSeq() uint64 {
+	if x != nil {
+		return x.Seq
+	}
+	return 0
+}
+
+func (x *ForgetScheduleRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+type ForgetScheduleResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	HostCount     uint32                 `protobuf:"varint,1,opt,name=host_count,json=hostCount,proto3" json:"host_count,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ForgetScheduleResponse) Reset() {
+	*x = ForgetScheduleResponse{}
+	mi := &file_lockkeeper__wire_proto_msgTypes[39]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ForgetScheduleResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ForgetScheduleResponse) ProtoMessage() {}
+
+func (x *ForgetScheduleResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_lockkeeper__wire_proto_msgTypes[39]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ForgetScheduleResponse.ProtoReflect.Descriptor instead.
+func (*ForgetScheduleResponse) Descriptor() ([]byte, []int) {
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{39}
+}
+
+func (x *ForgetScheduleResponse) GetHostCount() uint32 {
+	if x != nil {
+		return x.HostCount
+	}
+	return 0
 }
 
 type AttachRequest struct {
@@ -2856,7 +3358,7 @@ type AttachRequest struct {
 
 func (x *AttachRequest) Reset() {
 	*x = AttachRequest{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[34]
+	mi := &file_lockkeeper__wire_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2868,7 +3370,7 @@ func (x *AttachRequest) String() string {
 func (*AttachRequest) ProtoMessage() {}
 
 func (x *AttachRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[34]
+	mi := &file_lockkeeper__wire_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2881,7 +3383,7 @@ func (x *AttachRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachRequest.ProtoReflect.Descriptor instead.
 func (*AttachRequest) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{34}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *AttachRequest) GetHello() *ClientHello {
@@ -2911,7 +3413,7 @@ type ClientHello struct {
 
 func (x *ClientHello) Reset() {
 	*x = ClientHello{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[35]
+	mi := &file_lockkeeper__wire_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2923,7 +3425,7 @@ func (x *ClientHello) String() string {
 func (*ClientHello) ProtoMessage() {}
 
 func (x *ClientHello) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[35]
+	mi := &file_lockkeeper__wire_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2936,7 +3438,7 @@ func (x *ClientHello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClientHello.ProtoReflect.Descriptor instead.
 func (*ClientHello) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{35}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *ClientHello) GetSession() *SessionCredentials {
@@ -2995,6 +3497,8 @@ type NumberedRequest struct {
 	//	*NumberedRequest_Resize
 	//	*NumberedRequest_Finish
 	//	*NumberedRequest_Settle
+	//	*NumberedRequest_RunSchedule
+	//	*NumberedRequest_ForgetSchedule
 	Operation     isNumberedRequest_Operation `protobuf_oneof:"operation"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3002,7 +3506,7 @@ type NumberedRequest struct {
 
 func (x *NumberedRequest) Reset() {
 	*x = NumberedRequest{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[36]
+	mi := &file_lockkeeper__wire_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3014,7 +3518,7 @@ func (x *NumberedRequest) String() string {
 func (*NumberedRequest) ProtoMessage() {}
 
 func (x *NumberedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[36]
+	mi := &file_lockkeeper__wire_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3027,7 +3531,7 @@ func (x *NumberedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NumberedRequest.ProtoReflect.Descriptor instead.
 func (*NumberedRequest) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{36}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *NumberedRequest) GetSlot() uint32 {
@@ -3186,6 +3690,24 @@ func (x *NumberedRequest) GetSettle() *SettleRequest {
 	return nil
 }
 
+func (x *NumberedRequest) GetRunSchedule() *RunScheduleRequest {
+	if x != nil {
+		if x, ok := x.Operation.(*NumberedRequest_RunSchedule); ok {
+			return x.RunSchedule
+		}
+	}
+	return nil
+}
+
+func (x *NumberedRequest) GetForgetSchedule() *ForgetScheduleRequest {
+	if x != nil {
+		if x, ok := x.Operation.(*NumberedRequest_ForgetSchedule); ok {
+			return x.ForgetSchedule
+		}
+	}
+	return nil
+}
+
 type isNumberedRequest_Operation interface {
 	isNumberedRequest_Operation()
 }
@@ -3250,6 +3772,14 @@ type NumberedRequest_Settle struct {
 	Settle *SettleRequest `protobuf:"bytes,17,opt,name=settle,proto3,oneof"`
 }
 
+type NumberedRequest_RunSchedule struct {
+	RunSchedule *RunScheduleRequest `protobuf:"bytes,18,opt,name=run_schedule,json=runSchedule,proto3,oneof"`
+}
+
+type NumberedRequest_ForgetSchedule struct {
+	ForgetSchedule *ForgetScheduleRequest `protobuf:"bytes,19,opt,name=forget_schedule,json=forgetSchedule,proto3,oneof"`
+}
+
 func (*NumberedRequest_Acquire) isNumberedRequest_Operation() {}
 
 func (*NumberedRequest_Release) isNumberedRequest_Operation() {}
@@ -3280,6 +3810,10 @@ func (*NumberedRequest_Finish) isNumberedRequest_Operation() {}
 
 func (*NumberedRequest_Settle) isNumberedRequest_Operation() {}
 
+func (*NumberedRequest_RunSchedule) isNumberedRequest_Operation() {}
+
+func (*NumberedRequest_ForgetSchedule) isNumberedRequest_Operation() {}
+
 type AttachResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Welcome       *Welcome               `protobuf:"bytes,1,opt,name=welcome,proto3" json:"welcome,omitempty"`
@@ -3293,7 +3827,7 @@ type AttachResponse struct {
 
 func (x *AttachResponse) Reset() {
 	*x = AttachResponse{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[37]
+	mi := &file_lockkeeper__wire_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3305,7 +3839,7 @@ func (x *AttachResponse) String() string {
 func (*AttachResponse) ProtoMessage() {}
 
 func (x *AttachResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[37]
+	mi := &file_lockkeeper__wire_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3318,7 +3852,7 @@ func (x *AttachResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachResponse.ProtoReflect.Descriptor instead.
 func (*AttachResponse) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{37}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *AttachResponse) GetWelcome() *Welcome {
@@ -3369,7 +3903,7 @@ type Welcome struct {
 
 func (x *Welcome) Reset() {
 	*x = Welcome{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[38]
+	mi := &file_lockkeeper__wire_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3381,7 +3915,7 @@ func (x *Welcome) String() string {
 func (*Welcome) ProtoMessage() {}
 
 func (x *Welcome) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[38]
+	mi := &file_lockkeeper__wire_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3394,7 +3928,7 @@ func (x *Welcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Welcome.ProtoReflect.Descriptor instead.
 func (*Welcome) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{38}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Welcome) GetSession() *SessionCredentials {
@@ -3454,6 +3988,8 @@ type NumberedReply struct {
 	//	*NumberedReply_Resize
 	//	*NumberedReply_Finish
 	//	*NumberedReply_Settle
+	//	*NumberedReply_RunSchedule
+	//	*NumberedReply_ForgetSchedule
 	Result        isNumberedReply_Result `protobuf_oneof:"result"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3461,7 +3997,7 @@ type NumberedReply struct {
 
 func (x *NumberedReply) Reset() {
 	*x = NumberedReply{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[39]
+	mi := &file_lockkeeper__wire_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3473,7 +4009,7 @@ func (x *NumberedReply) String() string {
 func (*NumberedReply) ProtoMessage() {}
 
 func (x *NumberedReply) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[39]
+	mi := &file_lockkeeper__wire_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3486,7 +4022,7 @@ func (x *NumberedReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NumberedReply.ProtoReflect.Descriptor instead.
 func (*NumberedReply) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{39}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *NumberedReply) GetSlot() uint32 {
@@ -3654,6 +4190,24 @@ func (x *NumberedReply) GetSettle() *SettleResponse {
 	return nil
 }
 
+func (x *NumberedReply) GetRunSchedule() *RunScheduleResponse {
+	if x != nil {
+		if x, ok := x.Result.(*NumberedReply_RunSchedule); ok {
+			return x.RunSchedule
+		}
+	}
+	return nil
+}
+
+func (x *NumberedReply) GetForgetSchedule() *ForgetScheduleResponse {
+	if x != nil {
+		if x, ok := x.Result.(*NumberedReply_ForgetSchedule); ok {
+			return x.ForgetSchedule
+		}
+	}
+	return nil
+}
+
 type isNumberedReply_Result interface {
 	isNumberedReply_Result()
 }
@@ -3722,6 +4276,14 @@ type NumberedReply_Settle struct {
 	Settle *SettleResponse `protobuf:"bytes,18,opt,name=settle,proto3,oneof"`
 }
 
+type NumberedReply_RunSchedule struct {
+	RunSchedule *RunScheduleResponse `protobuf:"bytes,19,opt,name=run_schedule,json=runSchedule,proto3,oneof"`
+}
+
+type NumberedReply_ForgetSchedule struct {
+	ForgetSchedule *ForgetScheduleResponse `protobuf:"bytes,20,opt,name=forget_schedule,json=forgetSchedule,proto3,oneof"`
+}
+
 func (*NumberedReply_Refusal) isNumberedReply_Result() {}
 
 func (*NumberedReply_Acquire) isNumberedReply_Result() {}
@@ -3754,6 +4316,10 @@ func (*NumberedReply_Finish) isNumberedReply_Result() {}
 
 func (*NumberedReply_Settle) isNumberedReply_Result() {}
 
+func (*NumberedReply_RunSchedule) isNumberedReply_Result() {}
+
+func (*NumberedReply_ForgetSchedule) isNumberedReply_Result() {}
+
 type SessionEnded struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Reason        SessionEndReason       `protobuf:"varint,1,opt,name=reason,proto3,enum=lockkeeper.wire.SessionEndReason" json:"reason,omitempty"`
@@ -3763,7 +4329,7 @@ type SessionEnded struct {
 
 func (x *SessionEnded) Reset() {
 	*x = SessionEnded{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[40]
+	mi := &file_lockkeeper__wire_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3775,7 +4341,7 @@ func (x *SessionEnded) String() string {
 func (*SessionEnded) ProtoMessage() {}
 
 func (x *SessionEnded) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[40]
+	mi := &file_lockkeeper__wire_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3788,7 +4354,7 @@ func (x *SessionEnded) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SessionEnded.ProtoReflect.Descriptor instead.
 func (*SessionEnded) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{40}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *SessionEnded) GetReason() SessionEndReason {
@@ -3812,7 +4378,7 @@ type Refusal struct {
 
 func (x *Refusal) Reset() {
 	*x = Refusal{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[41]
+	mi := &file_lockkeeper__wire_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3824,7 +4390,7 @@ func (x *Refusal) String() string {
 func (*Refusal) ProtoMessage() {}
 
 func (x *Refusal) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[41]
+	mi := &file_lockkeeper__wire_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3837,7 +4403,7 @@ func (x *Refusal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refusal.ProtoReflect.Descriptor instead.
 func (*Refusal) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{41}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Refusal) GetCode() RefusalCode {
@@ -3891,7 +4457,7 @@ type GetNameRequest struct {
 
 func (x *GetNameRequest) Reset() {
 	*x = GetNameRequest{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[42]
+	mi := &file_lockkeeper__wire_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3903,7 +4469,7 @@ func (x *GetNameRequest) String() string {
 func (*GetNameRequest) ProtoMessage() {}
 
 func (x *GetNameRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[42]
+	mi := &file_lockkeeper__wire_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3916,7 +4482,7 @@ func (x *GetNameRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetNameRequest.ProtoReflect.Descriptor instead.
 func (*GetNameRequest) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{42}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *GetNameRequest) GetName() string {
@@ -3929,13 +4495,14 @@ func (x *GetNameRequest) GetName() string {
 type GetNameResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          *NameState             `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Schedule      *ScheduleState         `protobuf:"bytes,2,opt,name=schedule,proto3,oneof" json:"schedule,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *GetNameResponse) Reset() {
 	*x = GetNameResponse{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[43]
+	mi := &file_lockkeeper__wire_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3947,7 +4514,7 @@ func (x *GetNameResponse) String() string {
 func (*GetNameResponse) ProtoMessage() {}
 
 func (x *GetNameResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[43]
+	mi := &file_lockkeeper__wire_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3960,12 +4527,19 @@ func (x *GetNameResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetNameResponse.ProtoReflect.Descriptor instead.
 func (*GetNameResponse) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{43}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *GetNameResponse) GetName() *NameState {
 	if x != nil {
 		return x.Name
+	}
+	return nil
+}
+
+func (x *GetNameResponse) GetSchedule() *ScheduleState {
+	if x != nil {
+		return x.Schedule
 	}
 	return nil
 }
@@ -3982,7 +4556,7 @@ type ListClaimsRequest struct {
 
 func (x *ListClaimsRequest) Reset() {
 	*x = ListClaimsRequest{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[44]
+	mi := &file_lockkeeper__wire_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3994,7 +4568,7 @@ func (x *ListClaimsRequest) String() string {
 func (*ListClaimsRequest) ProtoMessage() {}
 
 func (x *ListClaimsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[44]
+	mi := &file_lockkeeper__wire_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4007,7 +4581,7 @@ func (x *ListClaimsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListClaimsRequest.ProtoReflect.Descriptor instead.
 func (*ListClaimsRequest) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{44}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *ListClaimsRequest) GetName() string {
@@ -4048,7 +4622,7 @@ type ListClaimsResponse struct {
 
 func (x *ListClaimsResponse) Reset() {
 	*x = ListClaimsResponse{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[45]
+	mi := &file_lockkeeper__wire_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4060,7 +4634,7 @@ func (x *ListClaimsResponse) String() string {
 func (*ListClaimsResponse) ProtoMessage() {}
 
 func (x *ListClaimsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[45]
+	mi := &file_lockkeeper__wire_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4073,7 +4647,7 @@ func (x *ListClaimsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListClaimsResponse.ProtoReflect.Descriptor instead.
 func (*ListClaimsResponse) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{45}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *ListClaimsResponse) GetClaims() []*ClaimState {
@@ -4090,6 +4664,362 @@ func (x *ListClaimsResponse) GetHasMore() bool {
 	return false
 }
 
+type ScheduleState struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Times         []*ScheduleTime        `protobuf:"bytes,2,rep,name=times,proto3" json:"times,omitempty"`
+	AtLeastMs     uint64                 `protobuf:"varint,3,opt,name=at_least_ms,json=atLeastMs,proto3" json:"at_least_ms,omitempty"`
+	QueueWhenLate bool                   `protobuf:"varint,4,opt,name=queue_when_late,json=queueWhenLate,proto3" json:"queue_when_late,omitempty"`
+	Runs          []*ScheduleRun         `protobuf:"bytes,5,rep,name=runs,proto3" json:"runs,omitempty"`
+	Running       *ScheduleRun           `protobuf:"bytes,6,opt,name=running,proto3,oneof" json:"running,omitempty"`
+	PendingMs     uint64                 `protobuf:"varint,7,opt,name=pending_ms,json=pendingMs,proto3" json:"pending_ms,omitempty"`
+	NextMs        uint64                 `protobuf:"varint,8,opt,name=next_ms,json=nextMs,proto3" json:"next_ms,omitempty"`
+	LastSuccessMs uint64                 `protobuf:"varint,9,opt,name=last_success_ms,json=lastSuccessMs,proto3" json:"last_success_ms,omitempty"`
+	Hosts         []string               `protobuf:"bytes,10,rep,name=hosts,proto3" json:"hosts,omitempty"`
+	HostCount     uint32                 `protobuf:"varint,11,opt,name=host_count,json=hostCount,proto3" json:"host_count,omitempty"`
+	Paused        bool                   `protobuf:"varint,12,opt,name=paused,proto3" json:"paused,omitempty"`
+	Failed        bool                   `protobuf:"varint,13,opt,name=failed,proto3" json:"failed,omitempty"`
+	Overdue       bool                   `protobuf:"varint,14,opt,name=overdue,proto3" json:"overdue,omitempty"`
+	Obstacle      string                 `protobuf:"bytes,15,opt,name=obstacle,proto3" json:"obstacle,omitempty"`
+	NowMs         uint64                 `protobuf:"varint,16,opt,name=now_ms,json=nowMs,proto3" json:"now_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ScheduleState) Reset() {
+	*x = ScheduleState{}
+	mi := &file_lockkeeper__wire_proto_msgTypes[52]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ScheduleState) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ScheduleState) ProtoMessage() {}
+
+func (x *ScheduleState) ProtoReflect() protoreflect.Message {
+	mi := &file_lockkeeper__wire_proto_msgTypes[52]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ScheduleState.ProtoReflect.Descriptor instead.
+func (*ScheduleState) Descriptor() ([]byte, []int) {
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{52}
+}
+
+func (x *ScheduleState) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *ScheduleState) GetTimes() []*ScheduleTime {
+	if x != nil {
+		return x.Times
+	}
+	return nil
+}
+
+func (x *ScheduleState) GetAtLeastMs() uint64 {
+	if x != nil {
+		return x.AtLeastMs
+	}
+	return 0
+}
+
+func (x *ScheduleState) GetQueueWhenLate() bool {
+	if x != nil {
+		return x.QueueWhenLate
+	}
+	return false
+}
+
+func (x *ScheduleState) GetRuns() []*ScheduleRun {
+	if x != nil {
+		return x.Runs
+	}
+	return nil
+}
+
+func (x *ScheduleState) GetRunning() *ScheduleRun {
+	if x != nil {
+		return x.Running
+	}
+	return nil
+}
+
+func (x *ScheduleState) GetPendingMs() uint64 {
+	if x != nil {
+		return x.PendingMs
+	}
+	return 0
+}
+
+func (x *ScheduleState) GetNextMs() uint64 {
+	if x != nil {
+		return x.NextMs
+	}
+	return 0
+}
+
+func (x *ScheduleState) GetLastSuccessMs() uint64 {
+	if x != nil {
+		return x.LastSuccessMs
+	}
+	return 0
+}
+
+func (x *ScheduleState) GetHosts() []string {
+	if x != nil {
+		return x.Hosts
+	}
+	return nil
+}
+
+func (x *ScheduleState) GetHostCount() uint32 {
+	if x != nil {
+		return x.HostCount
+	}
+	return 0
+}
+
+func (x *ScheduleState) GetPaused() bool {
+	if x != nil {
+		return x.Paused
+	}
+	return false
+}
+
+func (x *ScheduleState) GetFailed() bool {
+	if x != nil {
+		return x.Failed
+	}
+	return false
+}
+
+func (x *ScheduleState) GetOverdue() bool {
+	if x != nil {
+		return x.Overdue
+	}
+	return false
+}
+
+func (x *ScheduleState) GetObstacle() string {
+	if x != nil {
+		return x.Obstacle
+	}
+	return ""
+}
+
+func (x *ScheduleState) GetNowMs() uint64 {
+	if x != nil {
+		return x.NowMs
+	}
+	return 0
+}
+
+type ScheduleTime struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Cron          string                 `protobuf:"bytes,1,opt,name=cron,proto3" json:"cron,omitempty"`
+	TimeZone      string                 `protobuf:"bytes,2,opt,name=time_zone,json=timeZone,proto3" json:"time_zone,omitempty"`
+	EveryMs       uint64                 `protobuf:"varint,3,opt,name=every_ms,json=everyMs,proto3" json:"every_ms,omitempty"`
+	HasHost       bool                   `protobuf:"varint,4,opt,name=has_host,json=hasHost,proto3" json:"has_host,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ScheduleTime) Reset() {
+	*x = ScheduleTime{}
+	mi := &file_lockkeeper__wire_proto_msgTypes[53]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ScheduleTime) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ScheduleTime) ProtoMessage() {}
+
+func (x *ScheduleTime) ProtoReflect() protoreflect.Message {
+	mi := &file_lockkeeper__wire_proto_msgTypes[53]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ScheduleTime.ProtoReflect.Descriptor instead.
+func (*ScheduleTime) Descriptor() ([]byte, []int) {
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{53}
+}
+
+func (x *ScheduleTime) GetCron() string {
+	if x != nil {
+		return x.Cron
+	}
+	return ""
+}
+
+func (x *ScheduleTime) GetTimeZone() string {
+	if x != nil {
+		return x.TimeZone
+	}
+	return ""
+}
+
+func (x *ScheduleTime) GetEveryMs() uint64 {
+	if x != nil {
+		return x.EveryMs
+	}
+	return 0
+}
+
+func (x *ScheduleTime) GetHasHost() bool {
+	if x != nil {
+		return x.HasHost
+	}
+	return false
+}
+
+type ScheduleRun struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Outcome       RunOutcome             `protobuf:"varint,1,opt,name=outcome,proto3,enum=lockkeeper.wire.RunOutcome" json:"outcome,omitempty"`
+	DueMs         uint64                 `protobuf:"varint,2,opt,name=due_ms,json=dueMs,proto3" json:"due_ms,omitempty"`
+	FirstDueMs    uint64                 `protobuf:"varint,3,opt,name=first_due_ms,json=firstDueMs,proto3" json:"first_due_ms,omitempty"`
+	Token         uint64                 `protobuf:"varint,4,opt,name=token,proto3" json:"token,omitempty"`
+	Host          string                 `protobuf:"bytes,5,opt,name=host,proto3" json:"host,omitempty"`
+	User          string                 `protobuf:"bytes,6,opt,name=user,proto3" json:"user,omitempty"`
+	StartMs       uint64                 `protobuf:"varint,7,opt,name=start_ms,json=startMs,proto3" json:"start_ms,omitempty"`
+	EndMs         uint64                 `protobuf:"varint,8,opt,name=end_ms,json=endMs,proto3" json:"end_ms,omitempty"`
+	Message       string                 `protobuf:"bytes,9,opt,name=message,proto3" json:"message,omitempty"`
+	ExitCode      *uint32                `protobuf:"varint,10,opt,name=exit_code,json=exitCode,proto3,oneof" json:"exit_code,omitempty"`
+	Manual        bool                   `protobuf:"varint,11,opt,name=manual,proto3" json:"manual,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ScheduleRun) Reset() {
+	*x = ScheduleRun{}
+	mi := &file_lockkeeper__wire_proto_msgTypes[54]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ScheduleRun) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ScheduleRun) ProtoMessage() {}
+
+func (x *ScheduleRun) ProtoReflect() protoreflect.Message {
+	mi := &file_lockkeeper__wire_proto_msgTypes[54]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ScheduleRun.ProtoReflect.Descriptor instead.
+func (*ScheduleRun) Descriptor() ([]byte, []int) {
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{54}
+}
+
+func (x *ScheduleRun) GetOutcome() RunOutcome {
+	if x != nil {
+		return x.Outcome
+	}
+	return RunOutcome_RUN_OUTCOME_UNSPECIFIED
+}
+
+func (x *ScheduleRun) GetDueMs() uint64 {
+	if x != nil {
+		return x.DueMs
+	}
+	return 0
+}
+
+func (x *ScheduleRun) GetFirstDueMs() uint64 {
+	if x != nil {
+		return x.FirstDueMs
+	}
+	return 0
+}
+
+func (x *ScheduleRun) GetToken() uint64 {
+	if x != nil {
+		return x.Token
+	}
+	return 0
+}
+
+func (x *ScheduleRun) GetHost() string {
+	if x != nil {
+		return x.Host
+	}
+	return ""
+}
+
+func (x *ScheduleRun) GetUser() string {
+	if x != nil {
+		return x.User
+	}
+	return ""
+}
+
+func (x *ScheduleRun) GetStartMs() uint64 {
+	if x != nil {
+		return x.StartMs
+	}
+	return 0
+}
+
+func (x *ScheduleRun) GetEndMs() uint64 {
+	if x != nil {
+		return x.EndMs
+	}
+	return 0
+}
+
+func (x *ScheduleRun) GetMessage() string {
+	if x != nil {
+		return x.Message
+	}
+	return ""
+}
+
+func (x *ScheduleRun) GetExitCode() uint32 {
+	if x != nil && x.ExitCode != nil {
+		return *x.ExitCode
+	}
+	return 0
+}
+
+func (x *ScheduleRun) GetManual() bool {
+	if x != nil {
+		return x.Manual
+	}
+	return false
+}
+
 type ResultUsage struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Count         uint32                 `protobuf:"varint,1,opt,name=count,proto3" json:"count,omitempty"`
@@ -4101,7 +5031,7 @@ type ResultUsage struct {
 
 func (x *ResultUsage) Reset() {
 	*x = ResultUsage{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[46]
+	mi := &file_lockkeeper__wire_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4113,7 +5043,7 @@ func (x *ResultUsage) String() string {
 func (*ResultUsage) ProtoMessage() {}
 
 func (x *ResultUsage) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[46]
+	mi := &file_lockkeeper__wire_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4126,7 +5056,7 @@ func (x *ResultUsage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResultUsage.ProtoReflect.Descriptor instead.
 func (*ResultUsage) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{46}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *ResultUsage) GetCount() uint32 {
@@ -4174,7 +5104,7 @@ type NameState struct {
 
 func (x *NameState) Reset() {
 	*x = NameState{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[47]
+	mi := &file_lockkeeper__wire_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4186,7 +5116,7 @@ func (x *NameState) String() string {
 func (*NameState) ProtoMessage() {}
 
 func (x *NameState) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[47]
+	mi := &file_lockkeeper__wire_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4199,7 +5129,7 @@ func (x *NameState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NameState.ProtoReflect.Descriptor instead.
 func (*NameState) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{47}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *NameState) GetName() string {
@@ -4340,7 +5270,7 @@ type ClaimState struct {
 
 func (x *ClaimState) Reset() {
 	*x = ClaimState{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[48]
+	mi := &file_lockkeeper__wire_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4352,7 +5282,7 @@ func (x *ClaimState) String() string {
 func (*ClaimState) ProtoMessage() {}
 
 func (x *ClaimState) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[48]
+	mi := &file_lockkeeper__wire_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4365,7 +5295,7 @@ func (x *ClaimState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClaimState.ProtoReflect.Descriptor instead.
 func (*ClaimState) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{48}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *ClaimState) GetId() uint64 {
@@ -4504,7 +5434,7 @@ type NameSuspension struct {
 
 func (x *NameSuspension) Reset() {
 	*x = NameSuspension{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[49]
+	mi := &file_lockkeeper__wire_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4516,7 +5446,7 @@ func (x *NameSuspension) String() string {
 func (*NameSuspension) ProtoMessage() {}
 
 func (x *NameSuspension) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[49]
+	mi := &file_lockkeeper__wire_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4529,7 +5459,7 @@ func (x *NameSuspension) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NameSuspension.ProtoReflect.Descriptor instead.
 func (*NameSuspension) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{49}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *NameSuspension) GetLeftMs() uint64 {
@@ -4559,7 +5489,7 @@ type NameIntervention struct {
 
 func (x *NameIntervention) Reset() {
 	*x = NameIntervention{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[50]
+	mi := &file_lockkeeper__wire_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4571,7 +5501,7 @@ func (x *NameIntervention) String() string {
 func (*NameIntervention) ProtoMessage() {}
 
 func (x *NameIntervention) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[50]
+	mi := &file_lockkeeper__wire_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4584,7 +5514,7 @@ func (x *NameIntervention) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NameIntervention.ProtoReflect.Descriptor instead.
 func (*NameIntervention) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{50}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *NameIntervention) GetKind() InterventionKind {
@@ -4637,7 +5567,7 @@ type NameUsage struct {
 
 func (x *NameUsage) Reset() {
 	*x = NameUsage{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[51]
+	mi := &file_lockkeeper__wire_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4649,7 +5579,7 @@ func (x *NameUsage) String() string {
 func (*NameUsage) ProtoMessage() {}
 
 func (x *NameUsage) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[51]
+	mi := &file_lockkeeper__wire_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4662,7 +5592,7 @@ func (x *NameUsage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NameUsage.ProtoReflect.Descriptor instead.
 func (*NameUsage) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{51}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *NameUsage) GetGrants() uint64 {
@@ -4724,7 +5654,7 @@ type WatchRequest struct {
 
 func (x *WatchRequest) Reset() {
 	*x = WatchRequest{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[52]
+	mi := &file_lockkeeper__wire_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4736,7 +5666,7 @@ func (x *WatchRequest) String() string {
 func (*WatchRequest) ProtoMessage() {}
 
 func (x *WatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[52]
+	mi := &file_lockkeeper__wire_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4749,7 +5679,7 @@ func (x *WatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
 func (*WatchRequest) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{52}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *WatchRequest) GetName() string {
@@ -4777,7 +5707,7 @@ type WatchResponse struct {
 
 func (x *WatchResponse) Reset() {
 	*x = WatchResponse{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[53]
+	mi := &file_lockkeeper__wire_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4789,7 +5719,7 @@ func (x *WatchResponse) String() string {
 func (*WatchResponse) ProtoMessage() {}
 
 func (x *WatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[53]
+	mi := &file_lockkeeper__wire_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4802,7 +5732,7 @@ func (x *WatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchResponse.ProtoReflect.Descriptor instead.
 func (*WatchResponse) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{53}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *WatchResponse) GetState() *NameState {
@@ -4838,7 +5768,7 @@ type ClaimChange struct {
 
 func (x *ClaimChange) Reset() {
 	*x = ClaimChange{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[54]
+	mi := &file_lockkeeper__wire_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4850,7 +5780,7 @@ func (x *ClaimChange) String() string {
 func (*ClaimChange) ProtoMessage() {}
 
 func (x *ClaimChange) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[54]
+	mi := &file_lockkeeper__wire_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4863,7 +5793,7 @@ func (x *ClaimChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClaimChange.ProtoReflect.Descriptor instead.
 func (*ClaimChange) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{54}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *ClaimChange) GetRevision() uint64 {
@@ -4905,7 +5835,7 @@ type Topology struct {
 
 func (x *Topology) Reset() {
 	*x = Topology{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[55]
+	mi := &file_lockkeeper__wire_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4917,7 +5847,7 @@ func (x *Topology) String() string {
 func (*Topology) ProtoMessage() {}
 
 func (x *Topology) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[55]
+	mi := &file_lockkeeper__wire_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4930,7 +5860,7 @@ func (x *Topology) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Topology.ProtoReflect.Descriptor instead.
 func (*Topology) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{55}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *Topology) GetLeaderId() uint32 {
@@ -4966,7 +5896,7 @@ type TopologyMember struct {
 
 func (x *TopologyMember) Reset() {
 	*x = TopologyMember{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[56]
+	mi := &file_lockkeeper__wire_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4978,7 +5908,7 @@ func (x *TopologyMember) String() string {
 func (*TopologyMember) ProtoMessage() {}
 
 func (x *TopologyMember) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[56]
+	mi := &file_lockkeeper__wire_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4991,7 +5921,7 @@ func (x *TopologyMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TopologyMember.ProtoReflect.Descriptor instead.
 func (*TopologyMember) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{56}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *TopologyMember) GetId() uint32 {
@@ -5030,7 +5960,7 @@ type GetStatusRequest struct {
 
 func (x *GetStatusRequest) Reset() {
 	*x = GetStatusRequest{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[57]
+	mi := &file_lockkeeper__wire_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5042,7 +5972,7 @@ func (x *GetStatusRequest) String() string {
 func (*GetStatusRequest) ProtoMessage() {}
 
 func (x *GetStatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[57]
+	mi := &file_lockkeeper__wire_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5055,7 +5985,7 @@ func (x *GetStatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetStatusRequest.ProtoReflect.Descriptor instead.
 func (*GetStatusRequest) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{57}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{66}
 }
 
 type GetStatusResponse struct {
@@ -5081,13 +6011,14 @@ type GetStatusResponse struct {
 	Results              *ResultUsage           `protobuf:"bytes,19,opt,name=results,proto3" json:"results,omitempty"`
 	LeaderPriority       *uint32                `protobuf:"varint,20,opt,name=leader_priority,json=leaderPriority,proto3,oneof" json:"leader_priority,omitempty"`
 	SlowWriteMs          *uint64                `protobuf:"varint,22,opt,name=slow_write_ms,json=slowWriteMs,proto3,oneof" json:"slow_write_ms,omitempty"`
+	ClockAheadMs         *int64                 `protobuf:"zigzag64,23,opt,name=clock_ahead_ms,json=clockAheadMs,proto3,oneof" json:"clock_ahead_ms,omitempty"`
 	unknownFields        protoimpl.UnknownFields
 	sizeCache            protoimpl.SizeCache
 }
 
 func (x *GetStatusResponse) Reset() {
 	*x = GetStatusResponse{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[58]
+	mi := &file_lockkeeper__wire_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5099,7 +6030,7 @@ func (x *GetStatusResponse) String() string {
 func (*GetStatusResponse) ProtoMessage() {}
 
 func (x *GetStatusResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[58]
+	mi := &file_lockkeeper__wire_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5112,7 +6043,7 @@ func (x *GetStatusResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetStatusResponse.ProtoReflect.Descriptor instead.
 func (*GetStatusResponse) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{58}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *GetStatusResponse) GetClusterId() string {
@@ -5262,6 +6193,13 @@ func (x *GetStatusResponse) GetSlowWriteMs() uint64 {
 	return 0
 }
 
+func (x *GetStatusResponse) GetClockAheadMs() int64 {
+	if x != nil && x.ClockAheadMs != nil {
+		return *x.ClockAheadMs
+	}
+	return 0
+}
+
 type ResourceReserve struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Resource      ResourceKind           `protobuf:"varint,1,opt,name=resource,proto3,enum=lockkeeper.wire.ResourceKind" json:"resource,omitempty"`
@@ -5273,7 +6211,7 @@ type ResourceReserve struct {
 
 func (x *ResourceReserve) Reset() {
 	*x = ResourceReserve{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[59]
+	mi := &file_lockkeeper__wire_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5285,7 +6223,7 @@ func (x *ResourceReserve) String() string {
 func (*ResourceReserve) ProtoMessage() {}
 
 func (x *ResourceReserve) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[59]
+	mi := &file_lockkeeper__wire_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5298,7 +6236,7 @@ func (x *ResourceReserve) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceReserve.ProtoReflect.Descriptor instead.
 func (*ResourceReserve) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{59}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *ResourceReserve) GetResource() ResourceKind {
@@ -5342,7 +6280,7 @@ type PortStatus struct {
 
 func (x *PortStatus) Reset() {
 	*x = PortStatus{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[60]
+	mi := &file_lockkeeper__wire_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5354,7 +6292,7 @@ func (x *PortStatus) String() string {
 func (*PortStatus) ProtoMessage() {}
 
 func (x *PortStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[60]
+	mi := &file_lockkeeper__wire_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5367,7 +6305,7 @@ func (x *PortStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PortStatus.ProtoReflect.Descriptor instead.
 func (*PortStatus) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{60}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *PortStatus) GetConnections() uint32 {
@@ -5466,7 +6404,7 @@ type CallStart struct {
 
 func (x *CallStart) Reset() {
 	*x = CallStart{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[61]
+	mi := &file_lockkeeper__wire_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5478,7 +6416,7 @@ func (x *CallStart) String() string {
 func (*CallStart) ProtoMessage() {}
 
 func (x *CallStart) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[61]
+	mi := &file_lockkeeper__wire_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5491,7 +6429,7 @@ func (x *CallStart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CallStart.ProtoReflect.Descriptor instead.
 func (*CallStart) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{61}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *CallStart) GetMethod() string {
@@ -5541,7 +6479,7 @@ const file_lockkeeper__wire_proto_rawDesc = "" +
 	"\vClaimNotice\x12/\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x1b.lockkeeper.wire.NoticeKindR\x04kind\x12\x14\n" +
 	"\x05token\x18\x02 \x01(\x04R\x05token\x12\x12\n" +
-	"\x04note\x18\x03 \x01(\tR\x04note\"\x9c\x06\n" +
+	"\x04note\x18\x03 \x01(\tR\x04note\"\xea\x06\n" +
 	"\x0eAcquireRequest\x12=\n" +
 	"\asession\x18\x01 \x01(\v2#.lockkeeper.wire.SessionCredentialsR\asession\x12\x12\n" +
 	"\x04slot\x18\x02 \x01(\rR\x04slot\x12\x10\n" +
@@ -5569,18 +6507,34 @@ const file_lockkeeper__wire_proto_rawDesc = "" +
 	"\vdescription\x18\x17 \x01(\tH\x02R\vdescription\x88\x01\x01\x12#\n" +
 	"\n" +
 	"repeatable\x18\x18 \x01(\bH\x03R\n" +
-	"repeatable\x88\x01\x01B\x06\n" +
+	"repeatable\x88\x01\x01\x12?\n" +
+	"\bschedule\x18\x19 \x01(\v2\x1e.lockkeeper.wire.ScheduleOfferH\x04R\bschedule\x88\x01\x01B\x06\n" +
 	"\x04_runB\t\n" +
 	"\a_ttl_msB\x0e\n" +
 	"\f_descriptionB\r\n" +
-	"\v_repeatable\"\xc2\x01\n" +
+	"\v_repeatableB\v\n" +
+	"\t_schedule\"\xa3\x01\n" +
+	"\rScheduleOffer\x12\x12\n" +
+	"\x04cron\x18\x01 \x01(\tR\x04cron\x12\x1b\n" +
+	"\ttime_zone\x18\x02 \x01(\tR\btimeZone\x12\x19\n" +
+	"\bevery_ms\x18\x03 \x01(\x04R\aeveryMs\x12\x1e\n" +
+	"\vat_least_ms\x18\x04 \x01(\x04R\tatLeastMs\x12&\n" +
+	"\x0fqueue_when_late\x18\x05 \x01(\bR\rqueueWhenLate\"\xb2\x02\n" +
 	"\x0fAcquireResponse\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\x04R\x05token\x12%\n" +
 	"\x0epermit_numbers\x18\x02 \x03(\rR\rpermitNumbers\x12B\n" +
 	"\rstored_result\x18\x03 \x01(\v2\x1d.lockkeeper.wire.StoredResultR\fstoredResult\x12 \n" +
-	"\task_again\x18\x04 \x01(\bH\x00R\baskAgain\x88\x01\x01B\f\n" +
+	"\task_again\x18\x04 \x01(\bH\x00R\baskAgain\x88\x01\x01\x12\x1a\n" +
+	"\x06due_ms\x18\x05 \x01(\x04H\x01R\x05dueMs\x88\x01\x01\x12<\n" +
+	"\x06report\x18\x06 \x01(\v2\x1f.lockkeeper.wire.ScheduleReportH\x02R\x06report\x88\x01\x01B\f\n" +
 	"\n" +
-	"_ask_again\"\xb7\x02\n" +
+	"_ask_againB\t\n" +
+	"\a_due_msB\t\n" +
+	"\a_report\"z\n" +
+	"\x0eScheduleReport\x127\n" +
+	"\x04kind\x18\x01 \x01(\x0e2#.lockkeeper.wire.ScheduleReportKindR\x04kind\x12\x15\n" +
+	"\x06due_ms\x18\x02 \x01(\x04R\x05dueMs\x12\x18\n" +
+	"\amessage\x18\x03 \x01(\tR\amessage\"\xb7\x02\n" +
 	"\x11AcquireAnyRequest\x12=\n" +
 	"\asession\x18\x01 \x01(\v2#.lockkeeper.wire.SessionCredentialsR\asession\x12\x12\n" +
 	"\x04slot\x18\x02 \x01(\rR\x04slot\x12\x10\n" +
@@ -5629,7 +6583,7 @@ const file_lockkeeper__wire_proto_rawDesc = "" +
 	"\x04slot\x18\x02 \x01(\rR\x04slot\x12\x10\n" +
 	"\x03seq\x18\x03 \x01(\x04R\x03seq\x12\x14\n" +
 	"\x05token\x18\x04 \x01(\x04R\x05token\"\x13\n" +
-	"\x11DowngradeResponse\"\xd9\x02\n" +
+	"\x11DowngradeResponse\"\xb1\x03\n" +
 	"\rFinishRequest\x12=\n" +
 	"\asession\x18\x01 \x01(\v2#.lockkeeper.wire.SessionCredentialsR\asession\x12\x12\n" +
 	"\x04slot\x18\x02 \x01(\rR\x04slot\x12\x10\n" +
@@ -5644,8 +6598,13 @@ const file_lockkeeper__wire_proto_rawDesc = "" +
 	"repeatable\x18\n" +
 	" \x01(\bR\n" +
 	"repeatable\x12 \n" +
-	"\vfingerprint\x18\v \x01(\tR\vfingerprintB\t\n" +
-	"\a_result\",\n" +
+	"\vfingerprint\x18\v \x01(\tR\vfingerprint\x12\x1b\n" +
+	"\x06failed\x18\f \x01(\bH\x01R\x06failed\x88\x01\x01\x12 \n" +
+	"\texit_code\x18\r \x01(\rH\x02R\bexitCode\x88\x01\x01B\t\n" +
+	"\a_resultB\t\n" +
+	"\a_failedB\f\n" +
+	"\n" +
+	"_exit_code\",\n" +
 	"\x0eFinishResponse\x12\x1a\n" +
 	"\brecorded\x18\x01 \x01(\bR\brecorded\"\xb8\x01\n" +
 	"\x13ForceReleaseRequest\x12=\n" +
@@ -5701,7 +6660,21 @@ const file_lockkeeper__wire_proto_rawDesc = "" +
 	"\x05token\x18\b \x01(\x04R\x05token\x12\x15\n" +
 	"\x06ttl_ms\x18\t \x01(\x04R\x05ttlMsB\t\n" +
 	"\a_result\"\x10\n" +
-	"\x0eSettleResponse\"\x81\x01\n" +
+	"\x0eSettleResponse\"\x8d\x01\n" +
+	"\x12RunScheduleRequest\x12=\n" +
+	"\asession\x18\x01 \x01(\v2#.lockkeeper.wire.SessionCredentialsR\asession\x12\x12\n" +
+	"\x04slot\x18\x02 \x01(\rR\x04slot\x12\x10\n" +
+	"\x03seq\x18\x03 \x01(\x04R\x03seq\x12\x12\n" +
+	"\x04name\x18\x04 \x01(\tR\x04name\"\x15\n" +
+	"\x13RunScheduleResponse\"\x90\x01\n" +
+	"\x15ForgetScheduleRequest\x12=\n" +
+	"\asession\x18\x01 \x01(\v2#.lockkeeper.wire.SessionCredentialsR\asession\x12\x12\n" +
+	"\x04slot\x18\x02 \x01(\rR\x04slot\x12\x10\n" +
+	"\x03seq\x18\x03 \x01(\x04R\x03seq\x12\x12\n" +
+	"\x04name\x18\x04 \x01(\tR\x04name\"7\n" +
+	"\x16ForgetScheduleResponse\x12\x1d\n" +
+	"\n" +
+	"host_count\x18\x01 \x01(\rR\thostCount\"\x81\x01\n" +
 	"\rAttachRequest\x122\n" +
 	"\x05hello\x18\x01 \x01(\v2\x1c.lockkeeper.wire.ClientHelloR\x05hello\x12<\n" +
 	"\brequests\x18\x02 \x03(\v2 .lockkeeper.wire.NumberedRequestR\brequests\"\xce\x01\n" +
@@ -5713,7 +6686,7 @@ const file_lockkeeper__wire_proto_rawDesc = "" +
 	"cluster_id\x18\x04 \x01(\tR\tclusterId\x12$\n" +
 	"\vfounding_id\x18\x05 \x01(\x04H\x00R\n" +
 	"foundingId\x88\x01\x01B\x0e\n" +
-	"\f_founding_id\"\x92\b\n" +
+	"\f_founding_id\"\xaf\t\n" +
 	"\x0fNumberedRequest\x12\x12\n" +
 	"\x04slot\x18\x01 \x01(\rR\x04slot\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12;\n" +
@@ -5734,7 +6707,9 @@ const file_lockkeeper__wire_proto_rawDesc = "" +
 	"acquireAny\x128\n" +
 	"\x06resize\x18\x0f \x01(\v2\x1e.lockkeeper.wire.ResizeRequestH\x00R\x06resize\x128\n" +
 	"\x06finish\x18\x10 \x01(\v2\x1e.lockkeeper.wire.FinishRequestH\x00R\x06finish\x128\n" +
-	"\x06settle\x18\x11 \x01(\v2\x1e.lockkeeper.wire.SettleRequestH\x00R\x06settleB\v\n" +
+	"\x06settle\x18\x11 \x01(\v2\x1e.lockkeeper.wire.SettleRequestH\x00R\x06settle\x12H\n" +
+	"\frun_schedule\x18\x12 \x01(\v2#.lockkeeper.wire.RunScheduleRequestH\x00R\vrunSchedule\x12Q\n" +
+	"\x0fforget_schedule\x18\x13 \x01(\v2&.lockkeeper.wire.ForgetScheduleRequestH\x00R\x0eforgetScheduleB\v\n" +
 	"\toperation\"\xb1\x02\n" +
 	"\x0eAttachResponse\x122\n" +
 	"\awelcome\x18\x01 \x01(\v2\x18.lockkeeper.wire.WelcomeR\awelcome\x128\n" +
@@ -5748,7 +6723,7 @@ const file_lockkeeper__wire_proto_rawDesc = "" +
 	"\n" +
 	"cluster_id\x18\x03 \x01(\tR\tclusterId\x12\x17\n" +
 	"\anode_id\x18\x04 \x01(\rR\x06nodeId\x125\n" +
-	"\btopology\x18\x05 \x01(\v2\x19.lockkeeper.wire.TopologyR\btopology\"\xd2\b\n" +
+	"\btopology\x18\x05 \x01(\v2\x19.lockkeeper.wire.TopologyR\btopology\"\xf1\t\n" +
 	"\rNumberedReply\x12\x12\n" +
 	"\x04slot\x18\x01 \x01(\rR\x04slot\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x124\n" +
@@ -5770,7 +6745,9 @@ const file_lockkeeper__wire_proto_rawDesc = "" +
 	"acquireAny\x129\n" +
 	"\x06resize\x18\x10 \x01(\v2\x1f.lockkeeper.wire.ResizeResponseH\x00R\x06resize\x129\n" +
 	"\x06finish\x18\x11 \x01(\v2\x1f.lockkeeper.wire.FinishResponseH\x00R\x06finish\x129\n" +
-	"\x06settle\x18\x12 \x01(\v2\x1f.lockkeeper.wire.SettleResponseH\x00R\x06settleB\b\n" +
+	"\x06settle\x18\x12 \x01(\v2\x1f.lockkeeper.wire.SettleResponseH\x00R\x06settle\x12I\n" +
+	"\frun_schedule\x18\x13 \x01(\v2$.lockkeeper.wire.RunScheduleResponseH\x00R\vrunSchedule\x12R\n" +
+	"\x0fforget_schedule\x18\x14 \x01(\v2'.lockkeeper.wire.ForgetScheduleResponseH\x00R\x0eforgetScheduleB\b\n" +
 	"\x06result\"I\n" +
 	"\fSessionEnded\x129\n" +
 	"\x06reason\x18\x01 \x01(\x0e2!.lockkeeper.wire.SessionEndReasonR\x06reason\"\xf3\x01\n" +
@@ -5783,9 +6760,11 @@ const file_lockkeeper__wire_proto_rawDesc = "" +
 	"\ron_every_node\x18\x06 \x01(\bH\x00R\vonEveryNode\x88\x01\x01B\x10\n" +
 	"\x0e_on_every_node\"$\n" +
 	"\x0eGetNameRequest\x12\x12\n" +
-	"\x04name\x18\x01 \x01(\tR\x04name\"A\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\"\x8f\x01\n" +
 	"\x0fGetNameResponse\x12.\n" +
-	"\x04name\x18\x01 \x01(\v2\x1a.lockkeeper.wire.NameStateR\x04name\"\x8a\x01\n" +
+	"\x04name\x18\x01 \x01(\v2\x1a.lockkeeper.wire.NameStateR\x04name\x12?\n" +
+	"\bschedule\x18\x02 \x01(\v2\x1e.lockkeeper.wire.ScheduleStateH\x00R\bschedule\x88\x01\x01B\v\n" +
+	"\t_schedule\"\x8a\x01\n" +
 	"\x11ListClaimsRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12.\n" +
 	"\x04role\x18\x02 \x01(\x0e2\x1a.lockkeeper.wire.ClaimRoleR\x04role\x12\x14\n" +
@@ -5793,7 +6772,50 @@ const file_lockkeeper__wire_proto_rawDesc = "" +
 	"\tpage_size\x18\x04 \x01(\rR\bpageSize\"d\n" +
 	"\x12ListClaimsResponse\x123\n" +
 	"\x06claims\x18\x01 \x03(\v2\x1b.lockkeeper.wire.ClaimStateR\x06claims\x12\x19\n" +
-	"\bhas_more\x18\x02 \x01(\bR\ahasMore\"c\n" +
+	"\bhas_more\x18\x02 \x01(\bR\ahasMore\"\xad\x04\n" +
+	"\rScheduleState\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x123\n" +
+	"\x05times\x18\x02 \x03(\v2\x1d.lockkeeper.wire.ScheduleTimeR\x05times\x12\x1e\n" +
+	"\vat_least_ms\x18\x03 \x01(\x04R\tatLeastMs\x12&\n" +
+	"\x0fqueue_when_late\x18\x04 \x01(\bR\rqueueWhenLate\x120\n" +
+	"\x04runs\x18\x05 \x03(\v2\x1c.lockkeeper.wire.ScheduleRunR\x04runs\x12;\n" +
+	"\arunning\x18\x06 \x01(\v2\x1c.lockkeeper.wire.ScheduleRunH\x00R\arunning\x88\x01\x01\x12\x1d\n" +
+	"\n" +
+	"pending_ms\x18\a \x01(\x04R\tpendingMs\x12\x17\n" +
+	"\anext_ms\x18\b \x01(\x04R\x06nextMs\x12&\n" +
+	"\x0flast_success_ms\x18\t \x01(\x04R\rlastSuccessMs\x12\x14\n" +
+	"\x05hosts\x18\n" +
+	" \x03(\tR\x05hosts\x12\x1d\n" +
+	"\n" +
+	"host_count\x18\v \x01(\rR\thostCount\x12\x16\n" +
+	"\x06paused\x18\f \x01(\bR\x06paused\x12\x16\n" +
+	"\x06failed\x18\r \x01(\bR\x06failed\x12\x18\n" +
+	"\aoverdue\x18\x0e \x01(\bR\aoverdue\x12\x1a\n" +
+	"\bobstacle\x18\x0f \x01(\tR\bobstacle\x12\x15\n" +
+	"\x06now_ms\x18\x10 \x01(\x04R\x05nowMsB\n" +
+	"\n" +
+	"\b_running\"u\n" +
+	"\fScheduleTime\x12\x12\n" +
+	"\x04cron\x18\x01 \x01(\tR\x04cron\x12\x1b\n" +
+	"\ttime_zone\x18\x02 \x01(\tR\btimeZone\x12\x19\n" +
+	"\bevery_ms\x18\x03 \x01(\x04R\aeveryMs\x12\x19\n" +
+	"\bhas_host\x18\x04 \x01(\bR\ahasHost\"\xcf\x02\n" +
+	"\vScheduleRun\x125\n" +
+	"\aoutcome\x18\x01 \x01(\x0e2\x1b.lockkeeper.wire.RunOutcomeR\aoutcome\x12\x15\n" +
+	"\x06due_ms\x18\x02 \x01(\x04R\x05dueMs\x12 \n" +
+	"\ffirst_due_ms\x18\x03 \x01(\x04R\n" +
+	"firstDueMs\x12\x14\n" +
+	"\x05token\x18\x04 \x01(\x04R\x05token\x12\x12\n" +
+	"\x04host\x18\x05 \x01(\tR\x04host\x12\x12\n" +
+	"\x04user\x18\x06 \x01(\tR\x04user\x12\x19\n" +
+	"\bstart_ms\x18\a \x01(\x04R\astartMs\x12\x15\n" +
+	"\x06end_ms\x18\b \x01(\x04R\x05endMs\x12\x18\n" +
+	"\amessage\x18\t \x01(\tR\amessage\x12 \n" +
+	"\texit_code\x18\n" +
+	" \x01(\rH\x00R\bexitCode\x88\x01\x01\x12\x16\n" +
+	"\x06manual\x18\v \x01(\bR\x06manualB\f\n" +
+	"\n" +
+	"_exit_code\"c\n" +
 	"\vResultUsage\x12\x14\n" +
 	"\x05count\x18\x01 \x01(\rR\x05count\x12\x1d\n" +
 	"\n" +
@@ -5889,7 +6911,7 @@ const file_lockkeeper__wire_proto_rawDesc = "" +
 	"\x0eclient_address\x18\x02 \x01(\tR\rclientAddress\x12!\n" +
 	"\fpeer_address\x18\x03 \x01(\tR\vpeerAddress\x12\x1c\n" +
 	"\tconnected\x18\x04 \x01(\bR\tconnected\"\x12\n" +
-	"\x10GetStatusRequest\"\xb5\a\n" +
+	"\x10GetStatusRequest\"\xf3\a\n" +
 	"\x11GetStatusResponse\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x17\n" +
@@ -5915,9 +6937,11 @@ const file_lockkeeper__wire_proto_rawDesc = "" +
 	"\bshortage\x18\x12 \x01(\tR\bshortage\x126\n" +
 	"\aresults\x18\x13 \x01(\v2\x1c.lockkeeper.wire.ResultUsageR\aresults\x12,\n" +
 	"\x0fleader_priority\x18\x14 \x01(\rH\x00R\x0eleaderPriority\x88\x01\x01\x12'\n" +
-	"\rslow_write_ms\x18\x16 \x01(\x04H\x01R\vslowWriteMs\x88\x01\x01B\x12\n" +
+	"\rslow_write_ms\x18\x16 \x01(\x04H\x01R\vslowWriteMs\x88\x01\x01\x12)\n" +
+	"\x0eclock_ahead_ms\x18\x17 \x01(\x12H\x02R\fclockAheadMs\x88\x01\x01B\x12\n" +
 	"\x10_leader_priorityB\x10\n" +
-	"\x0e_slow_write_msJ\x04\b\x15\x10\x16R\x14would_create_cluster\"\x90\x01\n" +
+	"\x0e_slow_write_msB\x11\n" +
+	"\x0f_clock_ahead_msJ\x04\b\x15\x10\x16R\x14would_create_cluster\"\x90\x01\n" +
 	"\x0fResourceReserve\x129\n" +
 	"\bresource\x18\x01 \x01(\x0e2\x1d.lockkeeper.wire.ResourceKindR\bresource\x12\x1d\n" +
 	"\n" +
@@ -5948,7 +6972,7 @@ const file_lockkeeper__wire_proto_rawDesc = "" +
 	"NoticeKind\x12\x1b\n" +
 	"\x17NOTICE_KIND_UNSPECIFIED\x10\x00\x12\x14\n" +
 	"\x10NOTICE_KIND_LOST\x10\x01\x12!\n" +
-	"\x1dNOTICE_KIND_RELEASE_REQUESTED\x10\x02*\xb1\x01\n" +
+	"\x1dNOTICE_KIND_RELEASE_REQUESTED\x10\x02*\xca\x01\n" +
 	"\tClaimMode\x12\x1a\n" +
 	"\x16CLAIM_MODE_UNSPECIFIED\x10\x00\x12\x18\n" +
 	"\x14CLAIM_MODE_EXCLUSIVE\x10\x01\x12\x15\n" +
@@ -5956,7 +6980,13 @@ const file_lockkeeper__wire_proto_rawDesc = "" +
 	"\x12CLAIM_MODE_PERMITS\x10\x03\x12\x15\n" +
 	"\x11CLAIM_MODE_MEMBER\x10\x04\x12\x13\n" +
 	"\x0fCLAIM_MODE_ONCE\x10\x05\x12\x13\n" +
-	"\x0fCLAIM_MODE_WORK\x10\x06*u\n" +
+	"\x0fCLAIM_MODE_WORK\x10\x06\x12\x17\n" +
+	"\x13CLAIM_MODE_SCHEDULE\x10\a*\xa4\x01\n" +
+	"\x12ScheduleReportKind\x12$\n" +
+	" SCHEDULE_REPORT_KIND_UNSPECIFIED\x10\x00\x12 \n" +
+	"\x1cSCHEDULE_REPORT_KIND_SKIPPED\x10\x01\x12$\n" +
+	" SCHEDULE_REPORT_KIND_INTERRUPTED\x10\x02\x12 \n" +
+	"\x1cSCHEDULE_REPORT_KIND_HELD_UP\x10\x03*u\n" +
 	"\x10SessionEndReason\x12\"\n" +
 	"\x1eSESSION_END_REASON_UNSPECIFIED\x10\x00\x12\x1e\n" +
 	"\x1aSESSION_END_REASON_EXPIRED\x10\x01\x12\x1d\n" +
@@ -5989,7 +7019,14 @@ const file_lockkeeper__wire_proto_rawDesc = "" +
 	"\x16CLAIM_ROLE_UNSPECIFIED\x10\x00\x12\x15\n" +
 	"\x11CLAIM_ROLE_HOLDER\x10\x01\x12\x15\n" +
 	"\x11CLAIM_ROLE_WAITER\x10\x02\x12\x15\n" +
-	"\x11CLAIM_ROLE_MEMBER\x10\x03*\xd2\x01\n" +
+	"\x11CLAIM_ROLE_MEMBER\x10\x03*\x92\x01\n" +
+	"\n" +
+	"RunOutcome\x12\x1b\n" +
+	"\x17RUN_OUTCOME_UNSPECIFIED\x10\x00\x12\x19\n" +
+	"\x15RUN_OUTCOME_SUCCEEDED\x10\x01\x12\x16\n" +
+	"\x12RUN_OUTCOME_FAILED\x10\x02\x12\x1b\n" +
+	"\x17RUN_OUTCOME_INTERRUPTED\x10\x03\x12\x17\n" +
+	"\x13RUN_OUTCOME_SKIPPED\x10\x04*\xd2\x01\n" +
 	"\x10InterventionKind\x12!\n" +
 	"\x1dINTERVENTION_KIND_UNSPECIFIED\x10\x00\x12\x1b\n" +
 	"\x17INTERVENTION_KIND_STEAL\x10\x01\x12#\n" +
@@ -6037,176 +7074,201 @@ func file_lockkeeper__wire_proto_rawDescGZIP() []byte {
 	return file_lockkeeper__wire_proto_rawDescData
 }
 
-var file_lockkeeper__wire_proto_enumTypes = make([]protoimpl.EnumInfo, 10)
-var file_lockkeeper__wire_proto_msgTypes = make([]protoimpl.MessageInfo, 62)
+var file_lockkeeper__wire_proto_enumTypes = make([]protoimpl.EnumInfo, 12)
+var file_lockkeeper__wire_proto_msgTypes = make([]protoimpl.MessageInfo, 71)
 var file_lockkeeper__wire_proto_goTypes = []any{
 	(NoticeKind)(0),                // 0: lockkeeper.wire.NoticeKind
 	(ClaimMode)(0),                 // 1: lockkeeper.wire.ClaimMode
-	(SessionEndReason)(0),          // 2: lockkeeper.wire.SessionEndReason
-	(RefusalCode)(0),               // 3: lockkeeper.wire.RefusalCode
-	(ClaimRole)(0),                 // 4: lockkeeper.wire.ClaimRole
-	(InterventionKind)(0),          // 5: lockkeeper.wire.InterventionKind
-	(ChangeKind)(0),                // 6: lockkeeper.wire.ChangeKind
-	(LeaveReason)(0),               // 7: lockkeeper.wire.LeaveReason
-	(NodeRole)(0),                  // 8: lockkeeper.wire.NodeRole
-	(ResourceKind)(0),              // 9: lockkeeper.wire.ResourceKind
-	(*SessionCredentials)(nil),     // 10: lockkeeper.wire.SessionCredentials
-	(*KeepAliveRequest)(nil),       // 11: lockkeeper.wire.KeepAliveRequest
-	(*KeepAliveResponse)(nil),      // 12: lockkeeper.wire.KeepAliveResponse
-	(*CloseSessionRequest)(nil),    // 13: lockkeeper.wire.CloseSessionRequest
-	(*CloseSessionResponse)(nil),   // 14: lockkeeper.wire.CloseSessionResponse
-	(*ClaimNotice)(nil),            // 15: lockkeeper.wire.ClaimNotice
-	(*AcquireRequest)(nil),         // 16: lockkeeper.wire.AcquireRequest
-	(*AcquireResponse)(nil),        // 17: lockkeeper.wire.AcquireResponse
-	(*AcquireAnyRequest)(nil),      // 18: lockkeeper.wire.AcquireAnyRequest
-	(*AcquireAnyResponse)(nil),     // 19: lockkeeper.wire.AcquireAnyResponse
-	(*NameGrant)(nil),              // 20: lockkeeper.wire.NameGrant
-	(*StoredResult)(nil),           // 21: lockkeeper.wire.StoredResult
-	(*ReleaseRequest)(nil),         // 22: lockkeeper.wire.ReleaseRequest
-	(*ReleaseResponse)(nil),        // 23: lockkeeper.wire.ReleaseResponse
-	(*CancelRequest)(nil),          // 24: lockkeeper.wire.CancelRequest
-	(*CancelResponse)(nil),         // 25: lockkeeper.wire.CancelResponse
-	(*UpdateRequest)(nil),          // 26: lockkeeper.wire.UpdateRequest
-	(*UpdateResponse)(nil),         // 27: lockkeeper.wire.UpdateResponse
-	(*DowngradeRequest)(nil),       // 28: lockkeeper.wire.DowngradeRequest
-	(*DowngradeResponse)(nil),      // 29: lockkeeper.wire.DowngradeResponse
-	(*FinishRequest)(nil),          // 30: lockkeeper.wire.FinishRequest
-	(*FinishResponse)(nil),         // 31: lockkeeper.wire.FinishResponse
-	(*ForceReleaseRequest)(nil),    // 32: lockkeeper.wire.ForceReleaseRequest
-	(*ForceReleaseResponse)(nil),   // 33: lockkeeper.wire.ForceReleaseResponse
-	(*RequestReleaseRequest)(nil),  // 34: lockkeeper.wire.RequestReleaseRequest
-	(*RequestReleaseResponse)(nil), // 35: lockkeeper.wire.RequestReleaseResponse
-	(*SuspendRequest)(nil),         // 36: lockkeeper.wire.SuspendRequest
-	(*SuspendResponse)(nil),        // 37: lockkeeper.wire.SuspendResponse
-	(*ResumeRequest)(nil),          // 38: lockkeeper.wire.ResumeRequest
-	(*ResumeResponse)(nil),         // 39: lockkeeper.wire.ResumeResponse
-	(*ResizeRequest)(nil),          // 40: lockkeeper.wire.ResizeRequest
-	(*ResizeResponse)(nil),         // 41: lockkeeper.wire.ResizeResponse
-	(*SettleRequest)(nil),          // 42: lockkeeper.wire.SettleRequest
-	(*SettleResponse)(nil),         // 43: lockkeeper.wire.SettleResponse
-	(*AttachRequest)(nil),          // 44: lockkeeper.wire.AttachRequest
-	(*ClientHello)(nil),            // 45: lockkeeper.wire.ClientHello
-	(*NumberedRequest)(nil),        // 46: lockkeeper.wire.NumberedRequest
-	(*AttachResponse)(nil),         // 47: lockkeeper.wire.AttachResponse
-	(*Welcome)(nil),                // 48: lockkeeper.wire.Welcome
-	(*NumberedReply)(nil),          // 49: lockkeeper.wire.NumberedReply
-	(*SessionEnded)(nil),           // 50: lockkeeper.wire.SessionEnded
-	(*Refusal)(nil),                // 51: lockkeeper.wire.Refusal
-	(*GetNameRequest)(nil),         // 52: lockkeeper.wire.GetNameRequest
-	(*GetNameResponse)(nil),        // 53: lockkeeper.wire.GetNameResponse
-	(*ListClaimsRequest)(nil),      // 54: lockkeeper.wire.ListClaimsRequest
-	(*ListClaimsResponse)(nil),     // 55: lockkeeper.wire.ListClaimsResponse
-	(*ResultUsage)(nil),            // 56: lockkeeper.wire.ResultUsage
-	(*NameState)(nil),              // 57: lockkeeper.wire.NameState
-	(*ClaimState)(nil),             // 58: lockkeeper.wire.ClaimState
-	(*NameSuspension)(nil),         // 59: lockkeeper.wire.NameSuspension
-	(*NameIntervention)(nil),       // 60: lockkeeper.wire.NameIntervention
-	(*NameUsage)(nil),              // 61: lockkeeper.wire.NameUsage
-	(*WatchRequest)(nil),           // 62: lockkeeper.wire.WatchRequest
-	(*WatchResponse)(nil),          // 63: lockkeeper.wire.WatchResponse
-	(*ClaimChange)(nil),            // 64: lockkeeper.wire.ClaimChange
-	(*Topology)(nil),               // 65: lockkeeper.wire.Topology
-	(*TopologyMember)(nil),         // 66: lockkeeper.wire.TopologyMember
-	(*GetStatusRequest)(nil),       // 67: lockkeeper.wire.GetStatusRequest
-	(*GetStatusResponse)(nil),      // 68: lockkeeper.wire.GetStatusResponse
-	(*ResourceReserve)(nil),        // 69: lockkeeper.wire.ResourceReserve
-	(*PortStatus)(nil),             // 70: lockkeeper.wire.PortStatus
-	(*CallStart)(nil),              // 71: lockkeeper.wire.CallStart
+	(ScheduleReportKind)(0),        // 2: lockkeeper.wire.ScheduleReportKind
+	(SessionEndReason)(0),          // 3: lockkeeper.wire.SessionEndReason
+	(RefusalCode)(0),               // 4: lockkeeper.wire.RefusalCode
+	(ClaimRole)(0),                 // 5: lockkeeper.wire.ClaimRole
+	(RunOutcome)(0),                // 6: lockkeeper.wire.RunOutcome
+	(InterventionKind)(0),          // 7: lockkeeper.wire.InterventionKind
+	(ChangeKind)(0),                // 8: lockkeeper.wire.ChangeKind
+	(LeaveReason)(0),               // 9: lockkeeper.wire.LeaveReason
+	(NodeRole)(0),                  // 10: lockkeeper.wire.NodeRole
+	(ResourceKind)(0),              // 11: lockkeeper.wire.ResourceKind
+	(*SessionCredentials)(nil),     // 12: lockkeeper.wire.SessionCredentials
+	(*KeepAliveRequest)(nil),       // 13: lockkeeper.wire.KeepAliveRequest
+	(*KeepAliveResponse)(nil),      // 14: lockkeeper.wire.KeepAliveResponse
+	(*CloseSessionRequest)(nil),    // 15: lockkeeper.wire.CloseSessionRequest
+	(*CloseSessionResponse)(nil),   // 16: lockkeeper.wire.CloseSessionResponse
+	(*ClaimNotice)(nil),            // 17: lockkeeper.wire.ClaimNotice
+	(*AcquireRequest)(nil),         // 18: lockkeeper.wire.AcquireRequest
+	(*ScheduleOffer)(nil),          // 19: lockkeeper.wire.ScheduleOffer
+	(*AcquireResponse)(nil),        // 20: lockkeeper.wire.AcquireResponse
+	(*ScheduleReport)(nil),         // 21: lockkeeper.wire.ScheduleReport
+	(*AcquireAnyRequest)(nil),      // 22: lockkeeper.wire.AcquireAnyRequest
+	(*AcquireAnyResponse)(nil),     // 23: lockkeeper.wire.AcquireAnyResponse
+	(*NameGrant)(nil),              // 24: lockkeeper.wire.NameGrant
+	(*StoredResult)(nil),           // 25: lockkeeper.wire.StoredResult
+	(*ReleaseRequest)(nil),         // 26: lockkeeper.wire.ReleaseRequest
+	(*ReleaseResponse)(nil),        // 27: lockkeeper.wire.ReleaseResponse
+	(*CancelRequest)(nil),          // 28: lockkeeper.wire.CancelRequest
+	(*CancelResponse)(nil),         // 29: lockkeeper.wire.CancelResponse
+	(*UpdateRequest)(nil),          // 30: lockkeeper.wire.UpdateRequest
+	(*UpdateResponse)(nil),         // 31: lockkeeper.wire.UpdateResponse
+	(*DowngradeRequest)(nil),       // 32: lockkeeper.wire.DowngradeRequest
+	(*DowngradeResponse)(nil),      // 33: lockkeeper.wire.DowngradeResponse
+	(*FinishRequest)(nil),          // 34: lockkeeper.wire.FinishRequest
+	(*FinishResponse)(nil),         // 35: lockkeeper.wire.FinishResponse
+	(*ForceReleaseRequest)(nil),    // 36: lockkeeper.wire.ForceReleaseRequest
+	(*ForceReleaseResponse)(nil),   // 37: lockkeeper.wire.ForceReleaseResponse
+	(*RequestReleaseRequest)(nil),  // 38: lockkeeper.wire.RequestReleaseRequest
+	(*RequestReleaseResponse)(nil), // 39: lockkeeper.wire.RequestReleaseResponse
+	(*SuspendRequest)(nil),         // 40: lockkeeper.wire.SuspendRequest
+	(*SuspendResponse)(nil),        // 41: lockkeeper.wire.SuspendResponse
+	(*ResumeRequest)(nil),          // 42: lockkeeper.wire.ResumeRequest
+	(*ResumeResponse)(nil),         // 43: lockkeeper.wire.ResumeResponse
+	(*ResizeRequest)(nil),          // 44: lockkeeper.wire.ResizeRequest
+	(*ResizeResponse)(nil),         // 45: lockkeeper.wire.ResizeResponse
+	(*SettleRequest)(nil),          // 46: lockkeeper.wire.SettleRequest
+	(*SettleResponse)(nil),         // 47: lockkeeper.wire.SettleResponse
+	(*RunScheduleRequest)(nil),     // 48: lockkeeper.wire.RunScheduleRequest
+	(*RunScheduleResponse)(nil),    // 49: lockkeeper.wire.RunScheduleResponse
+	(*ForgetScheduleRequest)(nil),  // 50: lockkeeper.wire.ForgetScheduleRequest
+	(*ForgetScheduleResponse)(nil), // 51: lockkeeper.wire.ForgetScheduleResponse
+	(*AttachRequest)(nil),          // 52: lockkeeper.wire.AttachRequest
+	(*ClientHello)(nil),            // 53: lockkeeper.wire.ClientHello
+	(*NumberedRequest)(nil),        // 54: lockkeeper.wire.NumberedRequest
+	(*AttachResponse)(nil),         // 55: lockkeeper.wire.AttachResponse
+	(*Welcome)(nil),                // 56: lockkeeper.wire.Welcome
+	(*NumberedReply)(nil),          // 57: lockkeeper.wire.NumberedReply
+	(*SessionEnded)(nil),           // 58: lockkeeper.wire.SessionEnded
+	(*Refusal)(nil),                // 59: lockkeeper.wire.Refusal
+	(*GetNameRequest)(nil),         // 60: lockkeeper.wire.GetNameRequest
+	(*GetNameResponse)(nil),        // 61: lockkeeper.wire.GetNameResponse
+	(*ListClaimsRequest)(nil),      // 62: lockkeeper.wire.ListClaimsRequest
+	(*ListClaimsResponse)(nil),     // 63: lockkeeper.wire.ListClaimsResponse
+	(*ScheduleState)(nil),          // 64: lockkeeper.wire.ScheduleState
+	(*ScheduleTime)(nil),           // 65: lockkeeper.wire.ScheduleTime
+	(*ScheduleRun)(nil),            // 66: lockkeeper.wire.ScheduleRun
+	(*ResultUsage)(nil),            // 67: lockkeeper.wire.ResultUsage
+	(*NameState)(nil),              // 68: lockkeeper.wire.NameState
+	(*ClaimState)(nil),             // 69: lockkeeper.wire.ClaimState
+	(*NameSuspension)(nil),         // 70: lockkeeper.wire.NameSuspension
+	(*NameIntervention)(nil),       // 71: lockkeeper.wire.NameIntervention
+	(*NameUsage)(nil),              // 72: lockkeeper.wire.NameUsage
+	(*WatchRequest)(nil),           // 73: lockkeeper.wire.WatchRequest
+	(*WatchResponse)(nil),          // 74: lockkeeper.wire.WatchResponse
+	(*ClaimChange)(nil),            // 75: lockkeeper.wire.ClaimChange
+	(*Topology)(nil),               // 76: lockkeeper.wire.Topology
+	(*TopologyMember)(nil),         // 77: lockkeeper.wire.TopologyMember
+	(*GetStatusRequest)(nil),       // 78: lockkeeper.wire.GetStatusRequest
+	(*GetStatusResponse)(nil),      // 79: lockkeeper.wire.GetStatusResponse
+	(*ResourceReserve)(nil),        // 80: lockkeeper.wire.ResourceReserve
+	(*PortStatus)(nil),             // 81: lockkeeper.wire.PortStatus
+	(*CallStart)(nil),              // 82: lockkeeper.wire.CallStart
 }
 var file_lockkeeper__wire_proto_depIdxs = []int32{
-	10, // 0: lockkeeper.wire.KeepAliveRequest.session:type_name -> lockkeeper.wire.SessionCredentials
-	15, // 1: lockkeeper.wire.KeepAliveResponse.notices:type_name -> lockkeeper.wire.ClaimNotice
-	10, // 2: lockkeeper.wire.CloseSessionRequest.session:type_name -> lockkeeper.wire.SessionCredentials
-	0,  // 3: lockkeeper.wire.ClaimNotice.kind:type_name -> lockkeeper.wire.NoticeKind
-	10, // 4: lockkeeper.wire.AcquireRequest.session:type_name -> lockkeeper.wire.SessionCredentials
-	1,  // 5: lockkeeper.wire.AcquireRequest.mode:type_name -> lockkeeper.wire.ClaimMode
-	21, // 6: lockkeeper.wire.AcquireResponse.stored_result:type_name -> lockkeeper.wire.StoredResult
-	10, // 7: lockkeeper.wire.AcquireAnyRequest.session:type_name -> lockkeeper.wire.SessionCredentials
-	20, // 8: lockkeeper.wire.AcquireAnyResponse.grants:type_name -> lockkeeper.wire.NameGrant
-	10, // 9: lockkeeper.wire.ReleaseRequest.session:type_name -> lockkeeper.wire.SessionCredentials
-	10, // 10: lockkeeper.wire.CancelRequest.session:type_name -> lockkeeper.wire.SessionCredentials
-	10, // 11: lockkeeper.wire.UpdateRequest.session:type_name -> lockkeeper.wire.SessionCredentials
-	10, // 12: lockkeeper.wire.DowngradeRequest.session:type_name -> lockkeeper.wire.SessionCredentials
-	10, // 13: lockkeeper.wire.FinishRequest.session:type_name -> lockkeeper.wire.SessionCredentials
-	10, // 14: lockkeeper.wire.ForceReleaseRequest.session:type_name -> lockkeeper.wire.SessionCredentials
-	10, // 15: lockkeeper.wire.RequestReleaseRequest.session:type_name -> lockkeeper.wire.SessionCredentials
-	10, // 16: lockkeeper.wire.SuspendRequest.session:type_name -> lockkeeper.wire.SessionCredentials
-	10, // 17: lockkeeper.wire.ResumeRequest.session:type_name -> lockkeeper.wire.SessionCredentials
-	10, // 18: lockkeeper.wire.ResizeRequest.session:type_name -> lockkeeper.wire.SessionCredentials
-	10, // 19: lockkeeper.wire.SettleRequest.session:type_name -> lockkeeper.wire.SessionCredentials
-	45, // 20: lockkeeper.wire.AttachRequest.hello:type_name -> lockkeeper.wire.ClientHello
-	46, // 21: lockkeeper.wire.AttachRequest.requests:type_name -> lockkeeper.wire.NumberedRequest
-	10, // 22: lockkeeper.wire.ClientHello.session:type_name -> lockkeeper.wire.SessionCredentials
-	16, // 23: lockkeeper.wire.NumberedRequest.acquire:type_name -> lockkeeper.wire.AcquireRequest
-	22, // 24: lockkeeper.wire.NumberedRequest.release:type_name -> lockkeeper.wire.ReleaseRequest
-	24, // 25: lockkeeper.wire.NumberedRequest.cancel:type_name -> lockkeeper.wire.CancelRequest
-	11, // 26: lockkeeper.wire.NumberedRequest.keep_alive:type_name -> lockkeeper.wire.KeepAliveRequest
-	13, // 27: lockkeeper.wire.NumberedRequest.close_session:type_name -> lockkeeper.wire.CloseSessionRequest
-	26, // 28: lockkeeper.wire.NumberedRequest.update:type_name -> lockkeeper.wire.UpdateRequest
-	28, // 29: lockkeeper.wire.NumberedRequest.downgrade:type_name -> lockkeeper.wire.DowngradeRequest
-	32, // 30: lockkeeper.wire.NumberedRequest.force_release:type_name -> lockkeeper.wire.ForceReleaseRequest
-	34, // 31: lockkeeper.wire.NumberedRequest.request_release:type_name -> lockkeeper.wire.RequestReleaseRequest
-	36, // 32: lockkeeper.wire.NumberedRequest.suspend:type_name -> lockkeeper.wire.SuspendRequest
-	38, // 33: lockkeeper.wire.NumberedRequest.resume:type_name -> lockkeeper.wire.ResumeRequest
-	18, // 34: lockkeeper.wire.NumberedRequest.acquire_any:type_name -> lockkeeper.wire.AcquireAnyRequest
-	40, // 35: lockkeeper.wire.NumberedRequest.resize:type_name -> lockkeeper.wire.ResizeRequest
-	30, // 36: lockkeeper.wire.NumberedRequest.finish:type_name -> lockkeeper.wire.FinishRequest
-	42, // 37: lockkeeper.wire.NumberedRequest.settle:type_name -> lockkeeper.wire.SettleRequest
-	48, // 38: lockkeeper.wire.AttachResponse.welcome:type_name -> lockkeeper.wire.Welcome
-	49, // 39: lockkeeper.wire.AttachResponse.replies:type_name -> lockkeeper.wire.NumberedReply
-	65, // 40: lockkeeper.wire.AttachResponse.topology:type_name -> lockkeeper.wire.Topology
-	50, // 41: lockkeeper.wire.AttachResponse.session_ended:type_name -> lockkeeper.wire.SessionEnded
-	15, // 42: lockkeeper.wire.AttachResponse.notices:type_name -> lockkeeper.wire.ClaimNotice
-	10, // 43: lockkeeper.wire.Welcome.session:type_name -> lockkeeper.wire.SessionCredentials
-	65, // 44: lockkeeper.wire.Welcome.topology:type_name -> lockkeeper.wire.Topology
-	51, // 45: lockkeeper.wire.NumberedReply.refusal:type_name -> lockkeeper.wire.Refusal
-	17, // 46: lockkeeper.wire.NumberedReply.acquire:type_name -> lockkeeper.wire.AcquireResponse
-	23, // 47: lockkeeper.wire.NumberedReply.release:type_name -> lockkeeper.wire.ReleaseResponse
-	25, // 48: lockkeeper.wire.NumberedReply.cancel:type_name -> lockkeeper.wire.CancelResponse
-	12, // 49: lockkeeper.wire.NumberedReply.keep_alive:type_name -> lockkeeper.wire.KeepAliveResponse
-	14, // 50: lockkeeper.wire.NumberedReply.close_session:type_name -> lockkeeper.wire.CloseSessionResponse
-	27, // 51: lockkeeper.wire.NumberedReply.update:type_name -> lockkeeper.wire.UpdateResponse
-	29, // 52: lockkeeper.wire.NumberedReply.downgrade:type_name -> lockkeeper.wire.DowngradeResponse
-	33, // 53: lockkeeper.wire.NumberedReply.force_release:type_name -> lockkeeper.wire.ForceReleaseResponse
-	35, // 54: lockkeeper.wire.NumberedReply.request_release:type_name -> lockkeeper.wire.RequestReleaseResponse
-	37, // 55: lockkeeper.wire.NumberedReply.suspend:type_name -> lockkeeper.wire.SuspendResponse
-	39, // 56: lockkeeper.wire.NumberedReply.resume:type_name -> lockkeeper.wire.ResumeResponse
-	19, // 57: lockkeeper.wire.NumberedReply.acquire_any:type_name -> lockkeeper.wire.AcquireAnyResponse
-	41, // 58: lockkeeper.wire.NumberedReply.resize:type_name -> lockkeeper.wire.ResizeResponse
-	31, // 59: lockkeeper.wire.NumberedReply.finish:type_name -> lockkeeper.wire.FinishResponse
-	43, // 60: lockkeeper.wire.NumberedReply.settle:type_name -> lockkeeper.wire.SettleResponse
-	2,  // 61: lockkeeper.wire.SessionEnded.reason:type_name -> lockkeeper.wire.SessionEndReason
-	3,  // 62: lockkeeper.wire.Refusal.code:type_name -> lockkeeper.wire.RefusalCode
-	57, // 63: lockkeeper.wire.GetNameResponse.name:type_name -> lockkeeper.wire.NameState
-	4,  // 64: lockkeeper.wire.ListClaimsRequest.role:type_name -> lockkeeper.wire.ClaimRole
-	58, // 65: lockkeeper.wire.ListClaimsResponse.claims:type_name -> lockkeeper.wire.ClaimState
-	58, // 66: lockkeeper.wire.NameState.holders:type_name -> lockkeeper.wire.ClaimState
-	58, // 67: lockkeeper.wire.NameState.waiters:type_name -> lockkeeper.wire.ClaimState
-	58, // 68: lockkeeper.wire.NameState.members:type_name -> lockkeeper.wire.ClaimState
-	59, // 69: lockkeeper.wire.NameState.suspension:type_name -> lockkeeper.wire.NameSuspension
-	21, // 70: lockkeeper.wire.NameState.stored_result:type_name -> lockkeeper.wire.StoredResult
-	60, // 71: lockkeeper.wire.NameState.interventions:type_name -> lockkeeper.wire.NameIntervention
-	61, // 72: lockkeeper.wire.NameState.usage:type_name -> lockkeeper.wire.NameUsage
-	1,  // 73: lockkeeper.wire.ClaimState.mode:type_name -> lockkeeper.wire.ClaimMode
-	5,  // 74: lockkeeper.wire.NameIntervention.kind:type_name -> lockkeeper.wire.InterventionKind
-	57, // 75: lockkeeper.wire.WatchResponse.state:type_name -> lockkeeper.wire.NameState
-	64, // 76: lockkeeper.wire.WatchResponse.changes:type_name -> lockkeeper.wire.ClaimChange
-	6,  // 77: lockkeeper.wire.ClaimChange.kind:type_name -> lockkeeper.wire.ChangeKind
-	58, // 78: lockkeeper.wire.ClaimChange.claim:type_name -> lockkeeper.wire.ClaimState
-	7,  // 79: lockkeeper.wire.ClaimChange.reason:type_name -> lockkeeper.wire.LeaveReason
-	66, // 80: lockkeeper.wire.Topology.members:type_name -> lockkeeper.wire.TopologyMember
-	8,  // 81: lockkeeper.wire.GetStatusResponse.role:type_name -> lockkeeper.wire.NodeRole
-	65, // 82: lockkeeper.wire.GetStatusResponse.topology:type_name -> lockkeeper.wire.Topology
-	69, // 83: lockkeeper.wire.GetStatusResponse.reserves:type_name -> lockkeeper.wire.ResourceReserve
-	70, // 84: lockkeeper.wire.GetStatusResponse.client_port:type_name -> lockkeeper.wire.PortStatus
-	70, // 85: lockkeeper.wire.GetStatusResponse.peer_port:type_name -> lockkeeper.wire.PortStatus
-	56, // 86: lockkeeper.wire.GetStatusResponse.results:type_name -> lockkeeper.wire.ResultUsage
-	9,  // 87: lockkeeper.wire.ResourceReserve.resource:type_name -> lockkeeper.wire.ResourceKind
-	88, // [88:88] is the sub-list for method output_type
-	88, // [88:88] is the sub-list for method input_type
-	88, // [88:88] is the sub-list for extension type_name
-	88, // [88:88] is the sub-list for extension extendee
-	0,  // [0:88] is the sub-list for field type_name
+	12,  // 0: lockkeeper.wire.KeepAliveRequest.session:type_name -> lockkeeper.wire.SessionCredentials
+	17,  // 1: lockkeeper.wire.KeepAliveResponse.notices:type_name -> lockkeeper.wire.ClaimNotice
+	12,  // 2: lockkeeper.wire.CloseSessionRequest.session:type_name -> lockkeeper.wire.SessionCredentials
+	0,   // 3: lockkeeper.wire.ClaimNotice.kind:type_name -> lockkeeper.wire.NoticeKind
+	12,  // 4: lockkeeper.wire.AcquireRequest.session:type_name -> lockkeeper.wire.SessionCredentials
+	1,   // 5: lockkeeper.wire.AcquireRequest.mode:type_name -> lockkeeper.wire.ClaimMode
+	19,  // 6: lockkeeper.wire.AcquireRequest.schedule:type_name -> lockkeeper.wire.ScheduleOffer
+	25,  // 7: lockkeeper.wire.AcquireResponse.stored_result:type_name -> lockkeeper.wire.StoredResult
+	21,  // 8: lockkeeper.wire.AcquireResponse.report:type_name -> lockkeeper.wire.ScheduleReport
+	2,   // 9: lockkeeper.wire.ScheduleReport.kind:type_name -> lockkeeper.wire.ScheduleReportKind
+	12,  // 10: lockkeeper.wire.AcquireAnyRequest.session:type_name -> lockkeeper.wire.SessionCredentials
+	24,  // 11: lockkeeper.wire.AcquireAnyResponse.grants:type_name -> lockkeeper.wire.NameGrant
+	12,  // 12: lockkeeper.wire.ReleaseRequest.session:type_name -> lockkeeper.wire.SessionCredentials
+	12,  // 13: lockkeeper.wire.CancelRequest.session:type_name -> lockkeeper.wire.SessionCredentials
+	12,  // 14: lockkeeper.wire.UpdateRequest.session:type_name -> lockkeeper.wire.SessionCredentials
+	12,  // 15: lockkeeper.wire.DowngradeRequest.session:type_name -> lockkeeper.wire.SessionCredentials
+	12,  // 16: lockkeeper.wire.FinishRequest.session:type_name -> lockkeeper.wire.SessionCredentials
+	12,  // 17: lockkeeper.wire.ForceReleaseRequest.session:type_name -> lockkeeper.wire.SessionCredentials
+	12,  // 18: lockkeeper.wire.RequestReleaseRequest.session:type_name -> lockkeeper.wire.SessionCredentials
+	12,  // 19: lockkeeper.wire.SuspendRequest.session:type_name -> lockkeeper.wire.SessionCredentials
+	12,  // 20: lockkeeper.wire.ResumeRequest.session:type_name -> lockkeeper.wire.SessionCredentials
+	12,  // 21: lockkeeper.wire.ResizeRequest.session:type_name -> lockkeeper.wire.SessionCredentials
+	12,  // 22: lockkeeper.wire.SettleRequest.session:type_name -> lockkeeper.wire.SessionCredentials
+	12,  // 23: lockkeeper.wire.RunScheduleRequest.session:type_name -> lockkeeper.wire.SessionCredentials
+	12,  // 24: lockkeeper.wire.ForgetScheduleRequest.session:type_name -> lockkeeper.wire.SessionCredentials
+	53,  // 25: lockkeeper.wire.AttachRequest.hello:type_name -> lockkeeper.wire.ClientHello
+	54,  // 26: lockkeeper.wire.AttachRequest.requests:type_name -> lockkeeper.wire.NumberedRequest
+	12,  // 27: lockkeeper.wire.ClientHello.session:type_name -> lockkeeper.wire.SessionCredentials
+	18,  // 28: lockkeeper.wire.NumberedRequest.acquire:type_name -> lockkeeper.wire.AcquireRequest
+	26,  // 29: lockkeeper.wire.NumberedRequest.release:type_name -> lockkeeper.wire.ReleaseRequest
+	28,  // 30: lockkeeper.wire.NumberedRequest.cancel:type_name -> lockkeeper.wire.CancelRequest
+	13,  // 31: lockkeeper.wire.NumberedRequest.keep_alive:type_name -> lockkeeper.wire.KeepAliveRequest
+	15,  // 32: lockkeeper.wire.NumberedRequest.close_session:type_name -> lockkeeper.wire.CloseSessionRequest
+	30,  // 33: lockkeeper.wire.NumberedRequest.update:type_name -> lockkeeper.wire.UpdateRequest
+	32,  // 34: lockkeeper.wire.NumberedRequest.downgrade:type_name -> lockkeeper.wire.DowngradeRequest
+	36,  // 35: lockkeeper.wire.NumberedRequest.force_release:type_name -> lockkeeper.wire.ForceReleaseRequest
+	38,  // 36: lockkeeper.wire.NumberedRequest.request_release:type_name -> lockkeeper.wire.RequestReleaseRequest
+	40,  // 37: lockkeeper.wire.NumberedRequest.suspend:type_name -> lockkeeper.wire.SuspendRequest
+	42,  // 38: lockkeeper.wire.NumberedRequest.resume:type_name -> lockkeeper.wire.ResumeRequest
+	22,  // 39: lockkeeper.wire.NumberedRequest.acquire_any:type_name -> lockkeeper.wire.AcquireAnyRequest
+	44,  // 40: lockkeeper.wire.NumberedRequest.resize:type_name -> lockkeeper.wire.ResizeRequest
+	34,  // 41: lockkeeper.wire.NumberedRequest.finish:type_name -> lockkeeper.wire.FinishRequest
+	46,  // 42: lockkeeper.wire.NumberedRequest.settle:type_name -> lockkeeper.wire.SettleRequest
+	48,  // 43: lockkeeper.wire.NumberedRequest.run_schedule:type_name -> lockkeeper.wire.RunScheduleRequest
+	50,  // 44: lockkeeper.wire.NumberedRequest.forget_schedule:type_name -> lockkeeper.wire.ForgetScheduleRequest
+	56,  // 45: lockkeeper.wire.AttachResponse.welcome:type_name -> lockkeeper.wire.Welcome
+	57,  // 46: lockkeeper.wire.AttachResponse.replies:type_name -> lockkeeper.wire.NumberedReply
+	76,  // 47: lockkeeper.wire.AttachResponse.topology:type_name -> lockkeeper.wire.Topology
+	58,  // 48: lockkeeper.wire.AttachResponse.session_ended:type_name -> lockkeeper.wire.SessionEnded
+	17,  // 49: lockkeeper.wire.AttachResponse.notices:type_name -> lockkeeper.wire.ClaimNotice
+	12,  // 50: lockkeeper.wire.Welcome.session:type_name -> lockkeeper.wire.SessionCredentials
+	76,  // 51: lockkeeper.wire.Welcome.topology:type_name -> lockkeeper.wire.Topology
+	59,  // 52: lockkeeper.wire.NumberedReply.refusal:type_name -> lockkeeper.wire.Refusal
+	20,  // 53: lockkeeper.wire.NumberedReply.acquire:type_name -> lockkeeper.wire.AcquireResponse
+	27,  // 54: lockkeeper.wire.NumberedReply.release:type_name -> lockkeeper.wire.ReleaseResponse
+	29,  // 55: lockkeeper.wire.NumberedReply.cancel:type_name -> lockkeeper.wire.CancelResponse
+	14,  // 56: lockkeeper.wire.NumberedReply.keep_alive:type_name -> lockkeeper.wire.KeepAliveResponse
+	16,  // 57: lockkeeper.wire.NumberedReply.close_session:type_name -> lockkeeper.wire.CloseSessionResponse
+	31,  // 58: lockkeeper.wire.NumberedReply.update:type_name -> lockkeeper.wire.UpdateResponse
+	33,  // 59: lockkeeper.wire.NumberedReply.downgrade:type_name -> lockkeeper.wire.DowngradeResponse
+	37,  // 60: lockkeeper.wire.NumberedReply.force_release:type_name -> lockkeeper.wire.ForceReleaseResponse
+	39,  // 61: lockkeeper.wire.NumberedReply.request_release:type_name -> lockkeeper.wire.RequestReleaseResponse
+	41,  // 62: lockkeeper.wire.NumberedReply.suspend:type_name -> lockkeeper.wire.SuspendResponse
+	43,  // 63: lockkeeper.wire.NumberedReply.resume:type_name -> lockkeeper.wire.ResumeResponse
+	23,  // 64: lockkeeper.wire.NumberedReply.acquire_any:type_name -> lockkeeper.wire.AcquireAnyResponse
+	45,  // 65: lockkeeper.wire.NumberedReply.resize:type_name -> lockkeeper.wire.ResizeResponse
+	35,  // 66: lockkeeper.wire.NumberedReply.finish:type_name -> lockkeeper.wire.FinishResponse
+	47,  // 67: lockkeeper.wire.NumberedReply.settle:type_name -> lockkeeper.wire.SettleResponse
+	49,  // 68: lockkeeper.wire.NumberedReply.run_schedule:type_name -> lockkeeper.wire.RunScheduleResponse
+	51,  // 69: lockkeeper.wire.NumberedReply.forget_schedule:type_name -> lockkeeper.wire.ForgetScheduleResponse
+	3,   // 70: lockkeeper.wire.SessionEnded.reason:type_name -> lockkeeper.wire.SessionEndReason
+	4,   // 71: lockkeeper.wire.Refusal.code:type_name -> lockkeeper.wire.RefusalCode
+	68,  // 72: lockkeeper.wire.GetNameResponse.name:type_name -> lockkeeper.wire.NameState
+	64,  // 73: lockkeeper.wire.GetNameResponse.schedule:type_name -> lockkeeper.wire.ScheduleState
+	5,   // 74: lockkeeper.wire.ListClaimsRequest.role:type_name -> lockkeeper.wire.ClaimRole
+	69,  // 75: lockkeeper.wire.ListClaimsResponse.claims:type_name -> lockkeeper.wire.ClaimState
+	65,  // 76: lockkeeper.wire.ScheduleState.times:type_name -> lockkeeper.wire.ScheduleTime
+	66,  // 77: lockkeeper.wire.ScheduleState.runs:type_name -> lockkeeper.wire.ScheduleRun
+	66,  // 78: lockkeeper.wire.ScheduleState.running:type_name -> lockkeeper.wire.ScheduleRun
+	6,   // 79: lockkeeper.wire.ScheduleRun.outcome:type_name -> lockkeeper.wire.RunOutcome
+	69,  // 80: lockkeeper.wire.NameState.holders:type_name -> lockkeeper.wire.ClaimState
+	69,  // 81: lockkeeper.wire.NameState.waiters:type_name -> lockkeeper.wire.ClaimState
+	69,  // 82: lockkeeper.wire.NameState.members:type_name -> lockkeeper.wire.ClaimState
+	70,  // 83: lockkeeper.wire.NameState.suspension:type_name -> lockkeeper.wire.NameSuspension
+	25,  // 84: lockkeeper.wire.NameState.stored_result:type_name -> lockkeeper.wire.StoredResult
+	71,  // 85: lockkeeper.wire.NameState.interventions:type_name -> lockkeeper.wire.NameIntervention
+	72,  // 86: lockkeeper.wire.NameState.usage:type_name -> lockkeeper.wire.NameUsage
+	1,   // 87: lockkeeper.wire.ClaimState.mode:type_name -> lockkeeper.wire.ClaimMode
+	7,   // 88: lockkeeper.wire.NameIntervention.kind:type_name -> lockkeeper.wire.InterventionKind
+	68,  // 89: lockkeeper.wire.WatchResponse.state:type_name -> lockkeeper.wire.NameState
+	75,  // 90: lockkeeper.wire.WatchResponse.changes:type_name -> lockkeeper.wire.ClaimChange
+	8,   // 91: lockkeeper.wire.ClaimChange.kind:type_name -> lockkeeper.wire.ChangeKind
+	69,  // 92: lockkeeper.wire.ClaimChange.claim:type_name -> lockkeeper.wire.ClaimState
+	9,   // 93: lockkeeper.wire.ClaimChange.reason:type_name -> lockkeeper.wire.LeaveReason
+	77,  // 94: lockkeeper.wire.Topology.members:type_name -> lockkeeper.wire.TopologyMember
+	10,  // 95: lockkeeper.wire.GetStatusResponse.role:type_name -> lockkeeper.wire.NodeRole
+	76,  // 96: lockkeeper.wire.GetStatusResponse.topology:type_name -> lockkeeper.wire.Topology
+	80,  // 97: lockkeeper.wire.GetStatusResponse.reserves:type_name -> lockkeeper.wire.ResourceReserve
+	81,  // 98: lockkeeper.wire.GetStatusResponse.client_port:type_name -> lockkeeper.wire.PortStatus
+	81,  // 99: lockkeeper.wire.GetStatusResponse.peer_port:type_name -> lockkeeper.wire.PortStatus
+	67,  // 100: lockkeeper.wire.GetStatusResponse.results:type_name -> lockkeeper.wire.ResultUsage
+	11,  // 101: lockkeeper.wire.ResourceReserve.resource:type_name -> lockkeeper.wire.ResourceKind
+	102, // [102:102] is the sub-list for method output_type
+	102, // [102:102] is the sub-list for method input_type
+	102, // [102:102] is the sub-list for extension type_name
+	102, // [102:102] is the sub-list for extension extendee
+	0,   // [0:102] is the sub-list for field type_name
 }
 
 func init() { file_lockkeeper__wire_proto_init() }
@@ -6215,11 +7277,11 @@ func file_lockkeeper__wire_proto_init() {
 		return
 	}
 	file_lockkeeper__wire_proto_msgTypes[6].OneofWrappers = []any{}
-	file_lockkeeper__wire_proto_msgTypes[7].OneofWrappers = []any{}
-	file_lockkeeper__wire_proto_msgTypes[20].OneofWrappers = []any{}
-	file_lockkeeper__wire_proto_msgTypes[32].OneofWrappers = []any{}
-	file_lockkeeper__wire_proto_msgTypes[35].OneofWrappers = []any{}
-	file_lockkeeper__wire_proto_msgTypes[36].OneofWrappers = []any{
+	file_lockkeeper__wire_proto_msgTypes[8].OneofWrappers = []any{}
+	file_lockkeeper__wire_proto_msgTypes[22].OneofWrappers = []any{}
+	file_lockkeeper__wire_proto_msgTypes[34].OneofWrappers = []any{}
+	file_lockkeeper__wire_proto_msgTypes[41].OneofWrappers = []any{}
+	file_lockkeeper__wire_proto_msgTypes[42].OneofWrappers = []any{
 		(*NumberedRequest_Acquire)(nil),
 		(*NumberedRequest_Release)(nil),
 		(*NumberedRequest_Cancel)(nil),
@@ -6235,8 +7297,10 @@ func file_lockkeeper__wire_proto_init() {
 		(*NumberedRequest_Resize)(nil),
 		(*NumberedRequest_Finish)(nil),
 		(*NumberedRequest_Settle)(nil),
+		(*NumberedRequest_RunSchedule)(nil),
+		(*NumberedRequest_ForgetSchedule)(nil),
 	}
-	file_lockkeeper__wire_proto_msgTypes[39].OneofWrappers = []any{
+	file_lockkeeper__wire_proto_msgTypes[45].OneofWrappers = []any{
 		(*NumberedReply_Refusal)(nil),
 		(*NumberedReply_Acquire)(nil),
 		(*NumberedReply_Release)(nil),
@@ -6253,20 +7317,25 @@ func file_lockkeeper__wire_proto_init() {
 		(*NumberedReply_Resize)(nil),
 		(*NumberedReply_Finish)(nil),
 		(*NumberedReply_Settle)(nil),
+		(*NumberedReply_RunSchedule)(nil),
+		(*NumberedReply_ForgetSchedule)(nil),
 	}
-	file_lockkeeper__wire_proto_msgTypes[41].OneofWrappers = []any{}
 	file_lockkeeper__wire_proto_msgTypes[47].OneofWrappers = []any{}
-	file_lockkeeper__wire_proto_msgTypes[48].OneofWrappers = []any{}
+	file_lockkeeper__wire_proto_msgTypes[49].OneofWrappers = []any{}
 	file_lockkeeper__wire_proto_msgTypes[52].OneofWrappers = []any{}
-	file_lockkeeper__wire_proto_msgTypes[55].OneofWrappers = []any{}
-	file_lockkeeper__wire_proto_msgTypes[58].OneofWrappers = []any{}
+	file_lockkeeper__wire_proto_msgTypes[54].OneofWrappers = []any{}
+	file_lockkeeper__wire_proto_msgTypes[56].OneofWrappers = []any{}
+	file_lockkeeper__wire_proto_msgTypes[57].OneofWrappers = []any{}
+	file_lockkeeper__wire_proto_msgTypes[61].OneofWrappers = []any{}
+	file_lockkeeper__wire_proto_msgTypes[64].OneofWrappers = []any{}
+	file_lockkeeper__wire_proto_msgTypes[67].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_lockkeeper__wire_proto_rawDesc), len(file_lockkeeper__wire_proto_rawDesc)),
-			NumEnums:      10,
-			NumMessages:   62,
+			NumEnums:      12,
+			NumMessages:   71,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -22,6 +22,14 @@ class ClaimMode(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     CLAIM_MODE_MEMBER: _ClassVar[ClaimMode]
     CLAIM_MODE_ONCE: _ClassVar[ClaimMode]
     CLAIM_MODE_WORK: _ClassVar[ClaimMode]
+    CLAIM_MODE_SCHEDULE: _ClassVar[ClaimMode]
+
+class ScheduleReportKind(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
+    __slots__ = ()
+    SCHEDULE_REPORT_KIND_UNSPECIFIED: _ClassVar[ScheduleReportKind]
+    SCHEDULE_REPORT_KIND_SKIPPED: _ClassVar[ScheduleReportKind]
+    SCHEDULE_REPORT_KIND_INTERRUPTED: _ClassVar[ScheduleReportKind]
+    SCHEDULE_REPORT_KIND_HELD_UP: _ClassVar[ScheduleReportKind]
 
 class SessionEndReason(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     __slots__ = ()
@@ -60,6 +68,14 @@ class ClaimRole(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     CLAIM_ROLE_HOLDER: _ClassVar[ClaimRole]
     CLAIM_ROLE_WAITER: _ClassVar[ClaimRole]
     CLAIM_ROLE_MEMBER: _ClassVar[ClaimRole]
+
+class RunOutcome(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
+    __slots__ = ()
+    RUN_OUTCOME_UNSPECIFIED: _ClassVar[RunOutcome]
+    RUN_OUTCOME_SUCCEEDED: _ClassVar[RunOutcome]
+    RUN_OUTCOME_FAILED: _ClassVar[RunOutcome]
+    RUN_OUTCOME_INTERRUPTED: _ClassVar[RunOutcome]
+    RUN_OUTCOME_SKIPPED: _ClassVar[RunOutcome]
 
 class InterventionKind(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     __slots__ = ()
@@ -113,6 +129,11 @@ CLAIM_MODE_PERMITS: ClaimMode
 CLAIM_MODE_MEMBER: ClaimMode
 CLAIM_MODE_ONCE: ClaimMode
 CLAIM_MODE_WORK: ClaimMode
+CLAIM_MODE_SCHEDULE: ClaimMode
+SCHEDULE_REPORT_KIND_UNSPECIFIED: ScheduleReportKind
+SCHEDULE_REPORT_KIND_SKIPPED: ScheduleReportKind
+SCHEDULE_REPORT_KIND_INTERRUPTED: ScheduleReportKind
+SCHEDULE_REPORT_KIND_HELD_UP: ScheduleReportKind
 SESSION_END_REASON_UNSPECIFIED: SessionEndReason
 SESSION_END_REASON_EXPIRED: SessionEndReason
 SESSION_END_REASON_CLOSED: SessionEndReason
@@ -142,6 +163,11 @@ CLAIM_ROLE_UNSPECIFIED: ClaimRole
 CLAIM_ROLE_HOLDER: ClaimRole
 CLAIM_ROLE_WAITER: ClaimRole
 CLAIM_ROLE_MEMBER: ClaimRole
+RUN_OUTCOME_UNSPECIFIED: RunOutcome
+RUN_OUTCOME_SUCCEEDED: RunOutcome
+RUN_OUTCOME_FAILED: RunOutcome
+RUN_OUTCOME_INTERRUPTED: RunOutcome
+RUN_OUTCOME_SKIPPED: RunOutcome
 INTERVENTION_KIND_UNSPECIFIED: InterventionKind
 INTERVENTION_KIND_STEAL: InterventionKind
 INTERVENTION_KIND_FORCE_RELEASE: InterventionKind
@@ -214,7 +240,7 @@ class ClaimNotice(_message.Message):
     def __init__(self, kind: _Optional[_Union[NoticeKind, str]] = ..., token: _Optional[int] = ..., note: _Optional[str] = ...) -> None: ...
 
 class AcquireRequest(_message.Message):
-    __slots__ = ("session", "slot", "seq", "names", "mode", "wait_ms", "if_available", "label", "data", "owner", "reentrant", "priority", "steal", "upgrade_token", "lock_delay_ms", "min_hold_ms", "permits", "capacity", "fingerprint", "trace_parent", "run", "ttl_ms", "description", "repeatable")
+    __slots__ = ("session", "slot", "seq", "names", "mode", "wait_ms", "if_available", "label", "data", "owner", "reentrant", "priority", "steal", "upgrade_token", "lock_delay_ms", "min_hold_ms", "permits", "capacity", "fingerprint", "trace_parent", "run", "ttl_ms", "description", "repeatable", "schedule")
     SESSION_FIELD_NUMBER: _ClassVar[int]
     SLOT_FIELD_NUMBER: _ClassVar[int]
     SEQ_FIELD_NUMBER: _ClassVar[int]
@@ -239,6 +265,7 @@ class AcquireRequest(_message.Message):
     TTL_MS_FIELD_NUMBER: _ClassVar[int]
     DESCRIPTION_FIELD_NUMBER: _ClassVar[int]
     REPEATABLE_FIELD_NUMBER: _ClassVar[int]
+    SCHEDULE_FIELD_NUMBER: _ClassVar[int]
     session: SessionCredentials
     slot: int
     seq: int
@@ -263,19 +290,48 @@ class AcquireRequest(_message.Message):
     ttl_ms: int
     description: str
     repeatable: bool
-    def __init__(self, session: _Optional[_Union[SessionCredentials, _Mapping]] = ..., slot: _Optional[int] = ..., seq: _Optional[int] = ..., names: _Optional[_Iterable[str]] = ..., mode: _Optional[_Union[ClaimMode, str]] = ..., wait_ms: _Optional[int] = ..., if_available: _Optional[bool] = ..., label: _Optional[str] = ..., data: _Optional[str] = ..., owner: _Optional[str] = ..., reentrant: _Optional[bool] = ..., priority: _Optional[int] = ..., steal: _Optional[bool] = ..., upgrade_token: _Optional[int] = ..., lock_delay_ms: _Optional[int] = ..., min_hold_ms: _Optional[int] = ..., permits: _Optional[int] = ..., capacity: _Optional[int] = ..., fingerprint: _Optional[str] = ..., trace_parent: _Optional[str] = ..., run: _Optional[int] = ..., ttl_ms: _Optional[int] = ..., description: _Optional[str] = ..., repeatable: _Optional[bool] = ...) -> None: ...
+    schedule: ScheduleOffer
+    def __init__(self, session: _Optional[_Union[SessionCredentials, _Mapping]] = ..., slot: _Optional[int] = ..., seq: _Optional[int] = ..., names: _Optional[_Iterable[str]] = ..., mode: _Optional[_Union[ClaimMode, str]] = ..., wait_ms: _Optional[int] = ..., if_available: _Optional[bool] = ..., label: _Optional[str] = ..., data: _Optional[str] = ..., owner: _Optional[str] = ..., reentrant: _Optional[bool] = ..., priority: _Optional[int] = ..., steal: _Optional[bool] = ..., upgrade_token: _Optional[int] = ..., lock_delay_ms: _Optional[int] = ..., min_hold_ms: _Optional[int] = ..., permits: _Optional[int] = ..., capacity: _Optional[int] = ..., fingerprint: _Optional[str] = ..., trace_parent: _Optional[str] = ..., run: _Optional[int] = ..., ttl_ms: _Optional[int] = ..., description: _Optional[str] = ..., repeatable: _Optional[bool] = ..., schedule: _Optional[_Union[ScheduleOffer, _Mapping]] = ...) -> None: ...
+
+class ScheduleOffer(_message.Message):
+    __slots__ = ("cron", "time_zone", "every_ms", "at_least_ms", "queue_when_late")
+    CRON_FIELD_NUMBER: _ClassVar[int]
+    TIME_ZONE_FIELD_NUMBER: _ClassVar[int]
+    EVERY_MS_FIELD_NUMBER: _ClassVar[int]
+    AT_LEAST_MS_FIELD_NUMBER: _ClassVar[int]
+    QUEUE_WHEN_LATE_FIELD_NUMBER: _ClassVar[int]
+    cron: str
+    time_zone: str
+    every_ms: int
+    at_least_ms: int
+    queue_when_late: bool
+    def __init__(self, cron: _Optional[str] = ..., time_zone: _Optional[str] = ..., every_ms: _Optional[int] = ..., at_least_ms: _Optional[int] = ..., queue_when_late: _Optional[bool] = ...) -> None: ...
 
 class AcquireResponse(_message.Message):
-    __slots__ = ("token", "permit_numbers", "stored_result", "ask_again")
+    __slots__ = ("token", "permit_numbers", "stored_result", "ask_again", "due_ms", "report")
     TOKEN_FIELD_NUMBER: _ClassVar[int]
     PERMIT_NUMBERS_FIELD_NUMBER: _ClassVar[int]
     STORED_RESULT_FIELD_NUMBER: _ClassVar[int]
     ASK_AGAIN_FIELD_NUMBER: _ClassVar[int]
+    DUE_MS_FIELD_NUMBER: _ClassVar[int]
+    REPORT_FIELD_NUMBER: _ClassVar[int]
     token: int
     permit_numbers: _containers.RepeatedScalarFieldContainer[int]
     stored_result: StoredResult
     ask_again: bool
-    def __init__(self, token: _Optional[int] = ..., permit_numbers: _Optional[_Iterable[int]] = ..., stored_result: _Optional[_Union[StoredResult, _Mapping]] = ..., ask_again: _Optional[bool] = ...) -> None: ...
+    due_ms: int
+    report: ScheduleReport
+    def __init__(self, token: _Optional[int] = ..., permit_numbers: _Optional[_Iterable[int]] = ..., stored_result: _Optional[_Union[StoredResult, _Mapping]] = ..., ask_again: _Optional[bool] = ..., due_ms: _Optional[int] = ..., report: _Optional[_Union[ScheduleReport, _Mapping]] = ...) -> None: ...
+
+class ScheduleReport(_message.Message):
+    __slots__ = ("kind", "due_ms", "message")
+    KIND_FIELD_NUMBER: _ClassVar[int]
+    DUE_MS_FIELD_NUMBER: _ClassVar[int]
+    MESSAGE_FIELD_NUMBER: _ClassVar[int]
+    kind: ScheduleReportKind
+    due_ms: int
+    message: str
+    def __init__(self, kind: _Optional[_Union[ScheduleReportKind, str]] = ..., due_ms: _Optional[int] = ..., message: _Optional[str] = ...) -> None: ...
 
 class AcquireAnyRequest(_message.Message):
     __slots__ = ("session", "slot", "seq", "names", "count", "label", "owner", "lock_delay_ms", "min_hold_ms", "trace_parent")
@@ -396,7 +452,7 @@ class DowngradeResponse(_message.Message):
     def __init__(self) -> None: ...
 
 class FinishRequest(_message.Message):
-    __slots__ = ("session", "slot", "seq", "key", "run", "result", "not_done", "ttl_ms", "after_session", "repeatable", "fingerprint")
+    __slots__ = ("session", "slot", "seq", "key", "run", "result", "not_done", "ttl_ms", "after_session", "repeatable", "fingerprint", "failed", "exit_code")
     SESSION_FIELD_NUMBER: _ClassVar[int]
     SLOT_FIELD_NUMBER: _ClassVar[int]
     SEQ_FIELD_NUMBER: _ClassVar[int]
@@ -408,6 +464,8 @@ class FinishRequest(_message.Message):
     AFTER_SESSION_FIELD_NUMBER: _ClassVar[int]
     REPEATABLE_FIELD_NUMBER: _ClassVar[int]
     FINGERPRINT_FIELD_NUMBER: _ClassVar[int]
+    FAILED_FIELD_NUMBER: _ClassVar[int]
+    EXIT_CODE_FIELD_NUMBER: _ClassVar[int]
     session: SessionCredentials
     slot: int
     seq: int
@@ -419,7 +477,9 @@ class FinishRequest(_message.Message):
     after_session: int
     repeatable: bool
     fingerprint: str
-    def __init__(self, session: _Optional[_Union[SessionCredentials, _Mapping]] = ..., slot: _Optional[int] = ..., seq: _Optional[int] = ..., key: _Optional[str] = ..., run: _Optional[int] = ..., result: _Optional[str] = ..., not_done: _Optional[bool] = ..., ttl_ms: _Optional[int] = ..., after_session: _Optional[int] = ..., repeatable: _Optional[bool] = ..., fingerprint: _Optional[str] = ...) -> None: ...
+    failed: bool
+    exit_code: int
+    def __init__(self, session: _Optional[_Union[SessionCredentials, _Mapping]] = ..., slot: _Optional[int] = ..., seq: _Optional[int] = ..., key: _Optional[str] = ..., run: _Optional[int] = ..., result: _Optional[str] = ..., not_done: _Optional[bool] = ..., ttl_ms: _Optional[int] = ..., after_session: _Optional[int] = ..., repeatable: _Optional[bool] = ..., fingerprint: _Optional[str] = ..., failed: _Optional[bool] = ..., exit_code: _Optional[int] = ...) -> None: ...
 
 class FinishResponse(_message.Message):
     __slots__ = ("recorded",)
@@ -557,6 +617,40 @@ class SettleResponse(_message.Message):
     __slots__ = ()
     def __init__(self) -> None: ...
 
+class RunScheduleRequest(_message.Message):
+    __slots__ = ("session", "slot", "seq", "name")
+    SESSION_FIELD_NUMBER: _ClassVar[int]
+    SLOT_FIELD_NUMBER: _ClassVar[int]
+    SEQ_FIELD_NUMBER: _ClassVar[int]
+    NAME_FIELD_NUMBER: _ClassVar[int]
+    session: SessionCredentials
+    slot: int
+    seq: int
+    name: str
+    def __init__(self, session: _Optional[_Union[SessionCredentials, _Mapping]] = ..., slot: _Optional[int] = ..., seq: _Optional[int] = ..., name: _Optional[str] = ...) -> None: ...
+
+class RunScheduleResponse(_message.Message):
+    __slots__ = ()
+    def __init__(self) -> None: ...
+
+class ForgetScheduleRequest(_message.Message):
+    __slots__ = ("session", "slot", "seq", "name")
+    SESSION_FIELD_NUMBER: _ClassVar[int]
+    SLOT_FIELD_NUMBER: _ClassVar[int]
+    SEQ_FIELD_NUMBER: _ClassVar[int]
+    NAME_FIELD_NUMBER: _ClassVar[int]
+    session: SessionCredentials
+    slot: int
+    seq: int
+    name: str
+    def __init__(self, session: _Optional[_Union[SessionCredentials, _Mapping]] = ..., slot: _Optional[int] = ..., seq: _Optional[int] = ..., name: _Optional[str] = ...) -> None: ...
+
+class ForgetScheduleResponse(_message.Message):
+    __slots__ = ("host_count",)
+    HOST_COUNT_FIELD_NUMBER: _ClassVar[int]
+    host_count: int
+    def __init__(self, host_count: _Optional[int] = ...) -> None: ...
+
 class AttachRequest(_message.Message):
     __slots__ = ("hello", "requests")
     HELLO_FIELD_NUMBER: _ClassVar[int]
@@ -580,7 +674,7 @@ class ClientHello(_message.Message):
     def __init__(self, session: _Optional[_Union[SessionCredentials, _Mapping]] = ..., ttl_ms: _Optional[int] = ..., label: _Optional[str] = ..., cluster_id: _Optional[str] = ..., founding_id: _Optional[int] = ...) -> None: ...
 
 class NumberedRequest(_message.Message):
-    __slots__ = ("slot", "seq", "acquire", "release", "cancel", "keep_alive", "close_session", "update", "downgrade", "force_release", "request_release", "suspend", "resume", "acquire_any", "resize", "finish", "settle")
+    __slots__ = ("slot", "seq", "acquire", "release", "cancel", "keep_alive", "close_session", "update", "downgrade", "force_release", "request_release", "suspend", "resume", "acquire_any", "resize", "finish", "settle", "run_schedule", "forget_schedule")
     SLOT_FIELD_NUMBER: _ClassVar[int]
     SEQ_FIELD_NUMBER: _ClassVar[int]
     ACQUIRE_FIELD_NUMBER: _ClassVar[int]
@@ -598,6 +692,8 @@ class NumberedRequest(_message.Message):
     RESIZE_FIELD_NUMBER: _ClassVar[int]
     FINISH_FIELD_NUMBER: _ClassVar[int]
     SETTLE_FIELD_NUMBER: _ClassVar[int]
+    RUN_SCHEDULE_FIELD_NUMBER: _ClassVar[int]
+    FORGET_SCHEDULE_FIELD_NUMBER: _ClassVar[int]
     slot: int
     seq: int
     acquire: AcquireRequest
@@ -615,7 +711,9 @@ class NumberedRequest(_message.Message):
     resize: ResizeRequest
     finish: FinishRequest
     settle: SettleRequest
-    def __init__(self, slot: _Optional[int] = ..., seq: _Optional[int] = ..., acquire: _Optional[_Union[AcquireRequest, _Mapping]] = ..., release: _Optional[_Union[ReleaseRequest, _Mapping]] = ..., cancel: _Optional[_Union[CancelRequest, _Mapping]] = ..., keep_alive: _Optional[_Union[KeepAliveRequest, _Mapping]] = ..., close_session: _Optional[_Union[CloseSessionRequest, _Mapping]] = ..., update: _Optional[_Union[UpdateRequest, _Mapping]] = ..., downgrade: _Optional[_Union[DowngradeRequest, _Mapping]] = ..., force_release: _Optional[_Union[ForceReleaseRequest, _Mapping]] = ..., request_release: _Optional[_Union[RequestReleaseRequest, _Mapping]] = ..., suspend: _Optional[_Union[SuspendRequest, _Mapping]] = ..., resume: _Optional[_Union[ResumeRequest, _Mapping]] = ..., acquire_any: _Optional[_Union[AcquireAnyRequest, _Mapping]] = ..., resize: _Optional[_Union[ResizeRequest, _Mapping]] = ..., finish: _Optional[_Union[FinishRequest, _Mapping]] = ..., settle: _Optional[_Union[SettleRequest, _Mapping]] = ...) -> None: ...
+    run_schedule: RunScheduleRequest
+    forget_schedule: ForgetScheduleRequest
+    def __init__(self, slot: _Optional[int] = ..., seq: _Optional[int] = ..., acquire: _Optional[_Union[AcquireRequest, _Mapping]] = ..., release: _Optional[_Union[ReleaseRequest, _Mapping]] = ..., cancel: _Optional[_Union[CancelRequest, _Mapping]] = ..., keep_alive: _Optional[_Union[KeepAliveRequest, _Mapping]] = ..., close_session: _Optional[_Union[CloseSessionRequest, _Mapping]] = ..., update: _Optional[_Union[UpdateRequest, _Mapping]] = ..., downgrade: _Optional[_Union[DowngradeRequest, _Mapping]] = ..., force_release: _Optional[_Union[ForceReleaseRequest, _Mapping]] = ..., request_release: _Optional[_Union[RequestReleaseRequest, _Mapping]] = ..., suspend: _Optional[_Union[SuspendRequest, _Mapping]] = ..., resume: _Optional[_Union[ResumeRequest, _Mapping]] = ..., acquire_any: _Optional[_Union[AcquireAnyRequest, _Mapping]] = ..., resize: _Optional[_Union[ResizeRequest, _Mapping]] = ..., finish: _Optional[_Union[FinishRequest, _Mapping]] = ..., settle: _Optional[_Union[SettleRequest, _Mapping]] = ..., run_schedule: _Optional[_Union[RunScheduleRequest, _Mapping]] = ..., forget_schedule: _Optional[_Union[ForgetScheduleRequest, _Mapping]] = ...) -> None: ...
 
 class AttachResponse(_message.Message):
     __slots__ = ("welcome", "replies", "topology", "session_ended", "notices")
@@ -646,7 +744,7 @@ class Welcome(_message.Message):
     def __init__(self, session: _Optional[_Union[SessionCredentials, _Mapping]] = ..., ttl_ms: _Optional[int] = ..., cluster_id: _Optional[str] = ..., node_id: _Optional[int] = ..., topology: _Optional[_Union[Topology, _Mapping]] = ...) -> None: ...
 
 class NumberedReply(_message.Message):
-    __slots__ = ("slot", "seq", "refusal", "acquire", "release", "cancel", "keep_alive", "close_session", "update", "downgrade", "force_release", "request_release", "suspend", "resume", "acquire_any", "resize", "finish", "settle")
+    __slots__ = ("slot", "seq", "refusal", "acquire", "release", "cancel", "keep_alive", "close_session", "update", "downgrade", "force_release", "request_release", "suspend", "resume", "acquire_any", "resize", "finish", "settle", "run_schedule", "forget_schedule")
     SLOT_FIELD_NUMBER: _ClassVar[int]
     SEQ_FIELD_NUMBER: _ClassVar[int]
     REFUSAL_FIELD_NUMBER: _ClassVar[int]
@@ -665,6 +763,8 @@ class NumberedReply(_message.Message):
     RESIZE_FIELD_NUMBER: _ClassVar[int]
     FINISH_FIELD_NUMBER: _ClassVar[int]
     SETTLE_FIELD_NUMBER: _ClassVar[int]
+    RUN_SCHEDULE_FIELD_NUMBER: _ClassVar[int]
+    FORGET_SCHEDULE_FIELD_NUMBER: _ClassVar[int]
     slot: int
     seq: int
     refusal: Refusal
@@ -683,7 +783,9 @@ class NumberedReply(_message.Message):
     resize: ResizeResponse
     finish: FinishResponse
     settle: SettleResponse
-    def __init__(self, slot: _Optional[int] = ..., seq: _Optional[int] = ..., refusal: _Optional[_Union[Refusal, _Mapping]] = ..., acquire: _Optional[_Union[AcquireResponse, _Mapping]] = ..., release: _Optional[_Union[ReleaseResponse, _Mapping]] = ..., cancel: _Optional[_Union[CancelResponse, _Mapping]] = ..., keep_alive: _Optional[_Union[KeepAliveResponse, _Mapping]] = ..., close_session: _Optional[_Union[CloseSessionResponse, _Mapping]] = ..., update: _Optional[_Union[UpdateResponse, _Mapping]] = ..., downgrade: _Optional[_Union[DowngradeResponse, _Mapping]] = ..., force_release: _Optional[_Union[ForceReleaseResponse, _Mapping]] = ..., request_release: _Optional[_Union[RequestReleaseResponse, _Mapping]] = ..., suspend: _Optional[_Union[SuspendResponse, _Mapping]] = ..., resume: _Optional[_Union[ResumeResponse, _Mapping]] = ..., acquire_any: _Optional[_Union[AcquireAnyResponse, _Mapping]] = ..., resize: _Optional[_Union[ResizeResponse, _Mapping]] = ..., finish: _Optional[_Union[FinishResponse, _Mapping]] = ..., settle: _Optional[_Union[SettleResponse, _Mapping]] = ...) -> None: ...
+    run_schedule: RunScheduleResponse
+    forget_schedule: ForgetScheduleResponse
+    def __init__(self, slot: _Optional[int] = ..., seq: _Optional[int] = ..., refusal: _Optional[_Union[Refusal, _Mapping]] = ..., acquire: _Optional[_Union[AcquireResponse, _Mapping]] = ..., release: _Optional[_Union[ReleaseResponse, _Mapping]] = ..., cancel: _Optional[_Union[CancelResponse, _Mapping]] = ..., keep_alive: _Optional[_Union[KeepAliveResponse, _Mapping]] = ..., close_session: _Optional[_Union[CloseSessionResponse, _Mapping]] = ..., update: _Optional[_Union[UpdateResponse, _Mapping]] = ..., downgrade: _Optional[_Union[DowngradeResponse, _Mapping]] = ..., force_release: _Optional[_Union[ForceReleaseResponse, _Mapping]] = ..., request_release: _Optional[_Union[RequestReleaseResponse, _Mapping]] = ..., suspend: _Optional[_Union[SuspendResponse, _Mapping]] = ..., resume: _Optional[_Union[ResumeResponse, _Mapping]] = ..., acquire_any: _Optional[_Union[AcquireAnyResponse, _Mapping]] = ..., resize: _Optional[_Union[ResizeResponse, _Mapping]] = ..., finish: _Optional[_Union[FinishResponse, _Mapping]] = ..., settle: _Optional[_Union[SettleResponse, _Mapping]] = ..., run_schedule: _Optional[_Union[RunScheduleResponse, _Mapping]] = ..., forget_schedule: _Optional[_Union[ForgetScheduleResponse, _Mapping]] = ...) -> None: ...
 
 class SessionEnded(_message.Message):
     __slots__ = ("reason",)
@@ -714,10 +816,12 @@ class GetNameRequest(_message.Message):
     def __init__(self, name: _Optional[str] = ...) -> None: ...
 
 class GetNameResponse(_message.Message):
-    __slots__ = ("name",)
+    __slots__ = ("name", "schedule")
     NAME_FIELD_NUMBER: _ClassVar[int]
+    SCHEDULE_FIELD_NUMBER: _ClassVar[int]
     name: NameState
-    def __init__(self, name: _Optional[_Union[NameState, _Mapping]] = ...) -> None: ...
+    schedule: ScheduleState
+    def __init__(self, name: _Optional[_Union[NameState, _Mapping]] = ..., schedule: _Optional[_Union[ScheduleState, _Mapping]] = ...) -> None: ...
 
 class ListClaimsRequest(_message.Message):
     __slots__ = ("name", "role", "after", "page_size")
@@ -738,6 +842,80 @@ class ListClaimsResponse(_message.Message):
     claims: _containers.RepeatedCompositeFieldContainer[ClaimState]
     has_more: bool
     def __init__(self, claims: _Optional[_Iterable[_Union[ClaimState, _Mapping]]] = ..., has_more: _Optional[bool] = ...) -> None: ...
+
+class ScheduleState(_message.Message):
+    __slots__ = ("name", "times", "at_least_ms", "queue_when_late", "runs", "running", "pending_ms", "next_ms", "last_success_ms", "hosts", "host_count", "paused", "failed", "overdue", "obstacle", "now_ms")
+    NAME_FIELD_NUMBER: _ClassVar[int]
+    TIMES_FIELD_NUMBER: _ClassVar[int]
+    AT_LEAST_MS_FIELD_NUMBER: _ClassVar[int]
+    QUEUE_WHEN_LATE_FIELD_NUMBER: _ClassVar[int]
+    RUNS_FIELD_NUMBER: _ClassVar[int]
+    RUNNING_FIELD_NUMBER: _ClassVar[int]
+    PENDING_MS_FIELD_NUMBER: _ClassVar[int]
+    NEXT_MS_FIELD_NUMBER: _ClassVar[int]
+    LAST_SUCCESS_MS_FIELD_NUMBER: _ClassVar[int]
+    HOSTS_FIELD_NUMBER: _ClassVar[int]
+    HOST_COUNT_FIELD_NUMBER: _ClassVar[int]
+    PAUSED_FIELD_NUMBER: _ClassVar[int]
+    FAILED_FIELD_NUMBER: _ClassVar[int]
+    OVERDUE_FIELD_NUMBER: _ClassVar[int]
+    OBSTACLE_FIELD_NUMBER: _ClassVar[int]
+    NOW_MS_FIELD_NUMBER: _ClassVar[int]
+    name: str
+    times: _containers.RepeatedCompositeFieldContainer[ScheduleTime]
+    at_least_ms: int
+    queue_when_late: bool
+    runs: _containers.RepeatedCompositeFieldContainer[ScheduleRun]
+    running: ScheduleRun
+    pending_ms: int
+    next_ms: int
+    last_success_ms: int
+    hosts: _containers.RepeatedScalarFieldContainer[str]
+    host_count: int
+    paused: bool
+    failed: bool
+    overdue: bool
+    obstacle: str
+    now_ms: int
+    def __init__(self, name: _Optional[str] = ..., times: _Optional[_Iterable[_Union[ScheduleTime, _Mapping]]] = ..., at_least_ms: _Optional[int] = ..., queue_when_late: _Optional[bool] = ..., runs: _Optional[_Iterable[_Union[ScheduleRun, _Mapping]]] = ..., running: _Optional[_Union[ScheduleRun, _Mapping]] = ..., pending_ms: _Optional[int] = ..., next_ms: _Optional[int] = ..., last_success_ms: _Optional[int] = ..., hosts: _Optional[_Iterable[str]] = ..., host_count: _Optional[int] = ..., paused: _Optional[bool] = ..., failed: _Optional[bool] = ..., overdue: _Optional[bool] = ..., obstacle: _Optional[str] = ..., now_ms: _Optional[int] = ...) -> None: ...
+
+class ScheduleTime(_message.Message):
+    __slots__ = ("cron", "time_zone", "every_ms", "has_host")
+    CRON_FIELD_NUMBER: _ClassVar[int]
+    TIME_ZONE_FIELD_NUMBER: _ClassVar[int]
+    EVERY_MS_FIELD_NUMBER: _ClassVar[int]
+    HAS_HOST_FIELD_NUMBER: _ClassVar[int]
+    cron: str
+    time_zone: str
+    every_ms: int
+    has_host: bool
+    def __init__(self, cron: _Optional[str] = ..., time_zone: _Optional[str] = ..., every_ms: _Optional[int] = ..., has_host: _Optional[bool] = ...) -> None: ...
+
+class ScheduleRun(_message.Message):
+    __slots__ = ("outcome", "due_ms", "first_due_ms", "token", "host", "user", "start_ms", "end_ms", "message", "exit_code", "manual")
+    OUTCOME_FIELD_NUMBER: _ClassVar[int]
+    DUE_MS_FIELD_NUMBER: _ClassVar[int]
+    FIRST_DUE_MS_FIELD_NUMBER: _ClassVar[int]
+    TOKEN_FIELD_NUMBER: _ClassVar[int]
+    HOST_FIELD_NUMBER: _ClassVar[int]
+    USER_FIELD_NUMBER: _ClassVar[int]
+    START_MS_FIELD_NUMBER: _ClassVar[int]
+    END_MS_FIELD_NUMBER: _ClassVar[int]
+    MESSAGE_FIELD_NUMBER: _ClassVar[int]
+    EXIT_CODE_FIELD_NUMBER: _ClassVar[int]
+    MANUAL_FIELD_NUMBER: _ClassVar[int]
+    outcome: RunOutcome
+    due_ms: int
+    first_due_ms: int
+    token: int
+    host: str
+    user: str
+    start_ms: int
+    end_ms: int
+    message: str
+    exit_code: int
+    manual: bool
+    def __init__(self, outcome: _Optional[_Union[RunOutcome, str]] = ..., due_ms: _Optional[int] = ..., first_due_ms: _Optional[int] = ..., token: _Optional[int] = ..., host: _Optional[str] = ..., user: _Optional[str] = ..., start_ms: _Optional[int] = ..., end_ms: _Optional[int] = ..., message: _Optional[str] = ..., exit_code: _Optional[int] = ..., manual: _Optional[bool] = ...) -> None: ...
 
 class ResultUsage(_message.Message):
     __slots__ = ("count", "used_bytes", "quota_bytes")
@@ -922,7 +1100,7 @@ class GetStatusRequest(_message.Message):
     def __init__(self) -> None: ...
 
 class GetStatusResponse(_message.Message):
-    __slots__ = ("cluster_id", "node_id", "version", "role", "term", "topology", "commit_index", "applied_index", "session_count", "name_count", "feature_level", "fence_reason", "reserves", "client_port", "peer_port", "descriptors_max", "certificate_expires_ms", "shortage", "results", "leader_priority", "slow_write_ms")
+    __slots__ = ("cluster_id", "node_id", "version", "role", "term", "topology", "commit_index", "applied_index", "session_count", "name_count", "feature_level", "fence_reason", "reserves", "client_port", "peer_port", "descriptors_max", "certificate_expires_ms", "shortage", "results", "leader_priority", "slow_write_ms", "clock_ahead_ms")
     CLUSTER_ID_FIELD_NUMBER: _ClassVar[int]
     NODE_ID_FIELD_NUMBER: _ClassVar[int]
     VERSION_FIELD_NUMBER: _ClassVar[int]
@@ -944,6 +1122,7 @@ class GetStatusResponse(_message.Message):
     RESULTS_FIELD_NUMBER: _ClassVar[int]
     LEADER_PRIORITY_FIELD_NUMBER: _ClassVar[int]
     SLOW_WRITE_MS_FIELD_NUMBER: _ClassVar[int]
+    CLOCK_AHEAD_MS_FIELD_NUMBER: _ClassVar[int]
     cluster_id: str
     node_id: int
     version: str
@@ -965,7 +1144,8 @@ class GetStatusResponse(_message.Message):
     results: ResultUsage
     leader_priority: int
     slow_write_ms: int
-    def __init__(self, cluster_id: _Optional[str] = ..., node_id: _Optional[int] = ..., version: _Optional[str] = ..., role: _Optional[_Union[NodeRole, str]] = ..., term: _Optional[int] = ..., topology: _Optional[_Union[Topology, _Mapping]] = ..., commit_index: _Optional[int] = ..., applied_index: _Optional[int] = ..., session_count: _Optional[int] = ..., name_count: _Optional[int] = ..., feature_level: _Optional[int] = ..., fence_reason: _Optional[str] = ..., reserves: _Optional[_Iterable[_Union[ResourceReserve, _Mapping]]] = ..., client_port: _Optional[_Union[PortStatus, _Mapping]] = ..., peer_port: _Optional[_Union[PortStatus, _Mapping]] = ..., descriptors_max: _Optional[int] = ..., certificate_expires_ms: _Optional[int] = ..., shortage: _Optional[str] = ..., results: _Optional[_Union[ResultUsage, _Mapping]] = ..., leader_priority: _Optional[int] = ..., slow_write_ms: _Optional[int] = ...) -> None: ...
+    clock_ahead_ms: int
+    def __init__(self, cluster_id: _Optional[str] = ..., node_id: _Optional[int] = ..., version: _Optional[str] = ..., role: _Optional[_Union[NodeRole, str]] = ..., term: _Optional[int] = ..., topology: _Optional[_Union[Topology, _Mapping]] = ..., commit_index: _Optional[int] = ..., applied_index: _Optional[int] = ..., session_count: _Optional[int] = ..., name_count: _Optional[int] = ..., feature_level: _Optional[int] = ..., fence_reason: _Optional[str] = ..., reserves: _Optional[_Iterable[_Union[ResourceReserve, _Mapping]]] = ..., client_port: _Optional[_Union[PortStatus, _Mapping]] = ..., peer_port: _Optional[_Union[PortStatus, _Mapping]] = ..., descriptors_max: _Optional[int] = ..., certificate_expires_ms: _Optional[int] = ..., shortage: _Optional[str] = ..., results: _Optional[_Union[ResultUsage, _Mapping]] = ..., leader_priority: _Optional[int] = ..., slow_write_ms: _Optional[int] = ..., clock_ahead_ms: _Optional[int] = ...) -> None: ...
 
 class ResourceReserve(_message.Message):
     __slots__ = ("resource", "free_bytes", "reserve_bytes")

@@ -7,7 +7,7 @@ import { type OnceOptions, once } from '../once/once.js'
 import { NoResultError } from '../once/stored-result.js'
 import type { WorkClaim } from '../once/work-claim.js'
 import { isOutage } from '../repeat.js'
-import type { CronTimes } from './cron-times.js'
+import type { ClientCronTimes } from './cron-times.js'
 import type { ScheduleNames } from './schedule-names.js'
 import type { ScheduledJob } from './scheduled-job.js'
 
@@ -59,7 +59,7 @@ async function behindOtherHosts<T>(call: (waiting: Waiting) => Promise<T>): Prom
  */
 export class CronTurns {
   readonly #job: ScheduledJob
-  readonly #times: CronTimes
+  readonly #times: ClientCronTimes
   readonly #names: ScheduleNames
   /** The last time before this host started, until it has checked whether that is still to be run. */
   #earlierMs: number | undefined
@@ -68,7 +68,7 @@ export class CronTurns {
   /** When the newest run ended, by the clock of its host. */
   #busyUntilMs = Number.NEGATIVE_INFINITY
 
-  constructor(job: ScheduledJob, times: CronTimes, names: ScheduleNames) {
+  constructor(job: ScheduledJob, times: ClientCronTimes, names: ScheduleNames) {
     const nowMs = job.context.wallMs()
     this.#job = job
     this.#times = times

@@ -1,10 +1,10 @@
 /** Schedules with one name take turns, because each takes the other for the same job on another host. So a keeper has one for each name. */
 import { quote, RefusedError } from '../../errors.js'
-import type { CronTimes } from './cron-times.js'
+import type { ClientCronTimes } from './cron-times.js'
 
 /** The times of one schedule; undefined with `every`. */
 interface NamedSchedule {
-  readonly times: CronTimes | undefined
+  readonly times: ClientCronTimes | undefined
 }
 
 export class ScheduleNames {
@@ -15,7 +15,7 @@ export class ScheduleNames {
    *
    * @throws RefusedError `INVALID` if the name is in use otherwise
    */
-  add(name: string, times: CronTimes | undefined): () => void {
+  add(name: string, times: ClientCronTimes | undefined): () => void {
     const others = this.#byName.get(name) ?? []
     if (others.some((other) => !times || !other.times || other.times.spelling === times.spelling))
       throw new RefusedError(

@@ -7,7 +7,7 @@ import { AnySignal } from '../../time/any-signal.js'
 import type { Duration } from '../../time/durations.js'
 import type { ClientContext } from '../context.js'
 import { repeat } from '../repeat.js'
-import { CronTimes } from './cron-times.js'
+import { ClientCronTimes } from './cron-times.js'
 import { CronTurns } from './cron-turns.js'
 import { PeriodTurns } from './period-turns.js'
 import type { ScheduleNames } from './schedule-names.js'
@@ -116,13 +116,13 @@ export class Schedule implements AsyncDisposable {
   }
 }
 
-function periodMsOf(times: number | CronTimes, wallMs: number): number {
+function periodMsOf(times: number | ClientCronTimes, wallMs: number): number {
   return typeof times === 'number' ? times : Math.min(times.after(wallMs) - wallMs, KEPT_MS_MAX)
 }
 
 /** The period in ms, or the times of day. */
-function timesOf({ every, cron, timeZone }: ScheduleOptions, wallMs: number): number | CronTimes {
-  if (cron !== undefined && every === undefined) return new CronTimes(cron, timeZone ?? 'UTC', wallMs)
+function timesOf({ every, cron, timeZone }: ScheduleOptions, wallMs: number): number | ClientCronTimes {
+  if (cron !== undefined && every === undefined) return new ClientCronTimes(cron, timeZone ?? 'UTC', wallMs)
   if (every !== undefined && cron === undefined && timeZone === undefined) return toKeptMs('every', every)
   throw new RefusedError('INVALID', 'a schedule takes either every, or cron with an optional timeZone')
 }

@@ -54,6 +54,8 @@ function claimOf(
     keyed: undefined,
     work: undefined,
     hasBegun: false,
+    offer: undefined,
+    isRun: false,
   }
 }
 

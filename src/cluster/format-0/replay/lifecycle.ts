@@ -99,7 +99,14 @@ export class OldLifecycle {
     const { state } = this
     for (const name of names) {
       if (untilAt <= Math.max(state.counters.at, state.queue(name).cooldown?.untilAt ?? 0)) continue
-      state.putAttribute({ kind: 'cooldown', id: state.counters.nextClaim++, name, untilAt, user: '' })
+      state.putAttribute({
+        kind: 'cooldown',
+        id: state.counters.nextClaim++,
+        name,
+        untilAt,
+        user: '',
+        isOfRun: false,
+      })
     }
   }
 

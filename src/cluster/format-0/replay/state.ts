@@ -85,7 +85,8 @@ export class OldState {
       else if (record.kind === 'members') this.members = record
       else if (record.kind === 'disks') this.disks = record
       else if (record.kind === 'interventions') this.interventions = record
-      else if ('name' in record && record.kind !== 'capacity') this.putAttribute(record)
+      else if ('name' in record && record.kind !== 'capacity' && record.kind !== 'schedule')
+        this.putAttribute(record)
     }
     for (const claim of claims.sort((a, b) => a.id - b.id)) this.addClaim(claim)
     const holders = claims.filter(({ token }) => token !== undefined)

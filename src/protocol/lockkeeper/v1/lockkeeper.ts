@@ -48,6 +48,23 @@ export enum ClaimMode {
    * without one. One name only. A new key is refused with INVALID if it certainly has no id.
    */
   WORK = 6,
+  /**
+   * SCHEDULE - An offer to run a scheduled job, which waits apart from the queue of the name. The response has a token, `ask_again` or a `report`.
+   * With a token, the run has begun and holds the name as an exclusive lock: do the work, and send Finish. Then offer again, with a new
+   * `run`. One name only, and of the other fields only `label`, `data`, `trace_parent`, `run`, `repeatable` and `schedule`. It is refused
+   * with BUSY until a new leader has logged the wall clock. Needs feature level 8.
+   */
+  SCHEDULE = 7,
+}
+
+export enum ScheduleReportKind {
+  UNSPECIFIED = 0,
+  /** SKIPPED - The run has not begun, and will not. */
+  SKIPPED = 1,
+  /** INTERRUPTED - The run has begun, and its outcome is unknown. */
+  INTERRUPTED = 2,
+  /** HELD_UP - The run has not begun, and still waits. */
+  HELD_UP = 3,
 }
 
 export enum SessionEndReason {
@@ -115,6 +132,16 @@ export enum ClaimRole {
   WAITER = 2,
   /** MEMBER - By token. */
   MEMBER = 3,
+}
+
+export enum RunOutcome {
+  /** UNSPECIFIED - It is in progress. */
+  UNSPECIFIED = 0,
+  SUCCEEDED = 1,
+  FAILED = 2,
+  /** INTERRUPTED - It has begun, and its host has not said how it ended. */
+  INTERRUPTED = 3,
+  SKIPPED = 4,
 }
 
 export enum InterventionKind {
@@ -218,8 +245,8 @@ export interface OpenSessionRequest {
   key: number;
   /**
    * Asks for a session that is opened even if the cluster is full. It has a TTL of 10 seconds, and serves only ForceRelease,
-   * RequestRelease, Suspend, Resume, Resize and Settle, in slot 0. A client that may do none of these gets an ordinary session, as do all
-   * clients below feature level 5.
+   * RequestRelease, Suspend, Resume, Resize, Settle, RunSchedule and ForgetSchedule, in slot 0. A client that may do none of these gets an
+   * ordinary session, as do all clients below feature level 5.
    */
   forInterventions?: boolean | undefined;
 }
@@ -324,7 +351,7 @@ export interface AcquireRequest {
   fingerprint: string;
   /** Shown to those who wait for the claim: the span that it belongs to, as `traceparent` of W3C Trace Context. */
   traceParent: string;
-  /** With WORK: a random number from 1 to 2^53 - 1, drawn for each call. Whoever knows it can record the outcome of the work. */
+  /** With WORK or SCHEDULE: a random number from 1 to 2^53 - 1, drawn for each call or run. Whoever knows it can record the outcome. */
   run?:
     | number
     | undefined;
@@ -336,14 +363,38 @@ export interface AcquireRequest {
   description?:
     | string
     | undefined;
-  /** With WORK: if this claim ends without Finish, the next caller runs the work. Otherwise its outcome is then unknown. */
-  repeatable?: boolean | undefined;
+  /**
+   * With WORK: if this claim ends without Finish, the next caller runs the work. Otherwise its outcome is then unknown.
+   * With SCHEDULE: if a run is interrupted, other than by force, another host repeats it.
+   */
+  repeatable?:
+    | boolean
+    | undefined;
+  /** With SCHEDULE. */
+  schedule?: ScheduleOffer | undefined;
+}
+
+/**
+ * When a host wants to run a job. Without `cron` and `every_ms`, the host has its own scheduler: its Acquire does not wait, and is refused
+ * with TIMEOUT while the name is not free, or within `at_least_ms` of the last start.
+ */
+export interface ScheduleOffer {
+  /** Five fields, or six that begin with the second. An expression that is ambiguous or has no next time is refused with INVALID. */
+  cron: string;
+  /** With `cron`: a place such as Europe/Berlin. Empty: UTC. */
+  timeZone: string;
+  /** Instead of `cron`: the time from the start of one run to that of the next, up to 31 days. A new period is due at once. */
+  everyMs: number;
+  /** No run begins within this time of the start of another, by the wall clock. Up to 31 days. */
+  atLeastMs: number;
+  /** A run that cannot begin at its time waits. Otherwise it is skipped. This and `at_least_ms` are taken from the newest offer. */
+  queueWhenLate: boolean;
 }
 
 export interface AcquireResponse {
   /**
    * The fencing token: greater than every token granted before it in this cluster. Send it along with every write.
-   * 0 if there is a stored result, and with `ask_again`.
+   * 0 if there is a stored result, and with `ask_again` or `report`.
    */
   token: number;
   /** With PERMITS: the numbers of these permits, from 0 to capacity - 1. No other holder has the same. */
@@ -353,10 +404,28 @@ export interface AcquireResponse {
     | StoredResult
     | undefined;
   /**
-   * With WORK, after a wait: the key is reserved for this run, and the work must not begin yet. Send the same request with the next
-   * seq. So a waiter that has died does not make the outcome unknown.
+   * With WORK or SCHEDULE, after a wait: the work is reserved for this caller, and must not begin yet. Send the same request with the next
+   * seq. So a waiter that has died does not make the outcome unknown. A scheduled run is reserved for two seconds, and the next request
+   * may have to wait again.
    */
-  askAgain?: boolean | undefined;
+  askAgain?:
+    | boolean
+    | undefined;
+  /** With SCHEDULE and a token: the time that this run is for, in ms since 1970. Only a host with `cron` gets it. */
+  dueMs?:
+    | number
+    | undefined;
+  /** With SCHEDULE: nothing was granted. Pass this on to the program, and offer again. */
+  report?: ScheduleReport | undefined;
+}
+
+/** Why a job has not run. The cluster gives each report to one host. */
+export interface ScheduleReport {
+  kind: ScheduleReportKind;
+  /** The time that it is about, in ms since 1970; 0 for a period. */
+  dueMs: number;
+  /** What has happened and what to do, without the name and the time. */
+  message: string;
 }
 
 export interface AcquireAnyRequest {
@@ -456,11 +525,14 @@ export interface FinishRequest {
   /** The name and the run of the Acquire. */
   key: string;
   run: number;
-  /** What later callers get: JSON, the empty text for no value, or `(unknown)` after a failure. Needs the permission `acquire`. */
+  /**
+   * What later callers get: JSON, the empty text for no value, or `(unknown)` after a failure. Needs the permission `acquire`.
+   * For a scheduled run, it is a message for operators, which may be empty. Its first 200 characters are kept.
+   */
   result?:
     | string
     | undefined;
-  /** Instead of a result: the work has had no effect, so the next caller runs it. */
+  /** Instead of a result: the work has had no effect, so the next caller runs it. A scheduled run is pending again. */
   notDone: boolean;
   /** How long the result is stored, up to 31 days. 0: as the Acquire has said. */
   ttlMs: number;
@@ -473,6 +545,12 @@ export interface FinishRequest {
   repeatable: boolean;
   /** With `repeatable`: that of the Acquire. */
   fingerprint: string;
+  /** With `result`, for a scheduled run: it has failed, and is not repeated. Otherwise it has succeeded. */
+  failed?:
+    | boolean
+    | undefined;
+  /** With `result`, for a scheduled run that is a process. */
+  exitCode?: number | undefined;
 }
 
 export interface FinishResponse {
@@ -585,6 +663,36 @@ export interface SettleResponse {
 }
 
 /**
+ * The run ignores `at_least_ms`, and does not move the last due time. Refused with NOT_HELD if there is no such schedule or no host waits,
+ * and with CONFLICT while a run is pending or in progress, or the name is suspended.
+ */
+export interface RunScheduleRequest {
+  session: SessionCredentials | undefined;
+  slot: number;
+  seq: number;
+  name: string;
+}
+
+export interface RunScheduleResponse {
+}
+
+/**
+ * Hosts that still wait begin a new record at once, in which a time may run again. Refused with NOT_HELD if there is no such schedule,
+ * and with CONFLICT during a run.
+ */
+export interface ForgetScheduleRequest {
+  session: SessionCredentials | undefined;
+  slot: number;
+  seq: number;
+  name: string;
+}
+
+export interface ForgetScheduleResponse {
+  /** How many hosts still offer to run it. */
+  hostCount: number;
+}
+
+/**
  * A frame from the client. The first one has a hello and nothing else. Send requests when a frame with a welcome has come; the replies
  * come in any order. If the stream breaks, attach again, to any node, and repeat the requests that have no reply.
  */
@@ -629,6 +737,8 @@ export interface NumberedRequest {
     | { $case: "resize"; value: ResizeRequest }
     | { $case: "finish"; value: FinishRequest }
     | { $case: "settle"; value: SettleRequest }
+    | { $case: "runSchedule"; value: RunScheduleRequest }
+    | { $case: "forgetSchedule"; value: ForgetScheduleRequest }
     | undefined;
 }
 
@@ -676,6 +786,8 @@ export interface NumberedReply {
     | { $case: "resize"; value: ResizeResponse }
     | { $case: "finish"; value: FinishResponse }
     | { $case: "settle"; value: SettleResponse }
+    | { $case: "runSchedule"; value: RunScheduleResponse }
+    | { $case: "forgetSchedule"; value: ForgetScheduleResponse }
     | undefined;
 }
 
@@ -702,7 +814,11 @@ export interface GetNameRequest {
 }
 
 export interface GetNameResponse {
-  name: NameState | undefined;
+  name:
+    | NameState
+    | undefined;
+  /** Set if the name has a schedule. */
+  schedule?: ScheduleState | undefined;
 }
 
 export interface ListNamesRequest {
@@ -747,6 +863,89 @@ export interface ListSessionsResponse {
   sessions: SessionState[];
   /** There are more sessions after these. */
   hasMore: boolean;
+}
+
+export interface ListSchedulesRequest {
+  prefix: string;
+  /** Start after this name; empty: at the beginning. */
+  after: string;
+  /** Up to 1,000; 0: 100. There may be fewer on a page. */
+  pageSize: number;
+}
+
+export interface ListSchedulesResponse {
+  /** Only those whose names the client may read. */
+  schedules: ScheduleState[];
+  /** More schedules may follow. */
+  hasMore: boolean;
+}
+
+/** Its times are in ms since 1970, by the wall clock of the cluster. */
+export interface ScheduleState {
+  name: string;
+  /** Empty if its hosts have their own scheduler. */
+  times: ScheduleTime[];
+  atLeastMs: number;
+  queueWhenLate: boolean;
+  /** The newest 20 that have ended or were skipped, the newest first. */
+  runs: ScheduleRun[];
+  /** The run in progress. It has neither an end nor an outcome. */
+  running?:
+    | ScheduleRun
+    | undefined;
+  /** When the run became due that waits to begin; 0: none waits. */
+  pendingMs: number;
+  /** When the next run becomes due; 0: that is not known. */
+  nextMs: number;
+  /** When the last run that succeeded has ended; 0: none has. */
+  lastSuccessMs: number;
+  /** The labels of the first 20 hosts that wait or run, and how many there are. */
+  hosts: string[];
+  hostCount: number;
+  /** Its name is suspended. */
+  paused: boolean;
+  /** The last run that has ended has failed or was interrupted. */
+  failed: boolean;
+  /**
+   * A run was due more than a minute ago, and none has begun since, although the schedule is not paused. Or the last due time lies in the
+   * future.
+   */
+  overdue: boolean;
+  /** Why a run that is due does not begin, and what to do; empty if none is held up. */
+  obstacle: string;
+  /** The time of this response. */
+  nowMs: number;
+}
+
+export interface ScheduleTime {
+  /** As in ScheduleOffer. */
+  cron: string;
+  timeZone: string;
+  everyMs: number;
+  /** False if no host offers this time any more. */
+  hasHost: boolean;
+}
+
+export interface ScheduleRun {
+  outcome: RunOutcome;
+  /** The time that it was for; 0 for a period, or a host with its own scheduler. */
+  dueMs: number;
+  /** Set if this stands for all times from then up to `due_ms`. */
+  firstDueMs: number;
+  /** These four are empty if it was skipped. The host is the label of its offer, or else that of its session. */
+  token: number;
+  host: string;
+  user: string;
+  startMs: number;
+  /** When it ended, or was skipped. */
+  endMs: number;
+  /** The message of its host, or why it was skipped or interrupted. */
+  message: string;
+  exitCode?:
+    | number
+    | undefined;
+  /** An operator has asked for it. */
+  manual: boolean;
 }
 
 export interface EndSessionRequest {
@@ -982,7 +1181,11 @@ export interface GetStatusResponse {
     | number
     | undefined;
   /** How long a recent write to the log has taken. Absent unless the disk of this node is slow. */
-  slowWriteMs?: number | undefined;
+  slowWriteMs?:
+    | number
+    | undefined;
+  /** By how much the clock of this node is ahead of the wall clock of the cluster. Absent unless they differ by more than ten seconds. */
+  clockAheadMs?: number | undefined;
 }
 
 /** What the node must have free to take anything new: see "A disk is full" and "Memory is low" in docs/operate/troubleshooting.md. */
@@ -1869,6 +2072,7 @@ function createBaseAcquireRequest(): AcquireRequest {
     ttlMs: undefined,
     description: undefined,
     repeatable: undefined,
+    schedule: undefined,
   };
 }
 
@@ -1945,6 +2149,9 @@ export const AcquireRequest: MessageFns<AcquireRequest> = {
     }
     if (message.repeatable !== undefined) {
       writer.uint32(192).bool(message.repeatable);
+    }
+    if (message.schedule !== undefined) {
+      ScheduleOffer.encode(message.schedule, writer.uint32(202).fork()).join();
     }
     return writer;
   },
@@ -2154,6 +2361,104 @@ export const AcquireRequest: MessageFns<AcquireRequest> = {
             message.repeatable = reader.bool();
             continue;
           }
+          case 25: {
+            if (tag !== 202) {
+              break;
+            }
+
+            message.schedule = ScheduleOffer.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseScheduleOffer(): ScheduleOffer {
+  return { cron: "", timeZone: "", everyMs: 0, atLeastMs: 0, queueWhenLate: false };
+}
+
+export const ScheduleOffer: MessageFns<ScheduleOffer> = {
+  encode(message: ScheduleOffer, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.cron !== "") {
+      writer.uint32(10).string(message.cron);
+    }
+    if (message.timeZone !== "") {
+      writer.uint32(18).string(message.timeZone);
+    }
+    if (message.everyMs !== 0) {
+      writer.uint32(24).uint64(message.everyMs);
+    }
+    if (message.atLeastMs !== 0) {
+      writer.uint32(32).uint64(message.atLeastMs);
+    }
+    if (message.queueWhenLate !== false) {
+      writer.uint32(40).bool(message.queueWhenLate);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ScheduleOffer {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseScheduleOffer();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.cron = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.timeZone = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.everyMs = longToNumber(reader.uint64());
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.atLeastMs = longToNumber(reader.uint64());
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.queueWhenLate = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2168,7 +2473,14 @@ export const AcquireRequest: MessageFns<AcquireRequest> = {
 };
 
 function createBaseAcquireResponse(): AcquireResponse {
-  return { token: 0, permitNumbers: [], storedResult: undefined, askAgain: undefined };
+  return {
+    token: 0,
+    permitNumbers: [],
+    storedResult: undefined,
+    askAgain: undefined,
+    dueMs: undefined,
+    report: undefined,
+  };
 }
 
 export const AcquireResponse: MessageFns<AcquireResponse> = {
@@ -2188,6 +2500,12 @@ export const AcquireResponse: MessageFns<AcquireResponse> = {
     }
     if (message.askAgain !== undefined) {
       writer.uint32(32).bool(message.askAgain);
+    }
+    if (message.dueMs !== undefined) {
+      writer.uint32(40).uint64(message.dueMs);
+    }
+    if (message.report !== undefined) {
+      ScheduleReport.encode(message.report, writer.uint32(50).fork()).join();
     }
     return writer;
   },
@@ -2245,6 +2563,90 @@ export const AcquireResponse: MessageFns<AcquireResponse> = {
             }
 
             message.askAgain = reader.bool();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.dueMs = longToNumber(reader.uint64());
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.report = ScheduleReport.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseScheduleReport(): ScheduleReport {
+  return { kind: 0, dueMs: 0, message: "" };
+}
+
+export const ScheduleReport: MessageFns<ScheduleReport> = {
+  encode(message: ScheduleReport, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.kind !== 0) {
+      writer.uint32(8).int32(message.kind);
+    }
+    if (message.dueMs !== 0) {
+      writer.uint32(16).uint64(message.dueMs);
+    }
+    if (message.message !== "") {
+      writer.uint32(26).string(message.message);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ScheduleReport {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseScheduleReport();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.kind = reader.int32() as any;
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.dueMs = longToNumber(reader.uint64());
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.message = reader.string();
             continue;
           }
         }
@@ -3089,6 +3491,8 @@ function createBaseFinishRequest(): FinishRequest {
     afterSession: 0,
     repeatable: false,
     fingerprint: "",
+    failed: undefined,
+    exitCode: undefined,
   };
 }
 
@@ -3126,6 +3530,12 @@ export const FinishRequest: MessageFns<FinishRequest> = {
     }
     if (message.fingerprint !== "") {
       writer.uint32(90).string(message.fingerprint);
+    }
+    if (message.failed !== undefined) {
+      writer.uint32(96).bool(message.failed);
+    }
+    if (message.exitCode !== undefined) {
+      writer.uint32(104).uint32(message.exitCode);
     }
     return writer;
   },
@@ -3229,6 +3639,22 @@ export const FinishRequest: MessageFns<FinishRequest> = {
             }
 
             message.fingerprint = reader.string();
+            continue;
+          }
+          case 12: {
+            if (tag !== 96) {
+              break;
+            }
+
+            message.failed = reader.bool();
+            continue;
+          }
+          case 13: {
+            if (tag !== 104) {
+              break;
+            }
+
+            message.exitCode = reader.uint32();
             continue;
           }
         }
@@ -4171,6 +4597,245 @@ export const SettleResponse: MessageFns<SettleResponse> = {
   },
 };
 
+function createBaseRunScheduleRequest(): RunScheduleRequest {
+  return { session: undefined, slot: 0, seq: 0, name: "" };
+}
+
+export const RunScheduleRequest: MessageFns<RunScheduleRequest> = {
+  encode(message: RunScheduleRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.session !== undefined) {
+      SessionCredentials.encode(message.session, writer.uint32(10).fork()).join();
+    }
+    if (message.slot !== 0) {
+      writer.uint32(16).uint32(message.slot);
+    }
+    if (message.seq !== 0) {
+      writer.uint32(24).uint64(message.seq);
+    }
+    if (message.name !== "") {
+      writer.uint32(34).string(message.name);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RunScheduleRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRunScheduleRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.session = SessionCredentials.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.slot = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.seq = longToNumber(reader.uint64());
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseRunScheduleResponse(): RunScheduleResponse {
+  return {};
+}
+
+export const RunScheduleResponse: MessageFns<RunScheduleResponse> = {
+  encode(_: RunScheduleResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RunScheduleResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRunScheduleResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseForgetScheduleRequest(): ForgetScheduleRequest {
+  return { session: undefined, slot: 0, seq: 0, name: "" };
+}
+
+export const ForgetScheduleRequest: MessageFns<ForgetScheduleRequest> = {
+  encode(message: ForgetScheduleRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.session !== undefined) {
+      SessionCredentials.encode(message.session, writer.uint32(10).fork()).join();
+    }
+    if (message.slot !== 0) {
+      writer.uint32(16).uint32(message.slot);
+    }
+    if (message.seq !== 0) {
+      writer.uint32(24).uint64(message.seq);
+    }
+    if (message.name !== "") {
+      writer.uint32(34).string(message.name);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ForgetScheduleRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseForgetScheduleRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.session = SessionCredentials.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.slot = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.seq = longToNumber(reader.uint64());
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseForgetScheduleResponse(): ForgetScheduleResponse {
+  return { hostCount: 0 };
+}
+
+export const ForgetScheduleResponse: MessageFns<ForgetScheduleResponse> = {
+  encode(message: ForgetScheduleResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.hostCount !== 0) {
+      writer.uint32(8).uint32(message.hostCount);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ForgetScheduleResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseForgetScheduleResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.hostCount = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
 function createBaseAttachRequest(): AttachRequest {
   return { hello: undefined, requests: [] };
 }
@@ -4376,6 +5041,12 @@ export const NumberedRequest: MessageFns<NumberedRequest> = {
       case "settle":
         SettleRequest.encode(message.operation.value, writer.uint32(138).fork()).join();
         break;
+      case "runSchedule":
+        RunScheduleRequest.encode(message.operation.value, writer.uint32(146).fork()).join();
+        break;
+      case "forgetSchedule":
+        ForgetScheduleRequest.encode(message.operation.value, writer.uint32(154).fork()).join();
+        break;
     }
     return writer;
   },
@@ -4530,6 +5201,25 @@ export const NumberedRequest: MessageFns<NumberedRequest> = {
             }
 
             message.operation = { $case: "settle", value: SettleRequest.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 18: {
+            if (tag !== 146) {
+              break;
+            }
+
+            message.operation = { $case: "runSchedule", value: RunScheduleRequest.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 19: {
+            if (tag !== 154) {
+              break;
+            }
+
+            message.operation = {
+              $case: "forgetSchedule",
+              value: ForgetScheduleRequest.decode(reader, reader.uint32()),
+            };
             continue;
           }
         }
@@ -4786,6 +5476,12 @@ export const NumberedReply: MessageFns<NumberedReply> = {
       case "settle":
         SettleResponse.encode(message.result.value, writer.uint32(146).fork()).join();
         break;
+      case "runSchedule":
+        RunScheduleResponse.encode(message.result.value, writer.uint32(154).fork()).join();
+        break;
+      case "forgetSchedule":
+        ForgetScheduleResponse.encode(message.result.value, writer.uint32(162).fork()).join();
+        break;
     }
     return writer;
   },
@@ -4945,6 +5641,22 @@ export const NumberedReply: MessageFns<NumberedReply> = {
             }
 
             message.result = { $case: "settle", value: SettleResponse.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 19: {
+            if (tag !== 154) {
+              break;
+            }
+
+            message.result = { $case: "runSchedule", value: RunScheduleResponse.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 20: {
+            if (tag !== 162) {
+              break;
+            }
+
+            message.result = { $case: "forgetSchedule", value: ForgetScheduleResponse.decode(reader, reader.uint32()) };
             continue;
           }
         }
@@ -5154,13 +5866,16 @@ export const GetNameRequest: MessageFns<GetNameRequest> = {
 };
 
 function createBaseGetNameResponse(): GetNameResponse {
-  return { name: undefined };
+  return { name: undefined, schedule: undefined };
 }
 
 export const GetNameResponse: MessageFns<GetNameResponse> = {
   encode(message: GetNameResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.name !== undefined) {
       NameState.encode(message.name, writer.uint32(10).fork()).join();
+    }
+    if (message.schedule !== undefined) {
+      ScheduleState.encode(message.schedule, writer.uint32(18).fork()).join();
     }
     return writer;
   },
@@ -5184,6 +5899,14 @@ export const GetNameResponse: MessageFns<GetNameResponse> = {
             }
 
             message.name = NameState.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.schedule = ScheduleState.decode(reader, reader.uint32());
             continue;
           }
         }
@@ -5570,6 +6293,606 @@ export const ListSessionsResponse: MessageFns<ListSessionsResponse> = {
             }
 
             message.hasMore = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseListSchedulesRequest(): ListSchedulesRequest {
+  return { prefix: "", after: "", pageSize: 0 };
+}
+
+export const ListSchedulesRequest: MessageFns<ListSchedulesRequest> = {
+  encode(message: ListSchedulesRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.prefix !== "") {
+      writer.uint32(10).string(message.prefix);
+    }
+    if (message.after !== "") {
+      writer.uint32(18).string(message.after);
+    }
+    if (message.pageSize !== 0) {
+      writer.uint32(24).uint32(message.pageSize);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListSchedulesRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListSchedulesRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.prefix = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.after = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.pageSize = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseListSchedulesResponse(): ListSchedulesResponse {
+  return { schedules: [], hasMore: false };
+}
+
+export const ListSchedulesResponse: MessageFns<ListSchedulesResponse> = {
+  encode(message: ListSchedulesResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.schedules) {
+      ScheduleState.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message.hasMore !== false) {
+      writer.uint32(16).bool(message.hasMore);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListSchedulesResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListSchedulesResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.schedules.push(ScheduleState.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.hasMore = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseScheduleState(): ScheduleState {
+  return {
+    name: "",
+    times: [],
+    atLeastMs: 0,
+    queueWhenLate: false,
+    runs: [],
+    running: undefined,
+    pendingMs: 0,
+    nextMs: 0,
+    lastSuccessMs: 0,
+    hosts: [],
+    hostCount: 0,
+    paused: false,
+    failed: false,
+    overdue: false,
+    obstacle: "",
+    nowMs: 0,
+  };
+}
+
+export const ScheduleState: MessageFns<ScheduleState> = {
+  encode(message: ScheduleState, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    for (const v of message.times) {
+      ScheduleTime.encode(v!, writer.uint32(18).fork()).join();
+    }
+    if (message.atLeastMs !== 0) {
+      writer.uint32(24).uint64(message.atLeastMs);
+    }
+    if (message.queueWhenLate !== false) {
+      writer.uint32(32).bool(message.queueWhenLate);
+    }
+    for (const v of message.runs) {
+      ScheduleRun.encode(v!, writer.uint32(42).fork()).join();
+    }
+    if (message.running !== undefined) {
+      ScheduleRun.encode(message.running, writer.uint32(50).fork()).join();
+    }
+    if (message.pendingMs !== 0) {
+      writer.uint32(56).uint64(message.pendingMs);
+    }
+    if (message.nextMs !== 0) {
+      writer.uint32(64).uint64(message.nextMs);
+    }
+    if (message.lastSuccessMs !== 0) {
+      writer.uint32(72).uint64(message.lastSuccessMs);
+    }
+    for (const v of message.hosts) {
+      writer.uint32(82).string(v!);
+    }
+    if (message.hostCount !== 0) {
+      writer.uint32(88).uint32(message.hostCount);
+    }
+    if (message.paused !== false) {
+      writer.uint32(96).bool(message.paused);
+    }
+    if (message.failed !== false) {
+      writer.uint32(104).bool(message.failed);
+    }
+    if (message.overdue !== false) {
+      writer.uint32(112).bool(message.overdue);
+    }
+    if (message.obstacle !== "") {
+      writer.uint32(122).string(message.obstacle);
+    }
+    if (message.nowMs !== 0) {
+      writer.uint32(128).uint64(message.nowMs);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ScheduleState {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseScheduleState();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.times.push(ScheduleTime.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.atLeastMs = longToNumber(reader.uint64());
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.queueWhenLate = reader.bool();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.runs.push(ScheduleRun.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.running = ScheduleRun.decode(reader, reader.uint32());
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.pendingMs = longToNumber(reader.uint64());
+            continue;
+          }
+          case 8: {
+            if (tag !== 64) {
+              break;
+            }
+
+            message.nextMs = longToNumber(reader.uint64());
+            continue;
+          }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.lastSuccessMs = longToNumber(reader.uint64());
+            continue;
+          }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.hosts.push(reader.string());
+            continue;
+          }
+          case 11: {
+            if (tag !== 88) {
+              break;
+            }
+
+            message.hostCount = reader.uint32();
+            continue;
+          }
+          case 12: {
+            if (tag !== 96) {
+              break;
+            }
+
+            message.paused = reader.bool();
+            continue;
+          }
+          case 13: {
+            if (tag !== 104) {
+              break;
+            }
+
+            message.failed = reader.bool();
+            continue;
+          }
+          case 14: {
+            if (tag !== 112) {
+              break;
+            }
+
+            message.overdue = reader.bool();
+            continue;
+          }
+          case 15: {
+            if (tag !== 122) {
+              break;
+            }
+
+            message.obstacle = reader.string();
+            continue;
+          }
+          case 16: {
+            if (tag !== 128) {
+              break;
+            }
+
+            message.nowMs = longToNumber(reader.uint64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseScheduleTime(): ScheduleTime {
+  return { cron: "", timeZone: "", everyMs: 0, hasHost: false };
+}
+
+export const ScheduleTime: MessageFns<ScheduleTime> = {
+  encode(message: ScheduleTime, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.cron !== "") {
+      writer.uint32(10).string(message.cron);
+    }
+    if (message.timeZone !== "") {
+      writer.uint32(18).string(message.timeZone);
+    }
+    if (message.everyMs !== 0) {
+      writer.uint32(24).uint64(message.everyMs);
+    }
+    if (message.hasHost !== false) {
+      writer.uint32(32).bool(message.hasHost);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ScheduleTime {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseScheduleTime();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.cron = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.timeZone = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.everyMs = longToNumber(reader.uint64());
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.hasHost = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseScheduleRun(): ScheduleRun {
+  return {
+    outcome: 0,
+    dueMs: 0,
+    firstDueMs: 0,
+    token: 0,
+    host: "",
+    user: "",
+    startMs: 0,
+    endMs: 0,
+    message: "",
+    exitCode: undefined,
+    manual: false,
+  };
+}
+
+export const ScheduleRun: MessageFns<ScheduleRun> = {
+  encode(message: ScheduleRun, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.outcome !== 0) {
+      writer.uint32(8).int32(message.outcome);
+    }
+    if (message.dueMs !== 0) {
+      writer.uint32(16).uint64(message.dueMs);
+    }
+    if (message.firstDueMs !== 0) {
+      writer.uint32(24).uint64(message.firstDueMs);
+    }
+    if (message.token !== 0) {
+      writer.uint32(32).uint64(message.token);
+    }
+    if (message.host !== "") {
+      writer.uint32(42).string(message.host);
+    }
+    if (message.user !== "") {
+      writer.uint32(50).string(message.user);
+    }
+    if (message.startMs !== 0) {
+      writer.uint32(56).uint64(message.startMs);
+    }
+    if (message.endMs !== 0) {
+      writer.uint32(64).uint64(message.endMs);
+    }
+    if (message.message !== "") {
+      writer.uint32(74).string(message.message);
+    }
+    if (message.exitCode !== undefined) {
+      writer.uint32(80).uint32(message.exitCode);
+    }
+    if (message.manual !== false) {
+      writer.uint32(88).bool(message.manual);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ScheduleRun {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseScheduleRun();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.outcome = reader.int32() as any;
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.dueMs = longToNumber(reader.uint64());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.firstDueMs = longToNumber(reader.uint64());
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.token = longToNumber(reader.uint64());
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.host = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.user = reader.string();
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.startMs = longToNumber(reader.uint64());
+            continue;
+          }
+          case 8: {
+            if (tag !== 64) {
+              break;
+            }
+
+            message.endMs = longToNumber(reader.uint64());
+            continue;
+          }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.message = reader.string();
+            continue;
+          }
+          case 10: {
+            if (tag !== 80) {
+              break;
+            }
+
+            message.exitCode = reader.uint32();
+            continue;
+          }
+          case 11: {
+            if (tag !== 88) {
+              break;
+            }
+
+            message.manual = reader.bool();
             continue;
           }
         }
@@ -7111,6 +8434,7 @@ function createBaseGetStatusResponse(): GetStatusResponse {
     results: undefined,
     leaderPriority: undefined,
     slowWriteMs: undefined,
+    clockAheadMs: undefined,
   };
 }
 
@@ -7178,6 +8502,9 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
     }
     if (message.slowWriteMs !== undefined) {
       writer.uint32(176).uint64(message.slowWriteMs);
+    }
+    if (message.clockAheadMs !== undefined) {
+      writer.uint32(184).sint64(message.clockAheadMs);
     }
     return writer;
   },
@@ -7361,6 +8688,14 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
             }
 
             message.slowWriteMs = longToNumber(reader.uint64());
+            continue;
+          }
+          case 23: {
+            if (tag !== 184) {
+              break;
+            }
+
+            message.clockAheadMs = longToNumber(reader.sint64());
             continue;
           }
         }
@@ -9867,7 +11202,7 @@ export const LockkeeperService = {
     responseSerialize: (value: DowngradeResponse): Buffer => Buffer.from(DowngradeResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): DowngradeResponse => DowngradeResponse.decode(value),
   },
-  /** Records how work has ended that an Acquire in the mode WORK has begun. It may be sent in any session. Needs feature level 7. */
+  /** Records how work has ended that an Acquire in the mode WORK or SCHEDULE has begun. It may be sent in any session. */
   finish: {
     path: "/lockkeeper.v1.Lockkeeper/Finish" as const,
     requestStream: false as const,
@@ -9946,6 +11281,28 @@ export const LockkeeperService = {
     responseSerialize: (value: SettleResponse): Buffer => Buffer.from(SettleResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): SettleResponse => SettleResponse.decode(value),
   },
+  /** Makes a run of a schedule pending now. Needs the permission `force`, and feature level 8. */
+  runSchedule: {
+    path: "/lockkeeper.v1.Lockkeeper/RunSchedule" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: RunScheduleRequest): Buffer => Buffer.from(RunScheduleRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): RunScheduleRequest => RunScheduleRequest.decode(value),
+    responseSerialize: (value: RunScheduleResponse): Buffer => Buffer.from(RunScheduleResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): RunScheduleResponse => RunScheduleResponse.decode(value),
+  },
+  /** Deletes the record of a schedule. Needs the permission `force`, and feature level 8. */
+  forgetSchedule: {
+    path: "/lockkeeper.v1.Lockkeeper/ForgetSchedule" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ForgetScheduleRequest): Buffer =>
+      Buffer.from(ForgetScheduleRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ForgetScheduleRequest => ForgetScheduleRequest.decode(value),
+    responseSerialize: (value: ForgetScheduleResponse): Buffer =>
+      Buffer.from(ForgetScheduleResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ForgetScheduleResponse => ForgetScheduleResponse.decode(value),
+  },
   /** Lets the session of another client expire now, with all its claims. Needs the permission `admin`. NameState does not list this. */
   endSession: {
     path: "/lockkeeper.v1.Lockkeeper/EndSession" as const,
@@ -10008,6 +11365,17 @@ export const LockkeeperService = {
     responseSerialize: (value: ListSessionsResponse): Buffer =>
       Buffer.from(ListSessionsResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ListSessionsResponse => ListSessionsResponse.decode(value),
+  },
+  /** The schedules in the order of their names, a page at a time. Each page is linearizable. GetName has the schedule of one name. */
+  listSchedules: {
+    path: "/lockkeeper.v1.Lockkeeper/ListSchedules" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ListSchedulesRequest): Buffer => Buffer.from(ListSchedulesRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ListSchedulesRequest => ListSchedulesRequest.decode(value),
+    responseSerialize: (value: ListSchedulesResponse): Buffer =>
+      Buffer.from(ListSchedulesResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ListSchedulesResponse => ListSchedulesResponse.decode(value),
   },
   /** The state of a name, and then each change of it, in order and without a gap. */
   watch: {
@@ -10226,7 +11594,7 @@ export interface LockkeeperServer extends UntypedServiceImplementation {
   update: handleUnaryCall<UpdateRequest, UpdateResponse>;
   /** Turns an exclusive claim into a shared one, with the same token. */
   downgrade: handleUnaryCall<DowngradeRequest, DowngradeResponse>;
-  /** Records how work has ended that an Acquire in the mode WORK has begun. It may be sent in any session. Needs feature level 7. */
+  /** Records how work has ended that an Acquire in the mode WORK or SCHEDULE has begun. It may be sent in any session. */
   finish: handleUnaryCall<FinishRequest, FinishResponse>;
   /** Ends claims that are held. The next in the queue follows. */
   forceRelease: handleUnaryCall<ForceReleaseRequest, ForceReleaseResponse>;
@@ -10246,6 +11614,10 @@ export interface LockkeeperServer extends UntypedServiceImplementation {
    * feature level 7.
    */
   settle: handleUnaryCall<SettleRequest, SettleResponse>;
+  /** Makes a run of a schedule pending now. Needs the permission `force`, and feature level 8. */
+  runSchedule: handleUnaryCall<RunScheduleRequest, RunScheduleResponse>;
+  /** Deletes the record of a schedule. Needs the permission `force`, and feature level 8. */
+  forgetSchedule: handleUnaryCall<ForgetScheduleRequest, ForgetScheduleResponse>;
   /** Lets the session of another client expire now, with all its claims. Needs the permission `admin`. NameState does not list this. */
   endSession: handleUnaryCall<EndSessionRequest, EndSessionResponse>;
   /** Sets the quota of stored results: see ResultUsage. Needs the permission `admin`, and feature level 2. */
@@ -10258,6 +11630,8 @@ export interface LockkeeperServer extends UntypedServiceImplementation {
   listClaims: handleUnaryCall<ListClaimsRequest, ListClaimsResponse>;
   /** The open sessions in the order of their ids, a page at a time. Each page is linearizable. */
   listSessions: handleUnaryCall<ListSessionsRequest, ListSessionsResponse>;
+  /** The schedules in the order of their names, a page at a time. Each page is linearizable. GetName has the schedule of one name. */
+  listSchedules: handleUnaryCall<ListSchedulesRequest, ListSchedulesResponse>;
   /** The state of a name, and then each change of it, in order and without a gap. */
   watch: handleServerStreamingCall<WatchRequest, WatchResponse>;
   /** What this node knows of the cluster. Answered even without a majority. */

@@ -77,6 +77,19 @@ function machineWithEverything(): Machine {
   })
   perform(resize(1, 'pool', 3, 2))
   perform(acquire(1, { names: ['held'], seq: 3 }))
+  const offer = {
+    run: 1,
+    cron: '0 2 * * *',
+    timeZone: 'UTC',
+    everyMs: 0,
+    atLeastMs: 0,
+    queues: false,
+    repeatable: false,
+  }
+  perform(
+    { op: 'advanceSchedules', wallMs: NOW_MS, schedules: [] },
+    acquire(1, { names: ['nightly'], slot: 3, offer }),
+  )
   for (let id = 2; id < 2 + WAITERS; id++)
     perform(openAsAdmin(100 + id), acquire(id, { names: ['held'], mode: SHARED }))
   for (let id = 2; id < 2 + WAITERS; id++)
@@ -113,6 +126,7 @@ describe('a restore', () => {
       const [before, after] = [ofKind(saved), ofKind(restored)]
       assert.ok(before.size > 0, 'add such a record to machineWithEverything()')
       if (AFTER_RESTORE[kind] === 'kept') assert.deepEqual(after, before)
+      else if (AFTER_RESTORE[kind] === 'adapted') assert.deepEqual([...after.keys()], [...before.keys()])
       else if (AFTER_RESTORE[kind] !== 'derived') assert.equal(after.size, 0)
       else assert.deepEqual([kind, after.size], ['summary', 1], 'say in AFTER_RESTORE whether it is kept')
     })
@@ -121,7 +135,16 @@ describe('a restore', () => {
   it('has decided what becomes of each field of the summary, and does so', () => {
     const decided = {
       kept: ['format', 'level', 'at', 'nextClaim', 'resultQuotaBytes'],
-      ofTheNewCluster: ['digest', 'nextSession', 'nextToken', 'revision', 'foundingId', 'awaitedAfter'],
+      ofTheNewCluster: [
+        'digest',
+        'nextSession',
+        'nextToken',
+        'revision',
+        'foundingId',
+        'awaitedAfter',
+        'wallClock',
+        'wallClockTerm',
+      ],
       ofSessions: ['currentGroup', 'newestGroup', 'evictions', 'recheckedUpTo', 'searchDebt'],
     }
     const [before, after] = [saved, restored].map((records) =>

@@ -1,5 +1,5 @@
 /** Other schedulers read some expressions and time zones differently than we would. Those are refused, so that no job runs at the wrong time. */
-import { RefusedError } from '../../errors.js'
+import { InputError } from '../input/input-error.js'
 
 const WEEKDAYS = ['SUN', 'MON', 'TUE', 'WED', 'THU', 'FRI', 'SAT']
 /** A number that is not a step or a count, as the 2 of `FRI#2` is. */
@@ -19,16 +19,15 @@ const PLACES: readonly (readonly [RegExp, string])[] = [
   [/^AE[SD]?T$/i, 'Australia/Sydney'],
 ]
 
-/** @throws RefusedError `INVALID`, with the spelling to use */
+/** @throws InputError with the spelling to use */
 export function assertUnambiguous(expression: string, timeZone: string): void {
   const problem = problemOfFields(expression.trim().split(/\s+/))
-  if (problem !== undefined) throw new RefusedError('INVALID', `cron '${expression}' ${problem}`)
+  if (problem !== undefined) throw new InputError(`cron '${expression}' ${problem}`)
   if (!/^([a-z]{3}|[a-z]{2}[sd]t)$/i.test(timeZone) || PLAIN_ZONES.test(timeZone)) return
   const place = PLACES.find(([abbreviation]) => abbreviation.test(timeZone))?.[1]
   const remedy =
     place === undefined ? 'give your place in the form Continent/City' : `give a place, such as '${place}'`
-  throw new RefusedError(
-    'INVALID',
+  throw new InputError(
     `the time zone '${timeZone}' is an abbreviation, which may stand for another place or ignore summer time; ${remedy}`,
   )
 }

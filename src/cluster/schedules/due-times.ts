@@ -1,0 +1,82 @@
+/** When the cron expressions of a schedule are due. */
+import type { ScheduleAdvance } from '../../machine/commands/command.js'
+import type { Moment, OfferedTime } from '../../machine/records/generated.js'
+import type { ScheduleReading } from '../../machine/schedules/context.js'
+import { keptUntilAt } from '../../machine/schedules/next-step.js'
+import { announcedTime } from '../../machine/schedules/old-hosts.js'
+import { type ScheduleEntry, timeKeyOf } from '../../machine/schedules/schedules.js'
+import { msSince } from '../../machine/schedules/wall-clock.js'
+import { CronTimes } from '../../platform/cron/cron-times.js'
+import { InputError } from '../../platform/input/input-error.js'
+
+type DueTimes = Pick<ScheduleAdvance, 'dueMs' | 'times' | 'firstMissedMs' | 'lastMissedMs'>
+
+interface ReadTime {
+  readonly key: string
+  readonly cron: CronTimes
+  /** Only later times can become due. */
+  readonly fromMs: number
+}
+
+const NOTHING_DUE: DueTimes = { dueMs: 0, times: [], firstMissedMs: 0, lastMissedMs: 0 }
+
+export class ScheduleTimes {
+  /** Why this node cannot read an expression that another one has accepted, as with an older table of zones. */
+  readonly problems: string[] = []
+  readonly #schedule: ScheduleEntry
+  readonly #now: Moment
+  readonly #times: readonly ReadTime[]
+
+  constructor(state: ScheduleReading, schedule: ScheduleEntry, now: Moment) {
+    this.#schedule = schedule
+    this.#now = now
+    this.#times = schedule.times.flatMap((time) => (time.cron === '' ? [] : (this.#read(state, time) ?? [])))
+  }
+
+  /** The first time that has not been due. It may have passed, and is infinite without an expression. */
+  get nextMs(): number {
+    return Math.min(...this.#times.map(({ cron, fromMs }) => cron.after(fromMs)))
+  }
+
+  /** Only the latest time that has come gets a run. */
+  get due(): DueTimes {
+    const firstMs = this.nextMs
+    if (firstMs > this.#now.wallMs) return NOTHING_DUE
+    const latest = this.#latestUpTo(this.#now.wallMs)
+    const dueMs = Math.max(...latest)
+    const times = this.#times.filter((_, k) => latest[k] === dueMs).map(({ key }) => key)
+    if (firstMs === dueMs) return { ...NOTHING_DUE, dueMs, times }
+    return { dueMs, times, firstMissedMs: firstMs, lastMissedMs: Math.max(...this.#latestUpTo(dueMs - 1)) }
+  }
+
+  /** The cluster time from which on the schedule is forgotten, if no host comes. */
+  get forgottenAt(): number {
+    const keptAt = keptUntilAt(this.#schedule)
+    if (keptAt > this.#now.at) return keptAt
+    const periodsMs = this.#times.map(({ cron }) => {
+      const nextMs = cron.after(this.#now.wallMs)
+      return cron.after(cron.after(cron.after(nextMs))) - nextMs
+    })
+    return Math.max(keptAt, ...periodsMs.map((ms) => this.#schedule.activeAt + ms))
+  }
+
+  #latestUpTo(wallMs: number): number[] {
+    return this.#times.map(({ cron, fromMs }) => cron.latest(fromMs, wallMs) ?? 0)
+  }
+
+  #read(state: ScheduleReading, time: OfferedTime): ReadTime | undefined {
+    const { name, lastDueMs } = this.#schedule
+    try {
+      const cron = CronTimes.of(time.cron, time.timeZone)
+      const sinceMs = this.#now.wallMs - msSince(time.since, this.#now)
+      const announcedMs = lastDueMs === 0 ? Date.parse(announcedTime(state, name, sinceMs) ?? '') : Number.NaN
+      const isMadeUp =
+        announcedMs > 0 && cron.after(announcedMs - 1) === announcedMs && cron.after(announcedMs) > sinceMs
+      return { key: timeKeyOf(time), cron, fromMs: isMadeUp ? announcedMs - 1 : Math.max(lastDueMs, sinceMs) }
+    } catch (error) {
+      if (!(error instanceof InputError)) throw error
+      this.problems.push(error.message)
+      return undefined
+    }
+  }
+}

@@ -1,0 +1,161 @@
+import type { Logger } from 'pino'
+import type { NodeId } from '../../../raft/index.js'
+import type { ScheduleAdvance } from '../../machine/commands/command.js'
+import { LIMITS } from '../../machine/commands/limits.js'
+import type { Moment } from '../../machine/records/generated.js'
+import type { Timer } from '../../platform/clock.js'
+import type { AppliedEntry } from '../../replica/applier.js'
+import type { WallClockItem } from '../../replica/ports/transport.js'
+import type { Proposals } from '../../replica/proposals/proposals.js'
+import type { Replica } from '../../replica/replica.js'
+import { Agenda } from './agenda.js'
+import { CLOCK_REPORT_MS, VoterClocks, type VoterClocksParts } from './voter-clocks.js'
+
+export interface SchedulerParts extends VoterClocksParts {
+  readonly replica: Pick<Replica, 'status' | 'machine' | 'clusterNow' | 'clockLagMs'>
+  readonly proposals: Pick<Proposals, 'proposeAsLeader'>
+  readonly logger: Logger
+}
+
+/** The wall clock of the machine is set again when it is wrong by more than this. */
+const CLOCK_ERROR_MS_MAX = 1_000
+const NEVER = Number.POSITIVE_INFINITY
+
+/** What a node keeps while it leads. */
+interface SchedulingTerm {
+  readonly term: number
+  readonly sinceMs: number
+  readonly agenda: Agenda
+  /** One command is in flight at a time, so a backlog of schedules takes turns with the requests of clients. */
+  isProposing: boolean
+  /** The wall clock, less this node's monotonic clock, when the whole agenda was last reviewed. */
+  reviewedOffsetMs: number
+  /** The same when the machine's clock was last set, plus the time that the cluster clock had left uncounted. */
+  loggedOffsetMs: number
+}
+
+/** Every node tells its leader the time of day. The leader sets the wall clock of the machine, and proposes what schedules have to do. */
+export class Scheduler {
+  readonly #parts: SchedulerParts
+  readonly #clocks: VoterClocks
+  #leadership: SchedulingTerm | undefined
+  #reported = { term: 0, leader: 0, atMs: Number.NEGATIVE_INFINITY }
+  #timer: Timer | undefined
+  #wakeMs = NEVER
+  #isTurnDue = false
+  #isStopped = false
+
+  constructor(parts: SchedulerParts) {
+    this.#parts = parts
+    this.#clocks = new VoterClocks(parts)
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    this.#timer?.cancel()
+  }
+
+  onStatus(): void {
+    if (this.#parts.replica.status.role !== 'leader') this.#clocks.forget()
+    this.#turnSoon()
+  }
+
+  onReceived(from: NodeId, item: WallClockItem): void {
+    this.#clocks.onReceived(from, item)
+    this.#turnSoon()
+  }
+
+  onApplied(applied: AppliedEntry): void {
+    const isWaking = this.#timer === undefined && this.#parts.replica.machine.rules.hasSchedules
+    if (this.#leadership?.agenda.onApplied(applied) || isWaking) this.#turnSoon()
+  }
+
+  #turnSoon(): void {
+    if (this.#isTurnDue || this.#isStopped) return
+    this.#isTurnDue = true
+    this.#parts.clock.soon(() => {
+      this.#isTurnDue = false
+      this.#turn()
+    })
+  }
+
+  #turn(): void {
+    const { replica, clock } = this.#parts
+    if (this.#isStopped || !replica.machine.rules.hasSchedules) return
+    const leadership = this.#currentLeadership()
+    // The cluster clock has not counted a stall. The new time must precede the requests that have waited in the sockets.
+    if (leadership !== undefined && clock.nowMs() - this.#wakeMs > CLOCK_ERROR_MS_MAX)
+      leadership.loggedOffsetMs = NEVER
+    const sleepMs = Math.min(
+      leadership === undefined ? this.#follow() : this.#lead(leadership),
+      CLOCK_REPORT_MS,
+    )
+    this.#wakeMs = clock.nowMs() + Math.max(0, sleepMs)
+    this.#timer?.cancel()
+    this.#timer = clock.after(sleepMs, () => this.#turn(), true)
+  }
+
+  #currentLeadership(): SchedulingTerm | undefined {
+    const { replica, clock, logger } = this.#parts
+    const { serving, term } = replica.status
+    if (!serving) this.#leadership = undefined
+    else if (this.#leadership?.term !== term) {
+      const agenda = new Agenda(replica.machine, clock, logger)
+      this.#leadership = {
+        term,
+        sinceMs: clock.nowMs(),
+        agenda,
+        isProposing: false,
+        reviewedOffsetMs: NEVER,
+        loggedOffsetMs: NEVER,
+      }
+    }
+    return this.#leadership
+  }
+
+  /** Returns for how long there is nothing to do, as does the next. */
+  #follow(): number {
+    const { term, leader } = this.#parts.replica.status
+    const nowMs = this.#parts.clock.nowMs()
+    const isKnown = this.#reported.term === term && this.#reported.leader === leader
+    if (!isKnown || nowMs - this.#reported.atMs >= CLOCK_REPORT_MS / 2) {
+      this.#clocks.report()
+      this.#reported = { term, leader, atMs: nowMs }
+    }
+    return CLOCK_REPORT_MS
+  }
+
+  #lead(leadership: SchedulingTerm): number {
+    const { replica, clock } = this.#parts
+    const { agenda, sinceMs, loggedOffsetMs } = leadership
+    const wallMs = this.#clocks.wallMs(loggedOffsetMs === NEVER && clock.nowMs() - sinceMs < CLOCK_REPORT_MS)
+    if (wallMs === undefined) return CLOCK_REPORT_MS
+    const now = { wallMs, at: replica.clusterNow() }
+    const offsetMs = wallMs - clock.nowMs()
+    if (Math.abs(offsetMs - leadership.reviewedOffsetMs) > CLOCK_ERROR_MS_MAX) {
+      leadership.reviewedOffsetMs = offsetMs
+      agenda.reviewAll()
+    }
+    const isReviewed = agenda.review(now)
+    const due = leadership.isProposing ? undefined : agenda.takeDue(now, LIMITS.advancedSchedulesMax)
+    const isWrong = Math.abs(offsetMs + replica.clockLagMs - loggedOffsetMs) > CLOCK_ERROR_MS_MAX
+    if (due !== undefined && (due.length > 0 || isWrong)) {
+      leadership.loggedOffsetMs = offsetMs + replica.clockLagMs
+      this.#propose(leadership, now, due)
+    }
+    if (!isReviewed) return 0
+    return leadership.isProposing ? CLOCK_REPORT_MS : agenda.nextMs - wallMs
+  }
+
+  #propose(leadership: SchedulingTerm, { wallMs }: Moment, schedules: readonly ScheduleAdvance[]): void {
+    leadership.isProposing = true
+    const onReply = (): void => {
+      leadership.isProposing = false
+      this.#turnSoon()
+    }
+    this.#parts.proposals.proposeAsLeader(
+      { op: 'advanceSchedules', wallMs, schedules },
+      { isGone: false, onReply },
+    )
+  }
+}

@@ -1,0 +1,165 @@
+/** The steps of a schedule: times become due, and pending runs are skipped, held up or reserved. */
+import { clearNames } from '../backlog/leftovers.js'
+import type { ClaimLifecycle } from '../claims/claim-lifecycle.js'
+import type { AdvanceSchedules, ReportedReply, RunReason, ScheduleAdvance } from '../commands/command.js'
+import { LIMITS } from '../commands/limits.js'
+import { CANCELLED } from '../commands/refusals.js'
+import type { OwedReport } from '../records/generated.js'
+import { change, newPending, nowOf, remove, skip, withoutReport, withPending, withReport } from './changes.js'
+import {
+  type HostStep,
+  hasHost,
+  keptUntilAt,
+  nextRuleStep,
+  nextStep,
+  periodLeftMs,
+  type RuleStep,
+} from './next-step.js'
+import { areReplaced, PERIOD_KEY, type ScheduleEntry, timeKeyOf } from './schedules.js'
+
+export function advanceSchedules(lifecycle: ClaimLifecycle, command: AdvanceSchedules): void {
+  const { schedules, entryEvents, at } = lifecycle
+  schedules.clock.set({ wallMs: command.wallMs, at })
+  for (const advance of command.schedules) {
+    const schedule = schedules.get(advance.name)
+    if (schedule === undefined) continue
+    entryEvents.noteSchedule(schedule.name)
+    if (advance.isAbandoned && keptUntilAt(schedule) <= at) remove(lifecycle, schedule)
+    else {
+      clearName(lifecycle, schedule.name)
+      makeDue(lifecycle, schedule, advance)
+      takeSteps(lifecycle, schedule)
+    }
+  }
+}
+
+/** What has ended in the name is no obstacle. */
+export function clearName(lifecycle: ClaimLifecycle, name: string): void {
+  clearNames(lifecycle, [name])
+  lifecycle.grantNewWaiters()
+}
+
+/** Takes the steps that need no host. Returns true if the pending run could begin now. */
+export function applyRules(lifecycle: ClaimLifecycle, schedule: ScheduleEntry): boolean {
+  for (;;) {
+    const step = nextRuleStep(lifecycle, schedule, nowOf(lifecycle))
+    if (step.kind === 'wait') return step.isReady
+    takeRuleStep(lifecycle, schedule, step)
+  }
+}
+
+/** Removes the report from those that are owed. */
+export function takeReport(
+  lifecycle: ClaimLifecycle,
+  schedule: ScheduleEntry,
+  { about, reason, dueMs }: OwedReport,
+): ReportedReply {
+  change(lifecycle, schedule, { reports: withoutReport(schedule, about) })
+  return { kind: 'reported', about, reason, dueMs }
+}
+
+/** The leader proposes the schedule again if steps are left. */
+function takeSteps(lifecycle: ClaimLifecycle, schedule: ScheduleEntry): void {
+  for (let count = 0; count < LIMITS.stepsPerScheduleMax; count++) {
+    const step = nextStep(lifecycle, schedule, nowOf(lifecycle))
+    if (step.kind === 'wait') return
+    if ('offer' in step) takeHostStep(lifecycle, schedule, step)
+    else takeRuleStep(lifecycle, schedule, step)
+  }
+}
+
+/** The last due time never goes back, so no time becomes pending twice, whatever a leader proposes. */
+function makeDue(lifecycle: ClaimLifecycle, schedule: ScheduleEntry, advance: ScheduleAdvance): void {
+  const { dueMs, firstMissedMs, lastMissedMs } = advance
+  const now = nowOf(lifecycle)
+  const times = advance.times.filter((key) => schedule.times.some((time) => timeKeyOf(time) === key))
+  const { pending, lastDueMs, restoredAt } = schedule
+  if (dueMs <= lastDueMs || dueMs > now.wallMs || times.length === 0) return
+  const run = newPending(dueMs, dueMs, times)
+  const hasMissed = firstMissedMs > lastDueMs
+  const isRestored = restoredAt !== undefined && dueMs <= now.wallMs - (now.at - restoredAt)
+  change(lifecycle, schedule, { lastDueMs: dueMs, restoredAt: undefined })
+  if (isRestored) return skip(lifecycle, schedule, run, 'restored', hasMissed ? firstMissedMs : 0)
+  // A time that was replaced must not take the place of a run that has a host.
+  if (pending !== undefined && areReplaced(schedule, times))
+    return skip(lifecycle, schedule, run, 'dropped', hasMissed ? firstMissedMs : 0)
+  if (pending !== undefined)
+    skip(lifecycle, schedule, pending, hasHost(schedule, pending) ? 'superseded' : 'noHost')
+  if (hasMissed) {
+    const reason = restoredAt === undefined ? 'missed' : 'restored'
+    skip(
+      lifecycle,
+      schedule,
+      newPending(lastMissedMs, lastMissedMs, []),
+      reason,
+      firstMissedMs < lastMissedMs ? firstMissedMs : 0,
+    )
+  }
+  change(lifecycle, schedule, withPending(schedule, run))
+}
+
+function takeRuleStep(lifecycle: ClaimLifecycle, schedule: ScheduleEntry, step: RuleStep): void {
+  switch (step.kind) {
+    case 'skip':
+      return skip(lifecycle, schedule, schedule.pending!, step.reason)
+    case 'holdUp':
+      return holdUp(lifecycle, schedule, step.reason)
+    case 'noteClock':
+      return noteClock(lifecycle, schedule)
+    case 'beginPeriod': {
+      const now = nowOf(lifecycle)
+      const sinceMs = Math.max(1, now.wallMs + periodLeftMs(schedule, now))
+      return change(lifecycle, schedule, withPending(schedule, newPending(0, sinceMs, [PERIOD_KEY])))
+    }
+    case 'endReservation':
+      change(lifecycle, schedule, { isOpenToAll: true })
+      return lifecycle.endWait(lifecycle.claims.get(schedule.reservation!.claim)!, CANCELLED, 'cancelled')
+  }
+}
+
+function takeHostStep(lifecycle: ClaimLifecycle, schedule: ScheduleEntry, step: HostStep): void {
+  const { offer } = step
+  const denied = lifecycle.access.rules.check(
+    lifecycle.sessions.get(offer.session)!.principal,
+    'acquire',
+    offer.names,
+  )
+  if (denied !== undefined) return lifecycle.endWait(offer, denied, 'cancelled')
+  if (step.kind === 'report')
+    return lifecycle.endWait(offer, takeReport(lifecycle, schedule, step.report), 'cancelled')
+  lifecycle.decide(offer, { kind: 'askAgain', claim: offer.id })
+  change(lifecycle, schedule, {
+    reservation: { claim: offer.id, untilAt: lifecycle.at + LIMITS.reservationMs },
+  })
+}
+
+/** The time in which a run is held up does not count toward its hour. An old host may die before its run, so the run then waits for its lock. */
+function holdUp(lifecycle: ClaimLifecycle, schedule: ScheduleEntry, obstacle: RunReason): void {
+  const { wallMs, at } = nowOf(lifecycle)
+  const run = schedule.pending!
+  const heldMs = run.obstacle === '' || run.untilMs === 0 ? 0 : Math.max(0, wallMs - run.heldUpSinceMs)
+  const waits = run.waits || obstacle === 'oldHost'
+  // It is usual for a period to wait for a moment.
+  const delayMs = run.dueMs === 0 && obstacle !== 'suspended' ? LIMITS.overdueAfterMs : 0
+  const isSilent = obstacle === '' || obstacle === 'oldHost' || (run.dueMs === 0 && obstacle === 'atLeast')
+  const report = { about: 'heldUp', reason: obstacle, dueMs: run.dueMs, notBeforeAt: at + delayMs } as const
+  change(lifecycle, schedule, {
+    pending: { ...run, obstacle, waits, heldUpSinceMs: wallMs, untilMs: run.untilMs + heldMs },
+    reports: isSilent ? withoutReport(schedule, 'heldUp') : withReport(schedule, report),
+  })
+}
+
+function noteClock(lifecycle: ClaimLifecycle, schedule: ScheduleEntry): void {
+  const isClockReported = !schedule.isClockReported
+  const report = {
+    about: 'heldUp',
+    reason: 'clockSetBack',
+    dueMs: schedule.lastDueMs,
+    notBeforeAt: 0,
+  } as const
+  const others = schedule.reports.filter(({ reason }) => reason !== 'clockSetBack')
+  change(lifecycle, schedule, {
+    isClockReported,
+    reports: isClockReported ? withReport(schedule, report) : others,
+  })
+}

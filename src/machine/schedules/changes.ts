@@ -1,0 +1,113 @@
+/** The changes of a schedule that several of its transitions make. */
+import type { RunReason } from '../commands/command.js'
+import { LIMITS } from '../commands/limits.js'
+import type { EndedRun, Moment, OwedReport, PendingRun } from '../records/generated.js'
+import type { ScheduleContext } from './context.js'
+import { reviewHeldKey } from './old-hosts.js'
+import { areReplaced, type ScheduleChanges, type ScheduleEntry, timeKeyOf } from './schedules.js'
+
+/** After these, nobody is owed a run: the policy or an operator has meant it to be skipped, or another host has had it. */
+const INTENDED: ReadonlySet<RunReason> = new Set(['suspended', 'running', 'atLeast', 'oldHost'])
+
+export function nowOf({ schedules, at }: ScheduleContext): Moment {
+  return schedules.clock.momentAt(at)
+}
+
+export function change(context: ScheduleContext, schedule: ScheduleEntry, changes: ScheduleChanges): void {
+  context.schedules.update(schedule, changes)
+  context.entryEvents.noteSchedule(schedule.name)
+  reviewHeldKey(context, schedule)
+}
+
+export function remove(context: ScheduleContext, schedule: ScheduleEntry): void {
+  context.schedules.remove(schedule)
+  context.entryEvents.noteSchedule(schedule.name)
+  reviewHeldKey(context, schedule)
+}
+
+/** @param dueMs is 0 for a period, which waits without a limit */
+export function newPending(dueMs: number, sinceMs: number, times: readonly string[]): PendingRun {
+  return {
+    dueMs,
+    sinceMs,
+    times,
+    untilMs: dueMs === 0 ? 0 : dueMs + LIMITS.runLateMsMax,
+    waits: dueMs === 0,
+    isManual: false,
+    isRepeat: false,
+    notBeforeAt: 0,
+    obstacle: '',
+    heldUpSinceMs: 0,
+  }
+}
+
+export function withPending({ owedSinceMs }: ScheduleEntry, pending: PendingRun): ScheduleChanges {
+  return { pending, owedSinceMs: owedSinceMs || pending.sinceMs }
+}
+
+export function withRun({ runs }: Pick<ScheduleEntry, 'runs'>, run: EndedRun): readonly EndedRun[] {
+  return [...runs, run].slice(-LIMITS.runsKeptMax)
+}
+
+export function withReport(
+  schedule: Pick<ScheduleEntry, 'reports'>,
+  report: OwedReport,
+): readonly OwedReport[] {
+  return [...withoutReport(schedule, report.about), report]
+}
+
+export function withoutReport(
+  { reports }: Pick<ScheduleEntry, 'reports'>,
+  about: OwedReport['about'],
+): readonly OwedReport[] {
+  return reports.filter((each) => each.about !== about)
+}
+
+export function skippedRun(
+  { dueMs, isManual }: Pick<PendingRun, 'dueMs' | 'isManual'>,
+  reason: RunReason,
+  endMs: number,
+): EndedRun {
+  return {
+    outcome: 'skipped',
+    reason,
+    dueMs,
+    firstDueMs: 0,
+    isManual,
+    run: 0,
+    token: 0,
+    host: '',
+    user: '',
+    startMs: 0,
+    endMs,
+    message: '',
+    exitCode: undefined,
+  }
+}
+
+/**
+ * Records that a run will not begin. It may be the pending one. If its times were replaced by others, they are dropped in silence.
+ * @param firstDueMs is given if the line also stands for earlier times
+ */
+export function skip(
+  context: ScheduleContext,
+  schedule: ScheduleEntry,
+  run: PendingRun,
+  cause: RunReason,
+  firstDueMs = 0,
+): void {
+  const isDropped = cause !== 'oldHost' && areReplaced(schedule, run.times)
+  const reason = isDropped ? 'dropped' : cause
+  const isPending = run === schedule.pending
+  const others = isPending ? withoutReport(schedule, 'heldUp') : schedule.reports
+  const report = { about: 'skipped', reason, dueMs: run.dueMs, notBeforeAt: 0 } as const
+  const isSettled = INTENDED.has(reason) || (isDropped && schedule.owedSinceMs === run.sinceMs)
+  if (reason === 'held' || reason === 'running') context.entryEvents.noteRefusal([schedule.name])
+  change(context, schedule, {
+    pending: isPending ? undefined : schedule.pending,
+    runs: withRun(schedule, { ...skippedRun(run, reason, nowOf(context).wallMs), firstDueMs }),
+    reports: isDropped || reason === 'oldHost' ? others : withReport({ reports: others }, report),
+    owedSinceMs: isSettled ? 0 : schedule.owedSinceMs,
+    times: isDropped ? schedule.times.filter((time) => !run.times.includes(timeKeyOf(time))) : schedule.times,
+  })
+}

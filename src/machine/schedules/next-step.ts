@@ -1,0 +1,153 @@
+/** What a schedule does next. The machine asks this to take its steps, and the leader to know when it must propose them. */
+import type { RunReason } from '../commands/command.js'
+import { LIMITS } from '../commands/limits.js'
+import type { Claim } from '../names/queues.js'
+import type { Moment, OwedReport, PendingRun } from '../records/generated.js'
+import type { ScheduleReading } from './context.js'
+import { oldHostsUse } from './old-hosts.js'
+import { hasHostFor, isRunning, PERIOD_KEY, type ScheduleEntry, timeKeyOf } from './schedules.js'
+import { isClockSetBack } from './trouble.js'
+import { msSince } from './wall-clock.js'
+
+/** A step that needs no host. */
+export type RuleStep =
+  | { readonly kind: 'endReservation' | 'beginPeriod' | 'noteClock' }
+  /** With `holdUp`, the reason is the new obstacle, or '' if it is gone. */
+  | { readonly kind: 'skip' | 'holdUp'; readonly reason: RunReason }
+
+export type HostStep =
+  | { readonly kind: 'report'; readonly offer: Claim; readonly report: OwedReport }
+  | { readonly kind: 'reserve'; readonly offer: Claim }
+
+/** Nothing is to be done for this long, unless the schedule or its name changes. */
+export interface Standstill {
+  readonly kind: 'wait'
+  readonly ms: number
+  /** The pending run could begin now. */
+  readonly isReady: boolean
+}
+
+const FOR_EVER = Number.POSITIVE_INFINITY
+
+export function nextStep(
+  state: ScheduleReading,
+  schedule: ScheduleEntry,
+  now: Moment,
+): RuleStep | HostStep | Standstill {
+  const step = nextRuleStep(state, schedule, now)
+  if (step.kind !== 'wait') return step
+  const { pending, reservation, reports } = schedule
+  const offer =
+    step.isReady && reservation === undefined ? oldestOffer(state, schedule, pending!.times) : undefined
+  const listener = reports.length > 0 ? oldestOffer(state, schedule, []) : undefined
+  const report = reports.find(({ notBeforeAt }) => notBeforeAt <= now.at)
+  if (listener !== undefined && report !== undefined) return { kind: 'report', offer: listener, report }
+  if (offer !== undefined) return { kind: 'reserve', offer }
+  const ends = [
+    reservation?.untilAt ?? FOR_EVER,
+    ...(listener ? reports.map((each) => each.notBeforeAt) : []),
+  ]
+  return { ...step, ms: Math.min(step.ms, Math.min(...ends) - now.at) }
+}
+
+export function nextRuleStep(
+  state: ScheduleReading,
+  schedule: ScheduleEntry,
+  now: Moment,
+): RuleStep | Standstill {
+  const { pending, reservation } = schedule
+  if (reservation !== undefined && reservation.untilAt <= now.at) return { kind: 'endReservation' }
+  if (isClockSetBack(schedule, now) !== schedule.isClockReported) return { kind: 'noteClock' }
+  if (pending !== undefined) return stepOfPending(state, schedule, pending, now)
+  const leftMs = periodLeftMs(schedule, now)
+  return leftMs <= 0 ? { kind: 'beginPeriod' } : wait(leftMs)
+}
+
+/** Until a period is due. It is infinite without one, and during a run. */
+export function periodLeftMs(schedule: ScheduleEntry, now: Moment): number {
+  const { times, period } = schedule
+  if (isRunning(schedule) || !times.some((time) => timeKeyOf(time) === PERIOD_KEY)) return FOR_EVER
+  return period === undefined ? 0 : period.lengthMs - msSince(period.start, now)
+}
+
+function stepOfPending(
+  state: ScheduleReading,
+  schedule: ScheduleEntry,
+  pending: PendingRun,
+  now: Moment,
+): RuleStep | Standstill {
+  const oldUse = oldHostsUse(state, schedule.name, pending)
+  if (oldUse === 'taken') return { kind: 'skip', reason: 'oldHost' }
+  const leftMs = pending.untilMs === 0 || pending.obstacle !== '' ? FOR_EVER : pending.untilMs - now.wallMs
+  if (leftMs <= 0) return { kind: 'skip', reason: hasHost(schedule, pending) ? 'late' : 'noHost' }
+  // Its removal is a change of the name.
+  if (hasLeftover(state, schedule.name)) return wait(leftMs)
+  const ignoresAtLeast = pending.isManual || pending.isRepeat
+  const obstacle = oldUse === 'held' ? 'oldHost' : obstacleOf(state, schedule, now, ignoresAtLeast)
+  const waits = obstacle === '' || obstacle === 'oldHost' || pending.waits || schedule.queues
+  if (!waits) return { kind: 'skip', reason: obstacle }
+  if (obstacle !== pending.obstacle) return { kind: 'holdUp', reason: obstacle }
+  if (obstacle !== '') return wait(obstacle === 'atLeast' ? atLeastLeftMs(schedule, now) : FOR_EVER)
+  if (now.at < pending.notBeforeAt) return wait(Math.min(leftMs, pending.notBeforeAt - now.at))
+  return { kind: 'wait', ms: leftMs, isReady: true }
+}
+
+/** What keeps a run from beginning now; '' if nothing does. A run passes the cooldown of another run, but no waiter (P3). */
+export function obstacleOf(
+  { claims }: ScheduleReading,
+  schedule: ScheduleEntry,
+  now: Moment,
+  ignoresAtLeast: boolean,
+): RunReason {
+  const queue = claims.queues.get(schedule.name)
+  if (queue?.suspension !== undefined) return 'suspended'
+  if (isRunning(schedule)) return 'running'
+  if (queue !== undefined) {
+    const { granted, waiting, cooldown, storedResult } = queue
+    if (granted.count + waiting.count > 0 || storedResult !== undefined || cooldown?.isOfRun === false)
+      return 'held'
+  }
+  return !ignoresAtLeast && atLeastLeftMs(schedule, now) > 0 ? 'atLeast' : ''
+}
+
+function atLeastLeftMs({ atLeastMs, begun }: ScheduleEntry, now: Moment): number {
+  return begun === undefined ? 0 : atLeastMs - msSince(begun.start, now)
+}
+
+/** True if the first holder or waiter has ended, and is not removed yet. */
+export function hasLeftover(state: ScheduleReading, name: string): boolean {
+  const queue = state.claims.queues.get(name)
+  return [queue?.granted.first, queue?.waiting.first].some((place) => place && state.isOver(place.claim))
+}
+
+export function hasHost(schedule: ScheduleEntry, { times }: Pick<PendingRun, 'times'>): boolean {
+  return times.length === 0 ? schedule.offers.size > 0 : times.some((key) => hasHostFor(schedule, key))
+}
+
+/** The oldest offer that waits for one of these times, or for any if none is given. */
+export function oldestOffer(
+  state: ScheduleReading,
+  schedule: ScheduleEntry,
+  keys: readonly string[],
+): Claim | undefined {
+  let oldest: Claim | undefined
+  for (const [key, offers] of schedule.offers) {
+    if (keys.length > 0 && !keys.includes(key)) continue
+    const first = offers
+      .values()
+      .find((each) => each.id !== schedule.reservation?.claim && !state.isOver(each))
+    if (first !== undefined && first.id < (oldest?.id ?? FOR_EVER)) oldest = first
+  }
+  return oldest
+}
+
+/** The time after which a schedule without a host may be forgotten, as far as the machine can tell. */
+export function keptUntilAt(schedule: ScheduleEntry): number {
+  if (schedule.offers.size > 0 || isRunning(schedule)) return FOR_EVER
+  const periodsMs = schedule.times.map(({ everyMs }) => 3 * everyMs)
+  return schedule.activeAt + Math.max(LIMITS.scheduleKeptMsMin, ...periodsMs)
+}
+
+function wait(ms: number): Standstill {
+  return { kind: 'wait', ms, isReady: false }
+}

@@ -1,0 +1,154 @@
+/**
+ * Hosts of release 0.10.0 know nothing of schedules, and share them with new hosts in a deployment and after its rollback. Each time of
+ * their cron expression is the key `NAME@TIME` of work that is done once, and `NAME@TIME#due` says that a host waits for it.
+ *
+ * Whichever side has a time first keeps the other one out. Old hosts with a period or their own scheduler need nothing here: a run leaves
+ * the cooldown that they expect, and theirs counts as a holder.
+ */
+import { MARKERS } from '../../protocol/schema/work-keys.js'
+import type { StoredResultReply } from '../commands/command.js'
+import { LIMITS } from '../commands/limits.js'
+import type { EndedRun, PendingRun } from '../records/generated.js'
+import type { ScheduleContext, ScheduleReading } from './context.js'
+import { isRunning, type ScheduleEntry, type Schedules } from './schedules.js'
+
+const TIME_LENGTH = '2027-01-31T02:00:00.000Z'.length
+const ANNOUNCED = '#due'
+/** Old hosts leave at most this many names for one schedule. */
+const NAMES_MAX = 2_000
+const DAY_MS = 86_400_000
+
+/** The schedule that this name is the key of a time for, if it is one. */
+export function scheduleOfKey(schedules: Pick<Schedules, 'get'>, key: string): ScheduleEntry | undefined {
+  const end = key.length - TIME_LENGTH - 1
+  if (key[end] !== '@' || !/^\d{4}-\d\d-\d\dT[\d:.]+Z$/.test(key.slice(end + 1))) return undefined
+  return schedules.get(key.slice(0, end))
+}
+
+/** The latest time that an old host has announced and that has come, as text. A new record makes up for it. */
+export function announcedTime({ claims }: ScheduleReading, name: string, wallMs: number): string | undefined {
+  const last = keyOf(name, wallMs) + ANNOUNCED
+  let latest: string | undefined
+  let left = NAMES_MAX
+  for (const each of claims.queues.names.from(`${name}@`)) {
+    if (each > last || left-- === 0) break
+    if (
+      each.length === last.length &&
+      each.endsWith(ANNOUNCED) &&
+      claims.queues.get(each)!.storedResult?.data === 'true'
+    )
+      latest = each.slice(name.length + 1, -ANNOUNCED.length)
+  }
+  return latest
+}
+
+/** `held`: an old host may still run this time. `taken`: it has run or skipped it, or the outcome is unknown. */
+export function oldHostsUse(
+  { claims }: ScheduleReading,
+  name: string,
+  run: PendingRun,
+): 'held' | 'taken' | undefined {
+  const queue = run.dueMs === 0 || run.isManual ? undefined : claims.queues.get(keyOf(name, run.dueMs))
+  if (queue === undefined) return undefined
+  const { storedResult, cooldown, granted, waiting } = queue
+  if (storedResult !== undefined) return storedResult.data === MARKERS.unknown && cooldown ? 'held' : 'taken'
+  if (granted.count === 0 && cooldown?.isOfRun) return undefined
+  return granted.count + waiting.count > 0 || cooldown ? 'held' : undefined
+}
+
+/** What an old host gets for the key of a time that a new host has had. It reads a result as the end of the run. */
+export function resultForOldHost(
+  { schedules }: Pick<ScheduleReading, 'schedules'>,
+  key: string,
+): StoredResultReply | undefined {
+  const schedule = scheduleOfKey(schedules, key)
+  if (schedule === undefined || isOpen(schedule, key)) return undefined
+  const { name, runs } = schedule
+  const timed = runs.filter(({ dueMs, isManual }) => dueMs > 0 && !isManual)
+  const run = timed.findLast(
+    (each) => keyOf(name, each.firstDueMs || each.dueMs) <= key && key <= keyOf(name, each.dueMs),
+  )
+  if (run !== undefined) return resultOf(run)
+  const isForgotten = runs.length === LIMITS.runsKeptMax && key <= keyOf(name, schedule.lastDueMs)
+  return isForgotten ? { kind: 'storedResult', token: 0, data: '0' } : undefined
+}
+
+function resultOf({ outcome, reason, token, endMs }: EndedRun): StoredResultReply | undefined {
+  if (outcome !== 'skipped')
+    return { kind: 'storedResult', token, data: outcome === 'interrupted' ? MARKERS.unknown : String(endMs) }
+  return reason === 'restored' || reason === 'oldHost'
+    ? { kind: 'storedResult', token, data: '0' }
+    : undefined
+}
+
+/** Before an acquire of work: the key of a time that a new host is about to run, or runs, gets a cooldown. */
+export function holdBackOldHost(context: ScheduleContext, key: string): void {
+  const schedule = scheduleOfKey(context.schedules, key)
+  if (schedule === undefined || heldUntil(schedule, key) <= context.at) return
+  const queue = context.claims.queues.get(key)
+  if (
+    queue !== undefined &&
+    (queue.granted.count > 0 || (queue.cooldown ?? queue.storedResult) !== undefined)
+  )
+    return
+  context.schedules.update(schedule, { heldKey: key })
+  reviewHeldKey(context, schedule)
+}
+
+/** After each change of the schedule: that cooldown lasts as long as its reason. */
+export function reviewHeldKey(context: ScheduleContext, schedule: ScheduleEntry): void {
+  const { heldKey: name, user } = schedule
+  if (name === '') return
+  const untilAt = schedule.isGone ? 0 : heldUntil(schedule, name)
+  const cooldown = context.claims.queues.get(name)?.cooldown
+  if (untilAt <= context.at) {
+    if (cooldown?.isOfRun) context.endAttribute(cooldown)
+    if (!schedule.isGone) context.schedules.update(schedule, { heldKey: '' })
+  } else if (cooldown?.untilAt !== untilAt)
+    context.nameAttributes.set({
+      kind: 'cooldown',
+      id: context.claims.nextId++,
+      name,
+      untilAt,
+      user,
+      isOfRun: true,
+    })
+}
+
+/** A cluster time; 0 if an old host may have the key. */
+function heldUntil(schedule: ScheduleEntry, key: string): number {
+  const { name, pending, begun, reservation } = schedule
+  const forGood = Number.MAX_SAFE_INTEGER
+  if (isRunning(schedule) && isFor(name, begun!.pending, key)) return forGood
+  if (!isFor(name, pending, key)) return 0
+  return reservation === undefined ? pending!.notBeforeAt : forGood
+}
+
+/** True if the time is pending or running. */
+function isOpen(schedule: ScheduleEntry, key: string): boolean {
+  const { name, pending, begun } = schedule
+  return isFor(name, pending, key) || (isRunning(schedule) && isFor(name, begun!.pending, key))
+}
+
+function isFor(name: string, run: PendingRun | undefined, key: string): boolean {
+  return run !== undefined && !run.isManual && keyOf(name, run.dueMs) === key
+}
+
+/** The time is written as `toISOString` does, so the keys of a name are ordered by time. */
+function keyOf(name: string, timeMs: number): string {
+  // Years are counted from March of the year 0, so that a leap day is the last day of its year.
+  const days = Math.floor(timeMs / DAY_MS) + 719_468
+  const ofEra = days % 146_097
+  const years = div(ofEra - div(ofEra, 1_460) + div(ofEra, 36_524) - div(ofEra, 146_096), 365)
+  const ofYear = ofEra - (365 * years + div(years, 4) - div(years, 100))
+  const months = div(5 * ofYear + 2, 153)
+  const year = 400 * div(days, 146_097) + years + div(months, 10)
+  const date = [year, ((months + 2) % 12) + 1, ofYear - div(153 * months + 2, 5) + 1]
+  const time = [div(timeMs % DAY_MS, 3_600_000), div(timeMs, 60_000) % 60, div(timeMs, 1_000) % 60]
+  const padded = (part: number): string => String(part).padStart(2, '0')
+  return `${name}@${date.map(padded).join('-')}T${time.map(padded).join(':')}.${String(timeMs % 1_000).padStart(3, '0')}Z`
+}
+
+function div(a: number, b: number): number {
+  return Math.floor(a / b)
+}

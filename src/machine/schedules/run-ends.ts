@@ -1,0 +1,188 @@
+/** What becomes of a schedule when one of its claims leaves, and when a host says how its run has ended. */
+import type { Finish, RunReason } from '../commands/command.js'
+import { LIMITS } from '../commands/limits.js'
+import type { EndReason } from '../names/name-change.js'
+import type { Claim } from '../names/queues.js'
+import type { BegunRun, EndedRun, Moment } from '../records/generated.js'
+import {
+  change,
+  nowOf,
+  skip,
+  skippedRun,
+  withoutReport,
+  withPending,
+  withReport,
+  withRun,
+} from './changes.js'
+import type { ScheduleContext } from './context.js'
+import type { ScheduleChanges, ScheduleEntry } from './schedules.js'
+import { msSince } from './wall-clock.js'
+
+type RunResult = Pick<EndedRun, 'outcome' | 'message' | 'exitCode'>
+
+/** What these functions need of `ClaimLifecycle`. */
+interface RunContext extends ScheduleContext {
+  leave(claim: Claim, reason: EndReason): void
+  removeIfEnded(claim: Claim | undefined): void
+  startCooldowns(claim: Claim, untilAt: number, isOfRun: boolean): void
+}
+
+export function onOfferLeft(context: ScheduleContext, claim: Claim): void {
+  const schedule = context.schedules.get(claim.names[0]!)!
+  context.schedules.removeOffer(claim)
+  const reservation = schedule.reservation?.claim === claim.id ? undefined : schedule.reservation
+  change(context, schedule, { reservation, activeAt: context.at })
+}
+
+/** The claim of a run has left, perhaps without an outcome. If it was cancelled, its client never had the token. */
+export function onRunLeft(context: ScheduleContext, claim: Claim, endReason: EndReason): void {
+  const schedule = context.schedules.get(claim.names[0]!)!
+  const { begun } = schedule
+  if (begun?.claim !== claim.id) return
+  if (endReason === 'cancelled') return undo(context, schedule)
+  const reason = endReason === 'forced' || endReason === 'released' ? endReason : 'lost'
+  // A host that was cut off gets this long to say how its run has ended.
+  const graceMs = reason === 'lost' ? context.sessions.get(claim.session)!.ttlMs : 0
+  const waitMs = reason === 'lost' ? Math.max(graceMs, schedule.atLeastMs) : 0
+  const isRepeated = begun.repeatable && reason !== 'forced' && schedule.pending === undefined
+  const report = {
+    about: 'interrupted',
+    reason,
+    dueMs: begun.pending?.dueMs ?? 0,
+    notBeforeAt: context.at + graceMs,
+  } as const
+  change(context, schedule, {
+    ...ended(schedule, nowOf(context), { outcome: 'interrupted', message: '', exitCode: undefined }, reason),
+    reports: begun.pending === undefined ? schedule.reports : withReport(schedule, report),
+    ...(isRepeated && repeated(schedule, begun, context.at + waitMs, waitMs)),
+  })
+}
+
+/** Returns whether the outcome is recorded now, or undefined if the name has no scheduled run with that number. */
+export function finishRun(context: RunContext, command: Finish): boolean | undefined {
+  const schedule = context.schedules.get(command.name)
+  if (schedule === undefined) return undefined
+  const runningClaim = (): Claim | undefined =>
+    schedule.begun?.run === command.run ? context.claims.get(schedule.begun.claim) : undefined
+  context.removeIfEnded(runningClaim())
+  const claim = runningClaim()
+  const result = resultOf(command)
+  if (claim === undefined) return finishLate(context, schedule, command.run, result)
+  if (result === undefined) context.leave(claim, 'cancelled')
+  else {
+    const now = nowOf(context)
+    change(context, schedule, ended(schedule, now, result, ''))
+    context.leave(claim, 'released')
+    const { start, lengthMs } = schedule.period ?? { start: now, lengthMs: 0 }
+    if (schedule.begun!.everyMs > 0)
+      context.startCooldowns(claim, now.at + lengthMs - msSince(start, now), true)
+  }
+  return true
+}
+
+function finishLate(
+  context: ScheduleContext,
+  schedule: ScheduleEntry,
+  run: number,
+  result: RunResult | undefined,
+): boolean | undefined {
+  const line = schedule.runs.findLast((each) => each.run === run)
+  if (line === undefined) return undefined
+  if (line.outcome !== 'interrupted') return line.outcome === result?.outcome
+  const isNewest = line === schedule.runs.findLast(({ outcome }) => outcome !== 'skipped')
+  const isLastBegun = schedule.begun?.run === run
+  if (result === undefined && (!isLastBegun || line.reason === 'forced')) return false
+  const corrected = result && { ...line, ...result, reason: '' as const }
+  const runs = schedule.runs.flatMap((each) => (each === line ? (corrected ?? []) : each))
+  const isRepeatPending = isLastBegun && schedule.pending?.isRepeat === true
+  const lastOutcome = runs.findLast(({ outcome }) => outcome !== 'skipped')?.outcome ?? 'succeeded'
+  const changes: ScheduleChanges = {
+    runs,
+    hasFailed: isNewest ? lastOutcome !== 'succeeded' : schedule.hasFailed,
+    reports: isNewest ? withoutReport(schedule, 'interrupted') : schedule.reports,
+    lastSuccessMs:
+      result?.outcome === 'succeeded' ? Math.max(schedule.lastSuccessMs, line.endMs) : schedule.lastSuccessMs,
+    ...(isRepeatPending && { pending: undefined, owedSinceMs: 0 }),
+  }
+  if (result === undefined) undo(context, schedule, changes)
+  else change(context, schedule, changes)
+  return true
+}
+
+/** The run has done nothing, so it is pending again. It yields to a newer one. */
+function undo(context: ScheduleContext, schedule: ScheduleEntry, changes: ScheduleChanges = {}): void {
+  const begun = schedule.begun!
+  const pending = 'pending' in changes ? undefined : schedule.pending
+  change(context, schedule, {
+    ...changes,
+    begun: undefined,
+    activeAt: context.at,
+    ...(pending === undefined && repeated(schedule, begun, 0, 0)),
+  })
+  if (pending !== undefined && begun.pending !== undefined)
+    skip(context, schedule, { ...begun.pending, times: [] }, 'superseded')
+}
+
+/** The time for which a repeat must wait does not count toward its hour. */
+function repeated(
+  schedule: ScheduleEntry,
+  { pending }: BegunRun,
+  notBeforeAt: number,
+  waitMs: number,
+): ScheduleChanges {
+  if (pending === undefined) return {}
+  return withPending(schedule, {
+    ...pending,
+    isRepeat: true,
+    notBeforeAt,
+    untilMs: pending.untilMs && pending.untilMs + waitMs,
+  })
+}
+
+/** What the end of the run in progress changes. If it has outlasted its period, `skip` waits for the next multiple. */
+export function ended(
+  schedule: ScheduleEntry,
+  now: Moment,
+  result: RunResult,
+  reason: RunReason,
+): ScheduleChanges {
+  const begun = schedule.begun!
+  const { start, everyMs } = begun
+  const tookMs = msSince(start, now)
+  const endMs = start.wallMs + tookMs
+  const hasOutlasted = everyMs > 0 && tookMs >= everyMs && !schedule.queues
+  const runs = hasOutlasted
+    ? withRun(schedule, skippedRun({ dueMs: 0, isManual: false }, 'running', endMs))
+    : schedule.runs
+  return {
+    begun: { ...begun, claim: 0 },
+    runs: withRun({ runs }, { ...lineOf(begun), ...result, reason, endMs }),
+    period: hasOutlasted
+      ? { start, lengthMs: everyMs * (Math.floor(tookMs / everyMs) + 1) }
+      : schedule.period,
+    hasFailed: result.outcome !== 'succeeded',
+    lastSuccessMs: result.outcome === 'succeeded' ? endMs : schedule.lastSuccessMs,
+    activeAt: now.at,
+  }
+}
+
+/** The line of a run, without its end. */
+export function lineOf({ pending, run, token, host, user, start }: BegunRun): EndedRun {
+  return {
+    ...skippedRun(pending ?? { dueMs: 0, isManual: false }, '', 0),
+    run,
+    token,
+    host,
+    user,
+    startMs: start.wallMs,
+  }
+}
+
+function resultOf({ result, failed, exitCode }: Finish): RunResult | undefined {
+  if (result === undefined) return undefined
+  // `join` copies the characters. A slice would keep the whole text in memory.
+  const message = [...result.slice(0, 2 * LIMITS.runMessageLengthMax)]
+    .slice(0, LIMITS.runMessageLengthMax)
+    .join('')
+  return { outcome: failed ? 'failed' : 'succeeded', message, exitCode }
+}

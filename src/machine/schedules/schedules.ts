@@ -1,0 +1,150 @@
+/** The records of all schedules, and the offers that wait for their runs. */
+import { hashOfKey, LinearHashMap } from '../../collections/linear-hash-map.js'
+import { OrderedKeys } from '../../collections/ordered-keys.js'
+import type { UserUsages } from '../access/user-usage.js'
+import type { Offer } from '../commands/command.js'
+import { scheduleBytes } from '../held-bytes.js'
+import type { Claim } from '../names/queues.js'
+import type { Bookkeeping, ChangeTracker } from '../records/dirty-records.js'
+import type { ScheduleRecord } from '../records/generated.js'
+import { WallClock } from './wall-clock.js'
+
+export interface ScheduleEntry extends ScheduleRecord, Bookkeeping {
+  /** By the key of their time, the oldest first. No set is empty. They are recorded as claims. */
+  readonly offers: Map<string, Set<Claim>>
+}
+
+export type ScheduleChanges = Partial<Omit<ScheduleRecord, 'kind' | 'id' | 'name' | 'user'>>
+
+/** What a new record has. */
+export const NO_HISTORY = {
+  lastDueMs: 0,
+  period: undefined,
+  pending: undefined,
+  isOpenToAll: false,
+  begun: undefined,
+  runs: [],
+  reports: [],
+  isClockReported: false,
+  hasFailed: false,
+  lastSuccessMs: 0,
+  owedSinceMs: 0,
+  restoredAt: undefined,
+} as const satisfies ScheduleChanges
+
+/** All periods of a schedule have this key, because the host that runs decides how long the next one is. */
+export const PERIOD_KEY = 'every'
+
+/** Identifies a time within its schedule. It is '' for a host with its own scheduler. */
+export function timeKeyOf({ cron, timeZone, everyMs }: Pick<Offer, 'cron' | 'timeZone' | 'everyMs'>): string {
+  if (cron !== '') return `${cron} ${timeZone}`
+  return everyMs > 0 ? PERIOD_KEY : ''
+}
+
+export function isRunning({ begun }: Pick<ScheduleEntry, 'begun'>): boolean {
+  return begun !== undefined && begun.claim !== 0
+}
+
+/** A host that runs the job has no offer, and still counts. */
+export function hasHostFor(schedule: ScheduleEntry, key: string): boolean {
+  return schedule.offers.has(key) || (isRunning(schedule) && schedule.begun!.time === key)
+}
+
+export function hostCountOf(schedule: ScheduleEntry): number {
+  let count = isRunning(schedule) ? 1 : 0
+  for (const offers of schedule.offers.values()) count += offers.size
+  return count
+}
+
+/** True if no host offers these times any more, although another time has one. That is so after an expression was changed. */
+export function areReplaced(schedule: ScheduleEntry, keys: readonly string[]): boolean {
+  return keys.length > 0 && hostCountOf(schedule) > 0 && !keys.some((key) => hasHostFor(schedule, key))
+}
+
+export class Schedules {
+  readonly clock = new WallClock()
+  /** Ordered by code units. */
+  readonly names: OrderedKeys<string>
+  /** Estimated memory: see `BYTES`. */
+  heldBytes = 0
+  readonly #byName: LinearHashMap<ScheduleEntry>
+  readonly #dirtyRecords: ChangeTracker<ScheduleEntry>
+  readonly #usages: UserUsages
+
+  constructor(dirtyRecords: ChangeTracker<ScheduleEntry>, usages: UserUsages, hashSeed: number) {
+    this.#dirtyRecords = dirtyRecords
+    this.#usages = usages
+    this.#byName = new LinearHashMap(hashSeed)
+    this.names = new OrderedKeys((name) => hashOfKey(hashSeed, name))
+  }
+
+  get size(): number {
+    return this.#byName.size
+  }
+
+  get(name: string): ScheduleEntry | undefined {
+    return this.#byName.get(name)
+  }
+
+  /** In no particular order. */
+  values(): IterableIterator<ScheduleEntry> {
+    return this.#byName.values()
+  }
+
+  create(record: ScheduleRecord): ScheduleEntry {
+    const schedule = this.#add(record)
+    this.#dirtyRecords.touch(schedule)
+    return schedule
+  }
+
+  restore(record: ScheduleRecord): void {
+    this.#add(record).isRecorded = true
+  }
+
+  /** The parts of a record are replaced, and never changed. */
+  update(schedule: ScheduleEntry, changes: ScheduleChanges): void {
+    this.#dirtyRecords.touch(schedule)
+    this.heldBytes -= scheduleBytes(schedule)
+    Object.assign(schedule, changes)
+    this.heldBytes += scheduleBytes(schedule)
+  }
+
+  /** It must have no offers. */
+  remove(schedule: ScheduleEntry): void {
+    this.#dirtyRecords.remove(schedule)
+    this.#byName.delete(schedule.name)
+    this.#count(schedule, -1)
+  }
+
+  addOffer(claim: Claim): void {
+    const { offers } = this.get(claim.names[0]!)!
+    const key = timeKeyOf(claim.offer!)
+    offers.set(key, (offers.get(key) ?? new Set<Claim>()).add(claim))
+  }
+
+  removeOffer(claim: Claim): void {
+    const { offers } = this.get(claim.names[0]!)!
+    const key = timeKeyOf(claim.offer!)
+    offers.get(key)!.delete(claim)
+    if (offers.get(key)!.size === 0) offers.delete(key)
+  }
+
+  #add(record: ScheduleRecord): ScheduleEntry {
+    const schedule: ScheduleEntry = {
+      ...record,
+      offers: new Map(),
+      isRecorded: false,
+      isGone: false,
+      dirty: undefined,
+    }
+    this.#byName.set(schedule.name, schedule)
+    this.#count(schedule, 1)
+    return schedule
+  }
+
+  #count(schedule: ScheduleEntry, sign: 1 | -1): void {
+    this.names.toggle(schedule.name)
+    this.#usages.countAttribute(schedule.user, sign)
+    this.heldBytes += sign * scheduleBytes(schedule)
+  }
+}

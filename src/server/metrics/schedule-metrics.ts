@@ -1,0 +1,61 @@
+import type { Registry } from '@prometheus-io/client'
+import type { ScheduleEntry } from '../../machine/schedules/schedules.js'
+import { isOverdue } from '../../machine/schedules/trouble.js'
+import { addMetric } from './metric.js'
+import type { ObservedParts } from './node-state.js'
+
+/** The metrics of schedules. Everybody can read metrics, so they show a name only if it has one of these prefixes (P12). */
+export function addScheduleMetrics(
+  registry: Registry,
+  replica: ObservedParts['replica'],
+  prefixes: readonly string[],
+): void {
+  const hasFailed = (schedule: ScheduleEntry): boolean => schedule.hasFailed
+  const isLate = (schedule: ScheduleEntry): boolean => {
+    const { claims, schedules } = replica.machine
+    const isPaused = schedule.owedSinceMs > 0 && claims.queues.get(schedule.name)?.suspension !== undefined
+    return isOverdue(schedule, isPaused, schedules.clock.momentAt(replica.clusterNow()))
+  }
+  const count = (isCounted: (schedule: ScheduleEntry) => boolean) => (): number =>
+    Iterator.from(replica.machine.schedules.values()).reduce((sum, each) => sum + Number(isCounted(each)), 0)
+  const byName = (read: (schedule: ScheduleEntry) => number | boolean) => ({
+    labelNames: ['name'],
+    read: () =>
+      Iterator.from(prefixes.length === 0 ? [] : replica.machine.schedules.values())
+        .filter(({ name }) => prefixes.some((prefix) => name.startsWith(prefix)))
+        .map((schedule) => [{ name: schedule.name }, read(schedule)] as const),
+  })
+  for (const metric of [
+    {
+      name: 'lockkeeper_schedules',
+      help: 'Schedules that the cluster knows.',
+      read: () => replica.machine.schedules.size,
+    },
+    {
+      name: 'lockkeeper_failed_schedules',
+      help: 'Schedules whose last run has failed or was interrupted.',
+      read: count(hasFailed),
+    },
+    {
+      name: 'lockkeeper_overdue_schedules',
+      help: 'Schedules that should have begun a run more than a minute ago.',
+      read: count(isLate),
+    },
+    {
+      name: 'lockkeeper_schedule_failed',
+      help: '1 if the last run has failed or was interrupted. Only for names with a listed prefix.',
+      ...byName(hasFailed),
+    },
+    {
+      name: 'lockkeeper_schedule_overdue',
+      help: '1 if the schedule is overdue. Only for names with a listed prefix.',
+      ...byName(isLate),
+    },
+    {
+      name: 'lockkeeper_schedule_last_success_timestamp_seconds',
+      help: 'When the last run that succeeded has ended; 0 if none has. Only for names with a listed prefix.',
+      ...byName(({ lastSuccessMs }) => lastSuccessMs / 1_000),
+    },
+  ])
+    addMetric(registry, metric)
+}

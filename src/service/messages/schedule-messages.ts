@@ -1,0 +1,78 @@
+/** Converts the offers of hosts, and the reports that they get. */
+import type { Offer, Refused, ReportedReply, RunReason } from '../../machine/commands/command.js'
+import { LIMITS } from '../../machine/commands/limits.js'
+import { refuse } from '../../machine/commands/refusals.js'
+import { CronTimes } from '../../platform/cron/cron-times.js'
+import { InputError } from '../../platform/input/input-error.js'
+import {
+  type AcquireRequest,
+  type ScheduleReport,
+  ScheduleReportKind,
+} from '../../protocol/lockkeeper/v1/lockkeeper.js'
+
+/** Only a node can read an expression, so it refuses one here that would never run. */
+export function toOffer({ schedule, run = 0, repeatable = false }: AcquireRequest): Offer | Refused {
+  if (schedule === undefined)
+    return refuse('INVALID', 'the mode CLAIM_MODE_SCHEDULE needs the field schedule')
+  const { everyMs, atLeastMs, queueWhenLate: queues } = schedule
+  const cron = schedule.cron.trim().replace(/\s+/g, ' ')
+  const timeZone = schedule.timeZone || (cron === '' ? '' : 'UTC')
+  // Validation refuses a longer one.
+  const isShort = cron.length <= LIMITS.cronBytesMax && timeZone.length <= LIMITS.timeZoneBytesMax
+  try {
+    if (schedule.cron !== '' && isShort) CronTimes.of(cron, timeZone)
+  } catch (error) {
+    if (!(error instanceof InputError)) throw error
+    return refuse('INVALID', error.message)
+  }
+  return { run, cron, timeZone, everyMs, atLeastMs, queues, repeatable }
+}
+
+/** What has happened, for the line of a run, a report or an obstacle. None of them shows more than a host may know. */
+export const CAUSES: Readonly<Record<RunReason, string>> = {
+  '': '',
+  suspended: 'its name is suspended',
+  running: 'the run before it has not ended',
+  held: 'its name is held, awaited or in cooldown',
+  atLeast: 'another run has begun within its minimum distance',
+  oldHost: 'a host of release 0.10.0 has taken this time',
+  clockSetBack: 'its last due time lies in the future, because the clocks were set back',
+  noHost: 'no host was waiting for it',
+  late: 'it could not begin within an hour',
+  superseded: 'a later run became due before it could begin',
+  missed: 'the cluster was unavailable, or its clock has jumped',
+  dropped: 'no host offers this time any more',
+  restored: 'the cluster was restored from a backup, and the old one may have run it',
+  lost: 'its host lost its session',
+  released: 'its host released the lock without an outcome',
+  forced: 'its lock was taken by force',
+}
+
+const START_IT = 'start it with "lockkeeper schedules run" if it is still needed'
+
+const REMEDIES: Readonly<Partial<Record<RunReason, string>>> = {
+  suspended: 'end that with "lockkeeper resume"',
+  running: 'make that end earlier, or let late runs queue',
+  held: '"lockkeeper why" shows who has it, and "lockkeeper lock --steal" ends a cooldown',
+  atLeast: 'make that distance shorter than the time between two runs',
+  clockSetBack: 'wait until then, or run "lockkeeper schedules forget", after which times may repeat',
+}
+
+const REPORT_KINDS = {
+  skipped: ScheduleReportKind.SKIPPED,
+  interrupted: ScheduleReportKind.INTERRUPTED,
+  heldUp: ScheduleReportKind.HELD_UP,
+} as const
+
+export function toReport({ about, reason, dueMs }: ReportedReply): ScheduleReport {
+  const message =
+    about === 'interrupted'
+      ? `${CAUSES[reason]}; check what it has done. Unless the job may repeat, no host starts it again, so ${START_IT}`
+      : explanationOf(about, reason)
+  return { kind: REPORT_KINDS[about], dueMs, message }
+}
+
+export function explanationOf(about: 'skipped' | 'heldUp', reason: RunReason): string {
+  if (about === 'heldUp' && ['running', 'atLeast', 'oldHost'].includes(reason)) return CAUSES[reason]
+  return `${CAUSES[reason]}; ${REMEDIES[reason] ?? START_IT}`
+}
