@@ -16,8 +16,8 @@ const COMPRESSED: Edits = [
   ["ttl: '24h'", `ttl: '${KEY_MINUTES}m'`],
 ]
 
-/** A deployment aborts the payments in progress at once. */
-const PLANTED_BUG: Edits = [['finishMs: LOCK_WAIT_MS + PROVIDER_MS', 'finishMs: 0']]
+/** A deployment ends the process in the middle of its payments. */
+const PLANTED_BUG: Edits = [[/^releaseOnShutdown\(.*/gm, "process.once('SIGTERM', () => process.exit())"]]
 
 /** The folder of a user who has installed the packed package, and has copied the examples. */
 export interface Installation {

@@ -24,11 +24,7 @@ const program = new Command('npm run month --')
     'orders the events; real processes do not repeat their timing',
     wholeNumber(0, 2 ** 31),
   )
-  .option(
-    '--planted-bug',
-    'let a deployment abort the work of the shop at once, so that the run must fail',
-    false,
-  )
+  .option('--planted-bug', 'let a deployment end the shop at once, so that the run must fail', false)
   .parse()
 const { minutes, plantedBug, seed = randomInt(2 ** 31) } = program.opts()
 if (NO_MONTH) program.error(`This ${NO_MONTH}. "scripts/test chaos --install" installs what is missing.`)

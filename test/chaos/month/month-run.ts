@@ -23,7 +23,7 @@ export interface MonthOptions {
   readonly seed: number
   /** It gets the logs and the ledger. */
   readonly folder: string
-  /** A deployment aborts the work of the shop at once. */
+  /** A deployment ends the shop at once. */
   readonly plantedBug: boolean
 }
 
