@@ -1,5 +1,6 @@
 package lockkeeper;
 
+import java.util.List;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import lockkeeper.internal.HoldObserver;
@@ -14,7 +15,7 @@ final class Acquirer {
   private static final long SUSPECT_WAIT_MS = 20_000;
 
   private final Keeper keeper;
-  private final HoldObserver observer = HoldObserver.load();
+  final HoldObserver observer = HoldObserver.load();
 
   @SuppressWarnings("ThreadLocalUsage") // A program has few keepers.
   private final ThreadLocal<KeptLocks> keptByThread = new ThreadLocal<>();
@@ -25,27 +26,37 @@ final class Acquirer {
 
   /** Returns null if the claim was not granted within its limit. */
   Held acquire(AcquireRequest wanted, LocalOptions options) throws InterruptedException {
-    if (Thread.interrupted()) throw new InterruptedException();
-    var session = keeper.session();
-    var transaction = options.isObserved() ? observer.transaction() : null;
-    var kept = options.isObserved() ? keptLocks(transaction != null) : null;
+    try {
+      if (Thread.interrupted()) throw new InterruptedException();
+      return take(keeper.session(), wanted, options);
+    } catch (InterruptedException interrupt) {
+      if (!options.sparesTransaction()) observer.onInterrupted(interrupt);
+      throw interrupt;
+    }
+  }
+
+  private Held take(Session session, AcquireRequest wanted, LocalOptions options)
+      throws InterruptedException {
+    var transactions = options.isObserved() ? observer.transactions() : List.<Transaction>of();
+    var kept = options.isObserved() ? keptLocks(!transactions.isEmpty()) : null;
     var rows = options.isObserved() && isLock(wanted) ? observer.watchRows() : null;
     if (kept == null || !isLock(wanted))
-      return deliver(send(session, wanted, options, kept, rows).held(), null, null);
+      return deliver(send(session, wanted, options, kept, rows).held(), null, List.of());
     long beganMs = BootClock.nowMs();
     if (!awaitOwnHandles(wanted, kept)) return null;
+    for (var shared : kept.sharedBefore(wanted)) {
+      var request = partOf(wanted, shared.request.getNamesList(), kept, beganMs);
+      // A refusal after the upgrade would have cost the shared claim.
+      if (!transactions.isEmpty()) observer.requireNoSnapshot(wanted.getNamesList());
+      if (!upgrade(shared, request, options, kept, rows)) return null;
+    }
     var missing = kept.missing(wanted);
     Held rest = null;
     if (!missing.isEmpty()) {
-      var request = wanted.toBuilder().clearNames().addAllNames(missing);
-      if (wanted.getWaitMs() > 0)
-        request.setWaitMs(Math.max(1, wanted.getWaitMs() - (BootClock.nowMs() - beganMs)));
-      if (isExclusive(wanted) && wanted.getOwner().isEmpty() && !wanted.getReentrant())
-        request.setOwner(kept.owner);
-      rest = send(session, request.build(), options, kept, rows).held();
+      rest = send(session, partOf(wanted, missing, kept, beganMs), options, kept, rows).held();
       if (rest == null) return null;
-      requireNoSnapshot(rest, transaction);
-      if (missing.size() == wanted.getNamesCount()) return deliver(rest, kept, transaction);
+      if (!transactions.isEmpty()) requireNoSnapshot(rest);
+      if (missing.size() == wanted.getNamesCount()) return deliver(rest, kept, transactions);
     }
     Held held;
     try {
@@ -53,7 +64,62 @@ final class Acquirer {
     } finally {
       if (rest != null) rest.abandon();
     }
-    return deliver(held, kept, transaction);
+    return deliver(held, kept, transactions);
+  }
+
+  /** Returns the request for these names, with what is left of the wait. */
+  private static AcquireRequest partOf(
+      AcquireRequest wanted, List<String> names, KeptLocks kept, long beganMs) {
+    var request = wanted.toBuilder().clearNames().addAllNames(names);
+    if (wanted.getWaitMs() > 0)
+      request.setWaitMs(Math.max(1, wanted.getWaitMs() - (BootClock.nowMs() - beganMs)));
+    if (wanted.getOwner().isEmpty() && !wanted.getReentrant()) request.setOwner(kept.owner);
+    return request.build();
+  }
+
+  /**
+   * Makes a kept shared claim exclusive. If the cluster cannot do that, this frees it, so that the
+   * caller queues. Returns false if the wait has reached its limit.
+   */
+  private boolean upgrade(
+      Grant shared,
+      AcquireRequest wanted,
+      LocalOptions options,
+      KeptLocks kept,
+      BooleanSupplier rows)
+      throws InterruptedException {
+    // A handle of its other names, or of an outer reentrant block, needs this very claim.
+    if (!kept.isOnlyKept(shared) || isReentered(shared)) {
+      kept.free(shared);
+      return true;
+    }
+    var request = wanted.toBuilder().setUpgradeToken(shared.token()).clearReentrant().build();
+    Held held;
+    try {
+      held = send(shared.session, request, options, kept, rows).held();
+    } catch (InterruptedException | LockkeeperException error) {
+      if (error instanceof LockkeeperException own && own.isRefusal()) {
+        if (own.code() != ErrorCode.DEADLOCK) throw own;
+        kept.free(shared);
+        return true;
+      }
+      // The upgrade may have been granted, and its cancellation has then released both claims.
+      var _ = shared.release(0);
+      throw error;
+    }
+    if (held == null) return false;
+    try {
+      kept.onUpgraded(shared, held);
+    } finally {
+      held.abandon();
+    }
+    return true;
+  }
+
+  private static boolean isReentered(Grant grant) {
+    synchronized (grant.session) {
+      return grant.session.grants.withToken(grant.token()).size() > 1;
+    }
   }
 
   /** The work that has the key may wait for a lock or a row of this thread. */
@@ -62,23 +128,27 @@ final class Acquirer {
     return send(session, wanted, options, keptLocks(false), observer.watchRows());
   }
 
-  /** Returns a handle if this thread keeps all the names and may have them now, or else null. */
+  /**
+   * Returns a handle if this thread keeps all the names and may have them now, or else null. An
+   * exclusive request that cannot wait here for an upgrade frees the shared claims before it.
+   */
   Held takeIfKept(Session session, AcquireRequest wanted, LocalOptions options) {
     var kept = keptLocks(false);
-    if (kept == null || !isLock(wanted) || !kept.missing(wanted).isEmpty() || kept.excludes(wanted))
-      return null;
+    if (kept == null || !isLock(wanted)) return null;
+    kept.sharedBefore(wanted).forEach(kept::free);
+    if (!kept.missing(wanted).isEmpty() || kept.excludes(wanted)) return null;
     return kept.takeAgain(session, wanted, options, null);
   }
 
   /** A transaction also keeps a lock that was taken before it began, or by another thread. */
   void onReleasing(Held held, long cooldownMs) {
-    if (!held.options.isObserved() || !isExclusive(held.request) || held.hasLeft()) return;
+    if (!held.options.isObserved() || !isLock(held.request) || held.hasLeft()) return;
     try {
       if (!held.grant.isHeld()) return;
       observer.onReleasing();
-      var transaction = observer.transaction();
-      var kept = keptLocks(transaction != null);
-      if (transaction != null) kept.keep(transaction, held);
+      var transactions = observer.transactions();
+      var kept = keptLocks(!transactions.isEmpty());
+      for (var each : transactions) kept.keep(each, held);
       if (kept != null) kept.coolDown(held, cooldownMs);
     } catch (Error error) {
       // Nobody would release the claim.
@@ -87,7 +157,7 @@ final class Acquirer {
   }
 
   /** Returns null if the thread keeps no lock, unless it is about to. */
-  private KeptLocks keptLocks(boolean isNeeded) {
+  KeptLocks keptLocks(boolean isNeeded) {
     var kept = keptByThread.get();
     if (kept != null && !kept.isEmpty()) return kept;
     if (isNeeded) keptByThread.set(new KeptLocks());
@@ -130,21 +200,21 @@ final class Acquirer {
   }
 
   /** The first grant of a reentrant claim has been checked, or was taken around the transaction. */
-  private static void requireNoSnapshot(Held held, Transaction transaction) {
-    if (transaction == null || !isExclusive(held.request)) return;
+  private void requireNoSnapshot(Held held) {
+    if (!isExclusive(held.request)) return;
     synchronized (held.grant.session) {
       if (held.grant.older != null) return;
     }
-    orAbandon(held, () -> transaction.requireNoSnapshot(held));
+    orAbandon(held, () -> observer.requireNoSnapshot(held.names()));
   }
 
-  private Held deliver(Held held, KeptLocks kept, Transaction transaction) {
+  private Held deliver(Held held, KeptLocks kept, List<Transaction> transactions) {
     if (held == null || !held.options.isObserved() || !isLock(held.request)) return held;
     orAbandon(
         held,
         () -> {
           observer.onAcquired(held);
-          if (transaction != null && isExclusive(held.request)) kept.keep(transaction, held);
+          for (var each : transactions) kept.keep(each, held);
         });
     return held;
   }

@@ -60,7 +60,8 @@ public final class Claim {
 
   /**
    * Returns a claim that is lost when it has been held for this long since its grant, or since the
-   * last {@link Held#reportProgress}. The client then frees its names after the lock delay.
+   * last {@link Held#reportProgress}. The client then frees its names after the lock delay. The
+   * limit ends with the release of the handle, also if a transaction keeps the lock.
    */
   public Claim withMaxHold(Duration time) {
     return new Claim(request.toBuilder(), options.withMaxHold(time));
@@ -96,14 +97,11 @@ public final class Claim {
    * logs why the run is skipped, unless another host has just taken its turn.
    */
   public Claim withSkipReports() {
-    return new Claim(
-        request.toBuilder(),
-        new LocalOptions(options.maxHoldMs(), options.isCampaign(), true, options.isObserved()));
+    return new Claim(request.toBuilder(), options.reportingSkips());
   }
 
   static Claim campaign(String name) {
-    return new Claim(
-        requestFor(ClaimMode.CLAIM_MODE_EXCLUSIVE, name), new LocalOptions(0, true, false, false));
+    return new Claim(requestFor(ClaimMode.CLAIM_MODE_EXCLUSIVE, name), LocalOptions.CAMPAIGN);
   }
 
   static Claim member(String name) {
@@ -111,9 +109,11 @@ public final class Claim {
   }
 
   Claim unobserved() {
-    return new Claim(
-        request.toBuilder(),
-        new LocalOptions(options.maxHoldMs(), options.isCampaign(), options.reportsSkips(), false));
+    return new Claim(request.toBuilder(), options.unobserved());
+  }
+
+  Claim sparingTransaction() {
+    return new Claim(request.toBuilder(), options.sparingTransaction());
   }
 
   Claim withValue(String value) {

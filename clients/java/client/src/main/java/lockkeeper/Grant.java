@@ -42,7 +42,11 @@ final class Grant {
    */
   final Map<Object, Thread> work = new HashMap<>();
 
+  /** This is the shortest of the maximum holds of its open handles, or 0. */
   long maxHoldMs;
+
+  /** This has those maximum holds. It is null until they change. */
+  List<Long> maxHoldsMs;
 
   /** These two count for the whole claim, also if only another of its grants has given them. */
   long lockDelayMs;
@@ -132,8 +136,8 @@ final class Grant {
     users++;
   }
 
-  boolean hasOneUser() {
-    return users == 1;
+  int users() {
+    return users;
   }
 
   /** The thread may be null. */
@@ -152,6 +156,8 @@ final class Grant {
     cooldownMs = Math.max(cooldownMs, wantedCooldownMs);
     if (--users == 0) {
       var _ = release(0);
+    } else if (user instanceof Held left && isHeld()) {
+      session.maxHolds.end(this, left.options.maxHoldMs());
     }
   }
 

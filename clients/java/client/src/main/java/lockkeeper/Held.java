@@ -146,8 +146,8 @@ public final class Held implements AutoCloseable {
   /**
    * Releases the names, and returns {@code LOST} if they were lost before, or else {@code
    * RELEASED}. It waits for the reply for at most one TTL, also in an interrupted thread. The
-   * keeper goes on with the release after that. A Spring transaction that may write keeps an
-   * exclusive lock until it has ended.
+   * keeper goes on with the release after that. A Spring transaction that may write keeps a
+   * lock until it has ended.
    */
   public State release() {
     session.acquirer.onReleasing(this, 0);
@@ -167,7 +167,7 @@ public final class Held implements AutoCloseable {
     CompletableFuture<NumberedReply> reply;
     synchronized (session) {
       reply =
-          grants.size() == 1 && grant.hasOneUser()
+          grants.size() == 1 && grant.users() == 1
               ? sendCooldown(cooldownMs)
               : leave(cooldownMs).thenApply(nothing -> null);
     }

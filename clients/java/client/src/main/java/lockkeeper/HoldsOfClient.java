@@ -32,4 +32,9 @@ final class HoldsOfClient extends Holds {
   protected Claim hide(Claim claim) {
     return claim.unobserved();
   }
+
+  @Override
+  protected Claim spare(Claim claim) {
+    return claim.sparingTransaction();
+  }
 }

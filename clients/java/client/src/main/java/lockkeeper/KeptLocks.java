@@ -13,7 +13,7 @@ import lockkeeper.v1.AcquireRequest;
 import lockkeeper.v1.ClaimMode;
 
 /**
- * The exclusive locks that the open transactions of one thread keep. A transaction is one more user
+ * The locks and keys that the open transactions of one thread keep. A transaction is one more user
  * of their grants, so the release of a handle frees nothing. The thread may take those names again.
  *
  * <p>A transaction of JTA may end in another thread, so the methods are synchronized. They may
@@ -23,12 +23,13 @@ final class KeptLocks {
   private static final AtomicLong LAST_OWNER = new AtomicLong();
 
   private static final class Name {
-    final Grant grant;
+    Grant grant;
 
     /** A fence may have seen this token, so no later handle of the name gets a smaller one. */
     long token;
 
-    Held handle;
+    /** Several are open if the lock is shared or reentrant. */
+    final List<Held> handles = new ArrayList<>();
 
     /** A minimum hold or a cooldown keeps this thread out too. */
     long freeAtMs;
@@ -37,6 +38,12 @@ final class KeptLocks {
       this.grant = grant;
       freeAtMs = grant.grantedMs + grant.request.getMinHoldMs();
     }
+
+    /** Returns null if all are released. */
+    Held openHandle() {
+      handles.removeIf(Held::hasLeft);
+      return handles.isEmpty() ? null : handles.getFirst();
+    }
   }
 
   /** With this owner, the cluster sees the deadlocks between transactions. */
@@ -44,14 +51,28 @@ final class KeptLocks {
 
   private final Map<String, Name> names = new HashMap<>();
   private final Map<Transaction, Set<Grant>> byTransaction = new HashMap<>();
+  private final Map<String, PendingResult> results = new HashMap<>();
 
   synchronized boolean isEmpty() {
-    return byTransaction.isEmpty();
+    return byTransaction.isEmpty() && results.isEmpty();
   }
 
-  /** Returns true if a lock is held only for a transaction. */
+  /** Returns true if a lock or a key is held only for a transaction. */
   synchronized boolean hasReleasedLock() {
-    return names.values().stream().anyMatch(name -> name.handle.hasLeft());
+    return !results.isEmpty() || names.values().stream().anyMatch(name -> name.openHandle() == null);
+  }
+
+  /** Returns null unless the work for this key has ended in an open transaction. */
+  synchronized PendingResult resultOf(String key) {
+    return results.get(key);
+  }
+
+  synchronized void addResult(String key, PendingResult result) {
+    results.put(key, result);
+  }
+
+  synchronized void removeResult(String key) {
+    results.remove(key);
   }
 
   /** Returns the names of the claim that the cluster has to grant. */
@@ -59,14 +80,61 @@ final class KeptLocks {
     return wanted.getNamesList().stream().filter(text -> find(text) == null).toList();
   }
 
+  /** Returns the shared claims that an exclusive request would wait for. */
+  synchronized List<Grant> sharedBefore(AcquireRequest wanted) {
+    if (isShared(wanted)) return List.of();
+    return wanted.getNamesList().stream()
+        .map(this::find)
+        .filter(name -> name != null && isShared(name.grant.request))
+        .map(name -> name.grant)
+        .distinct()
+        .toList();
+  }
+
   /** Returns true if the cluster would not grant the kept names either, had it freed them. */
   synchronized boolean excludes(AcquireRequest wanted) {
     for (var text : wanted.getNamesList()) {
       var name = find(text);
-      if (name == null || mayShare(name.handle, wanted)) continue;
-      if (!name.handle.hasLeft() || BootClock.nowMs() < name.freeAtMs) return true;
+      if (name == null) continue;
+      var open = name.openHandle();
+      if (open == null ? BootClock.nowMs() < name.freeAtMs : !mayShare(open, wanted)) return true;
     }
     return false;
+  }
+
+  /** The cluster has replaced the shared claim, which had no handle. */
+  synchronized void onUpgraded(Grant shared, Held exclusive) {
+    var grant = exclusive.grant;
+    synchronized (grant.session) {
+      grant.cooldownMs = Math.max(grant.cooldownMs, shared.cooldownMs);
+      shared.end();
+      for (var each : byTransaction.entrySet()) {
+        if (each.getValue().remove(shared)) add(each.getKey(), grant);
+      }
+    }
+    for (var text : shared.request.getNamesList()) {
+      var name = names.get(text);
+      if (name == null || !name.grant.equals(shared)) continue;
+      name.grant = grant;
+      name.token = grant.token();
+    }
+  }
+
+  /** Returns false if a handle still uses the claim. */
+  synchronized boolean isOnlyKept(Grant grant) {
+    long keepers = byTransaction.values().stream().filter(kept -> kept.contains(grant)).count();
+    synchronized (grant.session) {
+      return grant.users() == keepers;
+    }
+  }
+
+  /** The transactions give up this shared claim, and may still commit. */
+  synchronized void free(Grant shared) {
+    for (var each : byTransaction.entrySet()) {
+      if (each.getValue().remove(shared)) {
+        var _ = leave(each.getKey(), shared);
+      }
+    }
   }
 
   /** Returns a handle for kept names. The handle of the missing ones is null if there are none. */
@@ -107,29 +175,36 @@ final class KeptLocks {
   }
 
   synchronized void keep(Transaction transaction, Held held) {
-    var kept = byTransaction.get(transaction);
-    if (kept == null) {
+    if (!byTransaction.containsKey(transaction)) {
       transaction.keep(() -> check(transaction), () -> release(transaction));
-      kept = new LinkedHashSet<>();
-      byTransaction.put(transaction, kept);
+      byTransaction.put(transaction, new LinkedHashSet<>());
     }
     for (var grant : held.grants) {
-      synchronized (grant.session) {
-        if (grant.request.getMode() != ClaimMode.CLAIM_MODE_EXCLUSIVE) continue;
-        if (kept.add(grant)) {
-          grant.addUser();
-          grant.addWork(transaction, Thread.currentThread());
-        }
-      }
+      // A second shared claim on kept names would only be in the way of an upgrade.
+      if (isShared(grant.request) && isCovered(transaction, grant)) continue;
+      add(transaction, grant);
       for (var text : grant.request.getNamesList()) {
         if (find(text) == null) {
           var name = new Name(grant);
           name.token = grant.token();
-          name.handle = held;
           names.put(text, name);
         }
         if (held.names().contains(text)) use(names.get(text), held);
       }
+    }
+  }
+
+  private boolean isCovered(Transaction transaction, Grant grant) {
+    return grant.request.getNamesList().stream()
+        .map(this::find)
+        .allMatch(name -> name != null && byTransaction.get(transaction).contains(name.grant));
+  }
+
+  private void add(Transaction transaction, Grant grant) {
+    if (!byTransaction.get(transaction).add(grant)) return;
+    synchronized (grant.session) {
+      grant.addUser();
+      grant.addWork(transaction, Thread.currentThread());
     }
   }
 
@@ -142,13 +217,17 @@ final class KeptLocks {
 
   private static void use(Name name, Held held) {
     name.token = Math.max(name.token, held.token());
-    if (name.handle.hasLeft()) name.handle = held;
+    name.handles.removeIf(Held::hasLeft);
+    if (!name.handles.contains(held)) name.handles.add(held);
   }
 
   private static boolean mayShare(Held handle, AcquireRequest wanted) {
-    if (handle.hasLeft()) return false;
-    if (wanted.getReentrant()) return wanted.getOwner().equals(handle.request.getOwner());
-    return handle.isShared() && wanted.getMode() == ClaimMode.CLAIM_MODE_SHARED;
+    if (handle.isShared()) return isShared(wanted);
+    return wanted.getReentrant() && wanted.getOwner().equals(handle.request.getOwner());
+  }
+
+  private static boolean isShared(AcquireRequest request) {
+    return request.getMode() == ClaimMode.CLAIM_MODE_SHARED;
   }
 
   private Name find(String text) {

@@ -46,11 +46,31 @@ final class MaxHolds {
     setDeadline(grant.token());
   }
 
-  /** A kept lock was taken again, with this maximum hold. If that is 0, it keeps its own. */
+  /** A kept lock was taken again, with this maximum hold, which may be 0. */
   void restart(Grant grant, long maxHoldMs) {
-    if (maxHoldMs > 0) grant.maxHoldMs = maxHoldMs;
-    onChanged(grant, true);
+    if (maxHoldMs > 0) {
+      listOf(grant).add(maxHoldMs);
+      applyShortest(grant);
+    }
     onProgress(grant);
+  }
+
+  /** The block with this maximum hold, which may be 0, has ended. Its claim stays. */
+  void end(Grant grant, long maxHoldMs) {
+    if (maxHoldMs > 0 && listOf(grant).remove(Long.valueOf(maxHoldMs))) applyShortest(grant);
+  }
+
+  private static List<Long> listOf(Grant grant) {
+    if (grant.maxHoldsMs == null)
+      grant.maxHoldsMs = new ArrayList<>(grant.maxHoldMs > 0 ? List.of(grant.maxHoldMs) : List.of());
+    return grant.maxHoldsMs;
+  }
+
+  private void applyShortest(Grant grant) {
+    grant.maxHoldMs = grant.maxHoldsMs.stream().min(Long::compare).orElse(0L);
+    if (grant.maxHoldMs > 0) limited.add(grant);
+    else limited.remove(grant);
+    setDeadline(grant.token());
   }
 
   void expireDue(long nowMs) {

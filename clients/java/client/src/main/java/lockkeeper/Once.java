@@ -8,6 +8,9 @@ import lockkeeper.v1.ClaimMode;
  * Runs work at most once for a key, and gives its result to all callers in every language. Work
  * that has begun runs again only if it throws a {@link NotDoneException}, or an operator settles
  * the key. An instance is immutable.
+ *
+ * <p>Inside a Spring transaction that may write, the result is recorded at the commit, and a
+ * rollback makes the key unknown. Until then, only the same thread gets it.
  */
 public final class Once {
   static final String UNKNOWN = "(unknown)";

@@ -3,8 +3,11 @@ package lockkeeper;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import lockkeeper.internal.HoldObserver.Transaction;
+import lockkeeper.internal.Reports;
 import lockkeeper.v1.AcquireRequest;
 import lockkeeper.v1.FinishRequest;
 import lockkeeper.v1.NumberedReply;
@@ -35,6 +38,8 @@ final class Turn {
    * begun, so one that may not reach its caller is withdrawn.
    */
   StoredResult take(LocalOptions options) throws InterruptedException {
+    var pending = pendingResult();
+    if (pending != null) return pending;
     for (boolean isReserved = false; ; ) {
       try {
         if (Thread.interrupted()) throw new InterruptedException();
@@ -50,6 +55,7 @@ final class Turn {
         isReserved = true;
       } catch (InterruptedException interrupt) {
         withdraw();
+        keeper.acquirer.observer.onInterrupted(interrupt);
         throw interrupt;
       } catch (LockkeeperException error) {
         // The stored result that was the reply has expired.
@@ -58,6 +64,49 @@ final class Turn {
         throw error;
       }
     }
+  }
+
+  /** Returns the result that an open transaction of this thread keeps, or null. */
+  private StoredResult pendingResult() {
+    var key = request.getNames(0);
+    if (!keeper.acquirer.observer.transactions().stream().allMatch(Transaction::tellsOutcome)) {
+      throw new LockkeeperException(
+          ErrorCode.INVALID,
+          "the work for %s was not started, because the commit of an outer transaction of another manager could not be seen; make that manager a bean, and set lockkeeper.enabled"
+              .formatted(Json.quote(key)));
+    }
+    var kept = keeper.acquirer.keptLocks(false);
+    var pending = kept == null ? null : kept.resultOf(key);
+    if (pending == null) return null;
+    if (!pending.fingerprint.equals(request.getFingerprint())) {
+      throw new LockkeeperException(
+          ErrorCode.CONFLICT,
+          "this transaction has used the key " + Json.quote(key) + " with another fingerprint");
+    }
+    return StoredResult.newBuilder().setData(pending.text).build();
+  }
+
+  /** Returns false if no transaction is open. Otherwise its end decides what is recorded. */
+  private boolean finishAtCommit(String text) {
+    var transactions = keeper.acquirer.observer.transactions();
+    if (transactions.isEmpty()) return false;
+    var key = request.getNames(0);
+    var kept = keeper.acquirer.keptLocks(true);
+    Consumer<Boolean> record =
+        isCommitted -> {
+          kept.removeResult(key);
+          long waitMs = keeper.settings.connectTimeoutMs();
+          if (!recorded(() -> finish(isCommitted ? text : Once.UNKNOWN, waitMs)) && isCommitted)
+            Reports.warn("the work for " + Json.quote(key) + " is committed, but may be unknown");
+        };
+    synchronized (held.grant.session) {
+      held.grant.isRecording = true;
+      if (held.grant.isHeld()) session.maxHolds.end(held.grant, held.options.maxHoldMs());
+    }
+    var pending = new PendingResult(request.getFingerprint(), text, record);
+    kept.addResult(key, pending);
+    pending.await(transactions);
+    return true;
   }
 
   private void withdraw() {
@@ -92,7 +141,8 @@ final class Turn {
     boolean fits =
         json.getBytes(UTF_8).length <= Arguments.DATA_BYTES_MAX
             && (json.isEmpty() || Json.isValid(json));
-    boolean isStored = finish(fits ? json : Once.DONE, CALLER_WAITS_MS);
+    var text = fits ? json : Once.DONE;
+    boolean isStored = finishAtCommit(text) || finish(text, CALLER_WAITS_MS);
     if (!wasHeld)
       throw LockkeeperException.afterWork(
               ErrorCode.LOCK_LOST, "its key was lost meanwhile" + causeOfLoss(), result)

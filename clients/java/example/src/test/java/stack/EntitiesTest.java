@@ -1,8 +1,9 @@
 package stack;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
+import static org.junit.jupiter.api.Assertions.assertSame;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 import static stack.Application.bean;
@@ -11,31 +12,15 @@ import static stack.Steps.inOtherThread;
 import static stack.Steps.request;
 import static stack.Steps.transaction;
 
-import jakarta.persistence.AttributeConverter;
-import jakarta.persistence.CascadeType;
-import jakarta.persistence.CollectionTable;
-import jakarta.persistence.Convert;
-import jakarta.persistence.ElementCollection;
-import jakarta.persistence.Embeddable;
-import jakarta.persistence.Embedded;
-import jakarta.persistence.Entity;
 import jakarta.persistence.EntityManager;
 import jakarta.persistence.EntityManagerFactory;
-import jakarta.persistence.FetchType;
-import jakarta.persistence.Id;
-import jakarta.persistence.IdClass;
-import jakarta.persistence.ManyToOne;
-import jakarta.persistence.OneToMany;
-import jakarta.persistence.Version;
-import java.io.Serializable;
+import java.math.BigDecimal;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.ArrayList;
-import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Supplier;
 import lockkeeper.Claim;
 import lockkeeper.ErrorCode;
 import lockkeeper.Held;
@@ -46,127 +31,52 @@ import lockkeeper.spring.KeeperLockProvider;
 import lockkeeper.spring.KeeperLockRegistry;
 import lockkeeper.spring.TransactionFence;
 import net.javacrumbs.shedlock.core.LockConfiguration;
-import org.hibernate.Session;
 import org.hibernate.SessionFactory;
-import org.hibernate.annotations.Filter;
-import org.hibernate.annotations.FilterDef;
-import org.hibernate.annotations.Formula;
-import org.hibernate.annotations.ParamDef;
-import org.junit.jupiter.api.BeforeAll;
+import org.hibernate.stat.Statistics;
+import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.springframework.dao.OptimisticLockingFailureException;
 import stack.Requests.Step;
+import stack.Shop.Card;
+import stack.Shop.Cart;
+import stack.Shop.Coupon;
+import stack.Shop.Item;
+import stack.Shop.Post;
 
 /** Loads entities before a lock, whose earlier holder then changes their rows. */
 @Timeout(240)
 class EntitiesTest {
-  @Entity(name = "carts")
-  @FilterDef(name = "only", parameters = @ParamDef(name = "tag", type = String.class))
-  static class Cart {
-    @Id long id;
-    int total;
-    Instant seen;
-    @Embedded Address address;
-
-    @Formula("(select count(*) from seats s where s.hall = -id)")
-    int seatCount;
-
-    @Convert(converter = Notes.class)
-    StringBuilder note;
-
-    @OneToMany(mappedBy = "cart", cascade = CascadeType.ALL, orphanRemoval = true)
-    List<Item> items = new ArrayList<>();
-
-    @ElementCollection
-    @CollectionTable(name = "tags")
-    @Filter(name = "only", condition = "tags = :tag")
-    Set<String> tags = new HashSet<>();
-
-    @ElementCollection
-    @CollectionTable(name = "prices")
-    Map<String, Integer> prices = new HashMap<>();
-
-    @ManyToOne(cascade = CascadeType.REFRESH)
-    Coupon coupon;
-  }
-
-  @Embeddable
-  record Address(String city) {}
-
-  /** Its values have no equals. */
-  static class Notes implements AttributeConverter<StringBuilder, String> {
-    @Override
-    public String convertToDatabaseColumn(StringBuilder note) {
-      return note == null ? null : note.toString();
-    }
-
-    @Override
-    public StringBuilder convertToEntityAttribute(String text) {
-      return text == null ? null : new StringBuilder(text);
-    }
-  }
-
-  @Entity(name = "items")
-  static class Item {
-    @Id long id;
-    int amount;
-
-    @ManyToOne(fetch = FetchType.LAZY)
-    Cart cart;
-  }
-
-  @Entity(name = "coupons")
-  static class Coupon {
-    @Id long id;
-    @Version int version;
-    int uses;
-  }
-
-  @Entity(name = "seats")
-  @IdClass(Place.class)
-  static class Seat {
-    @Id long hall;
-    @Id long id;
-    int price;
-  }
-
-  record Place(long hall, long id) implements Serializable {}
-
   private final long id = Application.newAccount();
   private final String name = "accounts/" + id;
   private final Keeper keeper = bean(Keeper.class);
   private final EntityManager entities = bean(EntityManager.class);
+  private final Statistics statistics =
+      bean(EntityManagerFactory.class).unwrap(SessionFactory.class).getStatistics();
   private final Application.Accounts accounts = bean(Application.Accounts.class);
-  private final Step rivalPays = rival("update accounts set balance = balance + 100 where id = #");
+  private final Step rivalPays =
+      rival("update accounts set balance = balance + 100 where id = " + id);
   private final Step deposit = transaction(() -> account().balance++);
   private final Step lock = locked(() -> {});
 
-  @BeforeAll
-  static void createTables() {
-    Application.jdbc()
-        .execute(
-            """
-create table carts (id bigint primary key, total int, seen timestamptz, city text, note text, coupon_id bigint);
-create table items (id bigint primary key, amount int, cart_id bigint);
-create table tags (carts_id bigint, tags text);
-create table prices (carts_id bigint, prices_key text, prices int);
-create table seats (hall bigint, id bigint, price int);
-create table coupons (id bigint primary key, version int, uses int)""");
-  }
-
   @BeforeEach
-  void fillCart() throws Exception {
-    rival(
-            """
-insert into carts values (#, 0, now(), 'Oslo', 'fragile', #); insert into items values (#, 1, #);
-insert into tags values (#, 'gift'); insert into prices values (#, 'tea', 3); insert into coupons values (#, 0, 0)""")
-        .run();
+  void fill() {
+    Shop.fill();
+    statistics.setStatisticsEnabled(true);
   }
 
-  private Step rival(String sql) {
-    return () -> inOtherThread(() -> Application.jdbc().update(sql.replace("#", "" + id)));
+  @AfterEach
+  void stopCounting() {
+    statistics.setStatisticsEnabled(false);
+  }
+
+  private static Step rival(String sql) {
+    return () -> inOtherThread(() -> Application.jdbc().update(sql));
+  }
+
+  private static Step own(String sql) {
+    return () -> Application.jdbc().update(sql);
   }
 
   private Step locked(Step work) {
@@ -178,16 +88,20 @@ insert into tags values (#, 'gift'); insert into prices values (#, 'tea', 3); in
   }
 
   private Cart cart() {
-    return entities.find(Cart.class, id);
+    return entities.find(Cart.class, 1L);
   }
 
-  private Item item() {
-    return entities.find(Item.class, id);
+  private Card card() {
+    return entities.find(Card.class, 1L);
   }
 
-  private int stored(String column, String table) {
-    var query = "select %s from %s where id = %d".formatted(column, table, id);
-    return Application.jdbc().queryForObject(query, Integer.class);
+  private Post post() {
+    return entities.find(Post.class, 1L);
+  }
+
+  private static String stored(String columns, String table) {
+    var query = "select concat_ws(' ', %s) from %s where id = 1".formatted(columns, table);
+    return Application.jdbc().queryForObject(query, String.class);
   }
 
   private void assertRefused(Step step) throws Exception {
@@ -234,145 +148,176 @@ insert into tags values (#, 'gift'); insert into prices values (#, 'tea', 3); in
     assertEquals(1204, Application.balance(id));
   }
 
+  private record Change(String sql, Supplier<Object> read, Object expected) {}
+
   @Test
-  void refreshesEmbeddablesAndLoadedCollections() throws Exception {
-    Step load =
-        () -> assertEquals(3, cart().items.size() + cart().tags.size() + cart().prices.size());
-    Map<String, Step> checks =
-        Map.of(
-            "update carts set city = 'Rome' where id = #",
-                () -> assertEquals("Rome", cart().address.city()),
-            "update carts set note = 'heavy' where id = #",
-                () -> assertEquals("heavy", cart().note.toString()),
-            "update tags set tags = 'urgent' where carts_id = #",
-                () -> assertEquals(Set.of("urgent"), cart().tags),
-            "update prices set prices = 4 where carts_id = #",
-                () -> assertEquals(4, cart().prices.get("tea")),
-            "update items set amount = 2 where id = #",
-                () -> assertEquals(2, cart().items.get(0).amount));
-    for (var each : checks.entrySet())
-      transaction(load, rival(each.getKey()), locked(each.getValue())).run();
+  void makesEachKindOfColumnNewerAndCausesNoWrite() throws Exception {
+    var seat = new Shop.Place(1, 1);
+    var stake = new Shop.Stake(1, 1);
+    var noAddress = "carts set zip = null, city = null, storey = null, door = null";
+    List<Change> changes =
+        List.of(
+            new Change("carts set total = 2", () -> cart().total, 2),
+            new Change("carts set price = 1.01", () -> cart().price, new BigDecimal("1.01")),
+            new Change("carts set seen = 'epoch'", () -> cart().seen, Instant.EPOCH),
+            new Change("carts set grams = 2", () -> cart().weight.grams(), 2),
+            new Change("carts set door = 'b'", () -> cart().address.floor, new Shop.Floor(1, "b")),
+            new Change(noAddress, () -> cart().address == null, true),
+            new Change("carts set zip = 2", () -> cart().address == null, false),
+            new Change("carts set coupon_id = 2", () -> cart().coupon.id, 2L),
+            new Change("carts set coupon_id = null", () -> cart().coupon == null, true),
+            new Change("carts set owner_login = 'owner2'", () -> cart().owner.credit, 20),
+            new Change("couriers set owner_id = 2", () -> cart().courier.credit, 20),
+            new Change("payments set amount = 2", () -> card().amount, 2),
+            new Change("cards set fee = 2", () -> card().fee, 2),
+            new Change("payments set item_id = 2", () -> idOf(card().item), 2L),
+            new Change("wallets set coins = 2", () -> cart().wallet.coins, 2),
+            new Change("seats set price = 2", () -> entities.find(Shop.Seat.class, seat).price, 2),
+            new Change(
+                "shares set percent = 2", () -> entities.find(Shop.Share.class, stake).percent, 2));
+    for (var change : changes) {
+      Step check = () -> assertEquals(change.expected(), change.read().get(), change.sql());
+      Step load = () -> assertNotEquals(change.expected(), change.read().get(), change.sql());
+      transaction(load, rival("update " + change.sql()), statistics::clear, locked(check)).run();
+      assertEquals(0, statistics.getEntityUpdateCount(), change.sql());
+    }
+  }
+
+  /** Hibernate itself takes such a value for changed at each flush. */
+  @Test
+  void replacesAValueWithoutEqualsOnlyIfItsColumnHasChanged() throws Exception {
     transaction(
-            load,
-            rival("insert into items values (-#, 5, #)"),
-            locked(() -> assertEquals(2, cart().items.size())),
-            rival("delete from items where id = #"),
-            locked(() -> assertEquals(5, cart().items.get(0).amount)),
-            () -> assertNull(item()))
+            () -> {
+              var note = entities.find(Shop.Note.class, new Shop.Page(1, 1));
+              var text = note.text;
+              var extras = note.extras;
+              all(rival("update notes set words = 2"), lock).run();
+              assertSame(text, note.text);
+              assertSame(extras, note.extras);
+              all(rival("update notes set text = 'heavy', extras = '{\"gifts\": 3}'"), lock).run();
+              assertEquals("2 heavy 3", note.words + " " + note.text + " " + note.extras.gifts);
+            })
         .run();
-    assertThrows(RuntimeException.class, () -> stored("amount", "items"));
+  }
+
+  private Object idOf(Object entity) {
+    return bean(EntityManagerFactory.class).getPersistenceUnitUtil().getIdentifier(entity);
   }
 
   @Test
-  void refreshesAnEntityWithAnIdClass() throws Exception {
-    Step raise = () -> entities.find(Seat.class, new Place(1, id)).price++;
-    rival("insert into seats values (1, #, 0)").run();
-    request(
-            transaction(raise),
-            rival("update seats set price = 100 where id = #"),
-            locked(transaction(raise)))
+  void keepsTheObjectsThatTheProgramHas() throws Exception {
+    transaction(
+            () -> {
+              var cart = cart();
+              var address = cart.address;
+              var others = List.of(cart.items, cart.tags, cart.weight, address.floor);
+              assertEquals(3, cart.items.size() + cart.tags.size());
+              rival("update carts set city = 'Rome', total = 5; delete from tags").run();
+              lock.run();
+              assertSame(address, cart.address);
+              var now = List.of(cart.items, cart.tags, cart.weight, address.floor);
+              for (int k = 0; k < now.size(); k++) assertSame(others.get(k), now.get(k));
+              assertEquals(Set.of("gift"), cart.tags);
+              address.zip++;
+            })
         .run();
-    assertEquals(101, stored("price", "seats"));
+    assertEquals("2 Rome 5", stored("zip, city, total", "carts"));
   }
 
   @Test
-  void refusesOnlyIfBothHaveChangedAnEntity() throws Exception {
-    Step change = () -> account().balance += 100;
-    assertRefused(transaction(change, rivalPays, lock));
-    assertRefused(transaction(() -> accounts.delete(account()), rivalPays, lock));
+  void writesNoNewerColumnToTheOtherOwnerOfAnEmbeddable() throws Exception {
+    Step share = () -> entities.find(Cart.class, 2L).address = cart().address;
+    var rival = rival("update carts set city = 'Rome' where id = 2");
+    request(transaction(share), rival, locked(transaction())).run();
+    assertEquals("Oslo", stored("city", "carts"));
+  }
+
+  @Test
+  void leavesARowThatIsGoneToTheFailureOfItsUpdate() throws Exception {
+    Step transfer = () -> all(() -> account().balance--, () -> post().likes++).run();
+    var program = transaction(this::post, rival("delete from posts"), locked(transfer));
+    assertThrows(OptimisticLockingFailureException.class, program::run);
+    assertEquals(1000, Application.balance(id));
+  }
+
+  @Test
+  void refusesOnlyIfBothHaveChangedTheSameColumn() throws Exception {
+    assertRefused(transaction(() -> account().balance += 100, rivalPays, lock));
+    assertRefused(transaction(() -> cart().address.zip++, rival("update carts set zip = 5"), lock));
+    assertRefused(
+        transaction(() -> cart().coupon = null, rival("update carts set coupon_id = 2"), lock));
     assertRefused(
         transaction(
-            () -> cart().tags.add("mine"), rival("insert into tags values (#, 'theirs')"), lock));
-    transaction(
+            own("update carts set total = 1 where id = 2"),
             () -> cart().total++,
+            rival("update carts set total = 7 where id = 1"),
+            lock));
+    transaction(
+            () -> cart().address.zip++,
             () -> cart().tags.add("mine"),
-            this::account,
-            rivalPays,
-            locked(deposit))
+            () -> cart().items.get(0).amount++,
+            rival("update carts set city = 'Rome', total = 9; insert into tags values (1, 'their')"),
+            locked(() -> cart().total++))
         .run();
-    assertEquals(List.of(1301, 1), List.of(Application.balance(id), stored("total", "carts")));
+    assertEquals("6 Rome 10", stored("zip, city, total", "carts"));
+    assertEquals("2", stored("amount", "items"));
   }
 
   @Test
-  void takesNoValueThatItHasSavedForTheChangeOfAnother() throws Exception {
-    Step save = () -> cart().seen = Instant.ofEpochSecond(id, 123_456_789);
-    Step change = () -> cart().total++;
-    request(transaction(save, entities::flush, change, lock), transaction(change, lock)).run();
-    assertEquals(2, stored("total", "carts"));
+  void takesNoWriteOfItsOwnTransactionForThatOfAnother() throws Exception {
+    var seat = new Shop.Place(1, 1);
+    Map<String, Step> changes =
+        Map.of(
+            "update posts set views = 7", () -> post().views++,
+            "update payments set amount = 7", () -> card().amount++,
+            "update cards set fee = 7", () -> card().fee++,
+            "update seats set price = 7", () -> entities.find(Shop.Seat.class, seat).price++);
+    for (var each : changes.entrySet()) {
+      var nested = own("savepoint s; " + each.getKey() + "; release s");
+      for (var sql : List.of(own(each.getKey()), nested))
+        transaction(each.getValue(), sql, lock).run();
+    }
+    assertEquals("2", stored("views", "posts"));
   }
 
   @Test
-  void takesNoFilteredCollectionForAChange() throws Exception {
+  void refreshesTheColumnsThatItsOwnUpdateHasNotWritten() throws Exception {
     transaction(
-            () -> entities.unwrap(Session.class).enableFilter("only").setParameter("tag", "sale"),
-            () -> assertEquals(Set.of(), cart().tags),
-            () -> cart().total++,
-            lock)
+            () -> post().likes++,
+            () -> card().fee++,
+            rival("update posts set views = 100; update payments set amount = 100"),
+            entities::flush,
+            locked(all(() -> post().views++, () -> card().amount++)))
         .run();
-    assertEquals(1, stored("total", "carts"));
-  }
-
-  @Test
-  void savesAndRefreshesAChangedEntityIfOnlyAFormulaOrAnInverseCollectionDiffers()
-      throws Exception {
-    Step change = () -> cart().total++;
-    Step addSeat = () -> Application.jdbc().update("insert into seats values (?, 1, 0)", -id);
-    Step addItem = () -> Application.jdbc().update("insert into items values (?, 1, ?)", -id, id);
-    transaction(change, addSeat, locked(() -> assertEquals(1, cart().seatCount)), change).run();
-    transaction(
-            () -> assertEquals(1, cart().items.size()),
-            change,
-            addItem,
-            locked(() -> assertEquals(2, cart().items.size())))
-        .run();
-    assertEquals(3, stored("total", "carts"));
-    assertRefused(transaction(change, addSeat, rival("update carts set total = 9 where id = #"), lock));
-  }
-
-  @Test
-  void undoesNoChangeOfAnEntityToWhichARefreshWouldCascade() throws Exception {
-    var rival = rival("update carts set total = total + 1 where id = #");
-    assertRefused(transaction(() -> cart().items.get(0).amount++, rival, lock));
-    assertRefused(transaction(this::cart, () -> item().amount++, rival, lock));
-    transaction(
-            () -> cart().total++,
-            this::item,
-            rival("update items set amount = 7 where id = #"),
-            locked(() -> item().amount++))
-        .run();
-    assertEquals(List.of(3, 8), List.of(stored("total", "carts"), stored("amount", "items")));
+    assertEquals("101 1", stored("views, likes", "posts"));
+    assertEquals("101", stored("amount", "payments"));
   }
 
   @Test
   void leavesAVersionedEntityToItsConflict() throws Exception {
-    var rival = rival("update coupons set version = version + 1, uses = uses + 1 where id = #");
+    var rival = rival("update coupons set version = version + 1, uses = uses + 1");
     Step use = () -> cart().coupon.uses++;
     assertThrows(
         OptimisticLockingFailureException.class,
-        transaction(() -> entities.find(Coupon.class, id), rival, locked(use))::run);
-    var rivalOfCart = rival("update carts set total = total + 1 where id = #");
-    assertRefused(transaction(this::cart, rival, rivalOfCart, lock));
-    transaction(this::cart, rivalOfCart, locked(use)).run();
-    assertEquals(3, stored("uses", "coupons"));
+        transaction(() -> entities.find(Coupon.class, 1L), rival, locked(use))::run);
+    assertEquals("1", stored("uses", "coupons"));
   }
 
   @Test
-  void comparesManyEntitiesAndCollectionsInFewQueries() throws Exception {
-    rival("insert into carts (id, total) select -1000 * # - k, # from generate_series(1, 200) k")
-        .run();
-    var statistics = bean(EntityManagerFactory.class).unwrap(SessionFactory.class).getStatistics();
-    Step load =
-        () -> {
-          var query = "from carts c left join fetch c.items where c.id < 0";
-          assertEquals(200, entities.createQuery(query).getResultList().size());
-          statistics.setStatisticsEnabled(true);
-        };
-    try {
-      transaction(load, lock).run();
-      assertEquals(2, statistics.getPrepareStatementCount());
-    } finally {
-      statistics.setStatisticsEnabled(false);
-    }
-    assertFalse(statistics.getEntityLoadCount() < 200);
+  void keepsAReferenceToARowThatARestrictionHides() throws Exception {
+    Step load = () -> entities.find(Shop.Payment.class, 2L).amount++;
+    transaction(load, lock, () -> assertNull(entities.find(Item.class, 3L))).run();
+    var query = "select item_id from payments where id = 2";
+    assertEquals(3, Application.jdbc().queryForObject(query, Integer.class));
+  }
+
+  @Test
+  void readsManyEntitiesInFewQueriesAndLoadsNone() throws Exception {
+    rival("insert into items select -k, 1, false, 2 from generate_series(1, 700) k").run();
+    Step load = () -> entities.createQuery("from items where id < 0").getResultList();
+    Step check = () -> assertEquals(2, entities.find(Item.class, -700L).amount);
+    transaction(load, rival("update items set amount = 2"), statistics::clear, locked(check)).run();
+    assertEquals(2, statistics.getPrepareStatementCount());
+    assertEquals(0, statistics.getEntityLoadCount());
   }
 }

@@ -104,6 +104,8 @@ class TransactionsTest {
             inRegistry(name, () -> {}),
             () -> keeper.tryLock(name).orElseThrow().close(),
             () -> keeper.lock(name).releaseAsync().join(),
+            () -> keeper.acquire(Claim.shared(name)).close(),
+            () -> keeper.acquireAsync(Claim.shared(name)).join().close(),
             () -> keeper.acquireAsync(Claim.exclusive(name)).join().close(),
             () -> keeper.acquire(Claim.exclusive(name).withOwner(name).reentrant()).close(),
             () -> inOtherThread(keeper.lock(name)::release),
@@ -157,9 +159,9 @@ class TransactionsTest {
             with(PROPAGATION_NOT_SUPPORTED, again),
             isKept,
             () -> assertFalse(isFree(name + "/b")),
-            () -> assertTrue(isFree(name + "/c")))
+            () -> assertFalse(isFree(name + "/c")))
         .run();
-    for (var each : List.of("", "/a", "/b")) assertTrue(isFree(name + each));
+    for (var each : List.of("", "/a", "/b", "/c")) assertTrue(isFree(name + each));
     assertEquals(1003, Application.balance(id));
   }
 
@@ -222,7 +224,6 @@ class TransactionsTest {
     var step = all(() -> Application.balance(id), locked(name, () -> {}), isFree);
     all(in(readOnly, step), Steps.ofBatch(step)).run();
     transaction(
-            () -> keeper.acquire(Claim.shared(name)).close(),
             () -> keeper.acquire(Claim.permits(name, 1, 2)).close(),
             () -> keeper.election(name).campaign("").close(),
             isFree)
@@ -234,11 +235,25 @@ class TransactionsTest {
   @Test
   void rollsBackIfAKeptLockIsLost() {
     var brief = Claim.exclusive(name).withMaxHold(Duration.ofMillis(500));
-    Step take = () -> keeper.acquire(brief).release();
-    var error = refusal(transaction(take, this::deposit, () -> Thread.sleep(600)));
+    Step lose =
+        () -> {
+          var lock = keeper.acquire(brief);
+          while (lock.isHeld()) Thread.sleep(20);
+        };
+    var error = refusal(transaction(this::deposit, lose));
     assertEquals(
         List.of(ErrorCode.LOCK_LOST, Outcome.UNKNOWN), List.of(error.code(), error.outcome()));
     assertEquals(1000, Application.balance(id));
+  }
+
+  @Test
+  void endsAMaximumHoldWithItsBlock() throws Exception {
+    var brief = Claim.exclusive(name).withMaxHold(Duration.ofMillis(700));
+    Step block = () -> keeper.runWithLock(brief, lock -> deposit());
+    var once = keeper.once(name + "/key", HOUR).withMaxHold(Duration.ofMillis(700));
+    transaction(block, block, () -> once.run(key -> "paid"), () -> Thread.sleep(900), isKept).run();
+    assertEquals(1002, Application.balance(id));
+    assertEquals("paid", once.run(key -> "paid twice"));
   }
 
   @Test

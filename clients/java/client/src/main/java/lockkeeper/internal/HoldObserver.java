@@ -1,7 +1,11 @@
 package lockkeeper.internal;
 
+import java.sql.Connection;
+import java.util.List;
 import java.util.ServiceLoader;
 import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
+import javax.sql.DataSource;
 import lockkeeper.Held;
 
 /**
@@ -14,8 +18,16 @@ public interface HoldObserver {
     /** Runs the check before the commit, which an error prevents, and the release at the end. */
     void keep(Runnable check, Runnable release);
 
-    /** Throws if the transaction cannot see what an earlier holder of this lock has committed. */
-    void requireNoSnapshot(Held lock);
+    /**
+     * Tells the listener once whether the writes until now are certainly committed. A rollback to
+     * an earlier savepoint does so at once.
+     */
+    void onOutcome(Consumer<Boolean> listener);
+
+    /** Returns false if only the end can be seen, so that no commit is ever certain. */
+    default boolean tellsOutcome() {
+      return true;
+    }
   }
 
   /** Returns a new observer, which does nothing unless that module is present. */
@@ -25,10 +37,21 @@ public interface HoldObserver {
         .orElseGet(() -> new HoldObserver() {});
   }
 
-  /** Returns the transaction of this thread, or null. */
-  default Transaction transaction() {
+  /** Returns the transactions that will commit what this thread writes now. */
+  default List<Transaction> transactions() {
+    return List.of();
+  }
+
+  /** Throws if one of them may not see what an earlier holder of these names has committed. */
+  default void requireNoSnapshot(List<String> names) {}
+
+  /** Returns a connection of the pool that this thread keeps outside a transaction, or null. */
+  default Connection idleConnection(DataSource source) {
     return null;
   }
+
+  /** A wait of this thread has ended with an exception that does not cause a rollback by itself. */
+  default void onInterrupted(InterruptedException interrupt) {}
 
   /**
    * Returns a function that a long wait calls now and then. That returns true if the holder may be

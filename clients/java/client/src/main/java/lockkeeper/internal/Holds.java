@@ -37,6 +37,11 @@ public abstract class Holds {
     return client == null ? claim : client.hide(claim);
   }
 
+  /** Returns a claim whose interrupted wait leaves the transaction of its thread as it is. */
+  public static Claim sparingTransaction(Claim claim) {
+    return client == null ? claim : client.spare(claim);
+  }
+
   /** Closes a keeper at the end of a test, and frees all its names at once. */
   public static void tearDown(Keeper keeper) {
     client.closeAndFree(keeper);
@@ -49,4 +54,6 @@ public abstract class Holds {
   protected abstract void addWork(Held handle);
 
   protected abstract Claim hide(Claim claim);
+
+  protected abstract Claim spare(Claim claim);
 }

@@ -5,6 +5,8 @@ import static lockkeeper.jdbc.PoolEviction.wraps;
 import java.sql.Connection;
 import java.sql.SQLException;
 import javax.sql.DataSource;
+import lockkeeper.internal.Connections;
+import lockkeeper.internal.HoldObserver;
 
 /** A connection that returns to its pool only if it is provably as it was. */
 final class BorrowedConnection {
@@ -18,6 +20,8 @@ final class BorrowedConnection {
       "select from pg_locks where pid = pg_backend_pid() and locktype <> 'virtualxid'"
           + " and relation is distinct from 'pg_locks'::regclass";
 
+  private static final HoldObserver OBSERVER = HoldObserver.load();
+
   interface Steps<T> {
     T run(BorrowedConnection borrowed) throws SQLException;
   }
@@ -25,18 +29,23 @@ final class BorrowedConnection {
   final Connection connection;
   private final DataSource source;
   private final boolean hadAutoCommit;
+
+  /** The thread keeps this connection, and closes it itself. */
+  private final boolean isLent;
+
   private boolean hasWorkStarted;
   private boolean isReadOnly;
 
   /** An unknown pool is refused without a statement, after which it would roll back its set-up. */
   BorrowedConnection(DataSource source, long ownWaitMs) throws SQLException {
     this.source = source;
+    isLent = false;
     connection =
         SpringTransactions.mayWriteTo(source)
             ? PoolWait.borrow(source, ownWaitMs)
             : source.getConnection();
     try {
-      if (isInTransaction()) {
+      if (Connections.hasBegun(connection)) {
         Failure.require(
             isSetUpOfHikari(source),
             "the connection is in a transaction; give the guard the pool itself, or join that"
@@ -55,6 +64,38 @@ final class BorrowedConnection {
       }
       throw error;
     }
+  }
+
+  private BorrowedConnection(DataSource source, Connection lent) throws SQLException {
+    this.source = source;
+    isLent = true;
+    connection = lent;
+    hadAutoCommit = connection.getAutoCommit();
+    connection.setAutoCommit(false);
+  }
+
+  /**
+   * Takes the connection that the thread keeps between its transactions, as under open-in-view,
+   * because other such threads may have all the rest. No code of the application may run on it.
+   */
+  static BorrowedConnection ofThreadOrPool(DataSource source, long ownWaitMs) throws SQLException {
+    var own = OBSERVER.idleConnection(source);
+    return own != null && endReads(own)
+        ? new BorrowedConnection(source, own)
+        : new BorrowedConnection(source, ownWaitMs);
+  }
+
+  /** Without autocommit, a query has begun a transaction. Returns false if that has written. */
+  private static boolean endReads(Connection connection) throws SQLException {
+    requirePostgres(connection);
+    if (connection.isReadOnly()) return false;
+    if (connection.getAutoCommit()) return !Connections.hasBegun(connection);
+    try (var statement = connection.createStatement()) {
+      if (statement.executeQuery("select where txid_current_if_assigned() is not null").next())
+        return false;
+    }
+    connection.commit();
+    return true;
   }
 
   static void requirePostgres(Connection connection) throws SQLException {
@@ -104,7 +145,7 @@ final class BorrowedConnection {
 
   /** Never throws, because the outcome of the work is decided by now. */
   private void close() {
-    try (connection) {
+    try (var _ = isLent ? null : connection) {
       try {
         connection.rollback();
         connection.setAutoCommit(hadAutoCommit);
@@ -115,17 +156,6 @@ final class BorrowedConnection {
       if (isReadOnly) leaveServer();
     } catch (SQLException | RuntimeException error) {
       LOG.log(System.Logger.Level.DEBUG, "a broken connection could not be closed", error);
-    }
-  }
-
-  private boolean isInTransaction() throws SQLException {
-    try {
-      // JDBC forbids this call during a transaction, and has no other way to ask for one.
-      connection.setReadOnly(connection.isReadOnly());
-      return false;
-    } catch (SQLException error) {
-      if (Failure.hasState(error, "25001")) return true;
-      throw error;
     }
   }
 

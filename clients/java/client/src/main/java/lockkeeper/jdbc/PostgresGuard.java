@@ -141,7 +141,7 @@ public final class PostgresGuard {
    * Commits the token in a short transaction of its own, so that no earlier holder commits any
    * more. Call it before you begin fenced transactions that have effects outside the database, that
    * run at the same time, or that have an isolation level above read committed. It waits for at
-   * most twice the idle timeout.
+   * most twice the idle timeout. Under Spring's open-in-view, it uses the request's connection.
    */
   public void raise(Held held) {
     requireExclusive(held, source);
@@ -149,7 +149,8 @@ public final class PostgresGuard {
     // PostgreSQL sees no deadlock if this thread waits for a row that its own transaction has.
     var setLimits = limits.ofIdleTime() + "; " + limits.ofLockWaits();
     try {
-      borrow().use(borrowed -> commitToken(borrowed, held, setLimits));
+      BorrowedConnection.ofThreadOrPool(source, limits.waitMs())
+          .use(borrowed -> commitToken(borrowed, held, setLimits));
     } catch (SQLException error) {
       throw Failure.notDone("the token may not be raised", error);
     }

@@ -103,10 +103,10 @@ final class JobRun {
 
   /** Spring may put a writing transaction around a job's lock, which then stays to its end. */
   void unlock() {
-    var transaction = TransactionObserver.current();
-    if (transaction != null || users.get() > 1) keptBy = Thread.currentThread();
-    if (transaction == null) leave();
-    else transaction.keep(() -> {}, this::leave);
+    var transactions = TransactionObserver.current();
+    if (users.addAndGet(transactions.size()) > 1) keptBy = Thread.currentThread();
+    for (var each : transactions) each.keep(() -> {}, this::leave);
+    leave();
   }
 
   boolean isKeptByThisThread() {

@@ -12,6 +12,7 @@ import lockkeeper.Claim;
 import lockkeeper.Held;
 import lockkeeper.Keeper;
 import lockkeeper.internal.Holds;
+import lockkeeper.spring.internal.TransactionObserver;
 
 /**
  * A lock of a {@link KeeperLockRegistry}. As Spring requires, it is reentrant and belongs to a
@@ -31,7 +32,7 @@ public final class KeeperLock implements Lock {
     this.keeper = keeper;
     this.name = name;
     this.locals = locals;
-    claim = Claim.exclusive(name);
+    claim = Holds.sparingTransaction(Claim.exclusive(name));
   }
 
   /**
@@ -59,6 +60,15 @@ public final class KeeperLock implements Lock {
 
   @Override
   public boolean tryLock(long time, TimeUnit unit) throws InterruptedException {
+    try {
+      return tryLockWithin(unit.toNanos(time));
+    } catch (InterruptedException interrupt) {
+      TransactionObserver.failTransaction(interrupt);
+      throw interrupt;
+    }
+  }
+
+  private boolean tryLockWithin(long waitNs) throws InterruptedException {
     if (Thread.interrupted()) throw new InterruptedException();
     var local = locals.join(name);
     boolean isLocked = false;
@@ -66,8 +76,8 @@ public final class KeeperLock implements Lock {
       if (local.lock.isHeldByCurrentThread()) {
         local.held.assertHeld();
         isLocked = local.lock.tryLock();
-      } else if (time > 0 || !local.lock.isLocked()) {
-        isLocked = enter(local, Math.max(0, unit.toNanos(time)));
+      } else if (waitNs > 0 || !local.lock.isLocked()) {
+        isLocked = enter(local, Math.max(0, waitNs));
       }
       return isLocked;
     } finally {
@@ -131,7 +141,7 @@ public final class KeeperLock implements Lock {
     try {
       while (true) {
         try {
-          return tryLock(waitNs, NANOSECONDS);
+          return tryLockWithin(waitNs);
         } catch (InterruptedException interrupt) {
           wasInterrupted = true;
         }

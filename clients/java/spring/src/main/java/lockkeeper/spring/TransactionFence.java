@@ -36,10 +36,7 @@ public final class TransactionFence {
   /** Creates a fence for the transactions on the data source of this guard. */
   public TransactionFence(PostgresGuard guard) {
     this.guard = Errors.present("the guard", guard);
-    source =
-        guard.dataSource() instanceof TransactionAwareDataSourceProxy proxy
-            ? proxy.getTargetDataSource()
-            : guard.dataSource();
+    source = ManagedConnections.poolOf(guard.dataSource());
   }
 
   /**

@@ -7,13 +7,14 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.function.BooleanSupplier;
+import lockkeeper.internal.Connections;
 import org.springframework.jdbc.datasource.ConnectionHolder;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
 
 /** Asks a database about the transaction of this thread, without giving that a snapshot. */
 final class Database {
   private static final String POSTGRES = "PostgreSQL";
   private static final Set<String> MYSQL = Set.of("MySQL", "MariaDB");
-  private static final String ACTIVE_TRANSACTION = "25001";
 
   private final Connection connection;
   private Set<String> waiters = Set.of();
@@ -22,16 +23,24 @@ final class Database {
     this.connection = connection;
   }
 
-  /** Returns false where the database does not tell. */
-  static boolean anyHasSnapshot() {
-    for (var holder : ManagedConnections.all()) {
-      try {
-        if (new Database(holder.getConnection()).hasSnapshot()) return true;
-      } catch (SQLException failed) {
-        // A transaction in this state commits nothing.
-      }
+  /** Above read committed, doubt counts as a snapshot. */
+  static boolean anyMayHaveSnapshot() {
+    var connections = ManagedConnections.bound();
+    if (connections.stream().anyMatch(Database::mayHaveSnapshot)) return true;
+    // Under JTA, Spring does not know the connection of Hibernate.
+    return TransactionObserver.HAS_HIBERNATE
+        && ManagedConnections.all().isEmpty()
+        && Entities.anyConnection(Database::mayHaveSnapshot);
+  }
+
+  static boolean isPostgres(Connection connection) throws SQLException {
+    return POSTGRES.equals(connection.getMetaData().getDatabaseProductName());
+  }
+
+  static void execute(Connection connection, String sql) throws SQLException {
+    try (var statement = connection.createStatement()) {
+      statement.execute(sql);
     }
-    return false;
   }
 
   /**
@@ -44,10 +53,18 @@ final class Database {
         databases.isEmpty() || databases.stream().filter(Database::mayBlockOthers).count() > 0;
   }
 
-  private boolean hasSnapshot() throws SQLException {
-    var product = connection.getMetaData().getDatabaseProductName();
-    if (POSTGRES.equals(product)) return hasBegunInPostgres() && usesSnapshot();
-    return MYSQL.contains(product) && usesSnapshot() && hasBegunInMysql();
+  private static boolean mayHaveSnapshot(Connection connection) {
+    var database = new Database(connection);
+    try {
+      if (connection.getAutoCommit()) return false;
+      var product = connection.getMetaData().getDatabaseProductName();
+      if (POSTGRES.equals(product)) return database.mayHaveSnapshotInPostgres();
+      return database.usesSnapshot() && !(MYSQL.contains(product) && database.isIdleInMysql());
+    } catch (SQLException failed) {
+      // A transaction that has failed may go on after a rollback to a savepoint.
+      var level = TransactionSynchronizationManager.getCurrentTransactionIsolationLevel();
+      return level != null && level > Connection.TRANSACTION_READ_COMMITTED;
+    }
   }
 
   /** The level may be the default of the pool or the database, which Spring does not know. */
@@ -55,31 +72,50 @@ final class Database {
     return connection.getTransactionIsolation() > Connection.TRANSACTION_READ_COMMITTED;
   }
 
-  /**
-   * JDBC forbids this call during a transaction, which the driver begins with its first statement.
-   */
-  private boolean hasBegunInPostgres() throws SQLException {
+  private boolean mayHaveSnapshotInPostgres() throws SQLException {
+    boolean seemsIdle = !hasBegun(connection, true);
+    if (seemsIdle && !usesSnapshot()) return false;
+    // A pool may remember an old level. This statement takes no snapshot.
+    try (var statement = connection.createStatement();
+        var level = statement.executeQuery("show transaction_isolation")) {
+      if (level.next() && level.getString(1).startsWith("read ")) return false;
+    }
+    // This is the control: the same question must now get the other answer.
+    if (!seemsIdle || !hasBegun(connection, false)) return true;
     try {
-      connection.setReadOnly(connection.isReadOnly());
-      return false;
-    } catch (SQLException error) {
-      return isBecauseOfTransaction(error);
+      // The transaction has only that statement, which the next lock would take for the program's.
+      connection.rollback();
+    } catch (SQLException ofJta) {
+      // That lock is then refused.
+    }
+    return false;
+  }
+
+  private static boolean hasBegun(Connection connection, boolean inDoubt) {
+    try {
+      return Connections.hasBegun(connection);
+    } catch (SQLException | UnsupportedOperationException unanswered) {
+      return inDoubt;
     }
   }
 
-  /** MySQL refuses this statement in a transaction that has used a table, and leaves that open. */
-  private boolean hasBegunInMysql() throws SQLException {
-    try (var statement = connection.createStatement()) {
-      statement.execute("set transaction read write");
+  /**
+   * MySQL refuses this statement in a transaction that has used a table, and leaves that open. A
+   * proxy may accept it by itself, so the control prepares it, which only the server can do.
+   */
+  private boolean isIdleInMysql() {
+    try {
+      execute(connection, "set transaction read write");
+      execute(connection, "prepare lockkeeper from 'set transaction read write'");
+      try {
+        execute(connection, "execute lockkeeper");
+      } finally {
+        execute(connection, "deallocate prepare lockkeeper");
+      }
+      return true;
+    } catch (SQLException begunOrUnanswered) {
       return false;
-    } catch (SQLException error) {
-      return isBecauseOfTransaction(error);
     }
-  }
-
-  private static boolean isBecauseOfTransaction(SQLException error) throws SQLException {
-    if (ACTIVE_TRANSACTION.equals(error.getSQLState())) return true;
-    throw error;
   }
 
   private boolean mayBlockOthers() {
@@ -87,7 +123,7 @@ final class Database {
       var product = connection.getMetaData().getDatabaseProductName();
       // MySQL ends each wait for a row by itself.
       if (!POSTGRES.equals(product)) return !MYSQL.contains(product);
-      if (!hasBegunInPostgres() && usesSnapshot()) return false;
+      if (!Connections.hasBegun(connection) && usesSnapshot()) return false;
       var earlier = waiters;
       waiters = findWaiters();
       return !Collections.disjoint(earlier, waiters);

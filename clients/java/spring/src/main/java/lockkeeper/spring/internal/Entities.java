@@ -1,13 +1,18 @@
 package lockkeeper.spring.internal;
 
+import java.sql.Connection;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Predicate;
+import javax.sql.DataSource;
 import lockkeeper.ErrorCode;
 import lockkeeper.Held;
 import lockkeeper.LockkeeperException;
 import lockkeeper.Outcome;
-import org.hibernate.event.spi.EventSource;
+import org.hibernate.engine.spi.SessionImplementor;
+import org.hibernate.jdbc.ReturningWork;
+import org.springframework.orm.jpa.EntityManagerFactoryInfo;
 import org.springframework.orm.jpa.EntityManagerHolder;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
@@ -21,7 +26,7 @@ final class Entities {
     for (var context : contexts()) {
       Optional<String> conflict;
       try {
-        conflict = new Refresh(sessionOf(context), isNeverFlushed(context)).ofAll();
+        conflict = new Refresh(sessionOf(context), isNeverFlushed(context), false).run();
       } catch (RuntimeException error) {
         throw refusal(ErrorCode.DATABASE, lock, error.getMessage(), error);
       }
@@ -29,7 +34,8 @@ final class Entities {
         throw refusal(
             ErrorCode.CONFLICT,
             lock,
-            conflict.get() + "; start over, and take the lock before you load it",
+            "both this thread and another transaction have changed %s; start over, and take the lock before you load it"
+                .formatted(conflict.get()),
             null);
     }
   }
@@ -41,7 +47,8 @@ final class Entities {
   static void refreshSaved() {
     for (var context : contexts()) {
       try {
-        if (isNeverFlushed(context)) new Refresh(sessionOf(context), true).ofSaved();
+        if (!isNeverFlushed(context)) continue;
+        var _ = new Refresh(sessionOf(context), true, true).run();
       } catch (RuntimeException error) {
         // No release may fail, and the next lock compares these entities again.
       }
@@ -55,6 +62,36 @@ final class Entities {
     } catch (IllegalStateException closedOrStateless) {
       return true;
     }
+  }
+
+  /** Returns false for a context that has only joined a transaction of JTA. */
+  static boolean hasOwnTransaction(EntityManagerHolder context) {
+    var session = anySessionOf(context);
+    return session != null
+        && !session.getTransactionCoordinator().getTransactionCoordinatorBuilder().isJta()
+        && session.isTransactionInProgress();
+  }
+
+  /** Returns true if this holds for the connection of a session that has a transaction. */
+  static boolean anyConnection(ReturningWork<Boolean> test) {
+    return contexts().stream()
+        .filter(Entities::isInTransaction)
+        .anyMatch(context -> sessionOf(context).doReturningWork(test));
+  }
+
+  /** Returns the connection that a session keeps between its transactions, or null. */
+  static Connection idleConnection(Predicate<DataSource> isWanted) {
+    for (var each : TransactionSynchronizationManager.getResourceMap().entrySet()) {
+      if (!(each.getKey() instanceof EntityManagerFactoryInfo factory
+          && isWanted.test(factory.getDataSource())
+          && each.getValue() instanceof EntityManagerHolder context)) continue;
+      var session = sessionOf(context);
+      if (session != null && !session.isTransactionInProgress()) {
+        var connection = session.getJdbcCoordinator().getLogicalConnection();
+        if (connection.isPhysicallyConnected()) return connection.getPhysicalConnection();
+      }
+    }
+    return null;
   }
 
   /** Spring keeps such a context for a scope without a real transaction, as for a step of Batch. */
@@ -72,16 +109,24 @@ final class Entities {
   }
 
   /** Returns null if there is no session of Hibernate that can run a query now. */
-  private static EventSource sessionOf(EntityManagerHolder context) {
+  private static SessionImplementor sessionOf(EntityManagerHolder context) {
+    var session = anySessionOf(context);
+    if (session == null) return null;
+    var entities = session.getPersistenceContext();
+    // The lock may be taken by a listener of an entity, or after a statement has failed.
+    boolean isBusy =
+        entities.isFlushing() || entities.getCascadeLevel() > 0 || !entities.isLoadFinished();
+    boolean isDoomed =
+        session.isTransactionInProgress() && session.accessTransaction().getRollbackOnly();
+    return isBusy || isDoomed ? null : session;
+  }
+
+  private static SessionImplementor anySessionOf(EntityManagerHolder context) {
     try {
-      if (!(context.getEntityManager().getDelegate() instanceof EventSource session)) return null;
-      var entities = session.getPersistenceContext();
-      // The lock may be taken by a listener of an entity, or after a statement has failed.
-      boolean isBusy =
-          entities.isFlushing() || entities.getCascadeLevel() > 0 || !entities.isLoadFinished();
-      boolean isDoomed =
-          session.isTransactionInProgress() && session.accessTransaction().getRollbackOnly();
-      return isBusy || isDoomed ? null : session;
+      return context.getEntityManager().getDelegate() instanceof SessionImplementor session
+              && session.isOpen()
+          ? session
+          : null;
     } catch (IllegalStateException closedOrStateless) {
       return null;
     }

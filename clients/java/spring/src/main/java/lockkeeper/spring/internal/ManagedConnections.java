@@ -1,11 +1,13 @@
 package lockkeeper.spring.internal;
 
+import java.sql.Connection;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import javax.sql.DataSource;
 import org.springframework.jdbc.datasource.ConnectionHolder;
 import org.springframework.jdbc.datasource.DataSourceTransactionManager;
+import org.springframework.jdbc.datasource.TransactionAwareDataSourceProxy;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
 /** Finds the connections that the transaction managers of this thread will commit. */
@@ -30,6 +32,34 @@ public final class ManagedConnections {
       if (key instanceof DataSource source) of(source).ifPresent(holders::add);
     }
     return holders;
+  }
+
+  /** Returns all that are bound, also those that JTA will commit. */
+  static List<Connection> bound() {
+    List<Connection> connections = new ArrayList<>();
+    for (var each : TransactionSynchronizationManager.getResourceMap().values()) {
+      if (each instanceof ConnectionHolder holder && holder.getConnectionHandle() != null)
+        connections.add(holder.getConnection());
+    }
+    return connections;
+  }
+
+  /** Returns a connection of the pool that this thread keeps outside a transaction, or null. */
+  static Connection idle(DataSource source) {
+    var pool = poolOf(source);
+    if (OpenTransaction.isActive() || of(pool).isPresent()) return null;
+    if (TransactionSynchronizationManager.getResource(pool) instanceof ConnectionHolder holder
+        && holder.getConnectionHandle() != null) return holder.getConnection();
+    return TransactionObserver.HAS_HIBERNATE
+        ? Entities.idleConnection(other -> pool.equals(poolOf(other)))
+        : null;
+  }
+
+  /** Returns the data source under which Spring binds the connections of this one. */
+  public static DataSource poolOf(DataSource source) {
+    return source instanceof TransactionAwareDataSourceProxy proxy
+        ? proxy.getTargetDataSource()
+        : source;
   }
 
   /** Spring answers this question only to a subclass. */

@@ -2,24 +2,50 @@ package lockkeeper.spring.internal;
 
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Deque;
+import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Queue;
+import java.util.function.Consumer;
 import lockkeeper.ErrorCode;
-import lockkeeper.Held;
 import lockkeeper.LockkeeperException;
 import lockkeeper.Outcome;
 import lockkeeper.internal.HoldObserver;
+import org.springframework.jdbc.datasource.ConnectionHolder;
+import org.springframework.transaction.support.ResourceHolderSupport;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
-/** A Spring transaction that may write, and therefore keeps locks to its end. */
+/** A Spring transaction. If it may write, it keeps locks and keys to its end. */
 public final class OpenTransaction implements TransactionSynchronization, HoldObserver.Transaction {
   /** This is the name of the transaction around the test that a thread runs. */
   static final ThreadLocal<String> OF_TEST = new ThreadLocal<>();
 
+  /** Spring hides a transaction while another one runs inside it, also one of another manager. */
+  private static final ThreadLocal<OpenTransaction> INNERMOST_HIDDEN = new ThreadLocal<>();
+
+  private record Result(int number, Consumer<Boolean> listener) {}
+
   private final List<Runnable> checks = new ArrayList<>();
   private final Queue<Runnable> releases = new ArrayDeque<>();
+  private final Deque<Result> results = new ArrayDeque<>();
+
+  /** This has the number of the first result after each savepoint. */
+  private final IdentityHashMap<Object, Integer> savepoints = new IdentityHashMap<>();
+
+  private int resultCount;
   private boolean hasCommitted;
+  private InterruptedException interrupt;
+
+  /** The error of the commit has taken the place of the interrupt of this thread. */
+  private Thread interrupted;
+
+  /** These four describe it while it is hidden. */
+  private OpenTransaction outer;
+
+  private boolean mayWrite;
+  private List<ResourceHolderSupport> resources = List.of();
+  private List<ConnectionHolder> connections = List.of();
 
   /** Returns true if this thread has a transaction, which may be in its {@code afterCommit}. */
   public static boolean isActive() {
@@ -27,24 +53,77 @@ public final class OpenTransaction implements TransactionSynchronization, HoldOb
         && TransactionSynchronizationManager.isSynchronizationActive();
   }
 
-  /** Returns null unless this thread has a transaction that keeps locks and has not committed. */
-  static HoldObserver.Transaction current() {
-    if (!isActive()
-        || TransactionSynchronizationManager.isCurrentTransactionReadOnly()
-        || isOfTest()
-        || ResourcelessTransaction.isCurrent()) return null;
+  /** Returns the transactions that will commit what this thread writes now, innermost first. */
+  static List<HoldObserver.Transaction> allWriting() {
+    List<HoldObserver.Transaction> all = new ArrayList<>();
+    var current = currentWriting();
+    if (current != null) all.add(current);
+    var bound = boundResources();
+    // Only its own manager takes the resources of a transaction from the thread.
+    for (var each = INNERMOST_HIDDEN.get(); each != null; each = each.outer) {
+      if (bound.removeAll(each.resources) && each.mayWrite) all.add(each);
+    }
+    all.addAll(UnwatchedTransactions.among(bound));
+    return all;
+  }
+
+  /** Returns those of the hidden transactions, which keep their rows locked. */
+  static List<ConnectionHolder> hiddenConnections() {
+    List<ConnectionHolder> all = new ArrayList<>();
+    for (var each = INNERMOST_HIDDEN.get(); each != null; each = each.outer)
+      all.addAll(each.connections);
+    return all;
+  }
+
+  /** Spring commits after a checked exception, and the program may have done half of its work. */
+  static void onInterrupted(InterruptedException interrupt) {
+    var nearest = currentWriting();
+    for (var each = INNERMOST_HIDDEN.get(); nearest == null && each != null; each = each.outer) {
+      if (each.mayWrite) nearest = each;
+    }
+    if (nearest != null) nearest.interrupt = interrupt;
+  }
+
+  /** The thread must have a transaction. */
+  static OpenTransaction current() {
     for (var each : TransactionSynchronizationManager.getSynchronizations()) {
-      if (each instanceof OpenTransaction known) return known.hasCommitted ? null : known;
+      if (each instanceof OpenTransaction known) return known;
     }
     var transaction = new OpenTransaction();
     TransactionSynchronizationManager.registerSynchronization(transaction);
     return transaction;
   }
 
-  private static boolean isOfTest() {
-    var name = OF_TEST.get();
-    return name != null
-        && name.equals(TransactionSynchronizationManager.getCurrentTransactionName());
+  /** Spring marks a resource until its transaction has ended. */
+  private static List<ResourceHolderSupport> boundResources() {
+    List<ResourceHolderSupport> bound = new ArrayList<>();
+    for (var each : TransactionSynchronizationManager.getResourceMap().values()) {
+      if (each instanceof ResourceHolderSupport holder && holder.isSynchronizedWithTransaction())
+        bound.add(holder);
+    }
+    return bound;
+  }
+
+  private static List<ResourceHolderSupport> ownResources() {
+    var own = boundResources();
+    for (var each = INNERMOST_HIDDEN.get(); each != null; each = each.outer)
+      own.removeAll(each.resources);
+    return own;
+  }
+
+  private static OpenTransaction currentWriting() {
+    if (!isCurrentWriting()) return null;
+    var current = current();
+    return current.hasCommitted ? null : current;
+  }
+
+  private static boolean isCurrentWriting() {
+    var test = OF_TEST.get();
+    return isActive()
+        && !TransactionSynchronizationManager.isCurrentTransactionReadOnly()
+        && !(test != null
+            && test.equals(TransactionSynchronizationManager.getCurrentTransactionName()))
+        && !ResourcelessTransaction.isCurrent();
   }
 
   @Override
@@ -54,12 +133,8 @@ public final class OpenTransaction implements TransactionSynchronization, HoldOb
   }
 
   @Override
-  public void requireNoSnapshot(Held lock) {
-    if (!TransactionObserver.HAS_JDBC || !Database.anyHasSnapshot()) return;
-    var message =
-        "the lock \"%s\" was taken after a statement of a transaction above read committed, which would not see what earlier holders have committed; lock around the transaction"
-            .formatted(String.join("\", \"", lock.names()));
-    throw new LockkeeperException(ErrorCode.INVALID, Outcome.NOT_DONE, message, null);
+  public void onOutcome(Consumer<Boolean> listener) {
+    results.add(new Result(resultCount++, listener));
   }
 
   /** This comes first, so that the locks are free in the application's own afterCommit. */
@@ -69,22 +144,65 @@ public final class OpenTransaction implements TransactionSynchronization, HoldOb
   }
 
   @Override
-  public void beforeCommit(boolean readOnly) {
-    checks.forEach(Runnable::run);
+  public void suspend() {
+    outer = INNERMOST_HIDDEN.get();
+    mayWrite = !hasCommitted && isCurrentWriting();
+    resources = ownResources();
+    connections = mayWrite && TransactionObserver.HAS_JDBC ? ManagedConnections.all() : List.of();
+    INNERMOST_HIDDEN.set(this);
   }
 
   @Override
+  public void resume() {
+    if (outer == null) INNERMOST_HIDDEN.remove();
+    else INNERMOST_HIDDEN.set(outer);
+  }
+
+  /** Spring calls this and the next method from its version 6.2. */
+  @Override
+  public void savepoint(Object savepoint) {
+    savepoints.put(savepoint, resultCount);
+  }
+
+  @Override
+  public void savepointRollback(Object savepoint) {
+    int first = savepoints.getOrDefault(savepoint, 0);
+    while (!results.isEmpty() && results.getLast().number() >= first)
+      results.removeLast().listener().accept(false);
+  }
+
+  @Override
+  public void beforeCommit(boolean readOnly) {
+    if (interrupt != null) {
+      interrupted = Thread.currentThread();
+      var message = "the transaction is rolled back, because its wait for a lock was interrupted";
+      throw new LockkeeperException(ErrorCode.WORK_FAILED, Outcome.UNKNOWN, message, interrupt);
+    }
+    checks.forEach(Runnable::run);
+  }
+
+  /**
+   * Spring also calls this at the end of its part of a transaction of JTA that it has only joined.
+   * So only a connection that its own manager commits proves the commit.
+   */
+  @Override
   public void afterCommit() {
-    hasCommitted = true;
-    release();
+    if (TransactionObserver.HAS_JDBC && !ManagedConnections.all().isEmpty()) end(true);
   }
 
   @Override
   public void afterCompletion(int status) {
-    release();
+    end(status == STATUS_COMMITTED);
+    if (TransactionObserver.HAS_JDBC) UnwatchedTransactions.onEnded(ownResources());
+    if (Thread.currentThread().equals(interrupted)) Thread.currentThread().interrupt();
   }
 
-  private void release() {
-    while (!releases.isEmpty()) releases.remove().run();
+  private void end(boolean isCommitted) {
+    hasCommitted = isCommitted;
+    try {
+      while (!results.isEmpty()) results.remove().listener().accept(isCommitted);
+    } finally {
+      while (!releases.isEmpty()) releases.remove().run();
+    }
   }
 }

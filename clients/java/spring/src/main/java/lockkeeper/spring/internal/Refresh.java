@@ -1,137 +1,180 @@
 package lockkeeper.spring.internal;
 
 import java.util.ArrayList;
-import java.util.HashSet;
+import java.util.Arrays;
+import java.util.Collections;
+import java.util.IdentityHashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
-import org.hibernate.FlushMode;
-import org.hibernate.event.spi.EventSource;
+import lockkeeper.spring.internal.Columns.Part;
+import org.hibernate.Hibernate;
+import org.hibernate.bytecode.enhance.spi.LazyPropertyInitializer;
+import org.hibernate.engine.spi.EntityEntry;
+import org.hibernate.engine.spi.SessionImplementor;
+import org.hibernate.engine.spi.Status;
+import org.hibernate.persister.entity.EntityPersister;
+import org.hibernate.type.ComponentType;
+import org.hibernate.type.UserComponentType;
 
-/** Refreshes those entities of one session whose rows have changed. It is used once. */
+/**
+ * Makes the columns of the entities of one session newer, in the objects that the program has. It
+ * compares three values of each: as it was loaded, as it is now, and as it is stored. It is used
+ * once.
+ */
 final class Refresh {
-  private final EventSource session;
+  private final SessionImplementor session;
   private final boolean isNeverFlushed;
-  private final List<Managed> all;
-  private final Set<Managed> outdated = new HashSet<>();
-  private final List<Managed> deleted = new ArrayList<>();
-  private boolean needsFlush;
+  private final Map<EntityPersister, Columns> columns = new LinkedHashMap<>();
+  private final Map<EntityPersister, List<EntityEntry>> entries = new LinkedHashMap<>();
+  private final IdentityHashMap<EntityEntry, Object> entities = new IdentityHashMap<>();
 
-  /**
-   * The application saves the entities of a session that is never flushed through other sessions.
-   */
-  Refresh(EventSource session, boolean isNeverFlushed) {
+  /** A change of an embeddable that has two owners would be written to both. */
+  private final Set<Object> shared = Collections.newSetFromMap(new IdentityHashMap<>());
+
+  /** Both sides have changed this column of the entity that is being merged. It may be null. */
+  private String conflict;
+
+  /** The program saves the entities of a session that is never flushed through other sessions. */
+  Refresh(SessionImplementor session, boolean isNeverFlushed, boolean isOnlyOfChanged) {
     this.session = session;
     this.isNeverFlushed = isNeverFlushed;
-    all = Managed.allOf(session);
+    Set<Object> seen = Collections.newSetFromMap(new IdentityHashMap<>());
+    for (var each : session.getPersistenceContext().reentrantSafeEntityEntries()) {
+      var entity = each.getKey();
+      var entry = each.getValue();
+      // Hibernate keeps no loaded values of a read-only entity, so its changes cannot be told.
+      if (entry.getStatus() != Status.MANAGED
+          || !entry.isExistsInDatabase()
+          || !Hibernate.isInitialized(entity)) continue;
+      var persister = entry.getPersister();
+      var mapped = columns.computeIfAbsent(persister, Columns::new);
+      var values = persister.getValues(entity);
+      findShared(mapped.parts, values, seen);
+      if (!mapped.mayBeOld(entry)) continue;
+      if (isOnlyOfChanged
+          && persister.findDirty(values, entry.getLoadedState(), entity, session) == null) continue;
+      entities.put(entry, entity);
+      entries.computeIfAbsent(persister, _ -> new ArrayList<>()).add(entry);
+    }
   }
 
-  /** Returns the conflict that prevents the refresh, if there is one. */
-  Optional<String> ofAll() {
-    return of(all);
-  }
-
-  void ofSaved() {
-    var _ = of(all.stream().filter(this::isDirty).toList());
-  }
-
-  private Optional<String> of(List<Managed> entities) {
-    // A new version would hide the conflict that protects such an entity.
-    var candidates =
-        entities.stream()
-            .filter(each -> !each.persister().isVersioned())
-            .filter(each -> !each.isRowLocked() || !each.loadedCollections().isEmpty())
-            .toList();
-    if (candidates.isEmpty()) return Optional.empty();
-    var conflict =
-        session.doReturningWork(
-            connection -> {
-              try (var rows = new StoredEntities(session, connection)) {
-                return compare(candidates, rows).or(() -> checkCascades(rows));
+  /** Returns a column that both the program and somebody else have changed. */
+  Optional<String> run() {
+    if (entries.isEmpty()) return Optional.empty();
+    return session.doReturningWork(
+        connection -> {
+          String found = null;
+          try (var rows = new Rows(session, connection)) {
+            for (var group : entries.entrySet()) {
+              var mapped = columns.get(group.getKey());
+              for (var row : rows.read(mapped, group.getValue()).entrySet()) {
+                var entry = row.getKey();
+                merge(mapped, entry, row.getValue());
+                if (conflict != null && found == null && !rows.isWrittenHere(entry))
+                  found = "%s of %s %s".formatted(conflict, entry.getEntityName(), entry.getId());
               }
-            });
-    if (conflict.isPresent()) return conflict;
-    if (needsFlush) session.flush();
-    // Each entity is compared by itself. A cascade in memory would fail at one that is deleted.
-    for (var each : outdated)
-      session.refresh(
-          each.entry().getEntityName(), each.entity(), reached -> isSame(reached, each.entity()));
-    return detachDeleted();
+            }
+          }
+          return Optional.ofNullable(found);
+        });
   }
 
-  private Optional<String> compare(List<Managed> candidates, StoredEntities rows) {
-    for (var entry : rows.compare(candidates).entrySet()) {
-      var entity = entry.getKey();
-      var changes = entry.getValue();
-      if (!changes.isOutdated || (changes.isDeleted && entity.isRemoved())) continue;
-      if (isNeverFlushed ? changes.hasUnsavedChange : changes.isDirty) {
-        if (changes.mayOverwrite || !mayFlush())
-          return Optional.of("both this thread and another transaction have changed " + entity);
-        // This transaction itself may have changed the formula or the inverse collection.
-        needsFlush = true;
-      }
-      if (changes.isDeleted) deleted.add(entity);
-      else outdated.add(entity);
+  private void findShared(List<Part> parts, Object[] values, Set<Object> seen) {
+    for (var part : parts) {
+      var value = values[part.position()];
+      if (!(part.type() instanceof ComponentType type) || value == null || isLazy(value)) continue;
+      if (!seen.add(value)) shared.add(value);
+      findShared(part.parts(), type.getPropertyValues(value), seen);
     }
-    return Optional.empty();
   }
 
-  /** Returns true if any query could flush too. */
-  private boolean mayFlush() {
-    return !isNeverFlushed
-        && session.isTransactionInProgress()
-        && session.getHibernateFlushMode() == FlushMode.AUTO;
+  private void merge(Columns mapped, EntityEntry entry, Object[] row) {
+    conflict = null;
+    var entity = entities.get(entry);
+    var current = entry.getPersister().getValues(entity);
+    var before = current.clone();
+    set(entity, merge(mapped.parts, entry.getLoadedState(), current, row), before, current);
   }
 
-  /** The query of a refresh also overwrites the entities to which it cascades. */
-  private Optional<String> checkCascades(StoredEntities rows) {
-    if (outdated.isEmpty()) return Optional.empty();
-    var atRisk =
-        all.stream()
-            .filter(
-                each ->
-                    !outdated.contains(each) && (each.persister().isVersioned() || isDirty(each)))
-            .toList();
-    if (atRisk.isEmpty()) return Optional.empty();
-    var cascade = rows.cascadeOf(outdated);
-    for (var entry : rows.compare(atRisk.stream().filter(cascade::contains).toList()).entrySet()) {
-      if (entry.getValue().isDirty || entry.getValue().isOutdated)
-        return Optional.of(
-            "a refresh would cascade to "
-                + entry.getKey()
-                + ", which has an unsaved change or an old version");
+  /** Changes both arrays, and returns the parts that are newer. */
+  private List<Part> merge(List<Part> parts, Object[] loaded, Object[] current, Object[] row) {
+    List<Part> newer = new ArrayList<>();
+    for (var part : parts) {
+      if (isLazy(loaded[part.position()]) || isLazy(current[part.position()])) continue;
+      if (part.type() instanceof ComponentType type
+          ? mergeEmbeddable(part, type, loaded, current, row)
+          : mergeColumn(part, loaded, current, row)) newer.add(part);
     }
-    return Optional.empty();
+    return newer;
   }
 
-  /** One that a versioned entity still has stays, because a flush would take it for a new one. */
-  private Optional<String> detachDeleted() {
-    if (deleted.isEmpty()) return Optional.empty();
-    Set<Managed> referenced = new HashSet<>();
-    for (var each : all) {
-      if (each.persister().isVersioned()) referenced.addAll(Associations.loadedBy(session, each));
+  private boolean mergeColumn(Part part, Object[] loaded, Object[] current, Object[] row) {
+    int k = part.position();
+    var stored = new Stored(session, part, row);
+    if (stored.matches(loaded[k])) return false;
+    if (stored.isSame(loaded[k], current[k])) {
+      current[k] = stored.value();
+    } else if (!isNeverFlushed || !stored.matches(current[k])) {
+      if (part.mapping().getAttributeMetadata().isUpdatable()) conflict = part.path();
+      return false;
     }
-    var dirty =
-        Managed.allOf(session).stream().filter(each -> !each.isRemoved() && isDirty(each)).toList();
-    for (var each : deleted) {
-      if (!referenced.contains(each)) session.detach(each.entity());
+    loaded[k] = part.type().deepCopy(current[k], session.getFactory());
+    return true;
+  }
+
+  private boolean mergeEmbeddable(
+      Part part, ComponentType type, Object[] loaded, Object[] current, Object[] row) {
+    int k = part.position();
+    var loadedParts = type.getPropertyValues(loaded[k]);
+    var currentParts = type.getPropertyValues(current[k]);
+    var before = currentParts.clone();
+    var wasRemoved = current[k] == null && !areNull(loadedParts);
+    var newer = merge(part.parts(), loadedParts, currentParts, row);
+    if (newer.isEmpty()) return false;
+    if (wasRemoved && !areNull(currentParts)) {
+      conflict = part.path();
+      return false;
     }
-    return dirty.stream()
-        .filter(each -> !deleted.contains(each) && !session.contains(each.entity()))
-        .findFirst()
-        .map(
-            each ->
-                "another transaction has deleted the owner of "
-                    + each
-                    + ", which this thread has changed");
+    loaded[k] = copy(part, loaded[k], loadedParts);
+    if (current[k] == null
+        || areNull(currentParts)
+        || !part.isMutable()
+        || shared.contains(current[k])) current[k] = copy(part, current[k], currentParts);
+    else set(current[k], newer, before, currentParts);
+    return true;
   }
 
-  private boolean isDirty(Managed entity) {
-    return Changes.ofApplication(session, entity).isDirty;
+  /** Hibernate stores a missing embeddable like one whose parts are all null. */
+  private Object copy(Part part, Object original, Object[] values) {
+    if (areNull(values)) return null;
+    var type = (ComponentType) part.type();
+    if (!type.isMutable() || type instanceof UserComponentType)
+      return type.replacePropertyValues(original, values, session);
+    if (original == null || !part.isMutable())
+      return type.deepCopy(values.clone(), session.getFactory());
+    // Only a copy of the original has its parent.
+    var copy = type.deepCopy(original, session.getFactory());
+    type.setPropertyValues(copy, values);
+    return copy;
   }
 
-  @SuppressWarnings("ReferenceEquality") // The equals of an entity is the application's.
-  private static boolean isSame(Object one, Object other) {
-    return one == other;
+  @SuppressWarnings("ReferenceEquality") // An embeddable that was set in place stays.
+  private static void set(Object owner, List<Part> parts, Object[] before, Object[] after) {
+    for (var part : parts) {
+      int k = part.position();
+      if (after[k] != before[k]) part.mapping().setValue(owner, after[k]);
+    }
+  }
+
+  private static boolean areNull(Object[] values) {
+    return Arrays.stream(values).allMatch(Objects::isNull);
+  }
+
+  private static boolean isLazy(Object value) {
+    return LazyPropertyInitializer.UNFETCHED_PROPERTY.equals(value);
   }
 }

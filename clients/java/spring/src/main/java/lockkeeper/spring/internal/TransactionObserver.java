@@ -1,7 +1,13 @@
 package lockkeeper.spring.internal;
 
+import java.sql.Connection;
+import java.util.List;
 import java.util.function.BooleanSupplier;
+import javax.sql.DataSource;
+import lockkeeper.ErrorCode;
 import lockkeeper.Held;
+import lockkeeper.LockkeeperException;
+import lockkeeper.Outcome;
 import lockkeeper.internal.HoldObserver;
 
 /**
@@ -16,28 +22,46 @@ public final class TransactionObserver implements HoldObserver {
       isPresent("org.springframework.orm.jpa.EntityManagerHolder")
           && isPresent("org.hibernate.Session");
 
-  /** Returns the transaction of this thread if that keeps locks, or else null. */
-  public static Transaction current() {
-    return HAS_TRANSACTIONS ? OpenTransaction.current() : null;
+  /** Returns the transactions of this thread that keep locks. */
+  public static List<Transaction> current() {
+    return HAS_TRANSACTIONS ? OpenTransaction.allWriting() : List.of();
   }
 
-  /** Throws if that would undo a change of the application. */
+  /** Throws if the application and somebody else have changed the same column. */
   public static void refreshEntities(Held lock) {
     if (HAS_HIBERNATE) Entities.refresh(lock);
   }
 
+  /** Keeps the transaction of this thread from committing. */
+  public static void failTransaction(InterruptedException interrupt) {
+    if (HAS_TRANSACTIONS) OpenTransaction.onInterrupted(interrupt);
+  }
+
   @Override
-  public Transaction transaction() {
+  public List<Transaction> transactions() {
     return current();
   }
 
   @Override
+  public void requireNoSnapshot(List<String> names) {
+    if (!HAS_JDBC || !Database.anyMayHaveSnapshot()) return;
+    var message =
+        "the lock \"%s\" was taken in a transaction above read committed that may have run a statement, and would not see what earlier holders have committed; lock around the transaction"
+            .formatted(String.join("\", \"", names));
+    throw new LockkeeperException(ErrorCode.INVALID, Outcome.NOT_DONE, message, null);
+  }
+
+  @Override
   public BooleanSupplier watchRows() {
-    if (current() != null)
-      return HAS_JDBC ? Database.watchRows(ManagedConnections.all()) : () -> true;
-    if (!HAS_TRANSACTIONS || !HAS_JDBC) return null;
-    var suspended = Suspension.connections();
-    return suspended.isEmpty() ? null : Database.watchRows(suspended);
+    boolean isWriting = !current().isEmpty();
+    if (!HAS_TRANSACTIONS || !HAS_JDBC) return isWriting ? () -> true : null;
+    var connections = isWriting ? ManagedConnections.all() : OpenTransaction.hiddenConnections();
+    return isWriting || !connections.isEmpty() ? Database.watchRows(connections) : null;
+  }
+
+  @Override
+  public Connection idleConnection(DataSource source) {
+    return HAS_TRANSACTIONS && HAS_JDBC ? ManagedConnections.idle(source) : null;
   }
 
   @Override
@@ -48,6 +72,11 @@ public final class TransactionObserver implements HoldObserver {
   @Override
   public void onReleasing() {
     if (HAS_HIBERNATE) Entities.refreshSaved();
+  }
+
+  @Override
+  public void onInterrupted(InterruptedException interrupt) {
+    failTransaction(interrupt);
   }
 
   private static boolean isPresent(String className) {

@@ -5,9 +5,8 @@ import org.springframework.beans.factory.config.BeanPostProcessor;
 import org.springframework.transaction.TransactionExecution;
 import org.springframework.transaction.TransactionExecutionListener;
 import org.springframework.transaction.support.AbstractPlatformTransactionManager;
-import org.springframework.transaction.support.TransactionSynchronizationManager;
 
-/** Listens to all transaction managers, because Spring hides a transaction once it is suspended. */
+/** Listens to all transaction managers, because Spring hides a transaction during an inner one. */
 public final class WatchedManagers implements BeanPostProcessor {
   @Override
   public Object postProcessBeforeInitialization(Object bean, String name) {
@@ -22,11 +21,9 @@ public final class WatchedManagers implements BeanPostProcessor {
   private static final class Listener implements TransactionExecutionListener {
     @Override
     public void afterBegin(TransactionExecution execution, Throwable failure) {
-      if (failure == null
-          && execution.isNewTransaction()
-          && !execution.isReadOnly()
-          && OpenTransaction.isActive())
-        TransactionSynchronizationManager.registerSynchronization(new Suspension());
+      if (failure == null && execution.isNewTransaction() && OpenTransaction.isActive()) {
+        var _ = OpenTransaction.current();
+      }
     }
   }
 }

@@ -1,0 +1,115 @@
+package lockkeeper.spring.internal;
+
+import static org.springframework.core.annotation.AnnotationUtils.findAnnotation;
+
+import java.lang.reflect.Field;
+import java.lang.reflect.Modifier;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import org.hibernate.LockMode;
+import org.hibernate.annotations.DynamicUpdate;
+import org.hibernate.annotations.Immutable;
+import org.hibernate.annotations.Subselect;
+import org.hibernate.engine.spi.EntityEntry;
+import org.hibernate.metamodel.mapping.AttributeMapping;
+import org.hibernate.metamodel.mapping.BasicValuedModelPart;
+import org.hibernate.metamodel.mapping.EmbeddableValuedModelPart;
+import org.hibernate.metamodel.mapping.ManagedMappingType;
+import org.hibernate.persister.entity.EntityPersister;
+import org.hibernate.type.ComponentType;
+import org.hibernate.type.ManyToOneType;
+import org.hibernate.type.Type;
+
+/** The columns of one class of entities that a refresh makes newer, and the query for them. */
+final class Columns {
+  /** A column, a reference, or an embeddable with its parts. The slot is its place in a row. */
+  record Part(String path, AttributeMapping mapping, Type type, int slot, List<Part> parts) {
+    int position() {
+      return mapping.getStateArrayPosition();
+    }
+
+    boolean isMutable() {
+      return type.isMutable()
+          && findAnnotation(type.getReturnedClass(), Immutable.class) == null
+          && parts.stream().allMatch(Part::isSettable);
+    }
+
+    private boolean isSettable() {
+      var access = mapping.getPropertyAccess();
+      return access.getSetter() != null
+          && !(access.getGetter().getMember() instanceof Field field
+              && Modifier.isFinal(field.getModifiers()));
+    }
+  }
+
+  final EntityPersister persister;
+  final List<Part> parts;
+  private final List<String> selected = new ArrayList<>(List.of("id(e)"));
+  private final StringBuilder joins = new StringBuilder();
+  private final Set<String> tables = new HashSet<>();
+  private final boolean isLeftAlone;
+  private final boolean isWrittenWhole;
+
+  Columns(EntityPersister persister) {
+    this.persister = persister;
+    Class<?> type = persister.getMappedClass();
+    parts = partsOf("", persister, persister.getPropertyTypes());
+    // A new version would hide the conflict that protects such an entity.
+    isLeftAlone =
+        parts.isEmpty()
+            || persister.isVersioned()
+            || !persister.isMutable()
+            || findAnnotation(type, Subselect.class) != null;
+    isWrittenWhole = tables.size() <= 1 && findAnnotation(type, DynamicUpdate.class) == null;
+  }
+
+  /** Nobody else can change a row that this transaction has written. */
+  boolean mayBeOld(EntityEntry entry) {
+    return !isLeftAlone && !(isWrittenWhole && entry.getLockMode() == LockMode.WRITE);
+  }
+
+  String query() {
+    return "select %s from %s e%s where id(e) in (:ids)"
+        .formatted(String.join(", ", selected), persister.getEntityName(), joins);
+  }
+
+  private List<Part> partsOf(String prefix, ManagedMappingType owner, Type[] types) {
+    List<Part> found = new ArrayList<>();
+    owner.forEachAttributeMapping(
+        mapping -> {
+          if (mapping.isVirtual() || !mapping.getAttributeMetadata().isSelectable()) return;
+          var type = types[mapping.getStateArrayPosition()];
+          var path = prefix + mapping.getAttributeName();
+          int slot = selected.size();
+          var inner = select(path, mapping, type);
+          if (selected.size() > slot) found.add(new Part(path, mapping, type, slot, inner));
+        });
+    return found;
+  }
+
+  /** Selects nothing for a collection, a formula, a large object, or the key of another table. */
+  private List<Part> select(String path, AttributeMapping mapping, Type type) {
+    if (mapping instanceof EmbeddableValuedModelPart embedded
+        && type instanceof ComponentType component) {
+      boolean hasSubclasses =
+          component.getPropertyValues(null).length > component.getSubtypes().length;
+      if (!hasSubclasses)
+        return partsOf(path + ".", embedded.getEmbeddableTypeDescriptor(), component.getSubtypes());
+    } else if (type instanceof ManyToOneType reference) {
+      // A restriction may hide the target, so a missing id does not mean that the key is null.
+      var alias = "r" + selected.size();
+      var target = reference.getAssociatedEntityName();
+      joins.append(" left join %s %s on %s = e.%s".formatted(target, alias, alias, path));
+      selected.add("id(%s)".formatted(alias));
+      selected.add("case when fk(e.%s) is null then 0 else 1 end".formatted(path));
+    } else if (mapping instanceof BasicValuedModelPart basic
+        && !basic.isFormula()
+        && !basic.getJdbcMapping().getJdbcType().isLob()) {
+      selected.add("e." + path);
+      tables.add(basic.getContainingTableExpression());
+    }
+    return List.of();
+  }
+}

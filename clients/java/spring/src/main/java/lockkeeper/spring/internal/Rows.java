@@ -1,0 +1,109 @@
+package lockkeeper.spring.internal;
+
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Gatherers;
+import org.hibernate.Session;
+import org.hibernate.SessionBuilder;
+import org.hibernate.engine.spi.EntityEntry;
+import org.hibernate.engine.spi.EntityKey;
+import org.hibernate.engine.spi.SessionImplementor;
+import org.hibernate.exception.SQLGrammarException;
+import org.hibernate.metamodel.mapping.JdbcMapping;
+
+/**
+ * Reads the columns of entities in batches. It has a second session on the same connection, so it
+ * sees the rows as that transaction does, flushes nothing, and a failure dooms nothing.
+ */
+final class Rows implements AutoCloseable {
+  private static final int BATCH_SIZE = 500;
+
+  private final SessionImplementor original;
+  private final Connection connection;
+  private final Session reader;
+
+  /** There, a failed statement ends the transaction. */
+  private final boolean isInPostgres;
+
+  Rows(SessionImplementor original, Connection connection) throws SQLException {
+    this.original = original;
+    this.connection = connection;
+    isInPostgres = !connection.getAutoCommit() && Database.isPostgres(connection);
+    SessionBuilder ofSameTenant = ((Session) original).sessionWithOptions();
+    reader = ofSameTenant.connection(connection).autoJoinTransactions(false).openSession();
+  }
+
+  /** Leaves out an entity whose row is not found. */
+  Map<EntityEntry, Object[]> read(Columns columns, List<EntityEntry> entries) throws SQLException {
+    Map<EntityEntry, Object[]> rows = new LinkedHashMap<>();
+    execute("savepoint lockkeeper_refresh");
+    try {
+      for (var batch : entries.stream().gather(Gatherers.windowFixed(BATCH_SIZE)).toList()) {
+        Map<EntityKey, Object[]> found = new HashMap<>();
+        var query = reader.createSelectionQuery(columns.query(), Object[].class);
+        query.setParameterList("ids", batch.stream().map(EntityEntry::getId).toList());
+        for (var row : query.getResultList())
+          found.put(original.generateEntityKey(row[0], columns.persister), row);
+        for (var entry : batch) rows.compute(entry, (_, _) -> found.get(entry.getEntityKey()));
+      }
+    } catch (SQLGrammarException hasNoTable) {
+      // Only native queries give such entities.
+      execute("rollback to savepoint lockkeeper_refresh");
+    }
+    execute("release savepoint lockkeeper_refresh");
+    return rows;
+  }
+
+  /** Returns true if this transaction's own SQL has written the row. Only PostgreSQL tells. */
+  @SuppressWarnings("unchecked") // Each value has the type of its mapping.
+  boolean isWrittenHere(EntityEntry entry) throws SQLException {
+    if (!isInPostgres) return false;
+    List<String> queries = new ArrayList<>();
+    entry
+        .getPersister()
+        .visitConstraintOrderedTables(
+            (table, keys) -> {
+              List<String> equal = new ArrayList<>();
+              keys.get().accept((_, key) -> equal.add(key.getSelectionExpression() + " = ?"));
+              queries.add(ownRowOf(table, String.join(" and ", equal)));
+            });
+    List<Map.Entry<Object, JdbcMapping>> id = new ArrayList<>();
+    entry
+        .getPersister()
+        .getIdentifierMapping()
+        .forEachJdbcValue(
+            entry.getId(), (_, value, type) -> id.add(Map.entry(value, type)), original);
+    try (var statement = connection.prepareStatement(String.join(" union all ", queries))) {
+      for (int k = 0; k < queries.size() * id.size(); k++) {
+        var key = id.get(k % id.size());
+        key.getValue().getJdbcValueBinder().bind(statement, key.getKey(), k + 1, original);
+      }
+      return statement.executeQuery().next();
+    }
+  }
+
+  /** A visible row whose writer is still in progress was written by this transaction. */
+  private static String ownRowOf(String table, String key) {
+    return """
+        select from %s, txid_current_if_assigned() as lockkeeper_own,
+          lateral (select (xmin::text::bigint - lockkeeper_own) & 4294967295) as own(lockkeeper_gap)
+        where %s and case when lockkeeper_gap < 2147483648
+          then txid_status(lockkeeper_own + lockkeeper_gap) = 'in progress' end\
+        """
+        .formatted(table, key);
+  }
+
+  private void execute(String sql) throws SQLException {
+    if (isInPostgres) Database.execute(connection, sql);
+  }
+
+  @Override
+  public void close() {
+    reader.close();
+  }
+}

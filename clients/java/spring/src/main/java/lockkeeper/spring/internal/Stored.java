@@ -1,0 +1,96 @@
+package lockkeeper.spring.internal;
+
+import java.math.BigDecimal;
+import java.math.RoundingMode;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.temporal.ChronoField;
+import java.time.temporal.Temporal;
+import java.util.Date;
+import java.util.Objects;
+import lockkeeper.spring.internal.Columns.Part;
+import org.hibernate.engine.FetchTiming;
+import org.hibernate.engine.spi.SessionImplementor;
+import org.hibernate.metamodel.mapping.BasicValuedModelPart;
+import org.hibernate.metamodel.mapping.EntityValuedModelPart;
+import org.hibernate.persister.entity.EntityPersister;
+import org.hibernate.type.BasicType;
+import org.hibernate.type.SqlTypes;
+
+/** The value of one column in the database, or the key of one reference. */
+@SuppressWarnings("ArrayRecordComponent") // Nothing compares two of these.
+record Stored(SessionImplementor session, Part part, Object[] row) {
+  /** Returns true if the database has what Hibernate would write for this value. */
+  boolean matches(Object value) {
+    var stored = row[part.slot()];
+    if (target() == null) return isSame(value, stored) || isRounded(value, stored);
+    boolean hasKey = ((Number) row[part.slot() + 1]).intValue() == 1;
+    if (stored == null) return hasKey || value == null;
+    return value != null && isSameId(idOf(value), stored);
+  }
+
+  /** Compares two values of the property, without the equals of an entity. */
+  @SuppressWarnings("ReferenceEquality") // A new entity has no id.
+  boolean isSame(Object one, Object other) {
+    if (one == other || one == null || other == null) return one == other;
+    if (target() != null) return isSameId(idOf(one), idOf(other));
+    return part.type().isEqual(one, other) || Objects.deepEquals(written(one), written(other));
+  }
+
+  /** A program may read the fields of an eager reference, and those of a proxy are empty. */
+  Object value() {
+    var stored = row[part.slot()];
+    if (stored == null || target() == null) return stored;
+    var timing = part.mapping().getMappedFetchOptions().getTiming();
+    return session.internalLoad(
+        target().getEntityName(), stored, timing == FetchTiming.IMMEDIATE, false);
+  }
+
+  private EntityPersister target() {
+    return part.mapping() instanceof EntityValuedModelPart reference
+        ? reference.getEntityMappingType().getEntityPersister()
+        : null;
+  }
+
+  private Object idOf(Object entity) {
+    return target().getIdentifierMapping().getIdentifier(entity);
+  }
+
+  private boolean isSameId(Object one, Object other) {
+    return one != null
+        && other != null
+        && target().getIdentifierType().isEqual(one, other, session.getFactory());
+  }
+
+  /** The class of a converted value or a JSON document may have no equals. */
+  @SuppressWarnings("unchecked") // It is a value of this type.
+  private Object written(Object value) {
+    if (!(part.type() instanceof BasicType<?> type)) return value;
+    if (type.getValueConverter() != null) return type.convertToRelationalValue(value);
+    int code = type.getJdbcType().getDefaultSqlTypeCode();
+    if (code != SqlTypes.JSON && code != SqlTypes.SQLXML) return value;
+    return ((BasicType<Object>) type).getJavaTypeDescriptor().toString(value);
+  }
+
+  /** The database rounds the times and the amounts that the program has saved. */
+  private boolean isRounded(Object value, Object stored) {
+    if (value == null || stored == null) return false;
+    var exact = written(value);
+    var rounded = written(stored);
+    if (exact instanceof BigDecimal amount && rounded instanceof BigDecimal kept) {
+      var scale = ((BasicValuedModelPart) part.mapping()).getScale();
+      return (kept.scale() >= 2 || Objects.equals(scale, kept.scale()))
+          && amount.setScale(kept.scale(), RoundingMode.HALF_UP).compareTo(kept) == 0;
+    }
+    if (!(timeOf(exact) instanceof Temporal time && timeOf(rounded) instanceof Temporal kept)
+        || !kept.isSupported(ChronoField.NANO_OF_SECOND)) return false;
+    int nanos = kept.get(ChronoField.NANO_OF_SECOND);
+    long unitNs = nanos == 0 ? 1_000_000_000 : nanos % 1_000_000 == 0 ? 1_000_000 : 1_000;
+    return Duration.between(time, kept).abs().compareTo(Duration.ofNanos(unitNs)) < 0;
+  }
+
+  @SuppressWarnings("JavaUtilDate") // Entities may have one.
+  private static Object timeOf(Object value) {
+    return value instanceof Date date ? Instant.ofEpochMilli(date.getTime()) : value;
+  }
+}
