@@ -131,6 +131,17 @@ class MappingsTest {
     int[] codes = {1};
   }
 
+  /** The database pads its id with spaces. */
+  @Entity(name = "Sign")
+  static class Sign {
+    @Id
+    @Column(columnDefinition = "char(4)")
+    @JdbcTypeCode(SqlTypes.CHAR)
+    String id = "a";
+
+    int number;
+  }
+
   @Entity(name = "Bay")
   static class Bay extends Row {}
 
@@ -211,7 +222,7 @@ class MappingsTest {
     var garage = new Garage();
     garage.bays.add(new Bay());
     var all = List.of(animal, dog, new Truck(), new Tool(), lease, garage, garage.bays.getFirst());
-    in(transactions, () -> all.forEach(entities::persist)).run();
+    in(transactions, () -> all.forEach(entities::persist), () -> entities.persist(new Sign())).run();
   }
 
   @AfterAll
@@ -257,6 +268,7 @@ class MappingsTest {
       check(type, 1L, row -> row.number = next, row -> row.number, next);
     }
     check(Dog.class, 2L, dog -> dog.number = 5, dog -> dog.number, 5);
+    check(Sign.class, "a", sign -> sign.number = 5, sign -> sign.number, 5);
     check(Truck.class, 1L, truck -> truck.tons = 5, truck -> truck.tons, 5);
     check(Lease.class, new Term(1, 1), lease -> lease.number = 5, lease -> lease.number, 5);
   }

@@ -43,20 +43,29 @@ final class Rows implements AutoCloseable {
     Map<EntityEntry, Object[]> rows = new LinkedHashMap<>();
     execute("savepoint lockkeeper_refresh");
     try {
-      for (var batch : entries.stream().gather(Gatherers.windowFixed(BATCH_SIZE)).toList()) {
-        Map<EntityKey, Object[]> found = new HashMap<>();
-        var query = reader.createSelectionQuery(columns.query(), Object[].class);
-        query.setParameterList("ids", batch.stream().map(EntityEntry::getId).toList());
-        for (var row : query.getResultList())
-          found.put(original.generateEntityKey(row[0], columns.persister), row);
-        for (var entry : batch) rows.compute(entry, (_, _) -> found.get(entry.getEntityKey()));
-      }
+      for (var batch : entries.stream().gather(Gatherers.windowFixed(BATCH_SIZE)).toList())
+        read(columns, batch, rows);
     } catch (SQLGrammarException hasNoTable) {
       // Only native queries give such entities.
       execute("rollback to savepoint lockkeeper_refresh");
     }
     execute("release savepoint lockkeeper_refresh");
     return rows;
+  }
+
+  private void read(Columns columns, List<EntityEntry> batch, Map<EntityEntry, Object[]> rows) {
+    Map<EntityKey, Object[]> found = new HashMap<>();
+    var query = reader.createSelectionQuery(columns.query(), Object[].class);
+    query.setParameterList("ids", batch.stream().map(EntityEntry::getId).toList());
+    for (var row : query.getResultList())
+      found.put(original.generateEntityKey(row[0], columns.persister), row);
+    for (var entry : batch) rows.compute(entry, (_, _) -> found.remove(entry.getEntityKey()));
+    if (found.isEmpty()) return;
+    // The database spells an id in another way, as where it ignores the case.
+    for (var entry : batch) {
+      if (batch.size() == 1) rows.put(entry, found.values().iterator().next());
+      else if (!rows.containsKey(entry)) read(columns, List.of(entry), rows);
+    }
   }
 
   /** Returns true if this transaction's own SQL has written the row. Only PostgreSQL tells. */
