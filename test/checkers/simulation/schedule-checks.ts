@@ -76,7 +76,7 @@ export class ScheduleChecks {
     await demand('P10 availability: every call ends', CLIENTS_DONE_WITHIN_MS, () => operator.idle)
   }
 
-  /** From the first time on, each one is in a line, pending or running. */
+  /** Each time after the record was made is in a line, pending or running. Earlier times come only from a clock that was set back. */
   #checkEveryTime(): void {
     for (const schedule of this.#steady) {
       const { name, lines, pending, begun, lastDueMs } = schedule
@@ -86,10 +86,7 @@ export class ScheduleChecks {
       )
       const spans = [...lines, ...open].map(({ firstDueMs, dueMs }) => [firstDueMs || dueMs, dueMs] as const)
       spans.sort((a, b) => a[0] - b[0])
-      let nextMs = Math.min(
-        spans[0]?.[0] ?? Infinity,
-        (Math.floor(this.#sinceMs.get(schedule)! / stepMs) + 1) * stepMs,
-      )
+      let nextMs = (Math.floor(this.#sinceMs.get(schedule)! / stepMs) + 1) * stepMs
       for (const [fromMs, toMs] of spans) if (fromMs <= nextMs) nextMs = Math.max(nextMs, toMs + stepMs)
       if (nextMs <= lastDueMs)
         this.#history.broken('P14 schedules: a time has neither a run nor a reason', { name, nextMs, spans })
