@@ -1,6 +1,7 @@
 import type { Command } from '../../../src/machine/commands/command.js'
 import { acquireAny, resize, SHARED } from '../../unit/machine/commands.js'
 import { put } from '../../unit/machine/key-commands.js'
+import { advance, finishRun, offer } from '../../unit/machine/schedule-commands.js'
 import { ADMIN, DAY_MS, type LogWriter, times } from './log-writer.js'
 
 /**
@@ -58,6 +59,7 @@ export function appendEveryCommand(log: LogWriter): void {
   log.setPolicy({ ...policy, users: [...policy.users, { name: 'operator', roles: ['admin'] }] })
   appendKeys(log)
   appendRuns(log)
+  appendSchedules(log)
   leaveWork(log)
 }
 
@@ -85,6 +87,21 @@ function appendRuns(log: LogWriter): void {
       token: 0,
       ttlMs: 0,
     },
+  ])
+}
+
+/** Leaves a schedule in each state: waiting, reserved, running and failed. */
+function appendSchedules(log: LogWriter): void {
+  const [host, operator] = [log.open(), log.open()]
+  const dueMs = Date.UTC(2028, 1, 29, 12)
+  const due = ['reserved', 'running', 'failed'].map((state) => `schedule/${state}`)
+  const offers = (names: readonly string[]) => names.map((name) => offer(host.next(), name))
+  log.append([advance(dueMs - 1, []), ...offers([...due, 'schedule/waiting', 'schedule/started'])])
+  log.append([advance(dueMs, due, { dueMs }), ...offers(due.slice(1))])
+  log.append([
+    finishRun(host.next(), 'schedule/failed', true),
+    { op: 'forgetSchedule', ...operator.next(), name: 'schedule/waiting' },
+    { op: 'runSchedule', ...operator.next(), name: 'schedule/started' },
   ])
 }
 

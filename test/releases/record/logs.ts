@@ -4,6 +4,7 @@ import fc from '../../support/fast-check.js'
 import { keyEntriesWith } from '../../unit/machine/key-stories.js'
 import { onceEntriesWith } from '../../unit/machine/once-stories.js'
 import { poolEntriesWith } from '../../unit/machine/pool-stories.js'
+import { scheduleEntriesWith } from '../../unit/machine/schedule-stories.js'
 import { entries } from '../../unit/machine/stories.js'
 import { type RecordedLogs, stateOf } from '../replay.js'
 import { BUDGET_LOGS } from './budget-logs.js'
@@ -15,6 +16,7 @@ const RANDOM_STORIES = {
   'keys and claims meet on few names': keyEntriesWith(LIMITS.workMax),
   'free names are taken and semaphores are resized': poolEntriesWith(LIMITS.workMax),
   'runs and clients of 0.9.0 share a key': onceEntriesWith(LIMITS.workMax),
+  'hosts, old hosts and operators meet on a schedule': scheduleEntriesWith(LIMITS.workMax),
 }
 
 /** Logs on the newest feature level of this build, with what applying them gives. */

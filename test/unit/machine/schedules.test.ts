@@ -1,0 +1,122 @@
+/** The cases that the random stories of the model's test meet rarely or never. */
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { FEATURE_LEVEL } from '../../../src/machine/cluster/feature-level.js'
+import { DEFAULT_USER_QUOTA } from '../../../src/machine/commands/generated.js'
+import { Machine } from '../../../src/machine/machine.js'
+import { isOverdue } from '../../../src/machine/schedules/trouble.js'
+import { DAY_MS, LogWriter, type RequestWriter } from '../../releases/record/log-writer.js'
+import { advance, finishRun, offer } from './schedule-commands.js'
+
+const HOUR_MS = 3_600_000
+const NOON = Date.UTC(2028, 1, 29, 12)
+const JOB = 'team/job'
+
+/** A host waits for the hourly job, a second before noon. */
+function beforeNoon(): { log: LogWriter; host: RequestWriter } {
+  const log = new LogWriter()
+  log.append([{ op: 'raiseFeatureLevel', level: FEATURE_LEVEL }])
+  log.append([advance(NOON - 1_000, [])])
+  const host = log.open()
+  log.append([offer(host.next(), JOB)])
+  return { log, host }
+}
+
+const close = ({ session, key }: RequestWriter) => ({ op: 'closeSession', session, key }) as const
+const linesOf = ({ machine }: LogWriter) =>
+  machine.schedules
+    .get(JOB)!
+    .runs.map(({ dueMs, outcome, reason }) => [(dueMs - NOON) / HOUR_MS, outcome, reason])
+const isLate = ({ machine }: LogWriter) =>
+  isOverdue(machine.schedules.get(JOB)!, false, machine.schedules.clock.momentAt(machine.at))
+
+describe('a schedule without a host', () => {
+  function leftAtNoon(): LogWriter {
+    const { log, host } = beforeNoon()
+    log.append([close(host), advance(NOON, [JOB], { dueMs: NOON })], 1_000)
+    return log
+  }
+
+  it('is overdue after a minute, and a host that comes within the hour gets the run', () => {
+    const log = leftAtNoon()
+    assert.equal(isLate(log), false)
+    log.append([], HOUR_MS - 1_000)
+    assert.equal(isLate(log), true)
+    assert.equal(log.append([offer(log.open().next(), JOB)])[0]!.kind, 'began')
+    assert.equal(isLate(log), false)
+  })
+
+  it('records the time as skipped after an hour, stays overdue, and tells the next host', () => {
+    const log = leftAtNoon()
+    log.append([advance(NOON + HOUR_MS + 1, [JOB])], HOUR_MS + 1)
+    assert.deepEqual(linesOf(log), [[0, 'skipped', 'noHost']])
+    assert.equal(isLate(log), true)
+    const [reply] = log.append([offer(log.open().next(), JOB)])
+    assert.deepEqual(reply, { kind: 'reported', about: 'skipped', reason: 'noHost', dueMs: NOON })
+  })
+
+  it('is forgotten after 31 days, and not earlier, whatever the leader proposes', () => {
+    const log = leftAtNoon()
+    log.append([advance(NOON + 30 * DAY_MS, [JOB], { isAbandoned: true })], 30 * DAY_MS)
+    assert.equal(log.machine.schedules.size, 1)
+    log.append([advance(NOON + 31 * DAY_MS, [JOB], { isAbandoned: true })], DAY_MS)
+    assert.equal(log.machine.schedules.size, 0)
+  })
+})
+
+describe('a restored schedule', () => {
+  function restored({ machine }: LogWriter): LogWriter {
+    const fresh = machine.restoredCluster(NOON)
+    const records = [fresh.beginCheckpoint(), ...fresh.dirtyRecords.take(100)]
+    const log = new LogWriter(Machine.restore(records.map(({ key, fields }) => [key, fields!] as const)))
+    log.append([{ op: 'foundCluster', foundingId: 2, wallMs: NOON + 3 * HOUR_MS, tokensFromClock: false }])
+    return log
+  }
+
+  it('repeats neither the run in progress nor the times since the backup, and runs the next time', () => {
+    const { log: old, host } = beforeNoon()
+    old.append([advance(NOON, [JOB], { dueMs: NOON })], 1_000)
+    assert.equal(old.append([offer(host.next(), JOB, { repeatable: true })])[0]!.kind, 'began')
+    const log = restored(old)
+    const missed = { firstMissedMs: NOON + HOUR_MS, lastMissedMs: NOON + 2 * HOUR_MS }
+    log.append([advance(NOON + 3 * HOUR_MS + 5, [JOB], { dueMs: NOON + 3 * HOUR_MS, ...missed })])
+    assert.deepEqual(linesOf(log), [
+      [0, 'interrupted', 'restored'],
+      [3, 'skipped', 'restored'],
+    ])
+    log.append([advance(NOON + 4 * HOUR_MS, [JOB], { dueMs: NOON + 4 * HOUR_MS })], HOUR_MS)
+    assert.equal(log.machine.schedules.get(JOB)!.pending?.dueMs, NOON + 4 * HOUR_MS)
+  })
+})
+
+describe('with access control', () => {
+  function guarded(): LogWriter {
+    const { log, host } = beforeNoon()
+    log.append([advance(NOON, [JOB], { dueMs: NOON }), offer(host.next(), JOB)], 1_000)
+    const roles = ['team', 'other'].map((name) => ({
+      name,
+      rules: [{ effect: 'allow', verb: 'acquire', prefix: `${name}/` }] as const,
+      quota: DEFAULT_USER_QUOTA,
+    }))
+    log.setPolicy({ roles })
+    return log
+  }
+  const codes = (replies: readonly object[]) => replies.map((reply) => 'code' in reply && reply.code)
+
+  it('lets only those who may force its name start or forget a schedule', () => {
+    const log = guarded()
+    const member = log.open(DAY_MS, { name: 'ann', roles: ['team'] })
+    const replies = log.append([
+      { op: 'runSchedule', ...member.next(), name: JOB },
+      { op: 'forgetSchedule', ...member.next(), name: JOB },
+    ])
+    assert.deepEqual(codes(replies), ['PERMISSION_DENIED', 'PERMISSION_DENIED'])
+  })
+
+  it('refuses the offer and the outcome of a stranger, even with the number of the run', () => {
+    const log = guarded()
+    const stranger = log.open(DAY_MS, { name: 'eve', roles: ['other'] })
+    const replies = log.append([offer(stranger.next(), JOB), finishRun(stranger.next(), JOB)])
+    assert.deepEqual(codes(replies), ['PERMISSION_DENIED', 'PERMISSION_DENIED'])
+  })
+})
