@@ -1,4 +1,4 @@
-# Load this file next to alerts.yaml only if you have no schedules. Their hosts wait for their turn, and a node cannot tell
+# Load this file next to alerts.yaml only if none of your programs waits for a lock on purpose, as a standby does. A node cannot tell
 # that from any other wait.
 
 groups:

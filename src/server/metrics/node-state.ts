@@ -206,7 +206,7 @@ function reserveMetrics({ reserves }: ObservedParts): readonly MetricSpec[] {
     },
     {
       name: 'lockkeeper_refuses_new_results',
-      help: '1 while once and cron start no work for new keys, because stored results fill the heaps of too many nodes.',
+      help: '1 while once starts no work for new keys, because stored results fill the heaps of too many nodes.',
       read: () => reserves.resultShortage !== undefined,
     },
   ]

@@ -84,6 +84,8 @@ tests:
       - { series: 'lockkeeper_leaderless_elections{cluster="c",node="1"}', values: "1x400" }
       - { series: 'lockkeeper_unknown_keys{cluster="c",node="1"}', values: "1x400" }
       - { series: 'lockkeeper_suspended_names{cluster="c",node="1"}', values: "1x400" }
+      - { series: 'lockkeeper_failed_schedules{cluster="c",node="1"}', values: "1x400" }
+      - { series: 'lockkeeper_overdue_schedules{cluster="c",node="1"}', values: "1x400" }
     promql_expr_test:
       - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
         eval_time: 90m
@@ -111,6 +113,8 @@ tests:
           - { labels: '{alertname="LockkeeperLeaderlessElection"}', value: 1 }
           - { labels: '{alertname="LockkeeperUnknownOutcome"}', value: 1 }
           - { labels: '{alertname="LockkeeperLongSuspension"}', value: 1 }
+          - { labels: '{alertname="LockkeeperScheduleFailed"}', value: 1 }
+          - { labels: '{alertname="LockkeeperScheduleOverdue"}', value: 1 }
 
   - name: one node crashes every minute, and another takes part in three rolling restarts
     interval: 1m
