@@ -22,6 +22,7 @@ export const COMMANDS: Readonly<Record<string, Readonly<Record<string, CommandLo
   'Inspect locks and nodes:': {
     top: async () => (await import('./commands/top.js')).addTop,
     locks: async () => (await import('./commands/locks.js')).addLocks,
+    schedules: async () => (await import('./commands/schedules.js')).addSchedules,
     show: async () => (await import('./commands/show.js')).addShow,
     why: async () => (await import('./commands/why.js')).addWhy,
     watch: async () => (await import('./commands/watch.js')).addWatch,

@@ -17,16 +17,17 @@ export interface Readers {
 
 /** A name that this client may not read counts as absent, so a key that it cannot check is shown as unknown. */
 export function examine(reader: Reader, state: NameInfo, how = examined): Promise<ExaminedName> {
-  const list = async (prefix: string): Promise<NameInfo[]> => {
-    const names: NameInfo[] = []
-    for await (const found of reader.list(prefix, 0)) names.push(found)
-    return names
-  }
   return how(
     state,
     (name) => reader.get(name).catch(unlessUnreadable),
-    (prefix) => list(prefix).catch(unlessUnreadable),
+    (prefix) => collect(reader.list(prefix, 0)).catch(unlessUnreadable),
   )
+}
+
+export async function collect<Item>(items: AsyncIterable<Item>): Promise<Item[]> {
+  const all: Item[] = []
+  for await (const item of items) all.push(item)
+  return all
 }
 
 function unlessUnreadable(error: unknown): undefined {

@@ -20,6 +20,8 @@ import type {
   ListClaimsResponse,
   ListNamesRequest,
   ListNamesResponse,
+  ListSchedulesRequest,
+  ListSchedulesResponse,
   ListSessionsRequest,
   ListSessionsResponse,
   SessionCredentials,
@@ -133,6 +135,7 @@ export interface Reads {
   getName: { request: GetNameRequest; response: GetNameResponse }
   listClaims: { request: ListClaimsRequest; response: ListClaimsResponse }
   listSessions: { request: ListSessionsRequest; response: ListSessionsResponse }
+  listSchedules: { request: ListSchedulesRequest; response: ListSchedulesResponse }
   listNames: { request: ListNamesRequest; response: ListNamesResponse }
   getStatus: { request: GetStatusRequest; response: GetStatusResponse }
   getAccessPolicy: { request: GetAccessPolicyRequest; response: GetAccessPolicyResponse }

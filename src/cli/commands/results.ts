@@ -12,7 +12,7 @@ Examples:
   lockkeeper results
   lockkeeper results --set-quota 256MiB
 
-Results are what "lockkeeper once", idempotency keys and cron schedules store.
+Results are what "once" and the idempotency middleware store for each key.
 Each counts as its size, and as ${LIMITS.resultBytesMin} bytes at least. When the quota is used up,
 new work is refused before it starts. Lowering the quota deletes nothing. Every
 node keeps all results in memory. Setting it needs the permission "admin".

@@ -6,8 +6,9 @@ import { validName } from '../parsers.js'
 import { exitCodesOfConnecting } from '../printing/help.js'
 import { nameText } from '../printing/name.js'
 import { print } from '../printing/print.js'
+import { scheduleForJson, scheduleText } from '../printing/schedules.js'
 import { examinedKey } from '../printing/unknown-keys.js'
-import { examine, withReaders } from '../reader.js'
+import { collect, examine, withReaders } from '../reader.js'
 
 const HELP = `
 Examples:
@@ -30,7 +31,9 @@ export function addShow(program: Command): void {
     .action(async (name: string, { json = false }: JsonFlag, self: Command) => {
       await withReaders(addressesOf(self), async ({ reader }) => {
         const state = await examine(reader, await withAllClaims(reader, await reader.get(name)), examinedKey)
-        print(json ? JSON.stringify(state) : nameText(state))
+        const schedule = await reader.schedule(name)
+        if (json) print(JSON.stringify({ ...state, schedule: schedule && scheduleForJson(schedule) }))
+        else print(nameText(state) + (schedule ? `\n\n${scheduleText(schedule)}` : ''))
       })
     })
 }
@@ -43,10 +46,4 @@ export async function withAllClaims(reader: Reader, state: NameInfo): Promise<Na
   const waiters = await all('waiters', state.waiters, state.waiterCount)
   const members = await all('members', state.members, state.memberCount)
   return { ...state, holders, waiters, members }
-}
-
-async function collect(claims: AsyncIterable<ClaimInfo>): Promise<ClaimInfo[]> {
-  const all: ClaimInfo[] = []
-  for await (const claim of claims) all.push(claim)
-  return all
 }

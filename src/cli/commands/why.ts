@@ -5,6 +5,7 @@ import { addressesOf, connectOption } from '../options.js'
 import { validName } from '../parsers.js'
 import { exitCodesOfConnecting } from '../printing/help.js'
 import { print, printError } from '../printing/print.js'
+import { scheduleLines } from '../printing/schedules.js'
 import { mayExplain, whyText } from '../printing/why.js'
 import { withReaders } from '../reader.js'
 import { withAllClaims } from './show.js'
@@ -35,7 +36,9 @@ export function addWhy(program: Command): void {
           if (mayExplain(name, state)) names.push(await withAllClaims(reader, state))
         // A name that is free again still has its interventions.
         if (own.interventions.length > 0 && !names.some((state) => state.name === name)) names.push(own)
-        print(whyText(name, names))
+        const schedule = await reader.schedule(name)
+        if (schedule !== undefined) print(scheduleLines(schedule).join('\n'))
+        if (schedule === undefined || names.some((state) => state.name === name)) print(whyText(name, names))
         if (await isPartlyHidden(reader, ''))
           printError('waits for names that this client may not read are left out')
       })

@@ -11,6 +11,8 @@ import {
   GetStatusResponse,
   ListNamesRequest,
   ListNamesResponse,
+  ListSchedulesRequest,
+  ListSchedulesResponse,
   ListSessionsRequest,
   ListSessionsResponse,
   OpenSessionRequest,
@@ -19,6 +21,8 @@ import {
   RequestReleaseResponse,
   ResumeRequest,
   ResumeResponse,
+  RunScheduleRequest,
+  RunScheduleResponse,
   SuspendRequest,
   SuspendResponse,
 } from '../../protocol/lockkeeper/v1/lockkeeper.js'
@@ -47,6 +51,7 @@ export const CALLS = {
   getName: call('GetName', GetNameRequest, GetNameResponse),
   listNames: call('ListNames', ListNamesRequest, ListNamesResponse),
   listSessions: call('ListSessions', ListSessionsRequest, ListSessionsResponse),
+  listSchedules: call('ListSchedules', ListSchedulesRequest, ListSchedulesResponse),
   checkAccess: call('CheckAccess', CheckAccessRequest, CheckAccessResponse),
   openSession: call('OpenSession', OpenSessionRequest, OpenSessionResponse),
   closeSession: call('CloseSession', CloseSessionRequest, CloseSessionResponse),
@@ -54,4 +59,5 @@ export const CALLS = {
   forceRelease: call('ForceRelease', ForceReleaseRequest, ForceReleaseResponse),
   suspend: call('Suspend', SuspendRequest, SuspendResponse),
   resume: call('Resume', ResumeRequest, ResumeResponse),
+  runSchedule: call('RunSchedule', RunScheduleRequest, RunScheduleResponse),
 } as const

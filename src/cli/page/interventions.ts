@@ -8,13 +8,13 @@ export interface InterventionChoice {
   /** What will happen. */
   readonly effect: string
   readonly verb: AccessVerb
-  readonly call: 'requestRelease' | 'forceRelease' | 'suspend' | 'resume'
+  readonly call: 'requestRelease' | 'forceRelease' | 'suspend' | 'resume' | 'runSchedule'
 }
 
 const SESSION_TTL_MS = 10_000
 const KEY_MAX = 2 ** 52
 
-const INTERVENTIONS: readonly InterventionChoice[] = [
+export const LOCK_INTERVENTIONS: readonly InterventionChoice[] = [
   {
     title: 'Request release',
     effect: 'The holder is asked to release it, and keeps it until it does.',
@@ -37,10 +37,28 @@ const INTERVENTIONS: readonly InterventionChoice[] = [
   },
 ]
 
+export const SCHEDULE_INTERVENTIONS: readonly InterventionChoice[] = [
+  {
+    title: 'Run now',
+    effect: 'One of its hosts runs the job now. Its regular times stay as they are.',
+    verb: AccessVerb.FORCE,
+    call: 'runSchedule',
+  },
+  {
+    title: 'Pause',
+    effect:
+      'No run begins until you resume it. Cron times that pass meanwhile are skipped, unless late runs queue. A run in progress is asked to stop.',
+    verb: AccessVerb.FORCE,
+    call: 'suspend',
+  },
+  { title: 'Resume', effect: 'Its runs begin again.', verb: AccessVerb.FORCE, call: 'resume' },
+]
+
 /** Those that the user may do. Without access control, all. */
 export async function allowedInterventions(
   nodes: Nodes,
   name: string,
+  choices: readonly InterventionChoice[],
 ): Promise<readonly InterventionChoice[]> {
   const mayUse = async (verb: AccessVerb): Promise<boolean> => {
     const { allowed, enabled } = await nodes.call(CALLS.checkAccess, {
@@ -52,7 +70,7 @@ export async function allowedInterventions(
     return allowed || !enabled
   }
   const [asks, forces] = await Promise.all([mayUse(AccessVerb.RELEASE_OTHERS), mayUse(AccessVerb.FORCE)])
-  return INTERVENTIONS.filter(({ verb }) => (verb === AccessVerb.FORCE ? forces : asks))
+  return choices.filter(({ verb }) => (verb === AccessVerb.FORCE ? forces : asks))
 }
 
 /** What an intervention is aimed at. */
@@ -83,13 +101,13 @@ export async function intervene(
   try {
     if (call === 'suspend') await nodes.call(CALLS.suspend, { ...numbers, forMs: 0 })
     else if (call === 'resume') await nodes.call(CALLS.resume, numbers)
+    else if (call === 'runSchedule') await nodes.call(CALLS.runSchedule, numbers)
     else count = (await nodes.call(CALLS[call], { ...numbers, token })).count
   } catch (cause) {
     if (!mayHaveBeenDone(cause)) throw cause
-    throw new Error(
-      `this may or may not have been done (${(cause as Error).message}); it is safe to press again`,
-      { cause },
-    )
+    const advice =
+      call === 'runSchedule' ? 'look at the runs before you press again' : 'it is safe to press again'
+    throw new Error(`this may or may not have been done (${(cause as Error).message}); ${advice}`, { cause })
   } finally {
     // If this fails, the session expires by itself, and the outcome is the same.
     await nodes.call(CALLS.closeSession, { session }).catch(() => undefined)

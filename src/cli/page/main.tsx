@@ -12,6 +12,7 @@ import { Advice, Health, HealthLink, NodeTable } from './views/cluster.js'
 import { Name } from './views/name.js'
 import { Names } from './views/names.js'
 import { Problem } from './views/problem.js'
+import { Schedule, Schedules } from './views/schedules.js'
 import { Session, Sessions } from './views/sessions.js'
 import { SignIn } from './views/sign-in.js'
 import { TopBar } from './views/top-bar.js'
@@ -20,6 +21,7 @@ const nodes = new Nodes()
 
 const TABS = [
   { to: '#/', title: 'Overview', views: ['overview', 'name'] },
+  { to: '#/schedules', title: 'Schedules', views: ['schedules', 'schedule'] },
   { to: '#/sessions', title: 'Sessions', views: ['sessions', 'session'] },
   { to: '#/nodes', title: 'Nodes', views: ['nodes'] },
 ]
@@ -82,6 +84,8 @@ function View({ route, reports, figures }: ViewProps) {
       {hasHealth && <Health reports={reports} />}
       <Advice reports={reports} />
       {route.view === 'name' && <Name key={route.name} nodes={nodes} name={route.name} />}
+      {route.view === 'schedule' && <Schedule key={route.name} nodes={nodes} name={route.name} />}
+      {route.view === 'schedules' && <Schedules nodes={nodes} />}
       {route.view === 'session' && <Session nodes={nodes} id={route.id} />}
       {route.view === 'sessions' && <Sessions nodes={nodes} />}
       {route.view === 'overview' && <Charts readings={figures} />}
@@ -105,7 +109,7 @@ function useAnnounced(route: PageRoute) {
 }
 
 function titleOf(route: PageRoute): string {
-  if (route.view === 'name') return printable(route.name)
+  if ('name' in route) return printable(route.name)
   if (route.view === 'session') return `Session ${route.id}`
   return TABS.find(({ views }) => views.includes(route.view))!.title
 }

@@ -2,8 +2,8 @@ import { useLayoutEffect, useState } from 'preact/hooks'
 
 /** The view is in the address, after '#', so that it can be linked to. */
 export type PageRoute =
-  | { readonly view: 'overview' | 'sessions' | 'nodes' }
-  | { readonly view: 'name'; readonly name: string }
+  | { readonly view: 'overview' | 'schedules' | 'sessions' | 'nodes' }
+  | { readonly view: 'name' | 'schedule'; readonly name: string }
   | { readonly view: 'session'; readonly id: number }
 
 export function useRoute(): PageRoute {
@@ -18,9 +18,9 @@ export function useRoute(): PageRoute {
 
 function routeOf(hash: string): PageRoute {
   const [, view, value = ''] = /^#\/(\w+)(?:\/(.*))?$/.exec(hash) ?? []
-  if (view === 'name' && value !== '') return { view, name: decoded(value) }
+  if ((view === 'name' || view === 'schedule') && value !== '') return { view, name: decoded(value) }
   if (view === 'session' && /^[1-9]\d{0,14}$/.test(value)) return { view, id: Number(value) }
-  return { view: view === 'sessions' || view === 'nodes' ? view : 'overview' }
+  return { view: view === 'schedules' || view === 'sessions' || view === 'nodes' ? view : 'overview' }
 }
 
 /** People also type a name as it is, such as `100%`. */
@@ -48,6 +48,10 @@ export function useParameter(key: string): [value: string, set: (value: string) 
 
 export function linkToName(name: string): string {
   return `#/name/${encodeURIComponent(name)}`
+}
+
+export function linkToSchedule(name: string): string {
+  return `#/schedule/${encodeURIComponent(name)}`
 }
 
 export function linkToSession(id: number): string {

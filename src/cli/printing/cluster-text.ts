@@ -22,6 +22,7 @@ import {
   UNREACHABLE,
 } from './cluster.js'
 import { formatCount } from './count.js'
+import { formatDuration } from './durations.js'
 import { type Column, renderTable } from './table.js'
 
 const DAY_MS = 24 * 60 * 60 * 1_000
@@ -57,6 +58,7 @@ export function warningsOf(reports: readonly Report[], rows: readonly NodeRow[])
     ...resultsWarning(reports),
     ...resultHeapWarning(reports, rows),
     ...slowDiskWarning(rows),
+    ...rows.flatMap(clockWarning),
     ...rows.flatMap(certificateWarning),
     ...levelWarnings(reports),
   ]
@@ -95,7 +97,7 @@ function resultHeapWarning(reports: readonly Report[], rows: readonly NodeRow[])
   const heap = `the heap of node ${memberName(smallest.id)} (${formatBytes(heapOf(smallest.reserveBytes))})`
   const lines = [
     ...(full.length > heaps.length / 2
-      ? ['Stored results fill the heap, so once and cron start no work for new keys.']
+      ? ['Stored results fill the heap, so once starts no work for new keys.']
       : []),
     ...(fittingBytes < quotaBytes
       ? [
@@ -113,6 +115,15 @@ function slowDiskWarning(rows: readonly NodeRow[]): string[] {
       : `The disk of node ${memberName(id!)} is slow: a write has taken ${(status.slowWriteMs / 1_000).toFixed(1)} s.`,
   )
   return lines.length === 0 ? [] : [...lines, '  See "A disk stalls" in docs/operate/troubleshooting.md.']
+}
+
+function clockWarning({ id, status }: NodeRow): string[] {
+  const aheadMs = status?.clockAheadMs
+  if (aheadMs === undefined) return []
+  const error = `${formatDuration(Math.abs(aheadMs))} ${aheadMs > 0 ? 'ahead of' : 'behind'}`
+  return [
+    `The clock of node ${memberName(id!)} is ${error} the cluster's. Correct it: schedules follow the median of the voters' clocks.`,
+  ]
 }
 
 /** The leader raises the level only when it knows the version of every member. */

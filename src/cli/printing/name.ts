@@ -41,7 +41,7 @@ export function cooldownRemedy(state: NameInfo): string {
   if (name.endsWith(KEY_SUFFIXES.running))
     return 'It marks work of "once" that has begun: find out whether that took effect, and run "lockkeeper settle" for its key'
   const steal = `lockkeeper lock --steal ${shellWord(name)} -- true`
-  return `The cooldown ends by itself. If the earlier work has stopped and the next may begin, end it with (${steal}), which also evicts a new holder. If this is the name of a schedule, that runs its job again at once`
+  return `The cooldown ends by itself. If the earlier work has stopped and the next may begin, end it with (${steal}), which also evicts a new holder. If this is the name of a schedule with a period, that runs its job again at once`
 }
 
 /** Why a claim has to wait for the name, as the rest of a sentence that begins with it; undefined if it does not. */

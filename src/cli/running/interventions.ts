@@ -7,7 +7,15 @@ import { ClusterCalls } from '../cluster-calls.js'
 import { CliError, EXIT } from '../exit-codes.js'
 import { sessionLabel } from './session.js'
 
-type InterventionMethod = 'forceRelease' | 'requestRelease' | 'suspend' | 'resume' | 'resize' | 'settle'
+type InterventionMethod =
+  | 'forceRelease'
+  | 'requestRelease'
+  | 'suspend'
+  | 'resume'
+  | 'resize'
+  | 'settle'
+  | 'runSchedule'
+  | 'forgetSchedule'
 
 /** A session is not renewed but replaced, while the rest of its TTL still covers the retries of a call. */
 const SESSION_USE_MS = LIMITS.operatorTtlMs / 3

@@ -5,6 +5,7 @@ import {
   ClaimRole,
   type GetAccessPolicyResponse,
   HiddenNames,
+  type ScheduleState,
   type SessionState,
 } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import type { Route } from '../connection/route.js'
@@ -88,6 +89,21 @@ export class Reader {
       yield* page.sessions
       hasMore = page.hasMore && page.sessions.length > 0
       after = page.sessions.at(-1)?.id ?? after
+    }
+  }
+
+  /** Resolves with undefined if the name has none. */
+  async schedule(name: string): Promise<ScheduleState | undefined> {
+    return (await this.#call('getName', { name })).schedule
+  }
+
+  async *schedules(): AsyncGenerator<ScheduleState, void, undefined> {
+    let after = ''
+    for (let hasMore = true; hasMore;) {
+      const page = await this.#call('listSchedules', { prefix: '', after, pageSize: 0 })
+      yield* page.schedules
+      hasMore = page.hasMore && page.schedules.length > 0
+      after = page.schedules.at(-1)?.name ?? after
     }
   }
 

@@ -207,10 +207,7 @@ describe('lockkeeper status', () => {
     )
     assert.match(textWith([768], 1_000), /has room for about 60/)
     assert.doesNotMatch(textWith([160], 1_000, 0.6), /start no work/)
-    assert.match(
-      textWith([160], 30_000, 0.6),
-      /^Stored results fill the heap, so once and cron start no work/m,
-    )
+    assert.match(textWith([160], 30_000, 0.6), /^Stored results fill the heap, so once starts no work/m)
   })
 
   it('shows a node once that replies at two addresses', () => {
@@ -282,6 +279,13 @@ describe('lockkeeper status', () => {
     assert.match(statusText([...running, silent(3)]), /\nA majority of the nodes is running: check/)
     const slow = statusText([...running, replied(3, 'follower', 8, { slowWriteMs: 1_540 })])
     assert.match(slow, /waits for slow disks\.\nThe disk of node 3 is slow: a write has taken 1\.5 s\./)
+  })
+
+  it('names a node whose clock is wrong', () => {
+    const text = statusText([replied(1, 'leader', 8), replied(2, 'follower', 8, { clockAheadMs: -90_000 })])
+    assert.deepEqual(text.match(/^The clock of .*?\./gm), [
+      "The clock of node 2 is 1m 30s behind the cluster's.",
+    ])
   })
 
   it('says what to do when there is no leader, and when no node answers', () => {

@@ -16,11 +16,15 @@ interface InterveneProps {
 }
 
 /** A button for each intervention that the user may do and that would have an effect, and a dialog that says which. */
-export function Intervene({ nodes, state }: InterveneProps) {
+export function Intervene({
+  nodes,
+  state,
+  choices,
+}: InterveneProps & { readonly choices: readonly InterventionChoice[] }) {
   // The check is repeated until it has succeeded once.
   const known = useRef<readonly InterventionChoice[]>(undefined)
   const { value: allowed = [], problem } = useLive(async () => {
-    known.current ??= await allowedInterventions(nodes, state.name)
+    known.current ??= await allowedInterventions(nodes, state.name, choices)
     return known.current
   }, state.name)
   const [chosen, setChosen] = useState<Pick<ConfirmProps, 'intervention' | 'state'>>()
@@ -81,10 +85,12 @@ function Confirm({ nodes, intervention, state, onClose }: ConfirmProps) {
         {endsClaims(intervention) && (
           <HolderChoice state={state} mayChooseAll={!isDestructive(intervention)} />
         )}
-        <label>
-          Who does this, and why? The holders can read it.
-          <input name="note" maxlength={256} autocomplete="off" required />
-        </label>
+        {call !== 'runSchedule' && (
+          <label>
+            Who does this, and why? The holders can read it.
+            <input name="note" maxlength={256} autocomplete="off" required />
+          </label>
+        )}
         <Problem of={{ problem, readAt: undefined }} />
         {askedCount !== undefined && (
           <p role="status">

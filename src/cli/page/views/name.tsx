@@ -7,9 +7,11 @@ import { type ExaminedName, examinedKey, hasUnknownMarker, unknownText } from '.
 import { queueLines } from '../../printing/why.js'
 import { CALLS } from '../calls.js'
 import { claimHistory } from '../claim-history.js'
+import { LOCK_INTERVENTIONS } from '../interventions.js'
 import { useLive } from '../live.js'
 import { namesIn } from '../names.js'
 import type { Nodes } from '../nodes.js'
+import { linkToSchedule } from '../route.js'
 import { Intervene } from './intervene.js'
 import { Badge, ClientLink, Escaped, KindIcon, WaitMeter } from './marks.js'
 import { kindText } from './name-columns.js'
@@ -30,14 +32,15 @@ export function Name({ nodes, name }: NameProps) {
     const names = await namesIn(nodes, '')
     // This is read last, so that the history has nothing newer.
     const read = async (name: string) => toNameInfo((await nodes.call(CALLS.getName, { name })).name!)
+    const { name: own, schedule } = await nodes.call(CALLS.getName, { name })
     const state = await examinedKey(
-      await read(name),
+      toNameInfo(own!),
       (other) => read(other).catch(unlessUnreadable),
       (prefix) => namesIn(nodes, prefix).catch(unlessUnreadable),
     )
     const nowMs = Date.now()
     claimHistory.record([state], nowMs)
-    return { state, names, nowMs, spans: claimHistory.of(name) }
+    return { state, schedule, names, nowMs, spans: claimHistory.of(name) }
   }, `name ${name}`)
   const state = live.value?.state
   return (
@@ -49,10 +52,11 @@ export function Name({ nodes, name }: NameProps) {
             <Escaped text={name} />
           </h1>
           <p class="note">
-            {state && <Badge of={conditionOf(state)} />} {state ? kindText(state) : 'Reading…'}
+            {state && <Badge of={conditionOf(state)} />} {state ? kindText(state) : 'Reading…'}{' '}
+            {live.value?.schedule && <a href={linkToSchedule(name)}>See its schedule</a>}
           </p>
         </div>
-        {state && <Intervene nodes={nodes} state={state} />}
+        {state && <Intervene nodes={nodes} state={state} choices={LOCK_INTERVENTIONS} />}
       </div>
       <Problem of={live} />
       {live.value && (

@@ -1,4 +1,6 @@
 import type { ComponentChildren } from 'preact'
+import { Icon, type IconName } from './icons.js'
+import { Escaped } from './marks.js'
 
 interface PanelProps {
   readonly title: string
@@ -30,5 +32,30 @@ export function Facts({ facts }: { readonly facts: readonly (readonly [title: st
         </div>
       ))}
     </dl>
+  )
+}
+
+interface HeadingProps {
+  readonly icon: IconName
+  readonly title: string
+  readonly note: ComponentChildren
+  /** Buttons. */
+  readonly children?: ComponentChildren
+}
+
+export function Heading({ icon, title, note, children }: HeadingProps) {
+  return (
+    <div class="heading">
+      <span class="tile round">
+        <Icon name={icon} />
+      </span>
+      <div>
+        <h1>
+          <Escaped text={title} />
+        </h1>
+        <p class="note">{note}</p>
+      </div>
+      {children}
+    </div>
   )
 }

@@ -8,10 +8,10 @@ import { useLive } from '../live.js'
 import { namesIn } from '../names.js'
 import type { Nodes } from '../nodes.js'
 import { linkToSession } from '../route.js'
-import { Icon, type IconName } from './icons.js'
+import { Icon } from './icons.js'
 import { Escaped } from './marks.js'
 import { NAME_COLUMNS } from './name-columns.js'
-import { Facts, Panel } from './panel.js'
+import { Facts, Heading, Panel } from './panel.js'
 import { Problem } from './problem.js'
 import { type PageColumn, Table } from './table.js'
 import { Waits } from './waits.js'
@@ -129,28 +129,4 @@ function factsOf({ heldCount, waitingCount, ageMs, ttlMs, ttlLeftMs }: SessionSt
     ['Open for', formatDuration(ageMs)],
     ['TTL left', `${formatDuration(ttlLeftMs)} of ${formatDuration(ttlMs)}`],
   ]
-}
-
-function Heading({
-  icon,
-  title,
-  note,
-}: {
-  readonly icon: IconName
-  readonly title: string
-  readonly note: string
-}) {
-  return (
-    <div class="heading">
-      <span class="tile round">
-        <Icon name={icon} />
-      </span>
-      <div>
-        <h1>
-          <Escaped text={title} />
-        </h1>
-        <p class="note">{note}</p>
-      </div>
-    </div>
-  )
 }

@@ -1,0 +1,117 @@
+import type { Command } from 'commander'
+import { RefusedError } from '../../client/errors.js'
+import type { Reader } from '../../client/reading/reads.js'
+import { CliError, EXIT } from '../exit-codes.js'
+import { isPartlyHidden } from '../hidden-names.js'
+import { addressesOf, connectOption, type JsonFlag, jsonOption } from '../options.js'
+import { validName } from '../parsers.js'
+import { formatCount } from '../printing/count.js'
+import { exitCodesOfConnecting } from '../printing/help.js'
+import { print, printError, printEscaped } from '../printing/print.js'
+import { scheduleForJson, schedulesText, scheduleText } from '../printing/schedules.js'
+import { shellWord } from '../printing/shell-word.js'
+import { collect, withReaders } from '../reader.js'
+import { Interventions } from '../running/interventions.js'
+
+const HELP = `
+Examples:
+  lockkeeper schedules
+  lockkeeper schedules payout
+  lockkeeper schedules --json | jq -r 'select(.failed or .overdue).name'
+
+Schedules in trouble come first. To pause one, use "lockkeeper suspend". A
+schedule that is itself named "run" or "forget" is shown by "lockkeeper show".
+
+${exitCodesOfConnecting({ 0: 'shown, even if a schedule is in trouble', 73: 'there is no such schedule' })}`
+
+const RUN_HELP = `
+Examples:
+  lockkeeper schedules run payout
+
+The command does not wait for the run, and the regular times stay as they are.
+It needs the permission "force".
+
+${exitCodesOfConnecting({
+  0: 'a run is due',
+  73: 'there is no such schedule, no host waits, or it is paused, due or running',
+})}`
+
+const FORGET_HELP = `
+Examples:
+  lockkeeper schedules forget old-report
+
+Stop its hosts first, or it begins again with its next time. A time that has run
+may then run again. It needs the permission "force".
+
+${exitCodesOfConnecting({ 0: 'forgotten', 73: 'there is no such schedule, or a run is in progress' })}`
+
+export function addSchedules(program: Command): void {
+  const schedules = program
+    .command('schedules')
+    .summary('show what ran; start or retire a schedule')
+    .description('Lists the schedules with their last outcomes, or shows the last 20 runs of one.')
+    .argument('[name]', 'name of a schedule', validName)
+    .addOption(jsonOption('one schedule per line'))
+    .addOption(connectOption())
+    .enablePositionalOptions()
+    .addHelpText('after', HELP)
+    .action(async (name: string | undefined, { json = false }: JsonFlag, self: Command) => {
+      await withReaders(addressesOf(self), ({ reader }) =>
+        name === undefined ? listSchedules(reader, json) : showSchedule(reader, name, json),
+      )
+    })
+  const intervention = (command: string, help: string): Command =>
+    schedules
+      .command(command)
+      .argument('<name>', 'name of the schedule', validName)
+      .addOption(jsonOption())
+      .addOption(connectOption())
+      .addHelpText('after', help)
+  intervention('run', RUN_HELP)
+    .summary('start a run now')
+    .description('Starts a run of a schedule now, on one of its hosts.')
+    .action(runNow)
+  intervention('forget', FORGET_HELP)
+    .summary('retire a schedule')
+    .description('Deletes the record of a schedule, with its runs. That ends its alerts.')
+    .action(forget)
+}
+
+async function listSchedules(reader: Reader, json: boolean): Promise<void> {
+  const isIncomplete = await isPartlyHidden(reader, '')
+  if (json) for await (const schedule of reader.schedules()) print(JSON.stringify(scheduleForJson(schedule)))
+  else print(schedulesText(await collect(reader.schedules())))
+  if (isIncomplete) printError('schedules that this client may not read are left out')
+}
+
+async function showSchedule(reader: Reader, name: string, json: boolean): Promise<void> {
+  const schedule = await reader.schedule(name)
+  if (schedule === undefined)
+    throw new CliError(EXIT.conflict, `there is no schedule "${name}"; list them with "lockkeeper schedules"`)
+  print(json ? JSON.stringify(scheduleForJson(schedule)) : scheduleText(schedule))
+}
+
+async function runNow(name: string, _: unknown, self: Command): Promise<void> {
+  await using interventions = new Interventions(addressesOf(self))
+  await interventions.perform('runSchedule', { name }).catch(rejectAsConflict)
+  if (self.optsWithGlobals<JsonFlag>().json) print(JSON.stringify({ name }))
+  else
+    printEscaped(`A run of "${name}" is due now. Follow it with (lockkeeper schedules ${shellWord(name)}).`)
+}
+
+async function forget(name: string, _: unknown, self: Command): Promise<void> {
+  await using interventions = new Interventions(addressesOf(self))
+  const { hostCount } = await interventions.perform('forgetSchedule', { name }).catch(rejectAsConflict)
+  if (self.optsWithGlobals<JsonFlag>().json) print(JSON.stringify({ name, hostCount }))
+  else printEscaped(`Forgot the schedule "${name}".`)
+  if (hostCount > 0)
+    printError(
+      `it still has ${formatCount(hostCount, 'host')}, so it begins again, and a time that has run may run again`,
+    )
+}
+
+/** Trying again does not help with a name that has no schedule or no host. */
+function rejectAsConflict(error: unknown): never {
+  const isMissing = error instanceof RefusedError && error.code === 'NOT_HELD'
+  throw isMissing ? new CliError(EXIT.conflict, error.message) : error
+}
