@@ -86,7 +86,7 @@ function connectTranslated(
   options: ConnectOptions,
 ): Promise<Keeper> {
   const connector = new TranslatingConnector(translation)
-  return connectWith({ clock: processClock, wallMs: Date.now, random, connector }, addresses, options)
+  return connectWith({ clock: processClock, random, connector }, addresses, options)
 }
 
 /** Replaces the addresses to which a client connects, as network address translation (NAT) does. */

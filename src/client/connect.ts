@@ -43,7 +43,6 @@ export function processPorts(options: Pick<ConnectOptions, 'tls' | 'token' | 'pr
   const askToken = typeof token === 'function' ? async () => (newestToken = await token()) : undefined
   return {
     clock: processClock,
-    wallMs: () => Date.now(),
     connector: createConnector(tls, askToken ?? token, protocol),
     random,
     secret: freshRandom,

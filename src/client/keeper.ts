@@ -40,6 +40,7 @@ import { Semaphore, type SemaphoreOptions } from './primitives/locks/semaphore.j
 import type { Jsonified } from './primitives/once/jsonified.js'
 import { type OnceOptions, once } from './primitives/once/once.js'
 import { withRetries } from './primitives/retry.js'
+import { type HostOffer, OFFER_RUN, OfferedRun } from './primitives/schedules/offered-run.js'
 import { Schedule, type ScheduleOptions } from './primitives/schedules/schedule.js'
 import { ScheduleNames } from './primitives/schedules/schedule-names.js'
 import type { ScheduledRun } from './primitives/schedules/scheduled-job.js'
@@ -121,7 +122,6 @@ export class Keeper implements AsyncDisposable {
     this.#context = {
       shutdown,
       clock: ports.clock,
-      wallMs: ports.wallMs,
       random: ports.random,
       secret: ports.secret ?? ports.random,
       connectTimeoutMs,
@@ -412,6 +412,11 @@ export class Keeper implements AsyncDisposable {
     Object.defineProperty(Keeper.prototype, SHUTDOWN, {
       get(this: object) {
         return #shutdown in this ? this.#shutdown : undefined
+      },
+    })
+    Object.defineProperty(Keeper.prototype, OFFER_RUN, {
+      value(this: object, offer: HostOffer) {
+        return #context in this ? new OfferedRun(this.#context, offer) : undefined
       },
     })
   }

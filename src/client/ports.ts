@@ -42,8 +42,6 @@ import type { RefusedError, UnreachableError } from './errors.js'
 export interface Ports {
   /** The same milliseconds in all threads. */
   readonly clock: Clock
-  /** Milliseconds since 1970. Only cron schedules depend on it. */
-  readonly wallMs: () => number
   readonly connector: Connector
   /** At least 0, less than 1. Without `secret`, it also makes the session's key, so it should not be guessable. */
   readonly random: () => number

@@ -27,7 +27,6 @@ export class ClientHost {
           return process.clock.after(delayMs, action)
         },
       },
-      wallMs: nodes.wallMs,
       connector: nodes.clients.connector(process),
       random: nodes.random.fork().next,
     }

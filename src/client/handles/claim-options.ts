@@ -1,4 +1,8 @@
-import { type AcquireRequest, ClaimMode } from '../../protocol/lockkeeper/v1/lockkeeper.js'
+import {
+  type AcquireRequest,
+  ClaimMode,
+  type ScheduleReport,
+} from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import { assertFits } from '../connection/outbox.js'
 import { RefusedError } from '../errors.js'
 import { toKeptMs, toWholeMs } from '../options.js'
@@ -42,8 +46,8 @@ export interface ScopeOptions extends HoldOptions {
 export type ScopedRequest = AcquireRequest & {
   waitForRelease?: boolean
   maxHoldMs?: number
-  /** Another claim may hold the name for this long, in ms, before the wait is worth a report: a leader for ever, and a run for its period. */
-  usualHoldMs?: number
+  /** A candidate waits for as long as another one leads, which is not worth a report. */
+  isStandby?: boolean
   /** By default it follows from the mode: see `purposeOf`. */
   purpose?: ClaimPurpose
   origin?: LockOrigin
@@ -52,6 +56,8 @@ export type ScopedRequest = AcquireRequest & {
    * and `answered` resolves when it is no longer in progress there.
    */
   withdraw?: (afterSession: number, answered?: Promise<unknown>) => void
+  /** Called with each report that an offer gets. The offer goes on waiting. */
+  onReport?: (report: ScheduleReport) => void
 }
 
 /** Without `data`, which a campaign takes as its value. */

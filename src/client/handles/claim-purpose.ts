@@ -1,7 +1,7 @@
 import { ClaimMode } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 
-/** What a claim is for. Permits count as a `lock`. `once` takes a `strictKey`, or a `key` for work that may repeat. */
-export type ClaimPurpose = 'lock' | 'leadership' | 'membership' | 'key' | 'strictKey'
+/** What a claim is for. Permits count as a `lock`. `once` takes a `strictKey`, or a `key` for work that may repeat. A schedule takes a `run`. */
+export type ClaimPurpose = 'lock' | 'leadership' | 'membership' | 'key' | 'strictKey' | 'run'
 
 /** One run of a function under a lock, as the claims that it asks for see it. A reference to that lock would keep all that it stems from. */
 interface Taker {
@@ -17,6 +17,11 @@ export type LockOrigin = readonly Taker[] | undefined
 export interface WantedClaim {
   readonly purpose: ClaimPurpose
   readonly origin: LockOrigin
+}
+
+/** True if the grant records that the work has begun, so a request that is given up must be withdrawn. */
+export function beginsAtGrant(purpose: ClaimPurpose | undefined): boolean {
+  return purpose === 'strictKey' || purpose === 'run'
 }
 
 export function purposeOf({

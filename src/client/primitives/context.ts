@@ -14,8 +14,6 @@ import type { AcquireOutcome } from './acquire.js'
 /** What a keeper offers to the primitives that are built on it. */
 export interface ClientContext {
   readonly clock: Clock
-  /** Milliseconds since 1970. */
-  readonly wallMs: () => number
   readonly shutdown: Pick<Shutdown, 'finishing' | 'closed' | 'admits' | 'onStrictWorkFailed'>
   readonly connectTimeoutMs: number
   /** The TTL of the keeper's sessions. */

@@ -55,7 +55,7 @@ function isEndOfLoop(error: unknown, signal: AbortSignal): boolean {
  * fails is reported, and tried again after a pause. Rejects only with what `report` throws.
  */
 export async function repeat(
-  { clock, random }: ClientContext,
+  { clock, random }: Pick<ClientContext, 'clock' | 'random'>,
   signal: AbortSignal,
   step: () => Promise<void>,
   report: (error: unknown) => void,

@@ -3,7 +3,7 @@ import type { Operation, OperationResponse } from '../../protocol/operations.js'
 import { assertFits } from '../connection/outbox.js'
 import { KeeperClosedError, type LockkeeperError, RefusedError } from '../errors.js'
 import type { ScopedRequest } from '../handles/claim-options.js'
-import { purposeOf } from '../handles/claim-purpose.js'
+import { beginsAtGrant, purposeOf } from '../handles/claim-purpose.js'
 import type { AcquireHandlers, HandleClass, HandleSession, HeldClaim, Limit } from '../handles/held-claim.js'
 import { currentOrigin } from '../handles/lock-context.js'
 import { isTransient } from '../refusals.js'
@@ -37,7 +37,7 @@ export class Acquisitions {
     handlers: AcquireHandlers<H>,
     limit?: Limit,
   ): () => void {
-    if (request.purpose === 'strictKey') return this.#acquireStrictKey(Handle, request, handlers, limit)
+    if (beginsAtGrant(request.purpose)) return this.#acquireWork(Handle, request, handlers, limit)
     const onResult = (result: OperationResponse): void => {
       if (result.$case === 'acquire') this.#acquired(Handle, request, result.value, handlers)
     }
@@ -47,7 +47,7 @@ export class Acquisitions {
   }
 
   /** The grant records that the work has begun. So a request that ends without its caller getting the claim is withdrawn. */
-  #acquireStrictKey<H extends HeldClaim>(
+  #acquireWork<H extends HeldClaim>(
     Handle: HandleClass<H>,
     request: ScopedRequest,
     handlers: AcquireHandlers<H>,
@@ -65,9 +65,10 @@ export class Acquisitions {
     }
     const onResult = (result: OperationResponse): void => {
       if (result.$case !== 'acquire') return
-      if (!result.value.askAgain)
-        return this.#acquired(Handle, request, result.value, { ...handlers, onFailed })
-      isReserved = true
+      const { askAgain, report } = result.value
+      if (report !== undefined) request.onReport?.(report)
+      else if (askAgain) isReserved = true
+      else return this.#acquired(Handle, request, result.value, { ...handlers, onFailed })
       try {
         ask()
       } catch (error) {

@@ -46,6 +46,8 @@ export class LongWaits {
     const due = new Map<string, QueuedClaim>()
     for (const wait of this.#waits()) {
       if (nowMs - wait.sinceMs < ttlMs) break
+      // An offer waits until its job is due, and the cluster reports what holds it up.
+      if (wait.claim.mode === ClaimMode.SCHEDULE && wait.refusal === undefined) continue
       for (const name of wait.claim.names) {
         if (names.has(name)) continue
         const reported = this.#names.get(name) ?? {
@@ -95,10 +97,10 @@ export class LongWaits {
     const claim: ScopedRequest = wait.claim
     const reported = this.#names.get(name)!
     const obstacle = typeof state === 'string' ? { text: state } : obstacleOf(state, claim, id)
-    if (obstacle === undefined || (claim.usualHoldMs !== undefined && state === UNREADABLE)) return
+    if (obstacle === undefined || (claim.isStandby && state === UNREADABLE)) return
     // Tasks that share a semaphore take turns, and an upgrade does not wait for its own hold.
     const mayWaitForOwn = claim.mode !== ClaimMode.PERMITS && claim.upgradeToken === 0
-    const isSelfWait = !Number.isFinite(claim.usualHoldMs) && mayWaitForOwn && ownGrantMs <= wait.sinceMs
+    const isSelfWait = mayWaitForOwn && ownGrantMs <= wait.sinceMs
     const nowMs = clock.nowMs()
     const cause =
       isSelfWait && !obstacle.isOwnHold

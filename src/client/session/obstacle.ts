@@ -10,32 +10,28 @@ interface Obstacle {
 
 /**
  * Says what keeps a claim of this session from being granted the name, in the order of the grant rule. Returns undefined if this name is not
- * the obstacle, or if the wait is the usual one of a standby or a schedule.
+ * the obstacle, or if the wait is the usual one of a standby.
  */
 export function obstacleOf(state: NameInfo, claim: ScopedRequest, sessionId: number): Obstacle | undefined {
   const { suspension, cooldownLeftMs, holders, holderCount, waiters } = state
-  const { usualHoldMs } = claim
   if (suspension !== undefined)
     return {
       text:
         suspension.note === '' ? 'suspended' : `suspended with the note ${JSON.stringify(suspension.note)}`,
     }
-  // A schedule spends its period in cooldown, but an election has no leader then.
-  const usualCooldownMs = Number.isFinite(usualHoldMs) ? usualHoldMs! : 0
-  if (cooldownLeftMs > usualCooldownMs) return { text: `in cooldown for another ${roughly(cooldownLeftMs)}` }
+  if (cooldownLeftMs > 0) return { text: `in cooldown for another ${roughly(cooldownLeftMs)}` }
   const holder = holders.find(
     ({ mode, token }) =>
       token !== claim.upgradeToken && (mode !== 'shared' || claim.mode !== ClaimMode.SHARED),
   )
   if (holder !== undefined) {
-    const isOwnTerm = holder.sessionId === sessionId && usualHoldMs === Number.POSITIVE_INFINITY
-    if (usualHoldMs !== undefined && holder.elapsedMs <= usualHoldMs && !isOwnTerm) return undefined
+    if (claim.isStandby && holder.sessionId !== sessionId) return undefined
     const others = holderCount > 1 ? `, and ${holderCount - 1} others` : ''
     const text = `held by ${whose(holder, sessionId)} for ${roughly(holder.elapsedMs)}${others}`
     return { text, isOwnHold: holder.sessionId === sessionId }
   }
   const [first] = waiters
-  if (first === undefined || cooldownLeftMs > 0 || isOf(first, claim, sessionId)) return undefined
+  if (first === undefined || isOf(first, claim, sessionId)) return undefined
   return { text: `queued behind ${whose(first, sessionId)}` }
 }
 

@@ -4,7 +4,7 @@
  */
 export type WorkKind = 'context' | 'block' | 'handle'
 
-/** Owns the work of `once` whose key is lost. Its result can still be stored. */
+/** Owns the work of `once` or of a schedule whose claim is lost. Its outcome can still be stored. */
 export const LOST_KEYS: object = {}
 
 type OwnerState = Record<WorkKind, number> & { isAwaited: boolean }

@@ -1,6 +1,6 @@
 import type { Clock } from '../../platform/clock.js'
 import { KeeperClosedError } from '../errors.js'
-import type { WantedClaim } from '../handles/claim-purpose.js'
+import { beginsAtGrant, type WantedClaim } from '../handles/claim-purpose.js'
 import type { HeldClaim } from '../handles/held-claim.js'
 import type { Handles } from '../session/handles.js'
 import type { SessionReleases } from '../session/releases.js'
@@ -84,8 +84,8 @@ export class SessionShutdown {
     if (session.state() === 'over') return Promise.resolve()
     handles.endAll('close', () => error)
     const { isUncertain } = releases.overdue
-    // A request for a strict key that is merely dropped could begin its work in the cluster.
-    requests.cancelClaims(newError, ({ purpose }) => purpose !== 'strictKey')
+    // A request for a strict key or a run that is merely dropped could begin its work in the cluster.
+    requests.cancelClaims(newError, ({ purpose }) => !beginsAtGrant(purpose))
     requests.failAllButReleases(error)
     if (session.state() === 'opening') {
       session.giveUp(error)

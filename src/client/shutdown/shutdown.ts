@@ -317,7 +317,7 @@ export class Shutdown {
   }
 }
 
-/** A close ends a membership, and `once` ends its claims itself. */
+/** A close ends a membership, and `once` and schedules end their claims themselves. */
 function needsRelease({ purpose, isReleasing }: HeldClaim): boolean {
   return !isReleasing && (purpose === 'lock' || purpose === 'leadership')
 }

@@ -1,7 +1,10 @@
+import { assertNotLazy } from '../handles/lazy-results.js'
 import type { Keeper } from '../keeper.js'
 import { assertKnown } from '../known-options.js'
 import { toKeptMs } from '../options.js'
 import { type Lock, runAndRelease } from '../primitives/locks/lock.js'
+import { offerRun } from '../primitives/schedules/offered-run.js'
+import { endAfter, SUCCESS } from '../primitives/schedules/run-end.js'
 import { shutdownOf } from '../shutdown/closing-keeper.js'
 import type { Duration } from '../time/durations.js'
 
@@ -12,21 +15,36 @@ export interface CronTaskOptions {
 
 /**
  * Wraps a task for a scheduler that runs on every host, such as node-cron: one host runs it, and on the others it resolves with
- * `null`, as it does during the `finishMs` of its keeper. The task rejects as `keeper.withLock()` does.
+ * `null`, as it does during the `finishMs` of its keeper. The cluster records each run. The task rejects as `keeper.withLock()` does.
  *
  * @throws RefusedError `INVALID` for invalid options
  */
 export function cronTask<T>(
-  keeper: Pick<Keeper, 'tryLock'>,
+  keeper: Keeper,
   name: string,
   options: CronTaskOptions,
   work: (lock: Lock) => T | Promise<T>,
 ): () => Promise<T | null> {
   assertKnown(options, { atLeast: true })
-  const minHoldMs = toKeptMs('atLeast', options.atLeast)
+  const atLeastMs = toKeptMs('atLeast', options.atLeast)
   return async () => {
     if (shutdownOf(keeper)?.phase === 'finishing') return null
-    const lock = await keeper.tryLock(name, { minHoldMs })
-    return lock === null ? null : await runAndRelease(lock, work)
+    const run = offerRun(keeper, { name, atLeastMs })
+    const held = await run.begin()
+    if (held === null) return null
+    // `finish` begins the release, and `runAndRelease` waits for it.
+    const recorded = async (): Promise<T> => {
+      try {
+        const result = await work(held)
+        assertNotLazy(result)
+        void run.finish(held, SUCCESS)
+        return result
+      } catch (error) {
+        void run.finish(held, endAfter(error, held, held.signal, true))
+        throw error
+      }
+    }
+    if (held.isAbortedByClose) void run.finish(held, 'notDone')
+    return await runAndRelease(held, recorded)
   }
 }

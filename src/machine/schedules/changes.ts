@@ -85,6 +85,15 @@ export function skippedRun(
   }
 }
 
+/** An offer outlasts an outage in which its host has lost the session, and would swallow a report. By this time, it has expired. */
+function afterDeadOffers(context: ScheduleContext, { offers }: ScheduleEntry): number {
+  let ttlMs = 0
+  for (const claims of offers.values())
+    for (const claim of claims)
+      if (!context.isOver(claim)) ttlMs = Math.max(ttlMs, context.sessions.get(claim.session)!.ttlMs)
+  return context.at + 2 * ttlMs
+}
+
 /**
  * Records that a run will not begin. It may be the pending one. If its times were replaced by others, they are dropped in silence.
  * @param firstDueMs is given if the line also stands for earlier times
@@ -100,7 +109,8 @@ export function skip(
   const reason = isDropped ? 'dropped' : cause
   const isPending = run === schedule.pending
   const others = isPending ? withoutReport(schedule, 'heldUp') : schedule.reports
-  const report = { about: 'skipped', reason, dueMs: run.dueMs, notBeforeAt: 0 } as const
+  const notBeforeAt = reason === 'missed' || reason === 'late' ? afterDeadOffers(context, schedule) : 0
+  const report = { about: 'skipped', reason, dueMs: run.dueMs, notBeforeAt } as const
   const isSettled = INTENDED.has(reason) || (isDropped && schedule.owedSinceMs === run.sinceMs)
   if (reason === 'held' || reason === 'running') context.entryEvents.noteRefusal([schedule.name])
   change(context, schedule, {

@@ -186,7 +186,6 @@ export class Client {
     const { process, network, random } = this.#parts
     return {
       clock: process.clock,
-      wallMs: () => process.clock.nowMs(),
       connector: network.connector(process),
       random: random.next,
       renewInBackground: backgroundRenewerIn(process, (thread) => this.#countedConnector(thread)),

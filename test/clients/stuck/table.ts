@@ -369,9 +369,9 @@ export const TYPESCRIPT_ROWS: readonly TypeScriptRow[] = [
       await hung((work) => other.schedule(name, { ...times, onError: ignore }, work))
       keeper.schedule(name, { ...times, whenLate: 'queue', onError: ignore }, ignore)
     },
-    report: HELD,
+    // The host of the run reports that. An offer blocks nobody, and what the cluster reports goes to its `onError`.
     why: /is held by other for /,
-    ...BLOCKED,
+    ...QUIET,
   })),
   {
     title: 'a leader does not stop when its campaign is stopped',
@@ -387,7 +387,6 @@ export const TYPESCRIPT_ROWS: readonly TypeScriptRow[] = [
     async arrange(name: string, keeper: Keeper, other: Keeper) {
       for (const host of [other, keeper]) host.schedule(name, { ...times, onError: ignore }, ignore)
     },
-    // Hosts that take turns with `every` wait in the queue, which a node cannot tell from a stuck wait.
     ...('cron' in times && { why: /is not in use/, ...QUIET }),
   })),
 ]

@@ -2,9 +2,7 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { it } from 'node:test'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
-import { processPorts } from '../../../src/client/connect.js'
-import { connect, connectWith, type Keeper } from '../../../src/client/index.js'
-import { until } from '../../unit/client/served.js'
+import { connect, type Keeper } from '../../../src/client/index.js'
 
 const SMALLEST_HEAP = { NODE_OPTIONS: '--max-old-space-size=160' }
 const RESULT = 'x'.repeat(16_000)
@@ -30,24 +28,15 @@ it('results that fill the smallest heap stop only new keys of once', { timeout: 
   const evicted = keeper
     .once('evicted', ({ signal }) => once(signal, 'abort').then(() => RESULT), { ...STRICT, lockDelayMs: 1 })
     .catch((error) => error.outcome)
-  let wallMs = Date.parse('2030-01-01T01:59:59.900Z')
-  const ports = { ...processPorts({}), wallMs: () => wallMs }
-  await using host = await connectWith(ports, cluster.addresses, { ttlMs: 60_000 })
-  const refusals = new Map<string, string>()
-  const schedule = (name: string) =>
-    host.schedule(name, { cron: '0 2 * * *', onError: ({ code }) => refusals.set(name, code) }, assert.fail)
-  schedule('due')
-  await until(async () => (await host.get('due@2030-01-01T02:00:00.000Z#due')).storedResult !== undefined)
 
   for (const { message, outcome } of await storeUntilRefused(keeper)) {
     assert.match(message, /low memory for stored results/)
     assert.equal(outcome, 'notDone')
   }
 
-  wallMs += 100
-  schedule('started')
-  await until(() => refusals.size === 2)
-  assert.deepEqual(Object.fromEntries(refusals), { due: 'BUSY', started: 'BUSY' })
+  // A schedule stores no result.
+  await using host = await connect(cluster.addresses, { ttlMs: 60_000 })
+  await new Promise((work, onError) => host.schedule('due', { cron: '* * * * * *', onError }, work))
   await host.close()
 
   const stop = new AbortController()

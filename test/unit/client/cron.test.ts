@@ -1,185 +1,163 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { describe, it } from 'node:test'
-import { processPorts } from '../../../src/client/connect.js'
-import {
-  connectWith,
-  type Keeper,
-  type ScheduledRun,
-  type ScheduleOptions,
-} from '../../../src/client/index.js'
-import { CronTimes } from '../../../src/client/primitives/schedules/cron-times.js'
-import { Served, until, waiting } from './served.js'
+import { NotDoneError, type ScheduledRun, type ScheduleOptions } from '../../../src/client/index.js'
+import { CronTimes } from '../../../src/platform/cron/cron-times.js'
+import { testCluster } from '../../../src/testing/index.js'
 
 const onError = (error: unknown): never => assert.fail(String(error))
 const NIGHTLY = { cron: '0 2 * * *', timeZone: 'Asia/Tokyo', onError }
-const DUE = '2030-01-01T17:00:00.000Z'
-const DUE_MS = Date.parse(DUE)
-const DAY_MS = 86_400_000
+const DUE = new Date('2030-01-01T17:00:00.000Z')
+
+/** A cluster two seconds before the time of the run. */
+async function world(tokensFromClock = false) {
+  const t = await testCluster({ nodes: 1, now: new Date(DUE.getTime() - 2_000), tokensFromClock })
+  const errors: unknown[] = []
+  const host = async (
+    name: string,
+    work: (run: ScheduledRun) => unknown,
+    options: Partial<ScheduleOptions> = {},
+  ) => {
+    const keeper = await t.connect()
+    keeper.schedule(name, { ...NIGHTLY, onError: (error) => errors.push(error), ...options }, work)
+    await t.advance('100ms')
+    return keeper
+  }
+  return { t, host, errors, [Symbol.asyncDispose]: () => t.close() }
+}
 
 describe('a cron schedule', () => {
-  const served = new Served()
+  for (const tokensFromClock of [false, true])
+    it(`runs once at its time by the clock of the test kit, with tokensFromClock ${tokensFromClock}`, async () => {
+      await using w = await world(tokensFromClock)
+      const runs: unknown[] = []
+      for (let k = 0; k < 2; k++) await w.host('job', ({ due }) => runs.push(due))
+      await w.t.advance('1500ms')
+      assert.deepEqual(runs, [])
+      await w.t.advance('500ms')
+      assert.deepEqual(runs, [DUE])
+      await w.t.advance('1m')
+      assert.deepEqual([runs, w.errors], [[DUE], []])
+    })
 
-  /** Its wall clock stands just before the time of the run, until the test sets it. */
-  class Host implements AsyncDisposable {
-    wallMs = DUE_MS - 10
-    readonly errors: unknown[] = []
-    /** The keys of the times that it has announced. */
-    readonly announced: string[] = []
-    keeper!: Keeper
-
-    static async start(
-      name: string,
-      work: (run: ScheduledRun) => unknown,
-      options: Partial<ScheduleOptions> = {},
-    ): Promise<Host> {
-      const host = new Host()
-      const wallMs = (): number => host.wallMs
-      const ports = { ...processPorts({}), wallMs }
-      host.crash = () => {
-        ports.connector.close()
-        ports.connector.attach = () => ({ send() {}, close() {} })
-      }
-      host.keeper = await connectWith(ports, served.address, { ttlMs: 3_000 })
-      host.keeper.onAcquire(({ names }) => names[0].endsWith('#due') && host.announced.push(names[0]))
-      host.keeper.schedule(
-        name,
-        { ...NIGHTLY, onError: (error) => host.errors.push(error), ...options },
-        work,
-      )
-      await host.reach(host.wallMs)
-      return host
-    }
-
-    /** Resolves when it has handled that time, and waits for the next. */
-    async reach(wallMs: number): Promise<void> {
-      this.wallMs = wallMs
-      const next = new Date(DUE_MS + (Math.floor((wallMs - DUE_MS) / DAY_MS) + 1) * DAY_MS)
-      await until(() => this.announced.some((key) => key.includes(next.toISOString())))
-    }
-
-    [Symbol.asyncDispose](): Promise<void> {
-      return this.keeper.close()
-    }
-  }
-
-  it('reports no error if its keeper is closed while it announces a time', async () => {
-    const errors: unknown[] = []
-    const keeper = await served.connect()
-    const closed = new Promise((resolve) => keeper.onAcquire(() => resolve(keeper.close())))
-    const schedule = keeper.schedule(
-      'closed',
-      { ...NIGHTLY, onError: (error) => errors.push(error) },
-      assert.fail,
-    )
-    await closed
-    await schedule.stop()
-    assert.deepEqual(errors, [])
-  })
-
-  it('runs once at its time, although the clock of another host gets there later', async () => {
-    const runs: string[] = []
-    await using ahead = await Host.start('skew', () => runs.push('ahead'))
-    await using behind = await Host.start('skew', () => runs.push('behind'))
-    await ahead.reach(DUE_MS - 1)
-    assert.equal(runs.length, 0)
-    await ahead.reach(DUE_MS)
-    await behind.reach(DUE_MS)
-    assert.deepEqual([runs, ahead.errors, behind.errors], [['ahead'], [], []])
+  it('reports no error if its keeper is closed while it waits, and no long wait', async () => {
+    await using w = await world()
+    const keeper = await w.host('job', assert.fail, { cron: '0 3 * * *' })
+    keeper.onReport((report) => w.errors.push(report))
+    await w.t.advance('1m')
+    await keeper.close()
+    assert.deepEqual(w.errors, [])
   })
 
   it('is taken over by another host if its own ends during a run that may repeat, with the same due time', async () => {
+    await using w = await world()
     const runs: unknown[] = []
-    await using first = await Host.start('crash', ({ due }) => new Promise(() => runs.push(due)), {
-      onError: () => undefined,
-      strict: false,
-    })
-    await using second = await Host.start('crash', ({ due }) => runs.push(due))
-    first.wallMs = DUE_MS + 5
-    await until(() => runs.length === 1)
-    second.wallMs = DUE_MS + 60_000
-    await waiting(second.keeper, `crash@${DUE}`, 1)
-    first.crash()
-    await until(async () => (await second.keeper.get(`crash@${DUE}`)).storedResult !== undefined)
-    assert.deepEqual(runs, [new Date(DUE), new Date(DUE)])
+    const first = await w.host('job', ({ due }) => new Promise(() => runs.push(due)), { strict: false })
+    await w.host('job', ({ due }) => runs.push(due), { strict: false })
+    await w.t.advance('3s')
+    w.t.freeze(first)
+    await w.t.advance('30s')
+    assert.deepEqual(runs, [DUE, DUE])
   })
 
-  it('reports that a shutdown has aborted a run that may repeat, which another host repeats with the same due time', async () => {
-    const runs: unknown[] = []
-    await using first = await Host.start(
-      'shutdown',
-      async ({ due, signal }) => {
+  for (const [what, strict, errorOf, repeats] of [
+    ['may repeat', false, (signal: AbortSignal) => signal.reason, true],
+    ['declares that it did nothing', true, () => new NotDoneError('nothing was paid'), true],
+    ['is strict', true, (signal: AbortSignal) => signal.reason, false],
+  ] as const)
+    it(`reports that a shutdown has aborted a run that ${what}, which is ${repeats ? '' : 'not '}repeated`, async () => {
+      await using w = await world()
+      const runs: unknown[] = []
+      const work = async ({ due, signal }: ScheduledRun) => {
         runs.push(due)
         await once(signal, 'abort')
-        throw signal.reason
-      },
-      { strict: false },
-    )
-    await using second = await Host.start('shutdown', ({ due }) => runs.push(due))
-    first.wallMs = DUE_MS
-    await until(() => runs.length === 1)
-    await first.keeper.close({ waitMs: 10_000 })
-    await second.reach(DUE_MS + 1_000)
-    assert.deepEqual(runs, [new Date(DUE), new Date(DUE)])
-    assert.match(
-      String(first.errors),
-      /^KeeperClosedError: a run of "shutdown" was aborted.* another host repeats it$/,
-    )
-  })
+        throw errorOf(signal)
+      }
+      const first = await w.host('job', work, { strict })
+      await w.host('job', ({ due }) => runs.push(due), { strict })
+      await w.t.advance('3s')
+      await first.close()
+      await w.t.advance('1s')
+      assert.deepEqual(runs, repeats ? [DUE, DUE] : [DUE])
+      assert.match(
+        String(w.errors[0]),
+        /^KeeperClosedError: a run of "job" was aborted.* another host repeats it/,
+      )
+      assert.equal(/NoResultError/.test(w.errors.join()), !repeats)
+    })
 
-  it('is not repeated by its own host if the cluster has not recorded the run', async () => {
+  it('is not repeated if its lock was taken by force', async () => {
+    await using w = await world()
     let runs = 0
-    const operator = await served.connect()
-    const work = (): unknown => runs++ === 0 && operator.forceRelease(`unrecorded@${DUE}`)
-    await using host = await Host.start('unrecorded', work, { onError: () => undefined })
-    host.wallMs = DUE_MS
-    await until(async () => (await operator.get(`unrecorded@${DUE}`)).storedResult !== undefined)
+    const operator = await w.t.connect()
+    await w.host('job', () => runs++ === 0 && operator.forceRelease('job'), { strict: false })
+    await w.t.advance('1m')
     assert.equal(runs, 1)
   })
 
   it('skips its time while the name is held, or queues with whenLate', async () => {
+    await using w = await world()
     const runs: string[] = []
-    await using skips = await Host.start('skips', () => runs.push('skips'))
-    await using queues = await Host.start('queues', () => runs.push('queues'), { whenLate: 'queue' })
-    const lock = await skips.keeper.lock(['skips', 'queues'])
-    await skips.reach(DUE_MS)
-    queues.wallMs = DUE_MS
-    await waiting(skips.keeper, 'queues', 1)
+    const keeper = await w.host('skips', () => runs.push('skips'))
+    await w.host('queues', () => runs.push('queues'), { whenLate: 'queue' })
+    const lock = await keeper.lock(['skips', 'queues'])
+    await w.t.advance('5s')
     await lock.release()
-    await until(async () => (await skips.keeper.get(`queues@${DUE}`)).storedResult !== undefined)
-    assert.deepEqual([runs, queues.errors], [['queues'], []])
-    assert.match(skips.errors.join(), /^ScheduleMissedError: .* was skipped: its lock is taken/)
+    await w.t.advance('1s')
+    assert.deepEqual(runs, ['queues'])
+    const [heldUp, skipped] = w.errors.map(String).sort()
+    assert.match(heldUp!, /^ScheduleMissedError: the run of "queues" cannot start: its name is held/)
+    assert.match(
+      skipped!,
+      /^ScheduleMissedError: the run of "skips" at 2030-01-01T17.* was skipped: its name is held/,
+    )
+    assert.equal(w.errors.length, 2)
   })
 
-  it('makes up only for the latest time that it has missed, and only within an hour', async () => {
-    const runs: string[] = []
-    await using late = await Host.start('late', () => runs.push('late'))
-    await using tooLate = await Host.start('too late', () => runs.push('too late'))
-    await late.reach(DUE_MS + 3 * DAY_MS)
-    await tooLate.reach(DUE_MS + DAY_MS / 24)
-    assert.deepEqual([runs, late.errors], [['late'], []])
-    assert.match(tooLate.errors.join(), /^ScheduleMissedError: .* within an hour/)
-    assert.ok((await late.keeper.get('late@2030-01-04T17:00:00.000Z')).storedResult)
-  })
-
-  it('gives a run that makes up for several times the latest one, and a run with every none', async () => {
+  it('makes up only for the latest time that an outage has covered', async () => {
+    await using w = await world()
     const runs: unknown[] = []
-    await using host = await Host.start('latest', ({ due }) => runs.push(due))
-    await host.reach(DUE_MS + 3 * DAY_MS + 60_000)
-    host.keeper.schedule('period', { every: '1h', onError }, ({ due }) => runs.push(due))
-    await until(() => runs.length === 2)
-    assert.deepEqual(runs, [new Date(DUE_MS + 3 * DAY_MS), undefined])
+    await w.host('job', ({ due }) => runs.push(due), { cron: '* * * * *' })
+    await w.t.killLeader()
+    await w.t.advance('200s')
+    await w.t.restartNodes()
+    await w.t.advance('30s')
+    assert.deepEqual(runs, [new Date(DUE.getTime() + 180_000)])
+    assert.match(w.errors.join(), /ScheduleMissedError/)
+  })
+
+  it('does not make up for a time after an hour, and says so', async () => {
+    await using w = await world()
+    const runs: unknown[] = []
+    await w.host('job', () => runs.push('run'))
+    await w.t.killLeader()
+    await w.t.advance('61m')
+    await w.t.restartNodes()
+    await w.t.advance('30s')
+    const missed = w.errors.filter(({ name }) => name === 'ScheduleMissedError')
+    assert.deepEqual([runs, missed.map(({ due }) => due)], [[], [DUE]])
+  })
+
+  it('gives a run with every no due time', async () => {
+    await using w = await world()
+    const runs: unknown[] = []
+    const keeper = await w.t.connect()
+    keeper.schedule('period', { every: '1h', onError }, ({ due }) => runs.push(due))
+    await w.t.advance('1s')
+    assert.deepEqual(runs, [undefined])
   })
 
   it('has one time on the days on which daylight saving time begins and ends', () => {
-    const times = new CronTimes('30 2 * * *', 'Europe/Berlin', 0)
+    const times = CronTimes.of('30 2 * * *', 'Europe/Berlin')
     const after = (time: string): string => new Date(times.after(Date.parse(time))).toISOString()
     assert.match(after('2030-03-30T12:00Z'), /^2030-03-31T01/)
     assert.match(after('2030-10-26T12:00Z'), /^2030-10-27T00:30/)
     for (const time of ['00:30', '01:10']) assert.match(after(`2030-10-27T${time}Z`), /^2030-10-28T01:30/)
   })
 
-  it('refuses what another scheduler would read differently, and gives the spelling to use', () => {
+  it('refuses what another scheduler would read differently, and gives the spelling to use', async () => {
+    await using w = await world()
+    const keeper = await w.t.connect()
     for (const [cron, timeZone, spelling] of [
       ['0 12 * * ? *', 'UTC', "give '0 12 * * *'"],
       ['15 10 ? * 2-6 *', 'UTC', "give '15 10 * * MON-FRI'"],
@@ -191,28 +169,29 @@ describe('a cron schedule', () => {
       ['0 2 * * *', 'AST', 'give your place'],
     ])
       assert.throws(
-        () => new CronTimes(cron, timeZone, 0),
+        () => keeper.schedule('x', { cron, timeZone, onError }, onError),
         (error) => error.code === 'INVALID' && error.message.includes(spelling),
         cron,
       )
     for (const cron of ['0 0 12 1 * ?', '0 0 12 ? * FRI#2', '0 12 ? * MON-FRI', '0 12 * * 1-5'])
-      for (const timeZone of ['GMT', 'utc', 'Japan']) assert.ok(new CronTimes(cron, timeZone, 0).after(0) > 0)
+      for (const timeZone of ['GMT', 'utc', 'Japan']) assert.ok(CronTimes.of(cron, timeZone).after(0) > 0)
   })
 
   it('accepts a short name of a zone that has one meaning, and follows its summer time', () => {
     const hourIn = (zone: string): number =>
-      new Date(new CronTimes('0 12 * * *', zone, 0).after(Date.UTC(2030, 6, 1))).getUTCHours()
+      new Date(CronTimes.of('0 12 * * *', zone).after(Date.UTC(2030, 6, 1))).getUTCHours()
     assert.deepEqual(['WET', 'CET', 'EET', 'HST', 'PRC', 'UCT'].map(hourIn), [11, 10, 9, 22, 4, 12])
   })
 
   it('runs on the days that match either day field, even if one has a step', () => {
-    const times = new CronTimes('0 0 */2 * 1', 'UTC', 0)
+    const times = CronTimes.of('0 0 */2 * 1', 'UTC')
     const dayAfter = (day: number): number => new Date(times.after(Date.UTC(2030, 0, day))).getUTCDate()
     assert.deepEqual([11, 13, 14, 15].map(dayAfter), [13, 14, 15, 17])
   })
 
   it('refuses times that make no sense', async () => {
-    const keeper = await served.connect()
+    await using w = await world()
+    const keeper = await w.t.connect()
     const crons = ['nightly', '0 25 * * *', '0 0 30 2 *', '2099-01-01T00:00:00', 5 as never].map((cron) => ({
       cron,
     }))

@@ -180,7 +180,6 @@ export class World {
   get ports(): Ports {
     return {
       clock: this.clock,
-      wallMs: () => this.clock.nowMs(),
       connector: this.connector,
       random: () => this.#chance(),
     }

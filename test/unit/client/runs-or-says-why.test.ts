@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { describe, it } from 'node:test'
 import { ScheduleMissedError } from '../../../src/client/index.js'
 import { withOutcome } from '../../../src/client/outcome.js'
-import { CronTimes } from '../../../src/client/primitives/schedules/cron-times.js'
+import { CronTimes } from '../../../src/platform/cron/cron-times.js'
 import { testCluster } from '../../../src/testing/index.js'
 
 const DUE = '2026-01-01T16:00:00.000Z'
@@ -111,21 +111,20 @@ for (const [kind, options] of Object.entries(KINDS))
       await w.host(options)
       await w.t.advance('25s')
       assert.equal(w.missed().length, 1)
-      assert.match(w.missed()[0].message, /suspended.*lockkeeper resume 'job'/)
+      assert.match(w.missed()[0].message, /suspended.*lockkeeper resume/)
     })
 
-    it('says that the cooldown of a longer period holds it up', async () => {
+    it('waits for the end of a longer period only with every, where a steal ends that', async () => {
       await using w = await world()
       const first = await w.host({ every: '7d' })
       await w.t.advance('100ms')
       await first.close()
       await w.host(options)
       await w.t.advance('5s')
-      assert.equal(w.missed().length, 1)
-      assert.match(w.missed()[0].message, /cooldown.*lock --steal 'job'/)
+      assert.equal(w.completed.length, kind === 'every' ? 1 : 2)
       await (await (await w.t.connect()).lock('job', { steal: true })).release()
       await w.t.advance('1s')
-      assert.equal(w.completed.length, kind === 'cron' ? 1 : 2)
+      assert.equal(w.completed.length, 2)
     })
   })
 
@@ -188,7 +187,7 @@ describe('a time of cron', () => {
       ['30 * * * *', 'Europe/Berlin', '2026-10-24T22:00Z', 20],
     ]
     for (const [cron, zone, midnight, count] of days) {
-      const times = new CronTimes(cron, zone, 0)
+      const times = CronTimes.of(cron, zone)
       const fromMs = Date.parse(midnight)
       const runs = []
       for (let ms = times.after(fromMs); ms < fromMs + 20 * 3_600_000; ms = times.after(ms)) runs.push(ms)
@@ -211,7 +210,7 @@ describe('a run whose host dies', () => {
       assert.equal(w.completed.length, 0)
       assert.deepEqual(
         w.errors.map(({ name, outcome }) => `${name} ${outcome}`),
-        kind === 'cron' ? ['NoResultError unknown'] : [],
+        ['NoResultError unknown'],
       )
       await w.t.advance('25s')
       assert.equal(w.completed.length, 1)
@@ -228,7 +227,8 @@ describe('a run whose host dies', () => {
     await w.t.advance('15s')
     await lock.release()
     await w.t.advance('15s')
-    assert.deepEqual([w.completed.length, w.errors], [1, []])
+    assert.deepEqual([w.completed.length, w.errors.length], [1, 1])
+    assert.match(String(w.errors), /cannot start: its name is held/)
   })
 })
 

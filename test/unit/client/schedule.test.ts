@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { before, describe, it } from 'node:test'
-import { type Keeper, type ScheduledRun, ScheduleOverrunError } from '../../../src/client/index.js'
+import { cronTask, type Keeper, type ScheduledRun, ScheduleOverrunError } from '../../../src/client/index.js'
+import { testCluster } from '../../../src/testing/index.js'
 import { World } from './peer.js'
 import { Served, until, waiting } from './served.js'
 
@@ -92,8 +93,8 @@ describe('a schedule', () => {
     assert.equal(errors.length, 1)
   })
 
-  it('moves to another host when its own is lost, after the cooldown', async () => {
-    const everyMs = 60_000
+  it('moves to another host for the next period when its lock is taken by force', async () => {
+    const everyMs = 1_000
     const errors: unknown[] = []
     const tokens: number[] = []
     let end = (): void => undefined
@@ -130,14 +131,21 @@ describe('a schedule', () => {
     end()
   })
 
-  it('ends when its keeper is closed, and leaves no claim in the queue', async () => {
+  it('ends when its keeper is closed, and leaves its run to another host', async () => {
     const closed = await served.connect()
-    await using _held = await ann.lock('closed')
-    const schedule = closed.schedule('closed', { every: '1000ms', onError: fail }, () => assert.fail('ran'))
-    await until(async () => (await bob.get('closed')).waiterCount === 1)
+    await ann.suspend('closed')
+    const errors: unknown[] = []
+    const options = { every: '1h', onError: (error: unknown) => errors.push(error) } as const
+    const schedule = closed.schedule('closed', options, () => assert.fail('ran'))
+    await until(() => errors.length > 0)
     await closed.close()
     await schedule.stop()
-    assert.equal((await bob.get('closed')).waiterCount, 0)
+    await ann.resume('closed')
+    await new Promise((work) => bob.schedule('closed', options, work))
+    assert.match(
+      errors.join('|'),
+      /^ScheduleMissedError: the run of "closed" cannot start: its name is suspended[^|]*$/,
+    )
   })
 
   it('refuses invalid options', async () => {
@@ -157,58 +165,85 @@ describe('a schedule', () => {
   })
 })
 
-describe('a schedule by a fake clock', () => {
-  const everyMs = 2_000
-
-  /** The cooldown after a run that took this long. */
-  async function cooldownAfter(tookMs: number, whenLate: 'skip' | 'queue'): Promise<number> {
-    const world = new World()
-    const keeper = await world.connect()
-    const work = () => new Promise<void>((resolve) => void world.clock.after(tookMs, resolve))
-    const schedule = keeper.schedule('late', { every: `${everyMs}ms`, whenLate, onError: fail }, work)
-    await world.clock.turn()
-    world.link.grant(world.link.last('acquire'), 7)
-    await world.clock.pass(tookMs)
-    await world.clock.turn()
-    const { operation } = world.link.last('release')
-    assert.ok(operation?.$case === 'release')
-    world.link.answer(world.link.last('release'), { $case: 'release', value: {} })
-    await schedule.stop()
-    return operation.value.cooldownMs
+describe('a period of two seconds', () => {
+  /** The time from the start of a run that takes this long to the start of the next, in tenths of a second. */
+  async function distanceAfter(tookMs: number, whenLate: 'skip' | 'queue'): Promise<number> {
+    await using t = await testCluster({ nodes: 1 })
+    const starts: number[] = []
+    let end = (): void => undefined
+    const first = new Promise<void>((resolve) => (end = resolve))
+    const keeper = await t.connect()
+    keeper.schedule(
+      'late',
+      { every: '2s', whenLate, onError() {} },
+      () => starts.push(t.now.getTime()) && first,
+    )
+    await t.advance(`${tookMs}ms`)
+    end()
+    await t.advance('2s')
+    return Math.round((starts[1]! - starts[0]!) / 100)
   }
 
-  it('sets a cooldown for what is left of the period', async () => {
-    assert.equal(await cooldownAfter(500, 'skip'), 1_500)
-    assert.equal(await cooldownAfter(500, 'queue'), 1_500)
+  it('counts from the start of a run', async () => {
+    assert.equal(await distanceAfter(500, 'skip'), 20)
+    assert.equal(await distanceAfter(500, 'queue'), 20)
   })
 
-  it('that is late waits for the next multiple of the period, or runs at once', async () => {
-    assert.equal(await cooldownAfter(2_500, 'skip'), 1_500)
-    assert.equal(await cooldownAfter(2_500, 'queue'), 0)
+  it('waits for its next multiple after a run that has outlasted it, or is due at once', async () => {
+    assert.equal(await distanceAfter(2_500, 'skip'), 40)
+    assert.equal(await distanceAfter(2_500, 'queue'), 25)
   })
+})
 
-  it('holds its name until the period is over if the cooldown is refused', async () => {
+describe('a host', () => {
+  async function start(work: (run: ScheduledRun) => unknown) {
     const world = new World()
     const keeper = await world.connect()
-    const errors: unknown[] = []
-    let runs = 0
-    const options = { every: `${everyMs}ms`, onError: (error: unknown) => errors.push(error) }
-    const schedule = keeper.schedule('full', options, () => {
-      runs++
-    })
+    const errors: { code?: string }[] = []
+    const schedule = keeper.schedule('job', { every: '1h', onError: (error) => errors.push(error!) }, work)
     await world.clock.turn()
-    const { link } = world
-    link.grant(link.last('acquire'), 7)
-    await world.clock.turn()
-    link.refuse(link.last('release'), 'LIMIT')
-    await world.clock.pass(1_900)
-    assert.deepEqual([runs, link.count('release'), link.count('acquire')], [1, 1, 1])
-    assert.equal((errors[0] as { code: string }).code, 'LIMIT')
-    await world.clock.pass(200)
-    assert.equal(link.count('release'), 2)
-    link.answer(link.last('release'), { $case: 'release', value: {} })
-    await world.clock.turn()
-    assert.equal(link.count('acquire'), 2)
+    return { world, link: world.link, errors, schedule }
+  }
+
+  it('reports that the nodes have no schedules yet, and offers again', async () => {
+    const { world, link, errors, schedule } = await start(assert.fail)
+    link.refuse(link.last('acquire'), 'UNSUPPORTED')
+    await world.clock.pass(500)
+    assert.deepEqual([errors.map(({ code }) => code), link.count('acquire')], [['UNSUPPORTED'], 2])
     await schedule.stop()
+  })
+
+  it('with cronTask rejects if the nodes have no schedules yet', async () => {
+    const world = new World()
+    const task = cronTask(await world.connect(), 'job', { atLeast: '1m' }, assert.fail)()
+    const rejected = assert.rejects(task, { code: 'UNSUPPORTED', outcome: 'notDone' })
+    await world.clock.turn()
+    world.link.refuse(world.link.last('acquire'), 'UNSUPPORTED')
+    await rejected
+  })
+
+  for (const [thrown, message] of [
+    [new Error('declined'), 'declined'],
+    [new Error(`${'x'.repeat(199)}😀`), `${'x'.repeat(199)}?`],
+    [Object.create(null), ''],
+  ])
+    it(`records a failure with a message of ${message.length} characters before it offers again`, async () => {
+      const { world, link, schedule } = await start(() => Promise.reject(thrown))
+      link.grant(link.last('acquire'), 7)
+      await world.clock.pass(500)
+      const { failed, result } = link.last('finish').operation.value
+      assert.deepEqual([failed, result, link.count('acquire')], [true, message, 1])
+      link.answer(link.last('finish'), { $case: 'finish', value: { recorded: true } })
+      await world.clock.turn()
+      assert.equal(link.count('acquire'), 2)
+      await schedule.stop()
+    })
+
+  it('that is stopped between the grant and the work says that nothing was done', async () => {
+    const { world, link, schedule } = await start(assert.fail)
+    link.grant(link.last('acquire'), 7)
+    await schedule.stop()
+    await world.clock.turn()
+    assert.equal(link.last('finish').operation.value.notDone, true)
   })
 })

@@ -39,7 +39,7 @@ describe('a scheduled run at a shutdown', () => {
     for (const [ending, [work, givesUp]] of Object.entries(endings))
       for (const more of [{}, { strict: false }]) {
         const isRepeated = givesUp && (more.strict === false || ending === 'throws an error that is notDone')
-        const isReported = givesUp && !isRepeated && 'cron' in when
+        const isReported = givesUp && (!isRepeated || ending === 'outlasts its process')
         it(`of ${kind}${'strict' in more ? ' that may repeat' : ''} is ${isRepeated ? '' : 'not '}repeated if it ${ending}`, async () => {
           await using t = await twoHosts()
           t.old.schedule('job', { ...when, ...more, onError() {} }, work)
@@ -49,10 +49,9 @@ describe('a scheduled run at a shutdown', () => {
             seen.push('run'),
           )
           await t.advanceUntil(t.old.close({ waitMs: 1_000 }))
-          if ('atLeast' in when) assert.ok(!seen.includes('run'))
           t.freeze(t.old)
           await t.advance(ending === 'outlasts its process' ? '30s' : '10s')
-          assert.deepEqual(seen, isRepeated ? ['run'] : isReported ? ['unknown'] : [])
+          assert.deepEqual(seen, [...(isReported ? ['unknown'] : []), ...(isRepeated ? ['run'] : [])])
           assert.ok((await t.next.get('job')).cooldownLeftMs <= 3_600_000)
         })
       }

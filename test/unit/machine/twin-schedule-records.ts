@@ -125,7 +125,12 @@ export class TwinScheduleRecords extends TwinOnce {
       endMs: this.now.wallMs,
     })
     if (reason === 'dropped') schedule.times = schedule.times.filter(({ key }) => !due.times.includes(key))
-    else if (reason !== 'oldHost') this.addReport(schedule, 'skipped', reason, dueMs)
+    else if (reason !== 'oldHost') {
+      const living = this.offersOf(schedule).filter((each) => !this.isOver(each))
+      const ttls = living.map(({ session }) => this.sessions.find(({ id }) => id === session)!.ttlMs)
+      const isOfOutage = reason === 'missed' || reason === 'late'
+      this.addReport(schedule, 'skipped', reason, dueMs, isOfOutage ? this.at + 2 * Math.max(0, ...ttls) : 0)
+    }
     this.reviewKey(schedule)
   }
 

@@ -51,7 +51,7 @@ export class Election {
     assertKnown(options, { ...CLAIM_OPTIONS, lockDelayMs: true, maxHoldMs: true })
     const { lockDelayMs = 0 } = options
     const request = toAcquireRequest(this.name, { ...options, data: value }, { lockDelayMs })
-    request.usualHoldMs = Number.POSITIVE_INFINITY
+    request.isStandby = true
     request.purpose = 'leadership'
     using over = new AnySignal(options.signal, this.#context.shutdown.finishing)
     return heldOf(await this.#context.acquire(HeldLeadership, request, { ...options, signal: over.signal }))

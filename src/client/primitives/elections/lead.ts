@@ -64,7 +64,7 @@ export async function lead(
   const { value = '', lockDelayMs = 0, onError } = options
   if (onError !== undefined) assertFunction('onError', onError, 'console.error')
   const request = toAcquireRequest(name, { ...options, data: value }, { lockDelayMs })
-  request.usualHoldMs = Number.POSITIVE_INFINITY
+  request.isStandby = true
   request.purpose = 'leadership'
   using over = new AnySignal(options.signal, context.shutdown.finishing)
   const { signal } = over

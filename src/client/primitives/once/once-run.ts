@@ -2,7 +2,7 @@ import { backoffMs } from '../../../platform/backoff.js'
 import { pause } from '../../../platform/pause.js'
 import { randomKey } from '../../../platform/random.js'
 import type { FinishRequest } from '../../../protocol/lockkeeper/v1/lockkeeper.js'
-import { KeeperClosedError, LockkeeperError, RefusedError } from '../../errors.js'
+import { KeeperClosedError, RefusedError } from '../../errors.js'
 import type { ScopedRequest } from '../../handles/claim-options.js'
 import { releaseQuietly } from '../../handles/held-claim.js'
 import { currentOrigin } from '../../handles/lock-context.js'
@@ -10,10 +10,8 @@ import { UNNUMBERED } from '../../handles/operations.js'
 import type { WaitOptions } from '../../handles/wait-options.js'
 import { abortErrorOf } from '../../outcome.js'
 import type { ClientContext } from '../context.js'
+import { hasCode, RETRY_FIRST_MS, RETRY_MAX_MS, recordOutcome } from '../record-outcome.js'
 import { WorkClaim } from './work-claim.js'
-
-const RETRY_FIRST_MS = 100
-const RETRY_MAX_MS = 5_000
 
 /** One call's use of a key: `take` it, and then `finish`. The cluster knows the call by a random number, its run. */
 export class OnceRun {
@@ -52,10 +50,9 @@ export class OnceRun {
    * until the keeper is closed or the record would have expired. Resolves with false then, or if the key has another holder or record by now.
    */
   async finish(held: WorkClaim, result: string | undefined): Promise<boolean> {
-    const afterSession = held.isInDoubt ? held.sessionId : 0
-    const isUsable = held.handleState === 'kept' || (held.handleState === 'live' && held.state !== 'lost')
-    const outcome = isUsable && held.releaseWith({ finish: this.#toFinish(result, 0) }).catch(() => 'refused')
-    if ((await outcome) === 'released' || (await this.#record(result, afterSession))) return true
+    const outcome =
+      held.canFinish && held.releaseWith({ finish: this.#toFinish(result, 0) }).catch(() => 'refused')
+    if ((await outcome) === 'released' || (await this.#record(result, 0))) return true
     await releaseQuietly(held)
     return false
   }
@@ -77,28 +74,9 @@ export class OnceRun {
     }
   }
 
-  /** Its first request is made before it returns, so that a closing keeper still sends it. Never rejects. */
-  async #record(
-    result: string | undefined,
-    afterSession: number,
-    after?: Promise<unknown>,
-  ): Promise<boolean> {
-    const { clock, random, shutdown } = this.#context
-    const untilMs = clock.nowMs() + this.#request.ttlMs! + this.#request.lockDelayMs
-    let failures = 0
-    do {
-      const beganMs = clock.nowMs()
-      try {
-        return await this.#context.finish(this.#toFinish(result, afterSession), after)
-      } catch (error) {
-        if (hasCode(error, 'UNSUPPORTED') || hasCode(error, 'INVALID')) break
-        // A failed connection has taken its time. Without a pause, this request is the first one of the next session.
-        const isOutage = hasCode(error, 'NOT_CONNECTED') || hasCode(error, 'SESSION_LOST')
-        if (isOutage && clock.nowMs() - beganMs >= RETRY_FIRST_MS) continue
-        await pause(clock, backoffMs(failures++, RETRY_FIRST_MS, RETRY_MAX_MS, random), shutdown.closed)
-      }
-    } while (!shutdown.closed.aborted && clock.nowMs() < untilMs)
-    return false
+  #record(result: string | undefined, afterSession: number, after?: Promise<unknown>): Promise<boolean> {
+    const limitMs = this.#request.ttlMs! + this.#request.lockDelayMs
+    return recordOutcome(this.#context, this.#toFinish(result, afterSession), { limitMs, after })
   }
 
   #toFinish(result: string | undefined, afterSession: number): FinishRequest {
@@ -115,8 +93,4 @@ export class OnceRun {
       fingerprint: repeatable ? fingerprint : '',
     }
   }
-}
-
-function hasCode(error: unknown, code: LockkeeperError['code']): error is LockkeeperError {
-  return error instanceof LockkeeperError && error.code === code
 }

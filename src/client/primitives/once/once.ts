@@ -76,7 +76,6 @@ export async function once<T>(
   key: string,
   work: (claim: WorkClaim) => T | Promise<T>,
   options: OnceOptions,
-  usualHoldMs?: number,
 ): Promise<Jsonified<T>> {
   assertKnown(options, { ...ONCE_OPTIONS, fingerprint: true })
   assertFunction('work', work, 'async (claim) => …')
@@ -86,7 +85,6 @@ export async function once<T>(
   request.ttlMs = toKeptMs('ttl', options.ttl)
   request.repeatable = !strict
   request.description = toDescription((options as Described)[DESCRIPTION])
-  if (usualHoldMs !== undefined) request.usualHoldMs = usualHoldMs
   const run = new OnceRun(context, request)
   const held = await run.take(options)
   if (typeof held === 'string') return decodeResult<T>(key, held)

@@ -3,12 +3,10 @@ import type { HandleEvent } from '../../handles/handle-state.js'
 import { HeldClaim } from '../../handles/held-claim.js'
 import { LOST_KEYS, type WorkKind } from '../../shutdown/running-work.js'
 
-/** The handle of a key of `once()`. */
+/** The handle of work whose outcome the cluster records: a key of `once()`, or a scheduled run. */
 export class WorkClaim extends HeldClaim {
   /** True once strict work may have taken effect. */
   hasBegun = false
-  /** True while a request that would begin strict work has had no reply. */
-  isInDoubt = false
   #endLostWork: (() => void) | undefined
 
   /** True if the cluster may count its work as begun. */
@@ -16,19 +14,9 @@ export class WorkClaim extends HeldClaim {
     return !this.request.repeatable
   }
 
-  get sessionId(): number {
-    return this.session.id
-  }
-
-  /** Turns a repeatable claim into a strict one. Resolves with false if the work must not begin. Never rejects. */
-  async makeStrict(): Promise<boolean> {
-    this.request.repeatable = false
-    this.isInDoubt = true
-    const value = { ...this.request, ifAvailable: true }
-    const reply = await this.session.call({ $case: 'acquire', value }).catch(() => undefined)
-    this.isInDoubt = reply === undefined
-    this.hasBegun = reply?.$case === 'acquire' && reply.value.token === this.token && this.isHeld
-    return this.hasBegun
+  /** True if its own session can still record the outcome together with the release. */
+  get canFinish(): boolean {
+    return this.handleState === 'kept' || (this.handleState === 'live' && this.state !== 'lost')
   }
 
   override beginWork(kind: WorkKind): () => void {

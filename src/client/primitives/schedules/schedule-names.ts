@@ -1,10 +1,17 @@
 /** Schedules with one name take turns, because each takes the other for the same job on another host. So a keeper has one for each name. */
+import type { CronTimes } from '../../../platform/cron/cron-times.js'
 import { quote, RefusedError } from '../../errors.js'
-import type { ClientCronTimes } from './cron-times.js'
 
-/** The times of one schedule; undefined with `every`. */
+/** A cron expression with its zone. */
+export interface NamedCron {
+  readonly times: CronTimes
+  /** It is the same for expressions that differ only in spaces and case. */
+  readonly spelling: string
+}
+
 interface NamedSchedule {
-  readonly times: ClientCronTimes | undefined
+  /** Undefined with `every`. */
+  readonly cron: NamedCron | undefined
 }
 
 export class ScheduleNames {
@@ -15,14 +22,14 @@ export class ScheduleNames {
    *
    * @throws RefusedError `INVALID` if the name is in use otherwise
    */
-  add(name: string, times: ClientCronTimes | undefined): () => void {
+  add(name: string, cron: NamedCron | undefined): () => void {
     const others = this.#byName.get(name) ?? []
-    if (others.some((other) => !times || !other.times || other.times.spelling === times.spelling))
+    if (others.some((other) => !cron || !other.cron || other.cron.spelling === cron.spelling))
       throw new RefusedError(
         'INVALID',
         `this keeper has a schedule named ${quote([name])} already, and the two would take turns; use another name, or stop that one first`,
       )
-    const added = { times }
+    const added = { cron }
     this.#byName.set(name, [...others, added])
     return () => {
       const left = this.#byName.get(name)?.filter((other) => other !== added) ?? []
@@ -33,6 +40,8 @@ export class ScheduleNames {
 
   /** True if several schedules of the name have this time. */
   isShared(name: string, timeMs: number): boolean {
-    return (this.#byName.get(name) ?? []).filter(({ times }) => times?.includes(timeMs)).length > 1
+    return (
+      (this.#byName.get(name) ?? []).filter(({ cron }) => cron?.times.after(timeMs - 1) === timeMs).length > 1
+    )
   }
 }

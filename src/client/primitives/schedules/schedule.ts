@@ -1,17 +1,19 @@
+import { CronTimes } from '../../../platform/cron/cron-times.js'
+import { InputError } from '../../../platform/input/input-error.js'
 import { callSafely } from '../../call-safely.js'
-import { RefusedError } from '../../errors.js'
-import { toAcquireRequest } from '../../handles/claim-options.js'
+import { RefusedError, ScheduleMissedError } from '../../errors.js'
 import { assertKnown } from '../../known-options.js'
 import { KEPT_MS_MAX, toKeptMs, toWholeMs } from '../../options.js'
 import { AnySignal } from '../../time/any-signal.js'
 import type { Duration } from '../../time/durations.js'
 import type { ClientContext } from '../context.js'
 import { repeat } from '../repeat.js'
-import { ClientCronTimes } from './cron-times.js'
-import { CronTurns } from './cron-turns.js'
-import { PeriodTurns } from './period-turns.js'
-import type { ScheduleNames } from './schedule-names.js'
+import { type HostOffer, toOfferRequest } from './offered-run.js'
+import type { NamedCron, ScheduleNames } from './schedule-names.js'
 import { ScheduledJob, type ScheduledRun } from './scheduled-job.js'
+
+const SHARED_TIME =
+  'another schedule of this name has the same time, and only one of them runs; give each a name of its own'
 
 export interface ScheduleOptions {
   /** From the start of one run to the start of the next; up to 31 days. Give this or `cron`. */
@@ -22,10 +24,7 @@ export interface ScheduleOptions {
   readonly timeZone?: string
   /** After this time the run's signal is aborted, and another host may run. By default a run may take any time. */
   readonly atMost?: Duration
-  /**
-   * For this long after the start of a run nobody starts another one, even if its host is lost. 0 by default. If the host is lost, the time
-   * starts again when the cluster notices that.
-   */
+  /** For this long after the start of a run nobody starts another one, even if its host is lost; up to 31 days. 0 by default. */
   readonly atLeast?: Duration
   /** After a run that lasted beyond the time of the next one: `skip`, by default, waits for the time after that; `queue` runs at once. */
   readonly whenLate?: 'skip' | 'queue'
@@ -34,7 +33,7 @@ export interface ScheduleOptions {
    * `NotDoneError`. With false, another host starts it again.
    */
   readonly strict?: boolean
-  /** Shown to operators: which client this is. */
+  /** Shown to operators: which host this is. By default it is the label of the keeper. */
   readonly label?: string
   /** Shown to other clients, with the claim of this host. */
   readonly data?: string
@@ -72,37 +71,37 @@ export class Schedule implements AsyncDisposable {
     assertKnown(options, SCHEDULE_OPTIONS)
     const { atMost, atLeast = 0, label = '', data = '', whenLate = 'skip', strict = true } = options
     this.name = name
-    const times = timesOf(options, context.wallMs())
+    const times = timesOf(options)
     const atMostMs = atMost === undefined ? undefined : toKeptMs('atMost', atMost)
     if (whenLate !== 'skip' && whenLate !== 'queue')
       throw new RefusedError('INVALID', `whenLate is '${whenLate}'; give 'skip' or 'queue'`)
     if (typeof strict !== 'boolean') throw new RefusedError('INVALID', 'strict must be true or false')
     if (typeof options.onError !== 'function')
       throw new RefusedError('INVALID', 'onError is missing; give a function that gets the errors of runs')
-    const atLeastMs = toWholeMs('atLeast', atLeast)
-    // A period has no record, so only the lock delay keeps another host from repeating a run whose host is lost.
-    const lockDelayMs = Math.max(atLeastMs, strict && typeof times === 'number' ? times : 0)
-    const request = toAcquireRequest(name, { label, data }, { minHoldMs: atLeastMs, lockDelayMs })
-    this.#stopping.signal.addEventListener(
-      'abort',
-      names.add(name, typeof times === 'number' ? undefined : times),
-    )
+    const atLeastMs = toWholeMs('atLeast', atLeast) && toKeptMs('atLeast', atLeast)
     const report = (error: unknown): void => callSafely(() => options.onError(error))
+    const { cron, ...when } = times
+    const policy = { atLeastMs, queueWhenLate: whenLate === 'queue', repeatable: !strict }
+    const offer: HostOffer = { name, label, data, report, ...policy, ...when, cron: options.cron ?? '' }
+    // What could not be sent is refused at once.
+    toOfferRequest(offer)
+    this.#stopping.signal.addEventListener('abort', names.add(name, cron))
     const over = new AnySignal(this.#stopping.signal, context.shutdown.finishing)
-    const job = new ScheduledJob(context, name, {
-      request,
+    const job = new ScheduledJob(context, {
+      offer,
       atMostMs,
-      periodMs: () => periodMsOf(times, context.wallMs()),
-      whenLate,
-      isStrict: strict,
-      work,
+      periodMs: (dueMs = 0) => when.everyMs || Math.min(cron!.times.after(dueMs) - dueMs, KEPT_MS_MAX),
+      work: (run) => {
+        if (run.due && names.isShared(name, run.due.getTime()))
+          report(new ScheduleMissedError(name, run.due, SHARED_TIME))
+        return work(run)
+      },
       report,
       over: over.signal,
     })
-    const turns = typeof times === 'number' ? new PeriodTurns(job, times) : new CronTurns(job, times, names)
-    // One run at a time here, even if the work ignores that its signal was aborted.
-    const step = (): Promise<void> => turns.step().finally(() => job.working)
-    this.#ended = repeat(context, over.signal, step, report).finally(() => over[Symbol.dispose]())
+    this.#ended = repeat(context, over.signal, () => job.runNext(), report).finally(() =>
+      over[Symbol.dispose](),
+    )
   }
 
   /** No further run starts here. Resolves when the run in progress has ended. Repeated calls wait for the same run. Never rejects. */
@@ -116,13 +115,23 @@ export class Schedule implements AsyncDisposable {
   }
 }
 
-function periodMsOf(times: number | ClientCronTimes, wallMs: number): number {
-  return typeof times === 'number' ? times : Math.min(times.after(wallMs) - wallMs, KEPT_MS_MAX)
+function timesOf({ every, cron, timeZone }: ScheduleOptions): {
+  everyMs: number
+  timeZone: string
+  cron?: NamedCron
+} {
+  if (cron !== undefined && every === undefined)
+    return { everyMs: 0, timeZone: timeZone ?? 'UTC', cron: toCron(cron, timeZone ?? 'UTC') }
+  if (every !== undefined && cron === undefined && timeZone === undefined)
+    return { everyMs: toKeptMs('every', every), timeZone: '' }
+  throw new RefusedError('INVALID', 'a schedule takes either every, or cron with an optional timeZone')
 }
 
-/** The period in ms, or the times of day. */
-function timesOf({ every, cron, timeZone }: ScheduleOptions, wallMs: number): number | ClientCronTimes {
-  if (cron !== undefined && every === undefined) return new ClientCronTimes(cron, timeZone ?? 'UTC', wallMs)
-  if (every !== undefined && cron === undefined && timeZone === undefined) return toKeptMs('every', every)
-  throw new RefusedError('INVALID', 'a schedule takes either every, or cron with an optional timeZone')
+function toCron(expression: string, timeZone: string): NamedCron {
+  const spelling = `${expression} ${timeZone}`.trim().replace(/\s+/g, ' ').toLowerCase()
+  try {
+    return { times: CronTimes.of(expression, timeZone), spelling }
+  } catch (error) {
+    throw error instanceof InputError ? new RefusedError('INVALID', error.message) : error
+  }
 }

@@ -240,7 +240,7 @@ export class SlowPhase {
     const { clock } = process
     const { ttlMs } = this.#conditions
     const connector = this.#network.connector(process)
-    const ports = { clock, wallMs: clock.nowMs, connector, random: this.#random.fork().next }
+    const ports = { clock, connector, random: this.#random.fork().next }
     return connectWith(ports, addresses ?? this.#cluster.running.map(({ id }) => addressOf(id)), {
       ttlMs,
       connectTimeoutMs: ttlMs / 2,
