@@ -17,6 +17,7 @@ export const COMMANDS: Readonly<Record<string, Readonly<Record<string, CommandLo
     lock: async () => (await import('./commands/lock.js')).addLock,
     elect: async () => (await import('./commands/elect.js')).addElect,
     once: async () => (await import('./commands/once.js')).addOnce,
+    schedule: async () => (await import('./commands/schedule.js')).addSchedule,
     group: async () => (await import('./commands/group.js')).addGroup,
   },
   'Inspect locks and nodes:': {

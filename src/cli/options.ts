@@ -120,10 +120,13 @@ export function quietOption(): Option {
 }
 
 /** Every command that runs a job has these. */
-export function addJobOptions(command: Command): Command {
+export function addJobOptions(
+  command: Command,
+  labelHelp = 'shown by "lockkeeper locks" (default: the command)',
+): Command {
   return command
     .addOption(ttlOption())
-    .addOption(labelOption())
+    .option('--label <text>', labelHelp, validLabel)
     .addOption(leaveRunningOption())
     .addOption(killAfterOption())
     .addOption(signalAllOption())
@@ -167,12 +170,6 @@ function signalAllOption(): Option {
   return new Option(
     '--signal-all',
     'send the first signal to stop to every process of the job, not only to its group',
-  )
-}
-
-function labelOption(): Option {
-  return new Option('--label <text>', 'shown by "lockkeeper locks" (default: the command)').argParser(
-    validLabel,
   )
 }
 

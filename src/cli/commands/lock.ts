@@ -31,7 +31,7 @@ const HELP = `
 Examples:
   lockkeeper lock backup -- ./backup.sh                   wait for the lock
   lockkeeper lock payout --wait 0 -- ./payout             skip if it is taken
-  lockkeeper lock job --wait 0 --min-hold 1h -- ./job     cron on many hosts
+  lockkeeper lock job --wait 0 --min-hold 1h -- ./job     at most once an hour
   lockkeeper lock a/1 --and b/2 -- ./transfer             both locks, or neither
   lockkeeper lock report --shared -- ./read-report        with other readers
   lockkeeper lock licence --of 5 -- ./render              at most 5 at a time

@@ -16,6 +16,8 @@ export interface SessionRequest extends JobFlags {
   /** What is waited for, in messages. */
   readonly target: string
   readonly quiet?: boolean
+  /** The keeper connects at its first use, so a service can begin during an outage. */
+  readonly lazy?: boolean
 }
 
 /** A session with the cluster while a command of ours runs. */
@@ -75,14 +77,14 @@ export function isQuietTry({ quiet = false, waitMs }: SessionRequest): boolean {
 
 /** Rejects as `connect` does. */
 export async function openKeeper(
-  { addresses, ttl: ttlMs, waitMs, quiet }: SessionRequest,
+  { addresses, ttl: ttlMs, waitMs, quiet, lazy = false }: SessionRequest,
   signal: AbortSignal,
 ): Promise<Keeper> {
   const connectTimeoutMs = Math.max(CONNECT_MS_MIN, waitMs || CONNECT_MS)
   const label = sessionLabel()
   // A wrapper that is blocked cannot stop its job, so no thread may keep its locks.
   const times = { ttlMs, maxStallMs: ttlMs, lostMarginMs: lostMarginMs(ttlMs), connectTimeoutMs }
-  const options = { ...times, label, signal }
+  const options = { ...times, label, signal, lazy }
   const keeper = await connect(addresses, options)
   // The user expects a wait within the limit, and cron sends a mail for any output.
   const isSilent = quiet || (waitMs !== undefined && !isatty(process.stderr.fd))
