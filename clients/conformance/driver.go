@@ -22,6 +22,9 @@ import (
 type command struct {
 	ID, Call, Permits, Capacity, Count                      int
 	Op, Addresses, Name, Value, Fingerprint, URL, SQL       string
+	Cron, TimeZone, Label                                   string
+	EveryMs, AtMostMs, AtLeastMs                            int
+	Queues                                                  bool
 	JSON, Ends                                              string
 	Also, Names                                             []string
 	TTLMs, ConnectTimeoutMs, WaitMs, MinHoldMs, LockDelayMs int
@@ -82,6 +85,8 @@ func kindOf(err error) string {
 		return "closed"
 	case errors.Is(err, lockkeeper.ErrNoResult):
 		return "no result"
+	case errors.Is(err, lockkeeper.ErrMissed):
+		return "missed"
 	case errors.As(err, &code):
 		return string(code)
 	}
@@ -181,6 +186,8 @@ func (c command) perform(ctx context.Context) (_ any, err error) {
 			return string(text), err
 		}
 		return result, err
+	case "schedule":
+		err = c.schedule(ctx)
 	case "listen":
 		go func() { <-c.lock().Unsure(); emit("unsure") }()
 		go func() { <-c.lock().ReleaseRequested(); emit("requested " + c.lock().ReleaseNote()) }()
@@ -313,6 +320,20 @@ func (c command) once(ctx context.Context) (any, error) {
 			return json.RawMessage(c.JSON), nil
 		}
 		return c.Result, errors.Join(c.work(), c.fail(ctx))
+	})
+}
+
+func (c command) schedule(ctx context.Context) error {
+	options := lockkeeper.ScheduleOptions{
+		Cron: c.Cron, TimeZone: c.TimeZone, Every: ms(c.EveryMs), AtMost: ms(c.AtMostMs), AtLeast: ms(c.AtLeastMs),
+		QueueWhenLate: c.Queues, Repeatable: c.Strict != nil && !*c.Strict, Label: c.Label,
+		OnError: func(err error) {
+			emit(fmt.Sprintf("%s: error %s, %s: %v", c.Name, kindOf(err), lockkeeper.OutcomeOf(err), err))
+		},
+	}
+	return keeper.Schedule(ctx, c.Name, options, func(ctx context.Context, run lockkeeper.Run) error {
+		emit(fmt.Sprintf("%s: run %d for %d", c.Name, run.Token(), max(run.Due.UnixMilli(), 0)))
+		return errors.Join(c.work(), c.fail(ctx))
 	})
 }
 

@@ -4,7 +4,10 @@ import asyncio
 import json
 import logging
 import sys
+import threading
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
+from functools import partial
 
 import lockkeeper
 from lockkeeper import aio, guard
@@ -16,11 +19,16 @@ KINDS = {
     lockkeeper.LockTimeoutError: "timeout",
     lockkeeper.ClosedError: "closed",
     lockkeeper.NoResultError: "no result",
+    lockkeeper.ScheduleMissedError: "missed",
 }
 
 
 def send(**message):
     print(json.dumps(message) + "\n", end="", flush=True)  # One write keeps the lines of two threads apart.
+
+
+def kind_of(error: BaseException) -> str:
+    return next((KINDS[each] for each in KINDS if isinstance(error, each)), getattr(error, "code", "other"))
 
 
 class Reporter(logging.Handler):
@@ -39,6 +47,7 @@ def value_of(leader):
 class Driver:
     def __init__(self):
         self.locks, self.tasks, self.proceed = {}, {}, asyncio.Event()
+        self.proceed_in_thread = threading.Event()
 
     async def run(self):
         while line := await asyncio.to_thread(sys.stdin.buffer.readline):
@@ -49,7 +58,7 @@ class Driver:
         try:
             send(id=command["id"], value=await self.perform(command))
         except (Exception, asyncio.CancelledError) as error:
-            kind = next((KINDS[each] for each in KINDS if isinstance(error, each)), getattr(error, "code", "other"))
+            kind = kind_of(error)
             send(id=command["id"], error={"kind": kind, "outcome": lockkeeper.outcome_of(error), "message": str(error)})
 
     async def perform(self, c):
@@ -61,12 +70,15 @@ class Driver:
                     logging.getLogger("lockkeeper").addHandler(Reporter())
                     logging.getLogger("lockkeeper").setLevel(logging.INFO)
                 self.keeper = await aio.connect(c["addresses"], lazy=c.get("lazy", False), **times)
+                self.blocking = lockkeeper.connect(c["addresses"], lazy=True, **times)
             case "close":
                 await self.keeper.close()
+                await asyncio.to_thread(self.blocking.close)
             case "cancel":
                 self.tasks[c["call"]].cancel()
             case "proceed":
                 self.proceed.set()
+                self.proceed_in_thread.set()
             case "lock":
                 names, timeout = [name, *c.get("also", [])], 0 if c.get("try") else c.get("waitMs", 0) / 1000 or None
                 options = {"shared": c.get("shared"), "min_hold": c.get("minHoldMs", 0) / 1000, **limits(c)}
@@ -120,6 +132,8 @@ class Driver:
                 options["max_hold"] = limits(c)["max_hold"]
                 result = await self.keeper.once(name, lambda lock: self.work_once(c, lock), ttl=3600, **options)
                 return json.dumps(result) if "json" in c else result
+            case "schedule":
+                await self.schedule(c)
             case "increment":
                 await self.increment(c, lock)
             case op:
@@ -164,6 +178,39 @@ class Driver:
         await (self.increment(c, lock) if "url" in c else self.work(c))
         await self.fail(c.get("ends"), lock)
         return json.loads(c["json"]) if "json" in c else c.get("result")
+
+    async def schedule(self, c: dict) -> None:
+        def on_error(error: Exception) -> None:
+            send(event=f"{c['name']}: error {kind_of(error)}, {lockkeeper.outcome_of(error)}: {error}")
+
+        def announce(run: lockkeeper.Run | aio.Run) -> None:
+            send(event=f"{c['name']}: run {run.token} for {round(run.due.timestamp() * 1000) if run.due else 0}")
+
+        async def work(run: aio.Run) -> None:
+            announce(run)
+            while c.get("pauses") and not self.proceed.is_set():
+                with suppress(asyncio.CancelledError):
+                    await self.proceed.wait()
+            await self.work(c)
+            await self.fail(c.get("ends"), run)
+
+        def work_in_thread(run: lockkeeper.Run) -> None:
+            announce(run)
+            if c.get("pauses"):
+                self.proceed_in_thread.wait()
+            if c.get("ends") == "not done":
+                raise lockkeeper.NotDoneError("declined")
+            if c.get("fails") or (c.get("ends") == "when stopped" and run.wait_ended()):
+                raise RuntimeError("the work has failed")
+
+        options = {key: c[key] for key in ("cron", "strict", "label") if key in c}
+        options |= {"time_zone": c.get("timeZone", ""), "when_late": "queue" if c.get("queues") else "skip"}
+        times = {"every": "everyMs", "at_most": "atMostMs", "at_least": "atLeastMs"}
+        options |= {option: c[key] / 1000 for option, key in times.items() if key in c}
+        if not c.get("blocks"):
+            await self.keeper.schedule(c["name"], work, on_error=on_error, **options)
+        call = partial(self.blocking.schedule, c["name"], work_in_thread, on_error=on_error, **options)
+        await asyncio.get_running_loop().run_in_executor(ThreadPoolExecutor(1), call)
 
     async def fail(self, how, lock):
         match how:

@@ -24,8 +24,11 @@ var (
 	ErrUnavailable = errors.New("the cluster is unavailable")
 	// ErrClosed means that [Keeper.Close] has been called.
 	ErrClosed = errors.New("the keeper is closed")
-	// ErrNoResult means that the work of [Once] has run, and that its result can't be returned.
+	// ErrNoResult means that the work of [Once] has run, and that its result can't be returned. It also reports
+	// a scheduled run that was interrupted.
 	ErrNoResult = errors.New("there is no result")
+	// ErrMissed means that a scheduled run was skipped, or is held up.
+	ErrMissed = errors.New("a run is missed")
 )
 
 // Code is the reason for a refusal, as RefusalCode in the contract names it.

@@ -1,4 +1,4 @@
-// Package lockkeeper is the client of a Lockkeeper cluster: locks, semaphores, elections, groups, and
+// Package lockkeeper is the client of a Lockkeeper cluster: locks, semaphores, elections, groups, schedules, and
 // work that is done once.
 //
 // Everything that is granted is a [Lock]. Its context is cancelled before the cluster can grant it to
@@ -59,9 +59,9 @@ func Connect(ctx context.Context, config Config) (*Keeper, error) {
 // leadership that the program has not released.
 //
 // It waits for those releases for up to two seconds, except for the work that calls it, and as long for the cluster.
-// After that, the keeper renews its session while the work of [Keeper.WithLock], [Election.Lead] or [Once] runs, and
-// for up to five minutes for any other [Lock]. If the process ends first, the locks expire after the TTL. The keeper's
-// goroutines end with the session. The error is always nil.
+// After that, the keeper renews its session while the work of [Keeper.WithLock], [Election.Lead], [Once] or
+// [Keeper.Schedule] runs, and for up to five minutes for any other [Lock]. If the process ends first, the locks
+// expire after the TTL. The keeper's goroutines end with the session. The error is always nil.
 func (k *Keeper) Close() error {
 	k.close(false)
 	return nil

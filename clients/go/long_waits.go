@@ -52,7 +52,7 @@ func (s *session) checkWaits() {
 func (s *session) oldestWaits() map[string]*request {
 	oldest, longBefore := map[string]*request{}, now()-s.config.TTL
 	consider := func(r *request) {
-		if r.claim == nil || r.isResolved || r.since > longBefore {
+		if r.claim == nil || r.isResolved || r.since > longBefore || s.isWaitingOffer(r) {
 			return
 		}
 		for _, name := range r.claim.Names {
@@ -70,6 +70,13 @@ func (s *session) oldestWaits() map[string]*request {
 	}
 	return oldest
 }
+
+func (s *session) isRefused(r *request) bool {
+	return r.refusal != nil && (r.isPostponed || now()-r.refusedAt < 2*s.tickInterval())
+}
+
+// isWaitingOffer reports whether r only waits until its job is due.
+func (s *session) isWaitingOffer(r *request) bool { return r.claim.Schedule != nil && !s.isRefused(r) }
 
 // reportWaits reads one name after the other, and no more once the cluster has failed to reply.
 func (s *session) reportWaits(due map[string]*longWait) {
@@ -143,11 +150,12 @@ func (s *session) reportWait(name string, wait *longWait, older []*handle, state
 	older = slices.DeleteFunc(older, func(l *handle) bool { return s.locks[l.token] == nil })
 	isStandby := r.isCandidate && len(state.GetHolders()) > 0 && state.Holders[0].SessionId != s.id
 	switch self := waitForOneself(r.claim, older, state, s.id); {
+	case s.isWaitingOffer(r):
 	case self != "":
 		reports.always(head + self)
 	case isStandby:
 	case r.isCandidate && s.id == 0: // Lead opens one session after another, and spaces its own reports.
-	case r.refusal != nil && (r.isPostponed || now()-r.refusedAt < 2*s.tickInterval()):
+	case s.isRefused(r):
 		reports.add(slog.LevelWarn, fmt.Sprintf("%sthe cluster does not reply: %v", head, r.refusal))
 	case wait.isDenied && r.isCandidate: // It is probably a standby.
 		reports.add(slog.LevelInfo, head+"this client may not read the name")

@@ -51,11 +51,11 @@ func Once[T any](ctx context.Context, k *Keeper, key string, options OnceOptions
 	var none T
 	options.LockDelay = cmp.Or(options.LockDelay, k.config.TTL)
 	t := &turn{keeper: k, key: key, run: randomKey(), OnceOptions: options}
-	stored, err := t.take(ctx)
+	reply, err := t.take(ctx)
 	if err != nil {
 		return none, err
 	}
-	if stored != nil {
+	if stored := reply.StoredResult; stored != nil {
 		return decodeResult[T](key, stored.Data)
 	}
 

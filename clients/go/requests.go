@@ -38,10 +38,9 @@ type request struct {
 type result struct {
 	lock       *Lock
 	locks      []*Lock
-	stored     *wire.StoredResult
+	reply      *wire.AcquireResponse
 	err        error
 	session    *session // has got the request, if any has
-	asksAgain  bool
 	isRecorded bool
 }
 
@@ -220,8 +219,8 @@ func (s *session) grantedAny(r *request, reply *wire.AcquireAnyResponse) (locks 
 }
 
 func (s *session) granted(r *request, names []string, reply *wire.AcquireResponse) result {
-	if reply.StoredResult != nil || reply.GetAskAgain() {
-		return result{stored: reply.StoredResult, asksAgain: reply.GetAskAgain()}
+	if reply.Token == 0 {
+		return result{reply: reply}
 	}
 	l := s.newHandle(r, grant{names, reply.Token, reply.PermitNumbers})
 	for _, notice := range s.notices {
@@ -237,5 +236,5 @@ func (s *session) granted(r *request, names []string, reply *wire.AcquireRespons
 	if s.config.Logger != nil && r.claim.GetMode() != wire.ClaimMode_CLAIM_MODE_MEMBER {
 		lock.sentinel = newSentinel(l)
 	}
-	return result{lock: lock}
+	return result{lock: lock, reply: reply}
 }

@@ -11,7 +11,7 @@ import (
 // storeTimeout is how long a caller waits for its result to be stored. The keeper goes on trying after that.
 const storeTimeout = time.Minute
 
-// turn is one caller's claim on a key of [Once]. The cluster knows it by a random number, its run.
+// turn is one caller's claim on a key of [Once], or on a scheduled run. The cluster knows it by a random number, its run.
 type turn struct {
 	OnceOptions
 	keeper  *Keeper
@@ -19,10 +19,15 @@ type turn struct {
 	run     uint64
 	session *session // is the one in which the key was last asked for
 	lock    *Lock
+
+	// Only a schedule sets these.
+	offered   *wire.AcquireRequest
+	hasFailed *bool
+	loss      error // is why the lock ends while its work still runs
 }
 
-// take waits until the work may begin, or the key has a stored result.
-func (t *turn) take(ctx context.Context) (*wire.StoredResult, error) {
+// take waits until the work may begin, or the reply has a stored result or a report.
+func (t *turn) take(ctx context.Context) (*wire.AcquireResponse, error) {
 	if err := cmp.Or(
 		checkDuration("the TTL of the result", t.TTL, time.Millisecond, keptMax),
 		checkDuration("the lock delay", t.LockDelay, 0, keptMax),
@@ -32,27 +37,27 @@ func (t *turn) take(ctx context.Context) (*wire.StoredResult, error) {
 	}
 	got := t.acquire(ctx)
 	if got.lock == nil { // A goroutine that withdraws the request may be reading t by now.
-		return got.stored, got.err
+		return got.reply, got.err
 	}
 	t.lock = got.lock
 	err := t.lock.begin(ctx)
 	if err != nil {
 		t.fail(ctx, false)
 	}
-	return nil, err
+	return got.reply, err
 }
 
 // acquire withdraws a strict request that fails, because its grant would record that the work has begun.
 func (t *turn) acquire(ctx context.Context) result {
-	claim := &wire.AcquireRequest{
+	claim := cmp.Or(t.offered, &wire.AcquireRequest{
 		Names: []string{t.key}, Mode: wire.ClaimMode_CLAIM_MODE_WORK, Fingerprint: t.Fingerprint, LockDelayMs: milliseconds(t.LockDelay),
 		Run: &t.run, TtlMs: new(milliseconds(t.TTL)), Repeatable: &t.Repeatable,
-	}
+	})
 	for failures, isReserved := 0, false; ; {
 		got := t.keeper.acquire(ctx, claim, terms{maxHold: t.MaxHold})
 		t.session = cmp.Or(got.session, t.session)
 		switch code := codeOf(got.err); {
-		case got.asksAgain:
+		case got.reply.GetAskAgain():
 			isReserved = true
 		case code == "STALE_REQUEST": // Its reply, a stored result, was lost and has expired since.
 			sleep(ctx, backoff(failures))
@@ -68,15 +73,16 @@ func (t *turn) acquire(ctx context.Context) result {
 
 // failWith ends the turn of work that has returned err, and returns the error for its caller.
 func (t *turn) failWith(ctx context.Context, err error) *Error {
-	hasEffect := mayHaveTakenEffect(err)
-	if !hasEffect && declaresNothingDone(err) {
+	if hasDoneNothing(err) {
 		t.fail(ctx, false)
 		return &Error{Outcome: NotDone, Err: err, fromOnce: true}
 	}
-	isUnknown := hasEffect || !t.Repeatable
+	isUnknown := mayHaveTakenEffect(err) || !t.Repeatable
 	t.fail(ctx, isUnknown)
 	return &Error{Outcome: Unknown, Err: err, fromWork: !isUnknown, fromOnce: true}
 }
+
+func hasDoneNothing(err error) bool { return !mayHaveTakenEffect(err) && declaresNothingDone(err) }
 
 // fail lets the next caller run the work, unless it may have taken effect.
 func (t *turn) fail(ctx context.Context, isUnknown bool) {
@@ -117,7 +123,9 @@ func (t *turn) record(data *string) <-chan bool {
 		return recorded
 	}
 	isHeld := t.lock != nil && t.lock.hasName()
-	if isHeld {
+	if isHeld && t.loss != nil {
+		t.lock.lose(t.loss)
+	} else if isHeld {
 		t.lock.end(Released, errReleased)
 	}
 	first := t.submit(data)
@@ -157,6 +165,7 @@ func (t *turn) submit(data *string) *request {
 	}
 	finish := &wire.FinishRequest{
 		Key: t.key, Run: t.run, Result: data, NotDone: data == nil, TtlMs: milliseconds(t.TTL), Repeatable: t.Repeatable, Fingerprint: t.Fingerprint,
+		Failed: t.hasFailed,
 	}
 	if s != t.session && t.lock == nil { // The acquire may still arrive.
 		finish.AfterSession = t.session.id

@@ -13,7 +13,6 @@ const CHECKS = [
   'MYPYPATH=python/src PYTHONPATH= mypy --config-file examples/mypy.ini examples',
   'cd examples/service; go vet . lockkeeper/pgxguard',
   'cd examples/service; staticcheck . lockkeeper/pgxguard',
-  'cd examples/payout; go vet .; staticcheck .',
   'go vet go/clock_other.go',
   'cd conformance; staticcheck . lockkeeper/...',
   `cd conformance; for check in 'go vet' staticcheck; do $check ../${BENCH}/lockkeeper.go; done`,

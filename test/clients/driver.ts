@@ -46,6 +46,19 @@ export interface DriverOnce extends DriverWork {
   ends?: 'when stopped' | 'timed out' | 'not done' | 'nested not done'
 }
 
+/** With `pauses`, the work ignores its signal until `proceed`. */
+export interface DriverSchedule extends Pick<DriverOnce, 'name' | 'pauses' | 'fails' | 'strict' | 'ends'> {
+  cron?: string
+  timeZone?: string
+  everyMs?: number
+  atMostMs?: number
+  atLeastMs?: number
+  queues?: boolean
+  label?: string
+  /** Python uses its blocking client, whose call cannot be cancelled. */
+  blocks?: boolean
+}
+
 /** A command that acquires returns the token, and prints the event `lost CAUSE` when the library signals a loss. */
 export interface DriverCommands {
   /** With `reports`, it prints each line that the library logs as the event `report TEXT`. Otherwise it configures no logging. */
@@ -98,6 +111,8 @@ export interface DriverCommands {
   /** Prints `term begins` and `term ends`. With `pauses`, the work ignores the end of its term until `proceed`. */
   lead(c: { name: string; value: string; maxHoldMs?: number; pauses?: boolean }): unknown
   once(c: DriverOnce): unknown
+  /** Prints `NAME: run TOKEN for DUE_MS` and `NAME: error KIND, OUTCOME: MESSAGE`. It fails once it has ended. */
+  schedule(c: DriverSchedule): unknown
   increment(c: DriverWork & { token: number }): unknown
 }
 

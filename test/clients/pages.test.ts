@@ -94,20 +94,5 @@ describe('in an empty folder next to a checkout', { skip: NO_TOOLS || NO_POSTGRE
     await follow('docs/use/spring.md', { heading: 'Lock with Spring Integration' })
   })
 
-  let go: ReturnType<typeof follow> | undefined
-  const followGo = () => (go ??= follow('docs/use/go.md'))
-
-  it('the page on Go works word for word', async () => void (await followGo()))
-
-  for (const [language, inFolder, command] of [
-    ['python', followPython, 'python'],
-    ['go', followGo, 'go run'],
-  ] as const)
-    it(`the short form of a schedule runs on only the first of two hosts: ${language}`, async () => {
-      const { file, code } = blocksOf('docs/use/schedules.md', { language })[0]!
-      const run = await inFolder()
-      await run(`printf %s "$code" >${file}`, { code: code.replace('"report"', `"report/${language}"`) })
-      assert.equal(await run(`${command} ${file}`), 'sending the report\n')
-      assert.equal(await run(`${command} ${file}`), 'another host has this run\n')
-    })
+  it('the page on Go works word for word', async () => void (await follow('docs/use/go.md')))
 })

@@ -1,194 +1,295 @@
-/** Runs the payouts in clients/examples on two hosts each, against a provider whose answers the test decides. */
 import assert from 'node:assert/strict'
-import { once } from 'node:events'
-import { createServer, type ServerResponse } from 'node:http'
-import type { AddressInfo } from 'node:net'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { text } from 'node:stream/consumers'
-import { before, describe, it, type TestContext } from 'node:test'
-import { setTimeout as sleep } from 'node:timers/promises'
-import { CLIENTS, CLIENTS_ENVIRONMENT } from '../../scripts/cluster/client-tools.js'
+import { after, before, describe, it } from 'node:test'
+import { CLIENTS_ENVIRONMENT } from '../../scripts/cluster/client-tools.js'
 import { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
-import { effort, fullTest } from '../support/full-run.js'
+import { connect, type Keeper } from '../../src/client/index.js'
+import { fullTest } from '../support/full-run.js'
 import { eventually } from '../support/harness/eventually.js'
 import { Program } from '../support/harness/program.js'
+import { blocksOf } from '../support/pages.js'
+import {
+  ClientDriver,
+  type ClientLanguage,
+  type DriverOptions,
+  type DriverSchedule,
+  STEP_MS_MAX,
+} from './driver.js'
 import { emptyFolder, NO_TOOLS, shell } from './tools.js'
 
-const EXAMPLES = join(CLIENTS, 'examples')
-const WAIT_MS_MAX = 90_000
-const EVERY_TWO_SECONDS = '*/2 * * * * *'
-/** Both hosts start within this time. */
-const START_MS_MAX = 20_000
-const built = emptyFolder()
-const PAYOUTS = {
-  Python: {
-    command: ['python', 'apscheduler_payout.py'],
-    unitTests: 'pytest -p no:cacheprovider test_apscheduler_payout.py',
-  },
-  Go: { command: [join(built, 'payout')], unitTests: 'go -C payout test .' },
+const CLIENTS: Record<string, { language: ClientLanguage; blocks?: boolean }> = {
+  'Python with asyncio': { language: 'Python' },
+  'blocking Python': { language: 'Python', blocks: true },
+  Go: { language: 'Go' },
+}
+const EVERY_SECOND = { cron: '* * * * * *' }
+/** A new period is due at once, so this gives one run. */
+const ONE_RUN = { everyMs: 3_600_000 }
+const NOT_SOON = { cron: '0 0 29 2 *', timeZone: 'Europe/Berlin' }
+const SHORT_TTL_MS = 3_000
+
+interface RecordedRun {
+  outcome: string
+  token: string
+  host: string
+  message: string
 }
 
-interface Call {
-  readonly host: Program
-  readonly key: string
-  readonly response: ServerResponse
+/** A driver whose events about schedules begin with their name. */
+class ScheduleHost implements AsyncDisposable {
+  readonly driver: ClientDriver
+  readonly #blocks: boolean
+
+  constructor(driver: ClientDriver, blocks = false) {
+    this.driver = driver
+    this.#blocks = blocks
+  }
+
+  schedule(name: string, options: Omit<DriverSchedule, 'name'>) {
+    return this.driver.call('schedule', { name, blocks: this.#blocks, ...options })
+  }
+
+  events(name: string, pattern: RegExp): string[] {
+    const own = this.driver.events.filter((event) => event.startsWith(`${name}: `))
+    return own.map((event) => event.slice(name.length + 2)).filter((event) => pattern.test(event))
+  }
+
+  event(name: string, pattern: RegExp, count = 1): Promise<string> {
+    return eventually(
+      `${name} has ${pattern}`,
+      STEP_MS_MAX,
+      () => this.events(name, pattern)[count - 1],
+    ).catch((cause) => assert.fail(`${cause}; the events were:\n${this.events(name, /^/).join('\n')}`))
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.driver[Symbol.asyncDispose]()
+  }
 }
 
-/** One node, two hosts, and a provider that answers at once unless the test waits for a call. */
-class PayoutHosts {
-  readonly hosts: Program[] = []
-  readonly paid: string[] = []
-  cluster!: LocalCluster
-  #holdsNext = false
-  #held: Call | undefined
+describe('a schedule', { skip: NO_TOOLS }, () => {
+  let cluster: LocalCluster
+  let operator: Keeper
+  const hosts: Record<string, ScheduleHost> = {}
+  let names = 0
 
-  async start(t: TestContext, [program, ...args]: string[], settings: NodeJS.ProcessEnv): Promise<void> {
-    const provider = createServer(async (request, response) => {
-      const key = await text(request)
-      this.paid.push(key)
-      if (!this.#holdsNext) return void response.end()
-      this.#holdsNext = false
-      this.#held = { host: this.hosts[Number(request.url!.slice(1))]!, key, response }
+  async function start(client: string, options?: DriverOptions): Promise<ScheduleHost> {
+    const { language, blocks } = CLIENTS[client]!
+    return new ScheduleHost(await ClientDriver.connect(language, cluster.addresses, options), blocks)
+  }
+
+  before(async () => {
+    cluster = await LocalCluster.start({ nodes: 3 })
+    operator = await connect(cluster.addresses, { ttlMs: STEP_MS_MAX, connectTimeoutMs: STEP_MS_MAX })
+    for (const client of Object.keys(CLIENTS)) hosts[client] = await start(client)
+  })
+  after(async () => {
+    await operator?.close()
+    await Promise.all(Object.values(hosts).map((host) => host[Symbol.asyncDispose]())).finally(() =>
+      cluster?.stop(),
+    )
+  })
+
+  function inEach(
+    title: string,
+    run: (host: ScheduleHost, name: string, client: string) => Promise<void>,
+    test = it as typeof fullTest,
+  ): void {
+    describe(title, { concurrency: true }, () => {
+      for (const client of Object.keys(CLIENTS))
+        test(client, () => run(hosts[client]!, `job/${++names}/ü`, client))
     })
-    await once(provider.listen(0, '127.0.0.1'), 'listening')
-    t.after(() => provider.close().closeAllConnections())
-    const cluster = await LocalCluster.start({ nodes: 1 })
-    this.cluster = cluster
-    t.after(() => cluster[Symbol.asyncDispose]())
-    for (const k of [0, 1]) {
-      const env = {
-        ...CLIENTS_ENVIRONMENT,
-        ...settings,
-        LOCKKEEPER_ADDRESSES: cluster.addresses,
-        PROVIDER_URL: `http://127.0.0.1:${(provider.address() as AddressInfo).port}/${k}`,
-        no_proxy: '127.0.0.1',
-        TZ: k === 0 ? 'UTC' : 'Asia/Kolkata',
+  }
+
+  async function recordOf(name: string): Promise<{ runs?: RecordedRun[]; hostCount?: number }> {
+    const response = await fetch(`http://${cluster.adminAddresses[0]}/lockkeeper.v1.Lockkeeper/GetName`, {
+      method: 'POST',
+      headers: { 'content-type': 'application/json' },
+      body: JSON.stringify({ name }),
+    })
+    return ((await response.json()) as { schedule?: object }).schedule ?? {}
+  }
+
+  /** Waits until the runs that have begun have these outcomes, the oldest first. */
+  function recorded(name: string, ...outcomes: string[]): Promise<RecordedRun[]> {
+    return eventually(`${name} has the runs [${outcomes}]`, STEP_MS_MAX, async () => {
+      const runs = ((await recordOf(name)).runs ?? [])
+        .filter(({ outcome }) => !outcome.endsWith('SKIPPED'))
+        .reverse()
+      return outcomes.every((outcome, k) => runs[k]?.outcome === `RUN_OUTCOME_${outcome}`) ? runs : undefined
+    })
+  }
+
+  function hasHosts(name: string, count: number): Promise<unknown> {
+    return eventually(
+      `${name} has ${count} hosts`,
+      STEP_MS_MAX,
+      async () => ((await recordOf(name)).hostCount ?? 0) === count || undefined,
+    )
+  }
+
+  inEach('records a run with its token and its host', async (host, name, client) => {
+    void host.schedule(name, { ...ONE_RUN, label: client })
+    const [run] = await recorded(name, 'SUCCEEDED')
+    assert.equal(await host.event(name, /^run/), `run ${run!.token} for 0`)
+    assert.equal(run!.host, client)
+    assert.deepEqual(host.events(name, /^error/), [])
+  })
+
+  inEach('records and reports a run that fails, does not repeat it, and goes on', async (host, name) => {
+    const [failing, declining] = [`${name}/failing`, `${name}/declining`]
+    void host.schedule(failing, { cron: '*/2 * * * * *', fails: true, strict: false })
+    void host.schedule(declining, { ...ONE_RUN, ends: 'not done' })
+    assert.match((await recorded(failing, 'FAILED', 'FAILED'))[0]!.message, /the work has failed/)
+    await host.event(failing, /^error other, unknown: .*the work has failed/, 2)
+    await host.event(failing, /^run/, 2)
+    const [first, second] = host.events(failing, /^run/).map((event) => Number(event.split(' ')[3]))
+    assert.ok(first! % 2_000 === 0 && second! > first!)
+    await host.event(declining, /^error \w*, not done: .*declined/)
+    assert.equal((await recorded(declining, 'FAILED')).length, 1)
+  })
+
+  inEach('reports a run that is skipped or held up', async (host, name) => {
+    const [skipping, queueing, close] = [`${name}/skipping`, `${name}/queueing`, `${name}/close`]
+    await using lock = await operator.lock([skipping, queueing])
+    void host.schedule(skipping, EVERY_SECOND)
+    void host.schedule(queueing, { ...EVERY_SECOND, queues: true })
+    void host.schedule(close, { ...EVERY_SECOND, atLeastMs: 3_600_000 })
+    await host.event(skipping, /^error missed, not done: .* at 20\S+Z was skipped: its name is held/)
+    await host.event(queueing, /^error missed, not done: .* cannot start: its name is held/)
+    await host.event(close, /^error missed, not done: .* was skipped: another run has begun/)
+    assert.deepEqual([...host.events(skipping, /^run/), ...host.events(queueing, /^run/)], [])
+    await lock.release()
+    await recorded(queueing, 'SUCCEEDED')
+  })
+
+  inEach('stops a run at its limit, and records it as failed', async (host, name) => {
+    void host.schedule(name, { ...ONE_RUN, atMostMs: 100, strict: false, ends: 'when stopped' })
+    await host.event(name, /^error lost, (unknown|not done)/)
+    await hasHosts(name, 1)
+    assert.equal((await recorded(name, 'FAILED')).length, 1)
+  })
+
+  inEach('fails at once with invalid options', async (host, name) => {
+    const invalid = [
+      {},
+      { cron: 'at night' },
+      { cron: '0 0 31 2 *' },
+      { ...EVERY_SECOND, timeZone: 'Europe/Atlantis' },
+      { ...EVERY_SECOND, ...ONE_RUN },
+      { everyMs: -1 },
+      { ...ONE_RUN, atMostMs: -1 },
+    ]
+    for (const options of invalid)
+      await assert.rejects(host.schedule(name, options), { kind: 'INVALID', outcome: 'not done' })
+    assert.deepEqual(await recordOf(name), {})
+  })
+
+  inEach('withdraws its offer when it is stopped', async (host, name) => {
+    const waiting = host.schedule(name, { ...NOT_SOON, blocks: false })
+    await hasHosts(name, 1)
+    await waiting.cancel()
+    await assert.rejects(waiting, { kind: 'cancelled' })
+    await hasHosts(name, 0)
+    assert.deepEqual(host.events(name, /^/), [])
+  })
+
+  inEach(
+    'repeats the run of a lost host only if it is not strict, and takes a late outcome',
+    async (other, name, client) => {
+      const [strict, repeatable] = [`${name}/strict`, `${name}/repeatable`]
+      await using frozen = await start(client, { ttlMs: SHORT_TTL_MS })
+      for (const host of [frozen, other]) {
+        void host.schedule(strict, { ...ONE_RUN, pauses: host === frozen })
+        void host.schedule(repeatable, { ...ONE_RUN, pauses: host === frozen, strict: false })
+        for (const each of [strict, repeatable]) await frozen.event(each, /^run/)
       }
-      const host = new Program(program!, args, { cwd: EXAMPLES, env })
-      t.after(() => host[Symbol.asyncDispose]())
-      this.hosts.push(host)
-    }
-    for (const host of this.hosts) await host.line(/^waiting/)
-  }
-
-  /** The test answers the next call itself. */
-  nextCall(): Promise<Call> {
-    this.#holdsNext = true
-    this.#held = undefined
-    return eventually('a host calls the provider', WAIT_MS_MAX, () => this.#held)
-  }
-
-  other(host: Program): Program {
-    return this.hosts.find((each) => each !== host)!
-  }
-}
-
-function reportOf(host: Program, key: string): Promise<string> {
-  return eventually(`a host reports ${key}`, WAIT_MS_MAX, () =>
-    host.lines.find((line) => line.text.startsWith(`${key}: `))?.text.slice(key.length + 2),
+      frozen.driver.signal('SIGSTOP')
+      await recorded(repeatable, 'INTERRUPTED', 'SUCCEEDED')
+      await other.event(strict, /^error no result, unknown: .* was interrupted: its host lost its session/)
+      await recorded(strict, 'INTERRUPTED')
+      frozen.driver.signal('SIGCONT')
+      await frozen.driver.call('proceed', {})
+      await frozen.event(strict, /^error lost/)
+      assert.equal((await recorded(strict, 'SUCCEEDED')).length, 1)
+      assert.deepEqual(other.events(strict, /^run/), [])
+    },
   )
-}
 
-function skippedBy(host: Program): string[] {
-  return host.lines.flatMap((line) => /^(.+): skipped/.exec(line.text)?.[1] ?? [])
-}
+  inEach('ends at a close, which records how each run has ended', async (other, name, client) => {
+    await using closing = await start(client)
+    const jobs = {
+      finishing: { ...ONE_RUN, pauses: true },
+      strict: { ...ONE_RUN, ends: 'when stopped' },
+      repeatable: { ...ONE_RUN, ends: 'when stopped', strict: false },
+    } as const
+    const waiting = closing.schedule(`${name}/waiting`, NOT_SOON)
+    const calls = Object.entries(jobs).map(([job, options]) => closing.schedule(`${name}/${job}`, options))
+    for (const job of Object.keys(jobs)) await closing.event(`${name}/${job}`, /^run/)
+    await hasHosts(`${name}/waiting`, 1)
+    const closed = closing.driver.call('close', {})
+    await assert.rejects(waiting, { kind: 'closed' })
+    await hasHosts(`${name}/waiting`, 0)
 
-describe('a schedule', { skip: NO_TOOLS, concurrency: effort(2, 1) }, () => {
-  before(() => shell('go -C payout build -ldflags=-w -o "$built" .', { built }, EXAMPLES))
+    await recorded(`${name}/strict`, 'INTERRUPTED')
+    void other.schedule(`${name}/repeatable`, { ...ONE_RUN, strict: false })
+    await recorded(`${name}/repeatable`, 'SUCCEEDED')
+    assert.equal((await operator.get(`${name}/finishing`)).holderCount, 1)
+    await closing.driver.call('proceed', {})
+    await recorded(`${name}/finishing`, 'SUCCEEDED')
+    for (const call of calls) await assert.rejects(call, { kind: 'closed' })
+    await closed
+  })
 
-  for (const [language, { command, unitTests }] of Object.entries(PAYOUTS))
-    describe(`in ${language}`, { concurrency: true }, () => {
-      it('finds the time at which a run was due', async () => void (await shell(unitTests, {}, EXAMPLES)))
+  inEach(
+    'is not reported as a long wait',
+    async (_, name, client) => {
+      await using host = await start(client, { ttlMs: SHORT_TTL_MS, reports: true })
+      await using _lock = await operator.lock([name, `${name}/later`])
+      void host.schedule(name, NOT_SOON)
+      await hasHosts(name, 1)
+      void host.driver.call('lock', { name: `${name}/later` })
+      await host.driver.event(/still waiting for .*later/)
+      assert.deepEqual(
+        host.driver.events.filter((event) => event.includes(`"${name}"`)),
+        [],
+      )
+    },
+    fullTest,
+  )
 
-      it('runs once with a late host, skips what a long run displaces, and finishes at a shutdown', async (t) => {
-        const payout = new PayoutHosts()
-        await payout.start(t, command, { SCHEDULE: EVERY_TWO_SECONDS })
-        const [punctual, late] = payout.hosts as [Program, Program]
-
-        // On a busy machine, the late host may wake only in time for the next run.
-        await eventually('a host starts a run that has ended a second ago', WAIT_MS_MAX, async () => {
-          await late.line(/: done$/, late.lines.length)
-          late.signal('SIGSTOP')
-          const { text: ended } = await punctual.line(/: done$/, punctual.lines.length)
-          await sleep(1_000)
-          const seen = late.lines.length
-          late.signal('SIGCONT')
-          return (await late.line(/^payout/, seen)).text === ended || undefined
-        })
-
-        const long = await payout.nextCall()
-        const callsBefore = payout.paid.length
-        const skipped = await eventually('both hosts skip a run', WAIT_MS_MAX, () => {
-          const ofOther = skippedBy(payout.other(long.host))
-          return skippedBy(long.host).find((key) => key > long.key && ofOther.includes(key))
-        })
-        assert.equal(payout.paid.length, callsBefore)
-
-        long.host.signal('SIGTERM')
-        await payout.other(long.host).line(/: skipped/, payout.other(long.host).lines.length)
-        long.response.end()
-        assert.equal(await reportOf(long.host, long.key), 'done')
-        assert.equal((await long.host.ended()).code, 0)
-        assert.equal((await payout.nextCall()).host, payout.other(long.host))
-
-        assert.ok(!payout.paid.includes(skipped))
-        assert.deepEqual(payout.paid, [...new Set(payout.paid)])
-        for (const key of payout.paid) assert.match(key, /^payout\/[\d-]{10}T\d\d:\d\d:\d[02468]Z$/)
-      })
-
-      /** Returns when the call for a run has failed on both hosts. */
-      async function duringOutage(t: TestContext, SCHEDULE: string): Promise<PayoutHosts> {
-        const payout = new PayoutHosts()
-        await payout.start(t, command, { SCHEDULE })
-        await payout.cluster.node(1).kill()
-        await eventually(
-          'both hosts report a failed call',
-          WAIT_MS_MAX,
-          () => payout.hosts.every(({ stderr }) => stderr.includes(' has not begun: ')) || undefined,
+  describe('of the manual runs', { concurrency: true }, () => {
+    const samples = {
+      python: { build: '', command: 'python "$file"' },
+      go: { build: 'go -C conformance build -ldflags=-w -o "$file.out" "$file"', command: '"$file.out"' },
+    }
+    for (const [language, { build, command }] of Object.entries(samples))
+      it(`in ${language}`, async () => {
+        const [sample] = blocksOf(`docs/use/${language}.md`, { heading: 'Schedule a job' })
+        const file = join(emptyFolder(), sample!.file!)
+        writeFileSync(
+          file,
+          sample!.code.replace('0 2 * * *', EVERY_SECOND.cron).replace('"payout"', `"payout/${language}"`),
         )
-        return payout
-      }
-
-      it('makes up for a run that was due in an outage, unless the host is stopped', async (t) => {
-        const due = new Date(Date.now() + START_MS_MAX)
-        const key = `payout/${due.toISOString().slice(0, 19)}Z`
-        const payout = await duringOutage(t, `${due.getUTCSeconds()} ${due.getUTCMinutes()} * * * *`)
-        const [stopped, staying] = payout.hosts as [Program, Program]
-        stopped.signal('SIGTERM')
-        assert.equal((await stopped.ended()).code, 0)
-        assert.match(await reportOf(stopped, key), /^not done/)
-        await payout.cluster.node(1).start()
-        assert.equal(await reportOf(staying, key), 'done')
-        assert.deepEqual(payout.paid, [key])
+        const env = { ...CLIENTS_ENVIRONMENT, LOCKKEEPER_ADDRESSES: cluster.addresses, file }
+        await shell(build, env)
+        await using program = new Program('bash', ['-c', `exec ${command}`], { env })
+        await program.line(/^paying out for 20.+ with token \d+$/)
+        await recorded(`payout/${language}`, 'SUCCEEDED')
       })
+  })
 
-      fullTest('gives up a run in an outage when the next one is due', async (t) => {
-        const payout = await duringOutage(t, EVERY_TWO_SECONDS)
-        for (const host of payout.hosts) await host.line(/^payout\S+ not done/)
-      })
-
-      const faults = {
-        'an error': ({ response }: Call) => void response.writeHead(500).end(),
-        'a crash': ({ host }: Call) => host.signal('SIGKILL'),
-      }
-      for (const [fault, cause] of Object.entries(faults))
-        for (const isStrict of [true, false])
-          fullTest(
-            `after ${fault}, ${isStrict ? 'leaves a strict run unknown' : 'repeats a run that is not strict'}`,
-            async (t) => {
-              const due = new Date(Date.now() + START_MS_MAX)
-              const payout = new PayoutHosts()
-              const SCHEDULE = `${due.getUTCSeconds()} * * * * *`
-              await payout.start(t, command, { SCHEDULE, STRICT: isStrict ? '1' : '0' })
-              const call = await payout.nextCall()
-              assert.equal(call.key, `payout/${due.toISOString().slice(0, 19)}Z`)
-              cause(call)
-              assert.match(
-                await reportOf(payout.other(call.host), call.key),
-                isStrict ? /^unknown/ : /^done$/,
-              )
-              assert.equal(payout.paid.filter((key) => key === call.key).length, isStrict ? 1 : 2)
-            },
-          )
-    })
+  it('runs each time once on hosts of all languages, also when the leader is killed', async () => {
+    const [name, all] = ['shared', Object.values(hosts)]
+    for (const host of all) for (const _ of [1, 2]) void host.schedule(name, EVERY_SECOND)
+    for (const host of all) await host.event(name, /^run/)
+    await (await cluster.leader()).kill()
+    const runs = () => all.flatMap((host) => host.events(name, /^run/))
+    const count = runs().length
+    await eventually('three more runs begin', STEP_MS_MAX, () => runs()[count + 2])
+    const dues = runs().map((event) => event.split(' ')[3])
+    assert.deepEqual(dues, [...new Set(dues)])
+    for (const host of all) assert.deepEqual(host.events(name, /^error (?!missed)/), [])
+  })
 })

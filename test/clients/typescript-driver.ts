@@ -5,19 +5,23 @@ import {
   connect,
   type Held,
   type Keeper,
+  KeeperClosedError,
   LockTimeoutError,
   NoResultError,
   NotDoneError,
   outcomeOf,
   type Permits,
   reportProgress,
+  type ScheduledRun,
 } from 'lockkeeper'
 import { postgresGuard } from 'lockkeeper/guards'
 import type { Pool } from 'pg'
-import type { DriverCommands, DriverOnce, DriverWork } from './driver.js'
+import type { DriverCommands, DriverOnce, DriverSchedule, DriverWork } from './driver.js'
 
 const KINDS: Record<string, string> = {
   AbortError: 'cancelled',
+  ScheduleMissedError: 'missed',
+  ScheduleOverrunError: 'lost',
   LOCK_LOST: 'lost',
   NOT_CONNECTED: 'unavailable',
   NO_LEADER: 'unavailable',
@@ -34,6 +38,7 @@ const locks = new Map<number, Held>()
 const outer = new Map<number, Held[]>()
 const calls = new Map<number, AbortController>()
 const proceed = new AbortController()
+const closing = new AbortController()
 
 const send = (message: object): void => console.log(JSON.stringify(message))
 
@@ -80,6 +85,30 @@ async function serve({ signal }: Held, pauses: boolean): Promise<void> {
   send({ event: 'term ends' })
 }
 
+async function schedule(c: DriverSchedule, signal: AbortSignal): Promise<void> {
+  const { name, everyMs, atMostMs, atLeastMs, queues, cron, timeZone, label, strict = true } = c
+  const onError = (error: unknown): void => {
+    const { kind, outcome, message } = describe(error)
+    send({ event: `${name}: error ${kind}, ${outcome}: ${message}` })
+  }
+  const times = { cron, timeZone, every: everyMs, atMost: atMostMs, atLeast: atLeastMs }
+  const options = { ...times, whenLate: queues ? 'queue' : 'skip', label, strict, onError } as const
+  await using _ = keeper.schedule(name, options, async (run: ScheduledRun) => {
+    send({ event: `${name}: run ${run.token} for ${run.due?.getTime() ?? 0}` })
+    await work(c)
+    await fail(c, run.signal)
+  })
+  const ended = AbortSignal.any([signal, closing.signal])
+  await once(ended, 'abort')
+  throw ended.reason
+}
+
+function describe(error: unknown) {
+  const { name, code = 'other', message } = error as NodeJS.ErrnoException
+  const outcome = outcomeOf(error).replace('notDone', 'not done')
+  return { kind: KINDS[name] ?? KINDS[code] ?? code, outcome, message }
+}
+
 const commands: {
   [Op in keyof DriverCommands]: (c: Parameters<DriverCommands[Op]>[0], signal: AbortSignal) => unknown
 } = {
@@ -87,7 +116,10 @@ const commands: {
     const log = (line: string): void => send({ event: `report ${line}` })
     keeper = await connect(addresses, { ...options, ...(reports && { logger: { info: log, warn: log } }) })
   },
-  close: () => keeper.close(),
+  close() {
+    closing.abort(new KeeperClosedError())
+    return keeper.close()
+  },
   cancel: ({ call, afterDone }) => calls.get(call)!.abort(afterDone && new NoResultError('other', 'done')),
   listen({ token }) {
     const lock = locks.get(token)!
@@ -160,6 +192,7 @@ const commands: {
       ...(maxHoldMs && { maxHoldMs }),
     })
   },
+  schedule,
   increment: (c) => increment(c, locks.get(c.token)!),
 }
 
@@ -169,9 +202,7 @@ async function reply(line: string): Promise<void> {
   try {
     send({ id, value: (await commands[op as keyof DriverCommands](command, calls.get(id)!.signal)) ?? null })
   } catch (error) {
-    const { name, code = 'other', message } = error as NodeJS.ErrnoException
-    const outcome = outcomeOf(error).replace('notDone', 'not done')
-    send({ id, error: { kind: KINDS[name] ?? KINDS[code] ?? code, outcome, message } })
+    send({ id, error: describe(error) })
   }
 }
 

@@ -64,4 +64,10 @@ describe('a newcomer with "lockkeeper dev"', () => {
     assert.equal(await project.run('sh', '-ec', other.replace(/call Finish.*/, '')), 'charging the card\n')
     assert.equal(await storedBy(other), '(unknown)')
   })
+
+  it('runs a scheduled job over HTTP', { skip: needs('curl', 'jq') }, async () => {
+    const [block] = blocksOf('docs/use/other-languages.md', { heading: 'Schedule a job' })
+    const script = block!.code.replace('127.0.0.1:7301', admin).replace('0 2 * * *', '* * * * * *')
+    assert.equal(await project.run('sh', '-ec', script), 'paying out\n{"recorded":true}')
+  })
 })

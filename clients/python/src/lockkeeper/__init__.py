@@ -6,7 +6,7 @@ with lockkeeper.connect() as keeper, keeper.lock("orders/42", timeout=5) as lock
 ```
 """
 
-from ._blocking import Election, Group, Keeper, Lock, Semaphore, connect
+from ._blocking import Election, Group, Keeper, Lock, Run, Semaphore, connect
 from ._errors import (
     ClosedError,
     InvalidError,
@@ -18,6 +18,7 @@ from ._errors import (
     NotDoneError,
     Outcome,
     RefusedError,
+    ScheduleMissedError,
     StaleTokenError,
     UnavailableError,
     outcome_of,
@@ -43,6 +44,8 @@ __all__ = [
     "NotDoneError",
     "Outcome",
     "RefusedError",
+    "Run",
+    "ScheduleMissedError",
     "Semaphore",
     "StaleTokenError",
     "State",

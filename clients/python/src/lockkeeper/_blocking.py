@@ -3,7 +3,8 @@ import sys
 import time
 from collections.abc import Callable, Generator, Iterable
 from contextlib import closing
-from typing import Any
+from datetime import datetime
+from typing import Any, Literal, NoReturn
 
 from . import _atomic
 from . import _wire_pb2 as wire
@@ -11,7 +12,7 @@ from ._background import Job, StalledError, ignore
 from ._campaign import Campaign
 from ._claim import Claim
 from ._core import Core
-from ._errors import LockTimeoutError
+from ._errors import ClosedError, InvalidError, LockkeeperError, LockTimeoutError
 from ._input import (
     Duration,
     Names,
@@ -19,6 +20,7 @@ from ._input import (
     checked_max_hold,
     checked_name,
     claim_request,
+    offer_request,
     permits_request,
     resize_request,
 )
@@ -28,6 +30,7 @@ from ._lock import BaseLock
 from ._once import Turn
 from ._reads import Holder, LeaderWatch, MemberWatch, holders
 from ._results import Codec
+from ._schedule import Host, Offer, due_of
 from ._settings import Settings, Token
 from ._threads import Wakeup
 from ._writes import Writes
@@ -118,6 +121,15 @@ class Lock(BaseLock):
 
     def _listen(self, listener: Listener) -> None:
         listen_in_thread(listener)
+
+
+class Run(Lock):
+    """The lock under which a scheduled job runs."""
+
+    @property
+    def due(self) -> datetime | None:
+        """The time of `cron` that this run is for, in UTC, also if it is late or repeated. None with `every`."""
+        return due_of(self._claim.due_ms)
 
 
 class Keeper:
@@ -285,7 +297,7 @@ class Keeper:
         writes, take = Writes(transaction.writers if transaction else []), turn.take().block
         claim = transaction.wait(turn.request, take) if transaction else take()
         if not isinstance(claim, Claim):
-            return turn.decode(claim.data)
+            return turn.decode(claim.stored_result.data)
         turn.begin(claim)
         try:
             with writes.noticing():
@@ -300,12 +312,68 @@ class Keeper:
             return turn.report(claim, result, True)
         return turn.report(claim, result, is_pending or turn.succeed(claim, result).block())
 
+    def schedule(
+        self,
+        name: str,
+        work: Callable[[Run], object],
+        *,
+        cron: str = "",
+        time_zone: str = "",
+        every: Duration | None = None,
+        at_most: Duration | None = None,
+        at_least: Duration = 0,
+        when_late: Literal["skip", "queue"] = "skip",
+        strict: bool = True,
+        label: str = "",
+        on_error: Callable[[Exception], object] | None = None,
+    ) -> NoReturn:
+        """Calls `work` on one of all hosts with this schedule, at each time of `cron` or once per period.
+
+        This goes on through outages and failed runs. It raises `InvalidError` for invalid options, and `ClosedError`
+        once the keeper is closed and the run in progress has ended.
+
+        Args:
+            cron: Five fields, or six that begin with the second. `time_zone` is a place, and UTC by default.
+            every: Instead of `cron`, the time from the start of one run to that of the next.
+            at_most: After this time a run has failed and its lock is lost, so that another host may run.
+            at_least: No run begins within this time of the start of another.
+            when_late: With "queue", a run that cannot begin at its time waits. Otherwise it is skipped.
+            strict: With False, another host repeats a run that a crash, a lost session or a shutdown has interrupted.
+            on_error: Gets the errors of runs and outages, and the reason for each run that is skipped, held up or
+                interrupted. By default they are logged. An exception that it raises ends the schedule.
+        """
+        request = offer_request(name, cron, time_zone, every, at_least, when_late, strict, label)
+        host = Host(self._core, request, at_most)
+        on_error = host.log if on_error is None else on_error
+        assert_blocking_function(work)
+        assert_blocking_function(on_error, "on_error")
+        while True:
+            offer = Offer(host)
+            try:
+                claim = offer.claim_of(offer.take().block())
+            except InvalidError, ClosedError:
+                raise
+            except LockkeeperError as error:
+                on_error(error.with_traceback(None))
+                continue
+            failure = None
+            try:
+                _run(work, Run(claim))
+            except Exception as error:
+                failure = error
+            except BaseException as stop:
+                offer.end(claim, stop, is_stopped=True).block()
+                raise
+            for each in (failure, offer.end(claim, failure).block()):
+                if each is not None:
+                    on_error(each)
+
     def close(self) -> None:
         """Tells all holders, and ends all waits and memberships. It frees nothing else that is not released.
 
         This waits for the releases for up to two seconds, and as long for the cluster. After that, the keeper renews
-        its session while a block, a transaction or the work of `once` or `lead` runs, and for up to five minutes for
-        any other `Lock`. A normal exit frees everything, unless another thread of the program still lives.
+        its session while a block, a transaction or the work of `once`, `lead` or `schedule` runs, and for up to five
+        minutes for any other `Lock`. A normal exit frees everything, unless another thread of the program still lives.
         """
         self._core.close().block()
 
@@ -427,5 +495,5 @@ class Group:
                 yield from watch.next().block()
 
 
-def _run[T](work: Callable[[Lock], T], lock: Lock) -> T:
+def _run[T, L: Lock](work: Callable[[L], T], lock: L) -> T:
     return finished(eager(work(lock)), "use lockkeeper.aio")

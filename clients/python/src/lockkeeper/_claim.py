@@ -50,6 +50,7 @@ class Claim:
         self.names = tuple(names)
         self.token = self.fencing_token = grant.token
         self.permit_numbers = tuple(grant.permit_numbers)
+        self.due_ms = grant.due_ms
         self.kind = (wire.CLAIM_MODE_EXCLUSIVE, 0)
         """The mode and the capacity."""
         self.owner, self.lock_delay_ms = wanted.owner, wanted.lock_delay_ms
@@ -60,7 +61,7 @@ class Claim:
         self.lock: weakref.ref[object] | None = None
         """The application's handle. A finalizer would swallow a KeyboardInterrupt, so the session looks instead."""
         self.is_working = False
-        """True from the beginning of the work of `once` until its outcome is sent."""
+        """True from the beginning of the work of `once` or `schedule` until its outcome is sent."""
         self.is_released = False
         """True once the program has released the handle, or its work has ended. The name may still be kept."""
         self.kept_for: set[object] = set()
@@ -174,14 +175,22 @@ class Claim:
     def is_called_by_block(self) -> bool:
         return (self._block_owner == caller() or self in scopes()) and not is_in_signal_handler()
 
-    def end(self, state: State, reason: str, *, is_unexpected: bool = False, keeps_name: bool = False) -> None:
+    def end(
+        self,
+        state: State,
+        reason: str,
+        *,
+        is_unexpected: bool = False,
+        keeps_name: bool = False,
+        error: type[LockLostError] = LockLostError,
+    ) -> None:
         self._check_limit()
         if not self._has_name or self.is_inherited:
             return
         if state == "released" and self.session.lease.state() == "lost":
             self._add_end(_EXPIRED)
         elif not (keeps_name and self._ends):
-            self._add_end(_End(state, reason, is_unexpected, keeps_name=keeps_name))
+            self._add_end(_End(state, reason, is_unexpected, error, keeps_name))
 
     def end_by_close(self, *, is_unexpected: bool = False) -> None:
         self.end("released", "the keeper is closed", is_unexpected=is_unexpected, keeps_name=True)

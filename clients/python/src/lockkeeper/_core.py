@@ -48,7 +48,7 @@ class Core:
 
     async def acquire(self, request: wire.AcquireRequest, max_hold: float = 0, *, is_candidate: bool = False) -> Claim:
         claim = await self.session().acquire(request, max_hold, is_candidate=is_candidate)
-        assert isinstance(claim, Claim), "only work that is done once has a stored result"
+        assert isinstance(claim, Claim), "only `once` and `schedule` get a reply without a token"
         return claim
 
     def hold_any(self, request: wire.AcquireAnyRequest, max_hold: float) -> Job[list[Claim]]:

@@ -1,4 +1,5 @@
 import logging
+from datetime import datetime
 from typing import Any, Literal
 
 from . import _wire_pb2 as wire
@@ -91,7 +92,14 @@ class StaleTokenError(LockLostError):
 
 
 class NoResultError(LockkeeperError):
-    """The work of `once` has run, and its result can't be returned."""
+    """The work of `once` has run, and its result can't be returned. Or a scheduled run was interrupted."""
+
+
+class ScheduleMissedError(LockkeeperError):
+    """A scheduled run was skipped, or is held up."""
+
+    due: datetime | None = None
+    """The time of `cron` that was skipped."""
 
 
 def outcome_of(error: BaseException) -> Outcome:

@@ -104,6 +104,31 @@ def permits_request(
     return request
 
 
+def offer_request(
+    name: str,
+    cron: str,
+    time_zone: str,
+    every: Duration | None,
+    at_least: Duration,
+    when_late: str,
+    strict: bool,
+    label: str,
+) -> wire.AcquireRequest:
+    """Only the cluster reads the expression and its zone."""
+    if bool(cron) == (every is not None) or (time_zone and not cron):
+        raise InvalidError("a schedule takes either every, or cron with an optional time_zone")
+    if when_late not in ("skip", "queue"):
+        raise InvalidError(f'when_late is {when_late!r}; give "skip" or "queue"')
+    if not isinstance(strict, bool):
+        raise InvalidError(f"strict is {strict!r}; give True or False")
+    request = claim_request([name], wire.CLAIM_MODE_SCHEDULE, label=label)
+    request.repeatable, offer = not strict, request.schedule
+    offer.cron, offer.time_zone = checked_text("cron", cron, 1024), checked_text("time_zone", time_zone, 256)
+    offer.every_ms = 0 if every is None else to_ms("every", every, 0.001, KEPT_MAX)
+    offer.at_least_ms, offer.queue_when_late = to_ms("at_least", at_least, 0, KEPT_MAX), when_late == "queue"
+    return request
+
+
 def any_request(names: Names, count: int, lock_delay: Duration, label: str, owner: str) -> wire.AcquireAnyRequest:
     request = wire.AcquireAnyRequest(
         names=_checked_names(names, 128),

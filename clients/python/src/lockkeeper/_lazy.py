@@ -10,17 +10,17 @@ from ._errors import InvalidError
 _REFUSAL = "the work is a generator, which would run after the lock is released; read it to its end inside the work"
 
 
-def assert_eager_function(work: object) -> None:
+def assert_eager_function(work: object, what: str = "the work") -> None:
     if not callable(work):
-        raise InvalidError(f"the work is of type {type(work).__name__}; give a function, and do not call it")
+        raise InvalidError(f"{what} is of type {type(work).__name__}; give a function, and do not call it")
     if _calls(work, inspect.isgeneratorfunction) or _calls(work, inspect.isasyncgenfunction):
         raise InvalidError(_REFUSAL)
 
 
-def assert_blocking_function(work: object) -> None:
-    assert_eager_function(work)
+def assert_blocking_function(work: object, what: str = "the work") -> None:
+    assert_eager_function(work, what)
     if _calls(work, inspect.iscoroutinefunction):
-        raise InvalidError("the work is a coroutine function; use lockkeeper.aio")
+        raise InvalidError(f"{what} is a coroutine function; use lockkeeper.aio")
 
 
 def _calls(work: object, is_of_kind: Callable[[object], bool]) -> bool:

@@ -19,6 +19,15 @@ from ._waiting import spawn, within
 _REFUSAL_AGE_MAX = 0.5
 
 
+def _is_refused(request: Request) -> bool:
+    return bool(request.refusal) and (request.is_postponed or now() - request.refused_at < _REFUSAL_AGE_MAX)
+
+
+def _is_offer(request: Request) -> bool:
+    """An offer waits for as long as its job is not due."""
+    return request.wanted is not None and request.wanted.mode == wire.CLAIM_MODE_SCHEDULE
+
+
 class _Wait(Cadence):
     """Lasts for as long as any acquire has waited long for its name."""
 
@@ -48,6 +57,7 @@ class LongWaits:
         long_before = now() - self._session.settings.ttl
         requests = (*self._session.requests.pending.values(), *self.held_back)
         long = [each for each in requests if each.since <= long_before and each.outcome is None]
+        long = [each for each in long if not _is_offer(each) or _is_refused(each)]
         long.sort(key=lambda each: (each.is_candidate, each.since), reverse=True)
         return {name: request for request in long if request.wanted for name in request.wanted.names}
 
@@ -84,13 +94,15 @@ class LongWaits:
         assert request.wanted
         session = self._session.id
         head = f"still waiting for {quoted(name)} after {duration(now() - request.since)}: "
-        if cause := wait_for_oneself(request.wanted, own, state, session):
+        if _is_offer(request) and not _is_refused(request):
+            pass
+        elif cause := wait_for_oneself(request.wanted, own, state, session):
             report_always(head + cause)
         elif request.is_candidate and state.holders and state.holders[0].session_id != session:
             pass  # It is a healthy standby.
         elif request.is_candidate and not self._session.is_open:
             pass  # `lead` opens one session after another, and spaces its own reports.
-        elif request.refusal and (request.is_postponed or now() - request.refused_at < _REFUSAL_AGE_MAX):
+        elif _is_refused(request):
             report(f"{head}the cluster does not reply: {request.refusal}")
         elif self._waits[name].is_denied:
             level = logging.INFO if request.is_candidate else logging.WARNING  # A candidate is probably a standby.

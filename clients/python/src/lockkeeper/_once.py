@@ -1,11 +1,9 @@
 import asyncio
-import itertools
-import secrets
 from collections.abc import Coroutine
 from typing import Any, NamedTuple
 
 from . import _wire_pb2 as wire
-from ._background import Job, call_soon, ignore
+from ._background import Job, ignore
 from ._claim import Claim
 from ._core import Core
 from ._errors import (
@@ -19,11 +17,10 @@ from ._errors import (
 )
 from ._failures import Failures, declares_not_done, raised_by_work
 from ._input import KEPT_MAX, Duration, checked_max_hold, checked_text, claim_request, to_ms
-from ._lease import now
 from ._reports import quoted, report_always
 from ._results import DONE, UNKNOWN, Codec, decode, encode
-from ._session import Session
-from ._waiting import backoff, spawn
+from ._turn import BaseTurn
+from ._waiting import spawn
 
 # A caller waits this long for its result to be stored. The keeper goes on trying after that.
 _STORE_TIMEOUT = 60
@@ -39,11 +36,8 @@ class Result(NamedTuple):
     was_lost: bool
 
 
-class Turn:
+class Turn(BaseTurn):
     """One caller's claim on a key of `once`: `take` it, `begin` the work, and then `succeed` or `fail`."""
-
-    _session: Session
-    """In which the key was last asked for."""
 
     def __init__(
         self,
@@ -61,28 +55,17 @@ class Turn:
             raise InvalidError(f"the codec is {codec!r}; give a lockkeeper.Codec")
         if not isinstance(strict, bool):
             raise InvalidError(f"strict is {strict!r}; give True or False")
-        self._core = core
         self._key = key
         self.identity = (core, key)
         self._strict = strict
         self._codec = codec
-        self._max_hold = checked_max_hold(max_hold)
         self._failures = Failures()
         delay = core.settings.ttl if lock_delay is None else lock_delay
-        self.request = request = claim_request([key], wire.CLAIM_MODE_WORK, timeout, delay)
+        request = claim_request([key], wire.CLAIM_MODE_WORK, timeout, delay)
         request.fingerprint = checked_text("the fingerprint", fingerprint, 256)
         request.ttl_ms = to_ms("ttl", ttl, 0.001, KEPT_MAX)
-        request.run, request.repeatable = 1 + secrets.randbelow(2**53 - 1), not strict
-
-    def take(self) -> Job[Claim | wire.StoredResult]:
-        return Job(self._take, self._give_up)
-
-    def begin(self, claim: Claim) -> None:
-        """The caller may have been held up since the grant."""
-        claim.enter_work()
-        if claim.has_ended:
-            call_soon(lambda: self._give_up(claim))
-            raise claim.loss()
+        request.repeatable = not strict
+        super().__init__(core, request, (request.ttl_ms + request.lock_delay_ms) / 1000, checked_max_hold(max_hold))
 
     def result_of(self, claim: Claim, value: object) -> Result:
         was_lost = claim.state == "lost"
@@ -157,67 +140,7 @@ class Turn:
     def decode(self, data: str) -> Any:
         return decode(self._key, data, self._codec)
 
-    async def _take(self) -> Claim | wire.StoredResult:
-        """A strict grant records that the work has begun, so one that may not reach its caller is withdrawn."""
-        self._session, is_reserved, failures = self._core.session(), False, itertools.count()
-        try:
-            while True:
-                try:
-                    got = await self._session.acquire(self.request, self._max_hold)
-                except RefusedError as error:
-                    # The request is stale if its reply, a stored result, was lost and has expired since.
-                    if error.code != "STALE_REQUEST":
-                        raise
-                    await asyncio.sleep(backoff(next(failures)))
-                    continue
-                if got is not None:
-                    return got
-                is_reserved = True
-        except (LockkeeperError, asyncio.CancelledError) as error:
-            is_refused = isinstance(error, LockkeeperError) and error.code and not is_reserved
-            if self._strict and self._session.is_open and not is_refused:
-                spawn(self._record(None))
-            raise
-
-    def _give_up(self, got: Claim | wire.StoredResult) -> None:
-        if isinstance(got, Claim) and self._strict:
-            spawn(self._store(got, None))
-        elif isinstance(got, Claim):
-            got.is_working = False
-            got.release_soon()
-
-    async def _store(self, claim: Claim, data: str | None) -> bool:
-        claim.is_working = False
-        if claim.is_inherited:
-            return False
-        claim.end("released", "it was released")
-        is_held = claim.session.forget(claim)
-        is_recorded = await self._record(data, is_answered=True)
-        if is_held and not is_recorded:
-            claim.release_with(wire.ReleaseRequest())
-        return is_recorded
-
-    async def _record(self, data: str | None, *, is_answered: bool = False) -> bool:
-        """Records the result, or without one that the work has done nothing.
-
-        It keeps trying through outages, until the keeper is closed or the record would have expired.
-        """
-        until = now() + (self.request.ttl_ms + self.request.lock_delay_ms) / 1000
-        finish, failures = self._finish(data), itertools.count()
-        while now() < until:
-            try:
-                session = self._core.session() if self._session.is_over() else self._session
-                if session is not self._session and not is_answered:  # The acquire may still arrive.
-                    finish.after_session = self._session.id
-                return (await session.requests.submit(wire.NumberedRequest(finish=finish)).reply()).finish.recorded
-            except LockkeeperError as error:
-                if self._core.is_closed or error.code in ("UNSUPPORTED", "INVALID"):
-                    break
-            await asyncio.sleep(backoff(next(failures)))
-        return False
-
     def _finish(self, data: str | None) -> wire.FinishRequest:
-        request = self.request
-        finish = wire.FinishRequest(key=self._key, run=request.run, result=data, not_done=data is None)
+        request, finish = self.request, super()._finish(data)
         finish.ttl_ms, finish.repeatable, finish.fingerprint = request.ttl_ms, request.repeatable, request.fingerprint
         return finish

@@ -116,8 +116,8 @@ class Requests:
             request.resolve(cause)
             request.message.cancel.SetInParent()
             self._send(request.message)
-        elif request.message.acquire.run and not request.message.acquire.repeatable:
-            return  # A release would make the key of strict work unknown, so its caller withdraws it.
+        elif (wanted := request.message.acquire).HasField("schedule") or (wanted.run and not wanted.repeatable):
+            return  # A release would make the outcome of the work unknown, so its caller withdraws it.
         elif isinstance(reply := request.outcome, wire.NumberedReply):
             for token in filter(None, [reply.acquire.token, *(grant.token for grant in reply.acquire_any.grants)]):
                 self._release(token)

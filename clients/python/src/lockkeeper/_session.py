@@ -69,8 +69,8 @@ class Session:
 
     async def acquire(
         self, wanted: wire.AcquireRequest, max_hold: float = 0, *, is_candidate: bool = False
-    ) -> Claim | wire.StoredResult | None:
-        """After an error or a cancellation, nothing is held and nothing waits. None tells `once` to ask again."""
+    ) -> Claim | wire.AcquireResponse:
+        """After an error or a cancellation, nothing is held and nothing waits. A reply may have no token."""
         limit = wanted.wait_ms / 1000 + _TIMEOUT_GRACE if wanted.wait_ms else None
         if wanted.if_available:
             limit = self.settings.connect_timeout
@@ -81,10 +81,8 @@ class Session:
                 raise
             late = f"{', '.join(map(repr, wanted.names))} was not granted within {wanted.wait_ms / 1000:g} s"
             raise LockTimeoutError(late, code=error.code) from None
-        if grant.HasField("stored_result"):
-            return grant.stored_result
-        if grant.ask_again:
-            return None
+        if not grant.token:
+            return grant
         claim = self._granted(Claim(self, wanted.names, grant, wanted, max_hold))
         claim.kind = (wanted.mode, wanted.capacity)
         claim.assert_held()

@@ -9,7 +9,8 @@ import inspect
 import os
 from collections.abc import AsyncGenerator, Awaitable, Callable, Iterable
 from contextlib import closing, suppress
-from typing import Any
+from datetime import datetime
+from typing import Any, Literal, NoReturn
 
 from . import _wire_pb2 as wire
 from ._background import Job, StalledError, call_soon
@@ -18,7 +19,7 @@ from ._campaign import Campaign
 from ._claim import Claim
 from ._core import Core
 from ._entering import Entering
-from ._errors import LockLostError, LockTimeoutError
+from ._errors import ClosedError, InvalidError, LockkeeperError, LockLostError, LockTimeoutError, NotDoneError
 from ._input import (
     Duration,
     Names,
@@ -26,6 +27,7 @@ from ._input import (
     checked_max_hold,
     checked_name,
     claim_request,
+    offer_request,
     permits_request,
     resize_request,
 )
@@ -35,10 +37,11 @@ from ._lock import BaseLock
 from ._once import Turn
 from ._reads import Holder, LeaderWatch, MemberWatch, holders
 from ._results import Codec
+from ._schedule import Host, Offer, due_of
 from ._settings import Settings, Token
 from ._threads import AsyncWakeup
 
-__all__ = ["Election", "Group", "Keeper", "Lock", "Semaphore", "connect"]
+__all__ = ["Election", "Group", "Keeper", "Lock", "Run", "Semaphore", "connect"]
 
 
 def connect(
@@ -109,6 +112,15 @@ class Lock(BaseLock):
 
     def _listen(self, listener: Listener) -> None:
         InLoop(listener)
+
+
+class Run(Lock):
+    """The lock under which a scheduled job runs."""
+
+    @property
+    def due(self) -> datetime | None:
+        """The time of `cron` that this run is for, in UTC, also if it is late or repeated. None with `every`."""
+        return due_of(self._claim.due_ms)
 
 
 def _hold(acquiring: Job[Claim], wait_for_release: bool = True) -> Entering[Lock]:
@@ -236,7 +248,7 @@ class Keeper:
         turn = Turn(self._core, key, ttl, fingerprint, timeout, lock_delay, strict, codec, max_hold)
         claim = await turn.take().wait()
         if not isinstance(claim, Claim):
-            return turn.decode(claim.data)
+            return turn.decode(claim.stored_result.data)
         turn.begin(claim)
         try:
             started = work(Lock(claim))
@@ -251,6 +263,41 @@ class Keeper:
         ended = turn.result_of(claim, result)
         return turn.report(claim, ended, await turn.succeed(claim, ended).wait())
 
+    async def schedule(
+        self,
+        name: str,
+        work: Callable[[Run], Awaitable[object]],
+        *,
+        cron: str = "",
+        time_zone: str = "",
+        every: Duration | None = None,
+        at_most: Duration | None = None,
+        at_least: Duration = 0,
+        when_late: Literal["skip", "queue"] = "skip",
+        strict: bool = True,
+        label: str = "",
+        on_error: Callable[[Exception], object] | None = None,
+    ) -> NoReturn:
+        """See `lockkeeper.Keeper.schedule`. A run is cancelled with this call, and when its lock ends."""
+        request = offer_request(name, cron, time_zone, every, at_least, when_late, strict, label)
+        host = Host(self._core, request, at_most)
+        on_error = host.log if on_error is None else on_error
+        assert_eager_function(work)
+        assert_eager_function(on_error, "on_error")
+        while True:
+            offer = Offer(host)
+            try:
+                claim = offer.claim_of(await offer.take().wait())
+            except InvalidError, ClosedError:
+                raise
+            except LockkeeperError as error:
+                errors: Iterable[Exception | None] = [error.with_traceback(None)]
+            else:
+                errors = await _perform(offer, Run(claim), work)
+            for each in errors:
+                if each is not None and inspect.isawaitable(handling := on_error(each)):
+                    await handling
+
     async def close(self) -> None:
         await self._core.close().wait()
 
@@ -259,6 +306,37 @@ class Keeper:
 
     async def __aexit__(self, *exception: Any) -> None:
         await self._core.close().clean_up(exception[1] if exception else None)
+
+
+async def _perform(offer: Offer, run: Run, work: Callable[[Run], Awaitable[object]]) -> list[Exception | None]:
+    """Returns the errors for the program. The work has its own task, for the same reason as a term of `lead`."""
+    claim, caller, has_begun = run._claim, asyncio.current_task(), False
+
+    async def perform() -> None:
+        nonlocal has_begun
+        has_begun, started = True, work(run)
+        result = eager(await started if inspect.isawaitable(started) else started)
+        finished(result, "await it inside the work")
+
+    assert caller
+    task, cancellations, failure = asyncio.create_task(perform()), caller.cancelling(), None
+    watch = InLoop(Listener(claim, lambda: claim.is_taken_away, task.cancel))
+    try:
+        await task
+    except BaseException as error:
+        failure = error
+    watch.stop()
+    is_stopped = caller.cancelling() > cancellations or not isinstance(
+        failure, Exception | asyncio.CancelledError | None
+    )
+    ending = offer.end(claim, failure if has_begun else NotDoneError("it has not begun"), is_stopped=is_stopped)
+    if is_stopped:
+        await ending.clean_up(failure)
+        raise failure or asyncio.CancelledError
+    if isinstance(failure, Exception | None):
+        return [failure, await ending.wait()]
+    cancelled = LockkeeperError(f"the run of {run.names[0]!r} was cancelled", outcome="unknown")
+    return [await ending.wait() or cancelled]
 
 
 class Semaphore:

@@ -1,0 +1,60 @@
+package lockkeeper_test
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"lockkeeper"
+	"lockkeeper/locktest"
+)
+
+func TestAStopCancelsOnlyARepeatableRunWhichTheNextHostThenGets(t *testing.T) {
+	keeper := locktest.Start(t).Connect()
+	options := lockkeeper.ScheduleOptions{Every: time.Hour, OnError: func(error) {}}
+	for _, options.Repeatable = range []bool{true, false} {
+		limited, end := context.WithTimeout(t.Context(), time.Minute)
+		defer end()
+		ctx, stop := context.WithCancel(limited)
+		err := keeper.Schedule(ctx, "a", options, func(ctx context.Context, _ lockkeeper.Run) error {
+			if stop(); (ctx.Err() != nil) != options.Repeatable {
+				t.Error("with Repeatable", options.Repeatable, "the context of the run has", ctx.Err())
+			}
+			return ctx.Err()
+		})
+		stop()
+		expect(t, err, context.Canceled)
+	}
+}
+
+func TestAPanicAndBrokenTextAreRecordedAsFailures(t *testing.T) {
+	keeper := locktest.Start(t).Connect()
+	options := lockkeeper.ScheduleOptions{Every: time.Millisecond, OnError: func(err error) {
+		if errors.Is(err, lockkeeper.ErrNoResult) {
+			t.Error(err)
+		}
+	}}
+	steps := []func() error{
+		func() error { return errors.New(strings.Repeat("\xff\ufffd\x00", 10_000)) },
+		func() error { panic("first") },
+		func() error { panic("second") },
+	}
+	for _, want := range []string{"first", "second"} {
+		func() {
+			defer func() {
+				if got := recover(); got != want {
+					t.Error(got)
+				}
+			}()
+			ctx, end := context.WithTimeout(t.Context(), time.Minute)
+			defer end()
+			t.Error(keeper.Schedule(ctx, "a", options, func(context.Context, lockkeeper.Run) error {
+				step := steps[0]
+				steps = steps[1:]
+				return step()
+			}))
+		}()
+	}
+}

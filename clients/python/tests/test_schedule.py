@@ -1,0 +1,99 @@
+import asyncio
+import signal
+from collections.abc import Callable
+from typing import Any, NoReturn
+
+import pytest
+from django.db import transaction
+from test_atomic import database, execute, in_thread
+
+import lockkeeper
+from lockkeeper import aio
+
+__all__ = ["database"]
+
+
+def stop_with(error: Exception) -> NoReturn:
+    raise error
+
+
+def raise_broken_text(_: object) -> NoReturn:
+    raise RuntimeError("\ud800\ufffd\0" * 10_000)
+
+
+def next_report(keeper: lockkeeper.Keeper, name: str) -> str:
+    with pytest.raises(lockkeeper.NoResultError) as report:
+        keeper.schedule(name, pytest.fail, every=3600, on_error=stop_with)
+    return str(report.value)
+
+
+@pytest.mark.parametrize("work", [lambda _: asyncio.sleep(0), lambda _: (k for k in ())])
+def test_work_that_would_run_after_its_end_has_failed(
+    keeper: lockkeeper.Keeper, name: str, work: Callable[[object], object]
+) -> None:
+    with pytest.raises(lockkeeper.InvalidError, match="after the lock is released") as failure:
+        keeper.schedule(name, work, every=3600, on_error=stop_with)
+    assert failure.value.outcome == "unknown"
+
+
+def test_the_blocking_client_refuses_coroutine_functions(keeper: lockkeeper.Keeper, name: str) -> None:
+    for work, on_error in (asyncio.sleep, None), (print, asyncio.sleep):
+        with pytest.raises(lockkeeper.InvalidError, match=r"use lockkeeper\.aio"):
+            keeper.schedule(name, work, every=3600, on_error=on_error)
+
+
+def test_a_failure_with_broken_text_is_recorded(keeper: lockkeeper.Keeper, name: str) -> None:
+    for _ in range(2):  # After a refused outcome, the second call would get the report of an interrupted run.
+        with pytest.raises(RuntimeError):
+            keeper.schedule(name, raise_broken_text, every=0.01, on_error=stop_with)
+
+
+def test_no_transaction_keeps_the_lock_of_a_run(keeper: lockkeeper.Keeper, name: str, database: object) -> None:
+    def work(_: object) -> NoReturn:
+        execute("create temp table scheduled (n int)")
+        raise KeyError
+
+    with transaction.atomic():
+        with pytest.raises(KeyError):
+            keeper.schedule(name, work, cron="* * * * * *", on_error=stop_with)
+        assert in_thread(keeper.try_lock, name)
+
+
+def test_errors_are_printed_by_default_and_ctrl_c_interrupts_a_run(
+    keeper: lockkeeper.Keeper, name: str, program: Any
+) -> None:
+    host = program("""
+        signal.signal(signal.SIGINT, signal.default_int_handler)
+        steps = [lambda: print("working") or time.sleep(60), lambda: 1 / 0]
+        keeper.schedule(name, lambda run: steps.pop()(), every=0.01)
+    """)
+    assert host.stdout.readline() == "working\n"
+    host.send_signal(signal.SIGINT)
+    printed = host.communicate(timeout=60)[1]
+    assert f'the schedule "{name}": division by zero\nTraceback' in printed
+    assert printed.endswith("KeyboardInterrupt\n")
+    assert "was interrupted" in next_report(keeper, name)
+
+
+def test_a_cancellation_interrupts_a_run_but_that_of_an_inner_task_is_a_failure(
+    keeper: lockkeeper.Keeper, name: str
+) -> None:
+    async def main() -> None:
+        errors: list[Exception] = []
+
+        async def work(_: aio.Run) -> None:
+            inner = asyncio.create_task(asyncio.sleep(60))
+            (host if errors else inner).cancel()
+            await inner
+
+        async def on_error(error: Exception) -> None:
+            errors.append(error)
+
+        async with aio.connect(ttl=60, connect_timeout=30) as own:
+            host = asyncio.create_task(own.schedule(name, work, every=0.01, on_error=on_error))
+            with pytest.raises(asyncio.CancelledError):
+                await host
+        assert [str(error) for error in errors] == [f"the run of {name!r} was cancelled"]
+
+    asyncio.run(main())
+    assert "was interrupted" in next_report(keeper, name)
