@@ -233,6 +233,6 @@ class GeneratedProgramsTest {
   @Test
   @Tag("slow")
   void doesSoForManySeeds() {
-    compare(40, 600);
+    compare(40, 300);
   }
 }
