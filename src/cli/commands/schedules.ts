@@ -28,8 +28,8 @@ const RUN_HELP = `
 Examples:
   lockkeeper schedules run payout
 
-The command does not wait for the run, and the regular times stay as they are.
-It needs the permission "force".
+The command does not wait for the run. Cron times stay as they are, and a period
+counts from this run. It needs the permission "force".
 
 ${exitCodesOfConnecting({
   0: 'a run is due',

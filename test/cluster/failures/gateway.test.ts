@@ -52,7 +52,8 @@ describe('the two processes of a node', { timeout: 180_000 }, () => {
       assert.equal(await restarts(), before + 1)
       assert.equal(lock.signal.aborted, false)
       await lock.release()
-      assert.ok((await waiting).token > lock.token)
+      await using next = await waiting
+      assert.ok(next.token > lock.token)
       await assertLogged(cluster.node(1), logged)
     })
 

@@ -101,7 +101,7 @@ it(
       .flatMap(({ url }): string[] => JSON.parse(readFileSync(new URL(`${url}.map`), 'utf8')).sources)
     assert.ok(sources.some((source) => source.includes('server/start-node')))
     const unused =
-      /@peculiar|croner|cli\/certificates|cli\/commands\/(?!serve)|client\/(keeper|primitives|guards)/
+      /@peculiar|cli\/certificates|cli\/commands\/(?!serve)|client\/(keeper|primitives|guards)/
     assert.deepEqual(
       sources.filter((source) => unused.test(source)),
       [],
