@@ -3,6 +3,7 @@ import { test } from 'node:test'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { createConnector } from '../../../src/client/connection/connector.js'
 import { connect } from '../../../src/client/index.js'
+import { FEATURE_LEVEL } from '../../../src/machine/cluster/feature-level.js'
 import { runCli } from '../../support/harness/cli.js'
 
 test('a new cluster with an absent member lets an operator without a credential relieve it when it is full', async (t) => {
@@ -17,7 +18,7 @@ test('a new cluster with an absent member lets an operator without a credential 
   }
   await using keeper = await connect(address, { ttlMs: 60_000 })
   const lock = await keeper.lock('stuck/1')
-  assert.equal((await cluster.status(1))?.featureLevel, 7)
+  assert.equal((await cluster.status(1))?.featureLevel, FEATURE_LEVEL)
 
   const connector = createConnector()
   t.after(() => connector.close())
