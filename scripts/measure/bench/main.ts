@@ -16,6 +16,7 @@ import { compare, SERVICES } from './peers/compare.js'
 import type { BenchTimes } from './peers/measure.js'
 import { comparisonReport } from './peers/report.js'
 import { WORKLOADS } from './peers/workloads.js'
+import { measureSchedules } from './schedules.js'
 import { measureTwoBuilds } from './two-builds.js'
 
 interface BenchOptions {
@@ -37,6 +38,7 @@ interface BenchOptions {
   readonly seconds: number
   readonly nodes: number
   readonly held?: number
+  readonly schedules?: number
   readonly against?: string
   readonly secure?: boolean
   readonly json?: string
@@ -72,6 +74,13 @@ const program = new Command('npm run bench --')
       'hold this many locks, and release and acquire them in turn. Shows the speed relative to 1,000 locks, the memory of a lock, ' +
         'the effect of checkpoints, and how long a follower takes to restart and to catch up',
     ).conflicts(['secure', 'stalls', 'workloads']),
+  )
+  .addOption(
+    countOption(
+      '--schedules <n>',
+      'let this many schedules be due at once. Shows when the last run begins, whether a holder loses its lock, the delay of a single run, ' +
+        'and the entries of the log while the schedules wait',
+    ).conflicts(['workers', 'connections', 'held', 'secure', 'stalls', 'peers', 'against']),
   )
   .addOption(
     new Option(
@@ -251,7 +260,8 @@ async function benchAlone(options: BenchOptions & BenchTimes) {
 }
 
 function measureAlone(options: BenchOptions & BenchTimes) {
-  const { against, held } = options
+  const { against, held, schedules } = options
+  if (schedules !== undefined) return measureSchedules({ ...options, schedules })
   if (against !== undefined) return measureTwoBuilds({ ...options, warmUpMs: LONG_WARM_UP_MS }, against)
   return held === undefined ? measureFullLoad(options) : measureLargeState({ ...options, held })
 }

@@ -23,6 +23,7 @@ import { comparisonReport, median } from '../../../scripts/measure/bench/peers/r
 import { segmentShareBytes } from '../../../scripts/measure/bench/peers/segment-writes.js'
 import { PINNED_PEERS } from '../../../scripts/measure/bench/peers/systems/pinned.js'
 import { WORKLOADS } from '../../../scripts/measure/bench/peers/workloads.js'
+import { measureSchedules } from '../../../scripts/measure/bench/schedules.js'
 import { measureTwoBuilds } from '../../../scripts/measure/bench/two-builds.js'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { socketsTo } from '../../chaos/processes.js'
@@ -267,6 +268,12 @@ test('the start of a command is compared with another build, unless that fails',
   const commands = (await measureCommandStart(1, '.')).map(({ command }) => command)
   assert.deepEqual(commands.slice(0, 3), ['lockkeeper lock a -- true', '.', 'node /dev/null'])
   await assert.rejects(measureCommandStart(1, 'missing'), /Cannot find module/)
+})
+
+test('schedules that are due at once all run, and no holder loses its lock', async () => {
+  const { singleRun, dueAtOnce } = await measureSchedules({ schedules: 50, nodes: 1, measuredMs: 1_000 })
+  assert.ok(singleRun[0]!.medianMs >= 0)
+  assert.deepEqual([dueAtOnce[0]!.runs, dueAtOnce[0]!.lostLocks], [50, 0])
 })
 
 test('two builds are compared in pairs of slices', async () => {
