@@ -3,11 +3,11 @@
 #
 #     0 3 * * *  nightly.sh ./pay-out
 #
-# The first host runs the job. The other one does not get the lock, which is not an error. After the job, the lock is in
-# cooldown until MIN_HOLD has passed since the start: choose more than the clocks of the hosts differ, and less than the period.
+# The first host runs the job. The other one skips it, which is not an error. No run begins until AT_LEAST has passed since
+# the start of the last one: choose more than the clocks of the hosts differ, and less than the period.
 # Nodes: LOCKKEEPER_ADDRESSES. The job itself must not exit with 75.
 
-lockkeeper lock payout --wait 0 --min-hold "${MIN_HOLD:-1h}" -- "$@"
+lockkeeper schedule payout --at-least "${AT_LEAST:-1h}" -- "$@"
 code=$?
 if [ "$code" -eq 75 ]; then
   echo 'another host runs it today'

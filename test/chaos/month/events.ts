@@ -70,6 +70,8 @@ const ROUTINE: readonly MonthEvent[] = [
   {
     name: 'a restart of the database',
     times: 3,
+    // The pruning does not wait for the database.
+    possibleAlerts: ['LockkeeperScheduleFailed'],
     async happen({ database, provider, shops, oneOf }) {
       await provider.nextChargeOf(oneOf(shops).name)
       await database.restart()
@@ -97,6 +99,7 @@ const FAULTS: readonly MonthEvent[] = [
     within: 0.7,
     mayHarm: true,
     alerts: ['LockkeeperLocksLost', 'LockkeeperUnknownOutcome'],
+    possibleAlerts: ['LockkeeperScheduleFailed'],
     async happen({ shops, shippers, provider, onCall, oneOf }) {
       const victims = [oneOf(shops.slice(0, -1)), oneOf(shippers)]
       const order = await provider.nextChargeOf(victims[0]!.name)
@@ -110,7 +113,7 @@ const FAULTS: readonly MonthEvent[] = [
     mayHarm: true,
     alerts: ['LockkeeperLocksLost'],
     // When it continues, it stores its responses. A key stays unknown if its handler allows a retry, or its payout has timed out.
-    possibleAlerts: ['LockkeeperUnknownOutcome'],
+    possibleAlerts: ['LockkeeperUnknownOutcome', 'LockkeeperScheduleFailed'],
     async happen({ shops, shippers, provider, oneOf }) {
       const victims = [oneOf(shops), oneOf(shippers)]
       await provider.nextChargeOf(victims[0]!.name)
@@ -123,6 +126,7 @@ const FAULTS: readonly MonthEvent[] = [
     within: 0.7,
     mayHarm: true,
     alerts: ['LockkeeperUnknownOutcome'],
+    possibleAlerts: ['LockkeeperScheduleFailed'],
     async happen({ provider, onCall }) {
       const { payouts } = onCall.ledger
       const count = payouts.length
@@ -136,6 +140,7 @@ const FAULTS: readonly MonthEvent[] = [
     times: 1,
     mayHarm: true,
     alerts: ['LockkeeperPermissionsDenied'],
+    possibleAlerts: ['LockkeeperScheduleFailed', 'LockkeeperScheduleOverdue'],
     async happen({ nodes, mistakeMs }) {
       await nodes.operate('lockkeeper role set shop --allow acquire,read:shops/')
       await sleep(mistakeMs)
@@ -147,6 +152,7 @@ const FAULTS: readonly MonthEvent[] = [
     times: 1,
     mayHarm: true,
     alerts: ['LockkeeperResultQuota'],
+    possibleAlerts: ['LockkeeperScheduleFailed'],
     async happen({ nodes, mistakeMs, onCall }) {
       await nodes.operate('lockkeeper results --set-quota 1KiB')
       await sleep(mistakeMs)

@@ -16,6 +16,15 @@ export interface EventRules {
   readonly possibleAlerts?: readonly string[]
 }
 
+/** A run as `lockkeeper schedules --json` shows it. */
+export interface RecordedRun {
+  readonly outcome: string
+  readonly dueMs: number
+  readonly firstDueMs: number
+  readonly token: number
+  readonly exitCode?: number
+}
+
 export class MonthLedger {
   readonly events: (EventRules & Span)[] = []
   readonly charges: { id: string; order: number; atMs: number }[] = []
@@ -33,6 +42,8 @@ export class MonthLedger {
   readonly unknownKeys: (Span & { key: string; description: string | undefined })[] = []
   /** The times at which a payout was due. */
   dues: number[] = []
+  /** What the cluster has recorded, by the name of the schedule, and then by time and token. */
+  readonly recordedRuns: Record<string, Record<string, RecordedRun>> = {}
   /** For each period of the crontab, how many hosts ran the job. */
   readonly cronRuns: number[] = []
   /** The periods that the cron job has stored through the procedure, in the order of their tokens. */

@@ -34,6 +34,8 @@ const PLANTED: readonly [RegExp, (ledger: MonthLedger) => unknown][] = [
   [/was missed/, ({ dues }) => dues.push(0)],
   [/cents instead of/, ({ payouts }) => payouts.map((payout) => payout.cents++)],
   [/cron job ran 2 times/, ({ cronRuns }) => cronRuns.push(2)],
+  [/has no record/, ({ recordedRuns }) => delete recordedRuns['shop/payout']],
+  [/cron job has 0 recorded successes/, ({ recordedRuns }) => delete recordedRuns.payout],
   [/cron job has stored/, ({ storedCronRuns }) => storedCronRuns.pop()],
   [
     /overlap/,

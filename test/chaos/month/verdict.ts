@@ -8,7 +8,7 @@ const LEVEL = { factor: 1.15, amount: 8 }
 
 /** Returns each broken promise. */
 export function findingsOf(ledger: MonthLedger): string[] {
-  const judges = [judgeCharges, judgeHarm, judgeRuns, judgeLeaders, judgeAlerts, judgeGrowth]
+  const judges = [judgeCharges, judgeHarm, judgeRuns, judgeRecords, judgeLeaders, judgeAlerts, judgeGrowth]
   return [...ledger.findings, ...judges.flatMap((judge) => [...judge(ledger)])]
 }
 
@@ -61,6 +61,31 @@ function* judgeRuns(ledger: MonthLedger) {
     if (runs !== 1) yield `the cron job ran ${runs} times in period ${period}`
   if (ledger.storedCronRuns.join() !== [...cronRuns.keys()].join())
     yield `the cron job has stored the periods ${ledger.storedCronRuns} instead of each once`
+}
+
+/** The record of a schedule has a run or a reason for each time, and agrees with what the provider and the crontabs have seen. */
+function* judgeRecords(ledger: MonthLedger) {
+  const runsOf = (name: string) => Object.values(ledger.recordedRuns[name] ?? {})
+  const recorded = runsOf('shop/payout')
+  for (const dueMs of ledger.dues) {
+    const due = new Date(dueMs).toISOString()
+    const runs = recorded.filter((run) => (run.firstDueMs || run.dueMs) <= dueMs && dueMs <= run.dueMs)
+    const isPaid = ledger.payouts.some((payout) => payout.dueMs === dueMs)
+    const successes = runs.filter(({ outcome }) => outcome === 'succeeded').length
+    const span = around(dueMs, PAYOUT_EVERY_MS)
+    if (runs.length === 0) yield `the payout of ${due} has no record`
+    else if (successes > 0 && !isPaid && !ledger.emptyPayouts.includes(dueMs))
+      yield `the payout of ${due} is recorded as a success, but was not made`
+    else if (isPaid && runs.every(({ outcome }) => outcome === 'skipped'))
+      yield `the payout of ${due} is recorded as skipped, but was made`
+    else if (successes !== 1 && !isExcused(ledger, span))
+      yield `the payout of ${due} has ${successes} recorded successes, ${during(ledger, span)}`
+  }
+  const cronRuns = runsOf('payout').filter(
+    ({ outcome, exitCode }) => outcome === 'succeeded' && exitCode === 0,
+  )
+  if (cronRuns.length !== ledger.cronRuns.length)
+    yield `the cron job has ${cronRuns.length} recorded successes in ${ledger.cronRuns.length} periods`
 }
 
 /** A term ends when its leader says so, or when its process is halted. Only Go begins its lines with a date. */

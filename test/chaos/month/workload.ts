@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { connect, type Keeper } from '../../../src/client/index.js'
 import { Program } from '../../support/harness/program.js'
 import { type Applications, PYTHON, pythonEnvironment } from './applications.js'
-import type { MonthLedger, Span } from './ledger.js'
+import type { MonthLedger, RecordedRun, Span } from './ledger.js'
 import type { MonthNodes } from './nodes.js'
 import { LONE_CARD } from './provider.js'
 
@@ -14,8 +14,10 @@ const REQUEST_MS = 10_000
 /** A customer gives up after this time, which is longer than any fault. */
 const PATIENCE_MS = 180_000
 const SHIPPING_PATIENCE_MS = 30_000
-/** Each period of the crontabs begins when the minimum hold of the last one must have ended. */
-const MIN_HOLD_MS = 20_000
+/** Each period of the crontabs begins when the `--at-least` of the last one must have ended. */
+const AT_LEAST_MS = 20_000
+/** The cluster keeps 20 runs of a schedule, and a payout is due every ten seconds. */
+const READ_RUNS_MS = 60_000
 /** With two such claims a second, the log of a node reaches its budget within ten minutes. */
 const LARGE_DATA = 'x'.repeat(16_000)
 /** The cron job. It has no library, so it calls the procedure, without which a trigger refuses its row. It outlasts a restart of the database. */
@@ -54,7 +56,8 @@ export class MonthWorkload {
     })
     for (let k = 0; k < CUSTOMERS; k++) this.#repeat(2_000, () => this.#buy(++this.#lastOrder))
     this.#repeat(2_000, () => this.#ship())
-    this.#repeat(MIN_HOLD_MS, () => this.#runCrontabs(), 'end')
+    this.#repeat(AT_LEAST_MS, () => this.#runCrontabs(), 'end')
+    this.#repeat(READ_RUNS_MS, () => this.#readRuns())
     this.#repeat(500, () => this.#fillLog())
   }
 
@@ -62,6 +65,7 @@ export class MonthWorkload {
   async stop(): Promise<void> {
     this.#isOver = true
     await Promise.all(this.#loops)
+    await this.#readRuns()
     await this.#keeper?.close({ waitFor: 'work' })
   }
 
@@ -140,7 +144,7 @@ export class MonthWorkload {
     const env = {
       ...pythonEnvironment(project),
       ...this.nodes.environmentOf('jobs'),
-      MIN_HOLD: `${MIN_HOLD_MS}ms`,
+      AT_LEAST: `${AT_LEAST_MS}ms`,
       DATABASE_URL: this.databaseUrl,
       PERIOD: String(this.ledger.cronRuns.length),
     }
@@ -158,6 +162,21 @@ export class MonthWorkload {
       runAfter(4_000, PYTHON, '-c', SHORT_SESSION, randomUUID()),
     ])
     this.ledger.cronRuns.push(outputs.filter((output) => output === 'ran\n').length)
+  }
+
+  /** Copies what the cluster has recorded. A later reading replaces a run whose host has corrected its outcome. */
+  async #readRuns(): Promise<void> {
+    const fromMs = Date.now()
+    try {
+      const { recordedRuns } = this.ledger
+      const schedules = await this.nodes.list<{ name: string; runs: RecordedRun[] }>('schedules')
+      for (const { name, runs } of schedules) {
+        const read = Object.fromEntries(runs.map((run) => [`${run.dueMs} ${run.token}`, run]))
+        recordedRuns[name] = { ...recordedRuns[name], ...read }
+      }
+    } catch (error) {
+      this.#fail(fromMs, `"schedules" has failed: ${error}`)
+    }
   }
 
   #fail(fromMs: Span['fromMs'], what: string): void {

@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
+import { runCli } from '../../support/harness/cli.js'
 import { eventually } from '../../support/harness/eventually.js'
 import { Example } from './page.js'
 
@@ -61,8 +62,10 @@ describe('cron on two hosts', { timeout: 120_000 }, () => {
   })
 
   it('reports a job that fails on the command line', async () => {
-    await using failing = start(SCRIPT, { echo: 'no-such-command' }, { MIN_HOLD: '0' })
+    await using failing = start(SCRIPT, { echo: 'no-such-command' }, { AT_LEAST: '1ms' })
     assert.equal((await failing.ended()).code, 127)
+    // The next test needs a job that has not run within the hour.
+    assert.equal((await runCli(['--connect', cluster.addresses, 'schedules', 'forget', 'payout'])).code, 0)
   })
 
   it('finds the name taken on the second host, also after the job has ended', async () => {
