@@ -28,7 +28,7 @@ const MOMENTS = {
 }
 
 type Version = 'old' | 'new'
-type Kind = 'cron' | 'every' | 'cronTask'
+type SharedJobKind = 'cron' | 'every' | 'cronTask'
 
 /** One node, and the hosts of one job. */
 class SharedJob {
@@ -40,7 +40,7 @@ class SharedJob {
   #hostCount = 0
 
   constructor(
-    readonly kind: Kind,
+    readonly kind: SharedJobKind,
     readonly clients: Record<Version, typeof today>,
   ) {}
 

@@ -8,17 +8,17 @@ import { hasGivenUp, isClosed } from '../repeat.js'
 const MESSAGE_LENGTH_MAX = 200
 
 /** What a host says about its run. After `notDone` the run is pending again, and after `interrupted` its outcome is unknown. */
-export type RunEnd = 'notDone' | 'interrupted' | RunResult
+export type RunEnd = 'notDone' | 'interrupted' | ReportedRun
 
-interface RunResult {
+interface ReportedRun {
   readonly failed: boolean
   readonly result: string
   readonly exitCode?: number
 }
 
-export const SUCCESS: RunResult = { failed: false, result: '' }
+export const SUCCESS: ReportedRun = { failed: false, result: '' }
 
-export function failureOf(error: unknown): RunResult {
+export function failureOf(error: unknown): ReportedRun {
   const message = textOf(error).slice(0, MESSAGE_LENGTH_MAX)
   // The cluster refuses broken text.
   return { failed: true, result: message.toWellFormed().replaceAll('\ufffd', '?') }
