@@ -35,7 +35,7 @@ export function onOfferLeft(context: ScheduleContext, claim: Claim): void {
 }
 
 /** The claim of a run has left, perhaps without an outcome. If it was cancelled, its client never had the token. */
-export function onRunLeft(context: ScheduleContext, claim: Claim, endReason: EndReason): void {
+export function onRunLeft(context: RunContext, claim: Claim, endReason: EndReason): void {
   const schedule = context.schedules.get(claim.names[0]!)!
   const { begun } = schedule
   if (begun?.claim !== claim.id) return
@@ -56,6 +56,13 @@ export function onRunLeft(context: ScheduleContext, claim: Claim, endReason: End
     reports: begun.pending === undefined ? schedule.reports : withReport(schedule, report),
     ...(isRepeated && repeated(schedule, begun, context.at + waitMs, waitMs)),
   })
+  if (!begun.repeatable && reason !== 'forced') coolDownForPeriod(context, schedule, claim)
+}
+
+/** The rest of the period holds off plain claims, and hosts of release 0.10.0. */
+function coolDownForPeriod(context: RunContext, { begun, period }: ScheduleEntry, claim: Claim): void {
+  if (period === undefined || begun!.everyMs === 0) return
+  context.startCooldowns(claim, context.at + period.lengthMs - msSince(period.start, nowOf(context)), true)
 }
 
 /** Returns whether the outcome is recorded now, or undefined if the name has no scheduled run with that number. */
@@ -70,12 +77,9 @@ export function finishRun(context: RunContext, command: Finish): boolean | undef
   if (claim === undefined) return finishLate(context, schedule, command.run, result)
   if (result === undefined) context.leave(claim, 'cancelled')
   else {
-    const now = nowOf(context)
-    change(context, schedule, ended(schedule, now, result, ''))
+    change(context, schedule, ended(schedule, nowOf(context), result, ''))
     context.leave(claim, 'released')
-    const { start, lengthMs } = schedule.period ?? { start: now, lengthMs: 0 }
-    if (schedule.begun!.everyMs > 0)
-      context.startCooldowns(claim, now.at + lengthMs - msSince(start, now), true)
+    coolDownForPeriod(context, schedule, claim)
   }
   return true
 }

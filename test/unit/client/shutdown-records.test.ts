@@ -52,7 +52,9 @@ describe('a scheduled run at a shutdown', () => {
           t.freeze(t.old)
           await t.advance(ending === 'outlasts its process' ? '30s' : '10s')
           assert.deepEqual(seen, [...(isReported ? ['unknown'] : []), ...(isRepeated ? ['run'] : [])])
-          assert.ok((await t.next.get('job')).cooldownLeftMs <= 3_600_000)
+          const { cooldownLeftMs } = await t.next.get('job')
+          // Only the cooldown keeps a host of 0.10.0 from running this period again.
+          assert.ok(cooldownLeftMs <= 3_600_000 && ('cron' in when || cooldownLeftMs > 3_500_000))
         })
       }
 

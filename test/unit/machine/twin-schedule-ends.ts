@@ -25,9 +25,19 @@ export class TwinScheduleEnds extends TwinScheduleRecords {
       this.markCooldown(schedule, ids)
       this.startCooldown(schedule.name, this.at + cooldownMs)
     }
+    const isInterrupted = schedule.begun?.claim === claim && reason !== 'cancelled'
     if (schedule.begun?.claim === claim && reason === 'cancelled') this.undo(schedule)
-    else if (schedule.begun?.claim === claim) this.interrupt(schedule, claim, reason)
+    else if (isInterrupted) this.interrupt(schedule, claim, reason)
     this.reviewKey(schedule)
+    if (isInterrupted && reason !== 'forced' && !schedule.begun!.offer.repeatable) this.coolDown(schedule)
+  }
+
+  coolDown(schedule: TwinSchedule): void {
+    const { period, begun } = schedule
+    const ids = this.ids
+    if (period && begun!.offer.everyMs > 0)
+      this.startCooldown(schedule.name, this.at + period.lengthMs - this.msSince(period.start))
+    this.markCooldown(schedule, ids)
   }
 
   /** A cooldown that is newer than this id is that of a run. */
@@ -104,11 +114,7 @@ export class TwinScheduleEnds extends TwinScheduleRecords {
       this.endRun(schedule, outcome, '')
       this.reviewKey(schedule)
       this.leave(claim, 'released')
-      const { period } = schedule
-      const ids = this.ids
-      if (period && own()!.offer.everyMs > 0)
-        this.startCooldown(schedule.name, this.at + period.lengthMs - this.msSince(period.start))
-      this.markCooldown(schedule, ids)
+      this.coolDown(schedule)
     }
     if (claim !== undefined) return true
     const line = this.kept(schedule).findLast((each) => each.run === run)
