@@ -29,7 +29,7 @@ const ENDINGS = {
   'process.exit()': { times: LONG, schedule: true, job: true, strict: /gets unknown/ },
   'a second signal': { times: LONG, schedule: true, job: true, strict: /gets unknown/ },
   'a lost session': { times: LONG, schedule: true, job: true, strict: /gets unknown/ },
-  'a forced release': { times: LONG, schedule: true, job: false, strict: /gets (unknown|old)/ },
+  'a forced release': { times: LONG, schedule: false, job: false, strict: /gets (unknown|old)/ },
 }
 /** The gate runs each kind with these endings. Its compressed month has requests and transactions that return in time. */
 const KINDS = {
@@ -113,6 +113,8 @@ describe('work on a host that is deployed', { skip: NO_POSTGRES || NO_REDIS, con
       ? ending === 'gives up'
       : ({ schedule, 'strict schedule': false, 'queue job': job }[kind] ?? true)
     if (runsAgain) await happens('next ends')
+    else if (kind === 'schedule' && ending === 'a forced release')
+      assert.equal((await operator.get(name)).holderCount, 0)
     else if (kind === 'schedule') assert.ok((await operator.get(name)).cooldownLeftMs > 0)
     else if (kind === 'strict schedule')
       await until(async () => (await operator.get(name)).cooldownLeftMs > 60_000, 60_000)
