@@ -3,6 +3,7 @@ import type { Keeper } from '../keeper.js'
 import { assertKnown } from '../known-options.js'
 import { toKeptMs } from '../options.js'
 import { type Lock, runAndRelease } from '../primitives/locks/lock.js'
+import { acceptDeclaration } from '../primitives/once/not-done.js'
 import { offerRun } from '../primitives/schedules/offered-run.js'
 import { endAfter, SUCCESS } from '../primitives/schedules/run-end.js'
 import { shutdownOf } from '../shutdown/closing-keeper.js'
@@ -40,7 +41,7 @@ export function cronTask<T>(
         void run.finish(held, SUCCESS)
         return result
       } catch (error) {
-        void run.finish(held, endAfter(error, held, held.signal, true))
+        void run.finish(held, endAfter(error, held, held.signal, acceptDeclaration(error)))
         throw error
       }
     }

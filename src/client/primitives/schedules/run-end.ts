@@ -1,7 +1,6 @@
 import { messageOf } from '../../../platform/error-message.js'
 import { LockLostError } from '../../errors.js'
 import type { Held } from '../../handles/held.js'
-import { acceptDeclaration } from '../once/not-done.js'
 import { hasGivenUp, isClosed } from '../repeat.js'
 
 /** The cluster keeps no more of a message. */
@@ -34,9 +33,8 @@ function textOf(error: unknown): string {
 }
 
 /** How a run has ended whose work has thrown `error`. `signal` is the one that the work was given. */
-export function endAfter(error: unknown, held: Held, signal: AbortSignal, isStrict: boolean): RunEnd {
+export function endAfter(error: unknown, held: Held, signal: AbortSignal, mayRepeat: boolean): RunEnd {
   const hasStopped = hasGivenUp(error, signal) && (isClosed(signal) || hasLostSession(held))
-  const mayRepeat = acceptDeclaration(error) || !isStrict
   if (!hasStopped) return failureOf(error)
   return mayRepeat ? 'notDone' : 'interrupted'
 }

@@ -7,11 +7,12 @@ import {
   ScheduleOverrunError,
 } from '../../errors.js'
 import { type CurrentLock, runInLockContext, toCurrentLock } from '../../handles/lock-context.js'
-import { thrownByWork, withOutcome } from '../../outcome.js'
+import { mayHaveTakenEffect, thrownByWork, withOutcome } from '../../outcome.js'
 import { roughly, troubleReport } from '../../reports/report.js'
 import { AnySignal } from '../../time/any-signal.js'
 import { atGrowingIntervals } from '../../time/cadence.js'
 import type { ClientContext } from '../context.js'
+import { acceptDeclaration } from '../once/not-done.js'
 import { isAbort, isClosed } from '../repeat.js'
 import { type HostOffer, OfferedRun } from './offered-run.js'
 import type { RunClaim } from './run-claim.js'
@@ -103,8 +104,9 @@ export class ScheduledJob {
       await runInLockContext({ ...toCurrentLock(held, signal), ...due }, work)
       return SUCCESS
     } catch (error) {
-      const end = endAfter(error, held, signal, !offer.repeatable)
-      if (!isAbort(error, signal)) report(thrownByWork(error))
+      const isDeclared = acceptDeclaration(error) && !mayHaveTakenEffect(error)
+      const end = endAfter(error, held, signal, isDeclared || offer.repeatable === true)
+      if (!isAbort(error, signal)) report(isDeclared ? error : thrownByWork(error))
       return end
     } finally {
       signal.removeEventListener('abort', onAbort)
