@@ -19,6 +19,7 @@ import {
 import { emptyFolder, NO_TOOLS, shell } from './tools.js'
 
 const CLIENTS: Record<string, { language: ClientLanguage; blocks?: boolean }> = {
+  TypeScript: { language: 'TypeScript' },
   'Python with asyncio': { language: 'Python' },
   'blocking Python': { language: 'Python', blocks: true },
   Go: { language: 'Go' },
@@ -282,7 +283,9 @@ describe('a schedule', { skip: NO_TOOLS }, () => {
 
   it('runs each time once on hosts of all languages, also when the leader is killed', async () => {
     const [name, all] = ['shared', Object.values(hosts)]
-    for (const host of all) for (const _ of [1, 2]) void host.schedule(name, EVERY_SECOND)
+    // TypeScript refuses the same schedule twice in one keeper.
+    for (const host of [...all, ...all.filter((each) => each !== hosts.TypeScript)])
+      void host.schedule(name, EVERY_SECOND)
     for (const host of all) await host.event(name, /^run/)
     await (await cluster.leader()).kill()
     const runs = () => all.flatMap((host) => host.events(name, /^run/))

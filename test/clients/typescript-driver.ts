@@ -91,12 +91,14 @@ async function schedule(c: DriverSchedule, signal: AbortSignal): Promise<void> {
     const { kind, outcome, message } = describe(error)
     send({ event: `${name}: error ${kind}, ${outcome}: ${message}` })
   }
-  const times = { cron, timeZone, every: everyMs, atMost: atMostMs, atLeast: atLeastMs }
+  const [every, atMost, atLeast] = [everyMs, atMostMs, atLeastMs].map((ms) => ms && `${ms}ms`)
+  const times = { cron, timeZone, every, atMost, atLeast }
   const options = { ...times, whenLate: queues ? 'queue' : 'skip', label, strict, onError } as const
   await using _ = keeper.schedule(name, options, async (run: ScheduledRun) => {
     send({ event: `${name}: run ${run.token} for ${run.due?.getTime() ?? 0}` })
     await work(c)
-    await fail(c, run.signal)
+    // In TypeScript, work gives up by throwing the reason of its signal.
+    await fail(c, run.signal).catch((error) => Promise.reject(run.signal.reason ?? error))
   })
   const ended = AbortSignal.any([signal, closing.signal])
   await once(ended, 'abort')
