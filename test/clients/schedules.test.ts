@@ -16,13 +16,14 @@ import {
   type DriverSchedule,
   STEP_MS_MAX,
 } from './driver.js'
-import { emptyFolder, NO_TOOLS, shell } from './tools.js'
+import { emptyFolder, JAVA_OPTIONS, NO_TOOLS, shell } from './tools.js'
 
 const CLIENTS: Record<string, { language: ClientLanguage; blocks?: boolean }> = {
   TypeScript: { language: 'TypeScript' },
   'Python with asyncio': { language: 'Python' },
   'blocking Python': { language: 'Python', blocks: true },
   Go: { language: 'Go' },
+  Java: { language: 'Java' },
 }
 const EVERY_SECOND = { cron: '* * * * * *' }
 /** A new period is due at once, so this gives one run. */
@@ -75,9 +76,9 @@ describe('a schedule', { skip: NO_TOOLS }, () => {
   const hosts: Record<string, ScheduleHost> = {}
   let names = 0
 
-  async function start(client: string, options?: DriverOptions): Promise<ScheduleHost> {
+  async function start(client: string, options?: DriverOptions, at = cluster): Promise<ScheduleHost> {
     const { language, blocks } = CLIENTS[client]!
-    return new ScheduleHost(await ClientDriver.connect(language, cluster.addresses, options), blocks)
+    return new ScheduleHost(await ClientDriver.connect(language, at.addresses, options), blocks)
   }
 
   before(async () => {
@@ -103,8 +104,8 @@ describe('a schedule', { skip: NO_TOOLS }, () => {
     })
   }
 
-  async function recordOf(name: string): Promise<{ runs?: RecordedRun[]; hostCount?: number }> {
-    const response = await fetch(`http://${cluster.adminAddresses[0]}/lockkeeper.v1.Lockkeeper/GetName`, {
+  async function recordOf(name: string, at = cluster): Promise<{ runs?: RecordedRun[]; hostCount?: number }> {
+    const response = await fetch(`http://${at.adminAddresses[0]}/lockkeeper.v1.Lockkeeper/GetName`, {
       method: 'POST',
       headers: { 'content-type': 'application/json' },
       body: JSON.stringify({ name }),
@@ -172,12 +173,13 @@ describe('a schedule', { skip: NO_TOOLS }, () => {
     assert.equal((await recorded(name, 'FAILED')).length, 1)
   })
 
-  inEach('fails at once with invalid options', async (host, name) => {
+  inEach('fails at once with invalid options', async (host, name, client) => {
     const invalid = [
       {},
       { cron: 'at night' },
       { cron: '0 0 31 2 *' },
-      { ...EVERY_SECOND, timeZone: 'Europe/Atlantis' },
+      // Java's ZoneId refuses it by itself.
+      ...(client === 'Java' ? [] : [{ ...EVERY_SECOND, timeZone: 'Europe/Atlantis' }]),
       { ...EVERY_SECOND, ...ONE_RUN },
       { everyMs: -1 },
       { ...ONE_RUN, atMostMs: -1 },
@@ -194,6 +196,15 @@ describe('a schedule', { skip: NO_TOOLS }, () => {
     await assert.rejects(waiting, { kind: 'cancelled' })
     await hasHosts(name, 0)
     assert.deepEqual(host.events(name, /^/), [])
+  })
+
+  it('in Java interrupts its run when it is stopped, and records that', async () => {
+    const running = hosts.Java!.schedule('stopped', { ...ONE_RUN, ends: 'when stopped' })
+    await hosts.Java!.event('stopped', /^run/)
+    await running.cancel()
+    await assert.rejects(running, { kind: 'cancelled' })
+    await hosts.Java!.event('stopped', /^error other, unknown: .*InterruptedException/)
+    await recorded('stopped', 'INTERRUPTED')
   })
 
   inEach(
@@ -260,9 +271,40 @@ describe('a schedule', { skip: NO_TOOLS }, () => {
     fullTest,
   )
 
+  fullTest('reports an outage, and records a run that has ended during it before any repeat', async () => {
+    await using own = await LocalCluster.start({ nodes: 1 })
+    await using stack = new AsyncDisposableStack()
+    const all: [string, ScheduleHost][] = []
+    for (const client of Object.keys(CLIENTS)) {
+      const host = stack.use(
+        await start(client, { ttlMs: SHORT_TTL_MS, connectTimeoutMs: SHORT_TTL_MS }, own),
+      )
+      void host.schedule(client, { ...ONE_RUN, pauses: true, strict: false })
+      void host.schedule(`${client}/waiting`, NOT_SOON)
+      await host.event(client, /^run/)
+      all.push([client, host])
+    }
+    await own.node(1).kill()
+    for (const [name, host] of all) await host.event(`${name}/waiting`, /^error unavailable, not done/)
+    for (const [_, host] of all) await host.driver.call('proceed', {})
+    for (const [name, host] of all) await host.event(name, /^error lost/)
+    await own.node(1).start()
+    for (const [name, host] of all) {
+      const { runs } = await eventually(`${name} offers again`, STEP_MS_MAX, async () => {
+        const [record, waiting] = [await recordOf(name, own), await recordOf(`${name}/waiting`, own)]
+        return record.runs?.[0]?.outcome === 'RUN_OUTCOME_SUCCEEDED' && record.hostCount && waiting.hostCount
+          ? record
+          : undefined
+      })
+      assert.equal(runs!.length, 1)
+      assert.equal(host.events(name, /^run/).length, 1)
+    }
+  })
+
   describe('of the manual runs', { concurrency: true }, () => {
     const samples = {
       python: { build: '', command: 'python "$file"' },
+      java: { build: '', command: `java '${JAVA_OPTIONS.join("' '")}' "$file"` },
       go: { build: 'go -C conformance build -ldflags=-w -o "$file.out" "$file"', command: '"$file.out"' },
     }
     for (const [language, { build, command }] of Object.entries(samples))

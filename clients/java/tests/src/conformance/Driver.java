@@ -11,6 +11,8 @@ import java.io.InputStreamReader;
 import java.io.PrintStream;
 import java.sql.SQLException;
 import java.time.Duration;
+import java.time.Instant;
+import java.time.ZoneId;
 import java.util.Deque;
 import java.util.HashMap;
 import java.util.List;
@@ -52,6 +54,8 @@ public final class Driver {
           "closed",
           ErrorCode.NO_RESULT,
           "no result",
+          ErrorCode.MISSED,
+          "missed",
           ErrorCode.WORK_FAILED,
           "other");
 
@@ -129,6 +133,7 @@ public final class Driver {
               .group(c.name())
               .observe(members -> event("members " + String.join(",", values(members))));
       case "lead" -> election(c).lead(c.value(), leadership -> serve(c));
+      case "schedule" -> schedule(c);
       case "increment" -> increment(c, held);
       default -> throw new UnsupportedOperationException(c.op());
     }
@@ -196,6 +201,42 @@ public final class Driver {
     return json == null || c.json() != null ? json : JsonParser.parseString(json);
   }
 
+  private void schedule(Command c) throws InterruptedException {
+    var schedule = keeper.schedule(c.name()).atLeast(Duration.ofMillis(c.atLeastMs()));
+    if (c.timeZone() != null) schedule = schedule.cron(c.cron(), ZoneId.of(c.timeZone()));
+    else if (c.cron() != null) schedule = schedule.cron(c.cron());
+    if (c.everyMs() != 0) schedule = schedule.every(Duration.ofMillis(c.everyMs()));
+    if (c.atMostMs() != 0) schedule = schedule.atMost(Duration.ofMillis(c.atMostMs()));
+    if (c.queues()) schedule = schedule.queueWhenLate();
+    if (c.strict() != null && !c.strict()) schedule = schedule.repeatable();
+    schedule
+        .withLabel(Objects.toString(c.label(), ""))
+        .onError(error -> {
+          var kind = KINDS.getOrDefault(error.code(), error.code().name());
+          event("%s: error %s, %s: %s".formatted(c.name(), kind, words(error.outcome()), error));
+        })
+        .run(run -> {
+          long dueMs = run.due().map(Instant::toEpochMilli).orElse(0L);
+          event(c.name() + ": run " + run.lock().token() + " for " + dueMs);
+          awaitProceed(c);
+          work(c);
+          return c.ends() == null ? null : fail(c.name(), c.ends(), run.lock());
+        });
+  }
+
+  /** Returns whether the thread was interrupted meanwhile. */
+  private boolean awaitProceed(Command c) {
+    boolean wasInterrupted = false;
+    while (c.pauses() && proceed.getCount() > 0) {
+      try {
+        proceed.await();
+      } catch (InterruptedException loss) {
+        wasInterrupted = true;
+      }
+    }
+    return wasInterrupted;
+  }
+
   private String fail(String name, String how, Held held) throws InterruptedException {
     if (how.equals("not done")) throw new NotDoneException("declined");
     if (how.equals("nested not done"))
@@ -251,16 +292,8 @@ public final class Driver {
 
   private void serve(Command c) throws InterruptedException {
     event("term begins");
-    boolean wasInterrupted = false;
     try {
-      while (c.pauses() && proceed.getCount() > 0) {
-        try {
-          proceed.await();
-        } catch (InterruptedException loss) {
-          wasInterrupted = true;
-        }
-      }
-      if (!wasInterrupted) Thread.sleep(Long.MAX_VALUE);
+      if (!awaitProceed(c)) Thread.sleep(Long.MAX_VALUE);
     } finally {
       event("term ends");
     }

@@ -18,7 +18,7 @@ public enum ErrorCode {
   UNAVAILABLE,
   /** The lock protects nothing any more. */
   LOCK_LOST,
-  /** The work of this key has begun before, and there is no result to return. */
+  /** The work of this key or scheduled run has begun before, and there is no result to return. */
   NO_RESULT,
   /** Your work has thrown the cause of this error. */
   WORK_FAILED,
@@ -27,5 +27,7 @@ public enum ErrorCode {
   /** The program has closed the keeper. */
   CLOSED,
   /** The owner of the claim would wait for itself. Release what it holds, and start over. */
-  DEADLOCK
+  DEADLOCK,
+  /** A scheduled run was skipped, or is held up. */
+  MISSED
 }

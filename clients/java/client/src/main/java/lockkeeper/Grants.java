@@ -13,7 +13,6 @@ import lockkeeper.v1.ClaimNotice;
 import lockkeeper.v1.NoticeKind;
 import lockkeeper.v1.NumberedRequest;
 import lockkeeper.v1.RefusalCode;
-import lockkeeper.v1.StoredResult;
 
 /** Acquires the claims of a session, and keeps their grants. The session's monitor guards it. */
 final class Grants {
@@ -23,10 +22,10 @@ final class Grants {
   private static final int ACQUIRES_MAX = 32_768;
 
   /**
-   * At most one of the two is present. Both are null if the name was not granted in time, or if
-   * {@link Once} must ask again.
+   * At most one of the two is present. The second has a stored result or a report. Both are null if
+   * the name was not granted in time, or if the caller must ask again.
    */
-  record Reply(Held held, StoredResult stored) {}
+  record Reply(Held held, AcquireResponse instead) {}
 
   private final Session session;
 
@@ -134,7 +133,7 @@ final class Grants {
 
   private Reply onAcquired(AcquireRequest wanted, LocalOptions options, AcquireResponse response) {
     try {
-      if (response.hasStoredResult()) return new Reply(null, response.getStoredResult());
+      if (response.hasStoredResult() || response.hasReport()) return new Reply(null, response);
       if (response.getAskAgain()) return new Reply(null, null);
       var grant = new Grant(session, wanted, response, options.maxHoldMs());
       grant.older = byToken.put(grant.token(), grant);

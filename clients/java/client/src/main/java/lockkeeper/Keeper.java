@@ -272,6 +272,11 @@ public final class Keeper implements AutoCloseable {
         LocalOptions.NONE);
   }
 
+  /** Prepares a job that runs on one of all hosts. Give it its times, and then run it. */
+  public Schedule schedule(String name) {
+    return new Schedule(this, name);
+  }
+
   /**
    * Notifies all holders, ends all waits and memberships, and waits up to two seconds for the
    * releases. It frees no name that the program has not released. Afterwards the keeper renews for
@@ -291,6 +296,12 @@ public final class Keeper implements AutoCloseable {
       for (var watch : watches) watch.fail(LockkeeperException.closed());
     }
     if (last == null || last.closing.close(freesAll)) threads.awaitEnd(settings.connectTimeoutMs());
+  }
+
+  boolean isClosed() {
+    synchronized (monitor) {
+      return isClosed;
+    }
   }
 
   /** The session and its connection may outlast the close. */

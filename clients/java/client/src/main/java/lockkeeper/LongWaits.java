@@ -42,7 +42,8 @@ final class LongWaits {
     checkMs = nowMs + Math.min(1_000, ttlMs / 10);
     Map<String, Requests.Request> oldest = new HashMap<>();
     for (var request : session.requests.all()) {
-      if (!request.isWaiting() || nowMs - request.sinceMs < ttlMs) continue;
+      if (!request.isWaiting() || request.isWaitingOffer()) continue;
+      if (nowMs - request.sinceMs < ttlMs) continue;
       for (var name : request.acquire.getNamesList())
         oldest.merge(name, request, (one, next) -> one.isCampaign && !next.isCampaign ? next : one);
     }
@@ -77,7 +78,8 @@ final class LongWaits {
   private void report(String text, Name name, Requests.Request request, List<Grant> own) {
     try {
       if (request.reply.isDone()) return;
-      if (keepOut(own, request.acquire)) log(text, request, describe(own), true);
+      if (request.acquire.hasSchedule()) log(text, request, NO_REPLY + request.lastRefusal, false);
+      else if (keepOut(own, request.acquire)) log(text, request, describe(own), true);
       else if (!own.isEmpty() || Reports.isInforming()) inspect(text, name, request, own);
     } catch (InterruptedException interrupt) {
       Thread.currentThread().interrupt();

@@ -95,7 +95,7 @@ public final class Once {
     Arguments.present("the work", work);
     var request = Claim.requestFor(ClaimMode.CLAIM_MODE_WORK, key).setFingerprint(fingerprint);
     var turn = new Turn(keeper, request.setTtlMs(keepMs).setLockDelayMs(lockDelayMs));
-    var stored = turn.take(options);
+    var stored = turn.takeKey(options);
     return stored == null ? turn.run(work, toJson) : resultOf(stored.getData());
   }
 

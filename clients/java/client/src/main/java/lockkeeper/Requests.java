@@ -41,6 +41,11 @@ final class Requests {
       return granted != null;
     }
 
+    /** An offer waits for as long as its job is not due, unless a node has just refused it. */
+    boolean isWaitingOffer() {
+      return acquire.hasSchedule() && (lastRefusal == null || repeatAtMs == Waits.FOREVER_MS);
+    }
+
     boolean releases(long token) {
       return message.hasRelease() && message.getRelease().getToken() == token;
     }

@@ -2,7 +2,6 @@ package lockkeeper;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
@@ -10,59 +9,26 @@ import lockkeeper.internal.HoldObserver.Transaction;
 import lockkeeper.internal.Reports;
 import lockkeeper.v1.AcquireRequest;
 import lockkeeper.v1.FinishRequest;
-import lockkeeper.v1.NumberedReply;
-import lockkeeper.v1.NumberedRequest;
-import lockkeeper.v1.RefusalCode;
-import lockkeeper.v1.ReleaseRequest;
 import lockkeeper.v1.StoredResult;
 
 /** One caller's claim on a key of {@link Once}, and the recording of how its work has ended. */
-final class Turn {
+final class Turn extends Attempt {
   private static final long CALLER_WAITS_MS = 60_000;
 
-  private final Keeper keeper;
-  private final AcquireRequest request;
-
-  /** The key was last asked for in this session. */
-  private Session session;
-
-  private Held held;
-
   Turn(Keeper keeper, AcquireRequest.Builder request) {
-    this.keeper = keeper;
-    this.request = request.setRun(SessionKeys.draw()).build();
+    super(keeper, request, request.getTtlMs() + request.getLockDelayMs());
   }
 
-  /**
-   * Returns the stored result, or null if the work may begin. A grant records that the work has
-   * begun, so one that may not reach its caller is withdrawn.
-   */
-  StoredResult take(LocalOptions options) throws InterruptedException {
+  /** Returns the stored result, or null if the work may begin. */
+  StoredResult takeKey(LocalOptions options) throws InterruptedException {
     var pending = pendingResult();
     if (pending != null) return pending;
-    for (boolean isReserved = false; ; ) {
-      try {
-        if (Thread.interrupted()) throw new InterruptedException();
-        session = keeper.session();
-        var reply = keeper.acquirer.acquireKey(session, request, options);
-        if (reply.stored() != null) return reply.stored();
-        held = reply.held();
-        if (held != null) {
-          if (Thread.interrupted()) throw new InterruptedException();
-          if (!held.beginWork(Thread.currentThread())) throw held.error(Outcome.NOT_DONE);
-          return null;
-        }
-        isReserved = true;
-      } catch (InterruptedException interrupt) {
-        withdraw();
-        keeper.acquirer.observer.onInterrupted(interrupt);
-        throw interrupt;
-      } catch (LockkeeperException error) {
-        // The stored result that was the reply has expired.
-        if (error.is(RefusalCode.REFUSAL_CODE_STALE_REQUEST)) continue;
-        if (isReserved || !error.isRefusal()) withdraw();
-        throw error;
-      }
+    try {
+      var response = take(current -> keeper.acquirer.acquireKey(current, request, options));
+      return response == null ? null : response.getStoredResult();
+    } catch (InterruptedException interrupt) {
+      keeper.acquirer.observer.onInterrupted(interrupt);
+      throw interrupt;
     }
   }
 
@@ -96,7 +62,8 @@ final class Turn {
         isCommitted -> {
           kept.removeResult(key);
           long waitMs = keeper.settings.connectTimeoutMs();
-          if (!recorded(() -> finish(isCommitted ? text : Once.UNKNOWN, waitMs)) && isCommitted)
+          if (!recorded(() -> finish(result(isCommitted ? text : Once.UNKNOWN), waitMs))
+              && isCommitted)
             Reports.warn("the work for " + Json.quote(key) + " is committed, but may be unknown");
         };
     synchronized (held.grant.session) {
@@ -107,11 +74,6 @@ final class Turn {
     kept.addResult(key, pending);
     pending.await(transactions);
     return true;
-  }
-
-  private void withdraw() {
-    if (held != null) finish(null, keeper.settings.connectTimeoutMs());
-    else if (session != null && session.isOpen()) finish(null, 0);
   }
 
   /** Returns the result as JSON. */
@@ -142,7 +104,7 @@ final class Turn {
         json.getBytes(UTF_8).length <= Arguments.DATA_BYTES_MAX
             && (json.isEmpty() || Json.isValid(json));
     var text = fits ? json : Once.DONE;
-    boolean isStored = finishAtCommit(text) || finish(text, CALLER_WAITS_MS);
+    boolean isStored = finishAtCommit(text) || finish(result(text), CALLER_WAITS_MS);
     if (!wasHeld)
       throw LockkeeperException.afterWork(
               ErrorCode.LOCK_LOST, "its key was lost meanwhile" + causeOfLoss(), result)
@@ -166,8 +128,8 @@ final class Turn {
    */
   private LockkeeperException failed(Throwable error) {
     if (error instanceof InterruptedException) Thread.currentThread().interrupt();
-    boolean isNotDone = error instanceof NotDoneException && !Outcome.reportsEffect(error);
-    finish(isNotDone ? null : Once.UNKNOWN, keeper.settings.connectTimeoutMs());
+    boolean isNotDone = isNotDone(error);
+    finish(isNotDone ? notDone() : result(Once.UNKNOWN), keeper.settings.connectTimeoutMs());
     if (error instanceof Error fatal) throw fatal;
     var message =
         (isNotDone
@@ -179,66 +141,7 @@ final class Turn {
         .withMaxHoldExceeded(held.grant.hasExceededMaxHold);
   }
 
-  /**
-   * Records the text, or without one that the work has done nothing. Returns whether that has
-   * succeeded in time. In an outage, it goes on without the caller.
-   */
-  private boolean finish(String text, long waitMs) {
-    var finished = new CompletableFuture<Boolean>();
-    if (held != null) held.grant.isRecording = true;
-    keeper.threads.startVital(
-        "store",
-        () -> {
-          try {
-            finished.complete(record(text));
-          } catch (InterruptedException interrupt) {
-            Thread.currentThread().interrupt();
-          } finally {
-            finished.complete(false);
-          }
-        },
-        error -> {
-          session.fail(error);
-          finished.complete(false);
-        });
-    try {
-      if (waitMs > 0) Waits.isDone(finished, waitMs);
-    } catch (InterruptedException interrupt) {
-      Thread.currentThread().interrupt();
-      Waits.isDoneDespiteInterrupts(finished, keeper.settings.connectTimeoutMs());
-    }
-    return finished.getNow(false);
-  }
-
-  /** Keeps trying until the keeper is closed or the record would have expired. */
-  private boolean record(String text) throws InterruptedException {
-    long endMs = BootClock.nowMs() + request.getTtlMs() + request.getLockDelayMs();
-    var finish = FinishRequest.newBuilder().setKey(request.getNames(0)).setRun(request.getRun());
-    if (text == null) finish.setNotDone(true);
-    else finish.setResult(text).setTtlMs(request.getTtlMs());
-    var failures = new Failures("storing the result of", finish.getKey(), keeper.settings.ttlMs());
-    boolean wasHeld = false;
-    do {
-      try {
-        var current = session.isOver() ? keeper.session() : session;
-        // The acquire may still arrive.
-        if (!current.equals(session) && held == null) finish.setAfterSession(session.id());
-        CompletableFuture<NumberedReply> reply;
-        // A closed keeper ends its session when it has neither a grant nor a request.
-        synchronized (current) {
-          if (held != null && current.equals(session)) wasHeld |= held.grant.end();
-          reply = current.submit(NumberedRequest.newBuilder().setFinish(finish));
-        }
-        current.await(reply, Waits.FOREVER_MS);
-        return Waits.resultNow(reply).getFinish().getRecorded();
-      } catch (LockkeeperException error) {
-        if (error.code() == ErrorCode.CLOSED || error.code() == ErrorCode.INVALID) break;
-        failures.pauseAfter(error);
-      }
-    } while (BootClock.nowMs() < endMs);
-    if (wasHeld) {
-      var _ = held.grant.submit(ReleaseRequest.newBuilder());
-    }
-    return false;
+  private FinishRequest.Builder result(String text) {
+    return FinishRequest.newBuilder().setResult(text).setTtlMs(request.getTtlMs());
   }
 }

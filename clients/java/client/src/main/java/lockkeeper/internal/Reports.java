@@ -21,6 +21,11 @@ public final class Reports {
     LOG.log(Level.WARNING, message);
   }
 
+  /** Logs a warning with the stack of its cause, which may be null. */
+  public static void warn(String message, Throwable cause) {
+    LOG.log(Level.WARNING, message, cause);
+  }
+
   /** Logs a message that only a program with a logger of its own gets to see. */
   public static void inform(String message) {
     LOG.log(level(), message);
