@@ -32,8 +32,8 @@ on the name. Its environment, its signals and the loss of that lock are as with
 "lockkeeper lock".
 
 ${exitCodesOfRunning({
-  75: 'with only --at-least: it is not the turn of this host; nothing was started',
-  78: 'with only --at-least: not all nodes are upgraded yet; nothing was started',
+  75: "with only --at-least: it is not this host's turn; nothing was started",
+  78: 'with only --at-least: a node is too old; nothing was started',
 })}`
 
 interface ScheduleFlags extends HoldFlags {

@@ -33,7 +33,7 @@ counts from this run. It needs the permission "force".
 
 ${exitCodesOfConnecting({
   0: 'a run is due',
-  73: 'there is no such schedule, no host waits, or it is paused, due or running',
+  73: 'there is no such schedule or host, or it is paused, due or running',
 })}`
 
 const FORGET_HELP = `

@@ -64,6 +64,13 @@ const LOCKS: CommandRow[] = [
   { run: 'request-release boss', prints: /asked/i },
   { run: 'force-release boss', prints: /"boss"/ },
   { run: 'end-session $SESSION', prints: /^Ended session \d+/ },
+  { run: 'schedule dump --at-least 1h -- echo dumped', prints: /^dumped\n$/ },
+  { run: 'schedule payout --every 1h -- echo paid', prints: /paid/, until: 'holders' },
+  { run: 'schedules', prints: /^dump .*succeeded/m, json: /"name":"payout"/ },
+  { run: 'schedules run payout', prints: /^A run of "payout" is due now/, isPolled: true },
+  { run: 'schedules run --json payout', prints: /"name":"payout"/, isPolled: true },
+  { run: 'schedules forget dump', prints: /^Forgot the schedule "dump"/ },
+  { run: 'schedules forget --json payout', prints: /"hostCount":\d/, isPolled: true },
 ]
 
 const ACCESS: CommandRow[] = [
