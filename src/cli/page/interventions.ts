@@ -40,7 +40,8 @@ export const LOCK_INTERVENTIONS: readonly InterventionChoice[] = [
 export const SCHEDULE_INTERVENTIONS: readonly InterventionChoice[] = [
   {
     title: 'Run now',
-    effect: 'One of its hosts runs the job now. Cron times stay as they are, and a period counts from this run.',
+    effect:
+      'One of its hosts runs the job now. Cron times stay as they are, and a period counts from this run.',
     verb: AccessVerb.FORCE,
     call: 'runSchedule',
   },

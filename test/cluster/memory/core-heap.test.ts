@@ -100,8 +100,7 @@ it(
       .filter(({ url }) => url.includes('/dist/programs/'))
       .flatMap(({ url }): string[] => JSON.parse(readFileSync(new URL(`${url}.map`), 'utf8')).sources)
     assert.ok(sources.some((source) => source.includes('server/start-node')))
-    const unused =
-      /@peculiar|cli\/certificates|cli\/commands\/(?!serve)|client\/(keeper|primitives|guards)/
+    const unused = /@peculiar|cli\/certificates|cli\/commands\/(?!serve)|client\/(keeper|primitives|guards)/
     assert.deepEqual(
       sources.filter((source) => unused.test(source)),
       [],
