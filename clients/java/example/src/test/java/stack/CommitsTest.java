@@ -281,6 +281,16 @@ class CommitsTest {
   }
 
   @Test
+  void makesAKeyUnknownIfPostgresAnswersTheCommitWithARollback() throws Exception {
+    transaction(pay("a"), fails(FAILURE)).run();
+    assertUnknown("a");
+    var jdbc = new TransactionTemplate(new DataSourceTransactionManager(bean(DataSource.class)));
+    in(jdbc, pay("b"), fails(FAILURE)).run();
+    assertUnknown("b");
+    assertEquals(1000, Application.balance(id));
+  }
+
+  @Test
   void makesAKeyUnknownAtARollbackAlsoToASavepoint() throws Exception {
     fails(transaction(pay("a"), FAILURE)).run();
     assertUnknown("a");

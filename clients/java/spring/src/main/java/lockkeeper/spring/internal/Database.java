@@ -33,6 +33,20 @@ final class Database {
         && Entities.anyConnection(Database::mayHaveSnapshot);
   }
 
+  /** PostgreSQL answers the commit of a failed transaction with a silent rollback. */
+  static boolean anyHasFailed() {
+    return ManagedConnections.bound().stream().anyMatch(Database::hasFailed);
+  }
+
+  private static boolean hasFailed(Connection connection) {
+    try {
+      if (!connection.getAutoCommit() && isPostgres(connection)) execute(connection, "select 1");
+      return false;
+    } catch (SQLException failed) {
+      return true;
+    }
+  }
+
   static boolean isPostgres(Connection connection) throws SQLException {
     return POSTGRES.equals(connection.getMetaData().getDatabaseProductName());
   }

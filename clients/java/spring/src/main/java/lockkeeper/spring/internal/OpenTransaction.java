@@ -35,6 +35,7 @@ public final class OpenTransaction implements TransactionSynchronization, HoldOb
 
   private int resultCount;
   private boolean hasCommitted;
+  private boolean hasFailed;
   private InterruptedException interrupt;
 
   /** The error of the commit has taken the place of the interrupt of this thread. */
@@ -181,6 +182,12 @@ public final class OpenTransaction implements TransactionSynchronization, HoldOb
     checks.forEach(Runnable::run);
   }
 
+  /** The program may have caught the error of a statement, even in its own beforeCommit. */
+  @Override
+  public void beforeCompletion() {
+    hasFailed = !results.isEmpty() && TransactionObserver.HAS_JDBC && Database.anyHasFailed();
+  }
+
   /**
    * Spring also calls this at the end of its part of a transaction of JTA that it has only joined.
    * So only a connection that its own manager commits proves the commit.
@@ -200,7 +207,7 @@ public final class OpenTransaction implements TransactionSynchronization, HoldOb
   private void end(boolean isCommitted) {
     hasCommitted = isCommitted;
     try {
-      while (!results.isEmpty()) results.remove().listener().accept(isCommitted);
+      while (!results.isEmpty()) results.remove().listener().accept(isCommitted && !hasFailed);
     } finally {
       while (!releases.isEmpty()) releases.remove().run();
     }
