@@ -52,11 +52,13 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.springframework.orm.jpa.EntityManagerHolder;
 import org.springframework.orm.jpa.JpaTransactionManager;
 import org.springframework.orm.jpa.LocalContainerEntityManagerFactoryBean;
 import org.springframework.orm.jpa.SharedEntityManagerCreator;
 import org.springframework.orm.jpa.persistenceunit.PersistenceManagedTypes;
 import org.springframework.orm.jpa.vendor.HibernateJpaVendorAdapter;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
 import org.springframework.transaction.support.TransactionTemplate;
 import stack.Requests.Step;
 
@@ -140,6 +142,18 @@ class MappingsTest {
     String id = "a";
 
     int number;
+  }
+
+  /** The database spells its country and its document in its own way. */
+  @Entity(name = "Letter")
+  static class Letter extends Row {
+    @Column(columnDefinition = "char(4)")
+    String country = "de";
+
+    @JdbcTypeCode(SqlTypes.JSON)
+    String document = "{\"b\":1,\"a\":2}";
+
+    String text = "Dear";
   }
 
   @Entity(name = "Bay")
@@ -297,6 +311,29 @@ class MappingsTest {
     checkGarage(g -> g.paint.colour = "blue", g -> g.paint.colour, "blue");
     checkGarage(g -> g.closed = DayOfWeek.MONDAY, g -> g.closed, DayOfWeek.MONDAY);
     checkGarage(g -> g.codes = new int[] {5}, g -> g.codes[0], 5);
+  }
+
+  @Test
+  void takesTheSpellingOfTheDatabaseForNoChange() throws Exception {
+    var letter = new Letter();
+    var saved = List.of(letter.country, letter.document);
+    Step isAsSaved = () -> assertEquals(saved, List.of(letter.country, letter.document));
+    Step change =
+        () -> {
+          letter.country = "fr";
+          letter.document = "{\"c\":3}";
+        };
+    var factory = FACTORY.getObject();
+    try (var view = factory.createEntityManager()) {
+      TransactionSynchronizationManager.bindResource(factory, new EntityManagerHolder(view));
+      in(transactions, () -> entities.persist(letter)).run();
+      lock();
+      in(transactions, isAsSaved, MappingsTest::lock, isAsSaved, change, MappingsTest::lock).run();
+    } finally {
+      TransactionSynchronizationManager.unbindResource(factory);
+    }
+    check(Letter.class, 1L, l -> l.text += " ", l -> l.text + l.country, "Dear fr  ");
+    check(Letter.class, 1L, l -> l.document = "{\"c\":3.0}", l -> l.document, "{\"c\": 3.0}");
   }
 
   @Test

@@ -1,5 +1,6 @@
 package lockkeeper.spring.internal;
 
+import java.sql.SQLException;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
@@ -38,6 +39,9 @@ final class Refresh {
   /** Both sides have changed this column of the entity that is being merged. It may be null. */
   private String conflict;
 
+  /** This is open while the refresh runs. */
+  private Rows rows;
+
   /** The program saves the entities of a session that is never flushed through other sessions. */
   Refresh(SessionImplementor session, boolean isNeverFlushed, boolean isOnlyOfChanged) {
     this.session = session;
@@ -68,7 +72,8 @@ final class Refresh {
     return session.doReturningWork(
         connection -> {
           String found = null;
-          try (var rows = new Rows(session, connection)) {
+          try (var opened = new Rows(session, connection)) {
+            rows = opened;
             for (var group : entries.entrySet()) {
               var mapped = columns.get(group.getKey());
               for (var row : rows.read(mapped, group.getValue()).entrySet()) {
@@ -92,7 +97,7 @@ final class Refresh {
     }
   }
 
-  private void merge(Columns mapped, EntityEntry entry, Object[] row) {
+  private void merge(Columns mapped, EntityEntry entry, Object[] row) throws SQLException {
     conflict = null;
     var entity = entities.get(entry);
     var current = entry.getPersister().getValues(entity);
@@ -101,7 +106,8 @@ final class Refresh {
   }
 
   /** Changes both arrays, and returns the parts that are newer. */
-  private List<Part> merge(List<Part> parts, Object[] loaded, Object[] current, Object[] row) {
+  private List<Part> merge(List<Part> parts, Object[] loaded, Object[] current, Object[] row)
+      throws SQLException {
     List<Part> newer = new ArrayList<>();
     for (var part : parts) {
       if (isLazy(loaded[part.position()]) || isLazy(current[part.position()])) continue;
@@ -112,9 +118,10 @@ final class Refresh {
     return newer;
   }
 
-  private boolean mergeColumn(Part part, Object[] loaded, Object[] current, Object[] row) {
+  private boolean mergeColumn(Part part, Object[] loaded, Object[] current, Object[] row)
+      throws SQLException {
     int k = part.position();
-    var stored = new Stored(session, part, row);
+    var stored = new Stored(session, rows, part, row);
     if (stored.matches(loaded[k])) return false;
     if (stored.isSame(loaded[k], current[k])) {
       current[k] = stored.value();
@@ -127,7 +134,8 @@ final class Refresh {
   }
 
   private boolean mergeEmbeddable(
-      Part part, ComponentType type, Object[] loaded, Object[] current, Object[] row) {
+      Part part, ComponentType type, Object[] loaded, Object[] current, Object[] row)
+      throws SQLException {
     int k = part.position();
     var loadedParts = type.getPropertyValues(loaded[k]);
     var currentParts = type.getPropertyValues(current[k]);

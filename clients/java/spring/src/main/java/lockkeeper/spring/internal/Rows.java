@@ -4,16 +4,20 @@ import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.stream.Gatherers;
+import lockkeeper.spring.internal.Columns.Part;
 import org.hibernate.Session;
 import org.hibernate.SessionBuilder;
 import org.hibernate.engine.spi.EntityEntry;
 import org.hibernate.engine.spi.EntityKey;
 import org.hibernate.engine.spi.SessionImplementor;
 import org.hibernate.exception.SQLGrammarException;
+import org.hibernate.metamodel.mapping.AttributeMapping;
 import org.hibernate.metamodel.mapping.JdbcMapping;
 
 /**
@@ -26,6 +30,7 @@ final class Rows implements AutoCloseable {
   private final SessionImplementor original;
   private final Connection connection;
   private final Session reader;
+  private final Set<AttributeMapping> padded = new HashSet<>();
 
   /** There, a failed statement ends the transaction. */
   private final boolean isInPostgres;
@@ -66,6 +71,35 @@ final class Rows implements AutoCloseable {
       if (batch.size() == 1) rows.put(entry, found.values().iterator().next());
       else if (!rows.containsKey(entry)) read(columns, List.of(entry), rows);
     }
+  }
+
+  /** Returns true if the database does not count the spaces at the end of this stored text. */
+  boolean isPadded(Part part, Object id, String stored) {
+    if (padded.contains(part.mapping())) return true;
+    var entity = part.mapping().findContainingEntityMapping().getEntityName();
+    var text = "select length(e.%s) from %s e where id(e) = :id".formatted(part.path(), entity);
+    var length =
+        reader.createSelectionQuery(text, Integer.class).setParameter("id", id).uniqueResult();
+    return length != null
+        && length < stored.codePointCount(0, stored.length())
+        && padded.add(part.mapping());
+  }
+
+  /** Returns true if PostgreSQL would store both texts as the same document. */
+  boolean isSameJson(String one, String other) throws SQLException {
+    if (!Database.isPostgres(connection)) return false;
+    boolean isSame = false;
+    execute("savepoint lockkeeper_refresh");
+    try (var statement =
+        connection.prepareStatement("select where ?::jsonb::text = ?::jsonb::text")) {
+      statement.setString(1, one);
+      statement.setString(2, other);
+      isSame = statement.executeQuery().next();
+    } catch (SQLException isNoDocument) {
+      execute("rollback to savepoint lockkeeper_refresh");
+    }
+    execute("release savepoint lockkeeper_refresh");
+    return isSame;
   }
 
   /** Returns true if this transaction's own SQL has written the row. Only PostgreSQL tells. */

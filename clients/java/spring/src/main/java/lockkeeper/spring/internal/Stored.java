@@ -2,6 +2,7 @@ package lockkeeper.spring.internal;
 
 import java.math.BigDecimal;
 import java.math.RoundingMode;
+import java.sql.SQLException;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoField;
@@ -19,11 +20,12 @@ import org.hibernate.type.SqlTypes;
 
 /** The value of one column in the database, or the key of one reference. */
 @SuppressWarnings("ArrayRecordComponent") // Nothing compares two of these.
-record Stored(SessionImplementor session, Part part, Object[] row) {
+record Stored(SessionImplementor session, Rows rows, Part part, Object[] row) {
   /** Returns true if the database has what Hibernate would write for this value. */
-  boolean matches(Object value) {
+  boolean matches(Object value) throws SQLException {
     var stored = row[part.slot()];
-    if (target() == null) return isSame(value, stored) || isRounded(value, stored);
+    if (target() == null)
+      return isSame(value, stored) || isRounded(value, stored) || isRespelled(value, stored);
     boolean hasKey = ((Number) row[part.slot() + 1]).intValue() == 1;
     if (stored == null) return hasKey || value == null;
     return value != null && isSameId(idOf(value), stored);
@@ -70,6 +72,21 @@ record Stored(SessionImplementor session, Part part, Object[] row) {
     int code = type.getJdbcType().getDefaultSqlTypeCode();
     if (code != SqlTypes.JSON && code != SqlTypes.SQLXML) return value;
     return ((BasicType<Object>) type).getJavaTypeDescriptor().toString(value);
+  }
+
+  /** The database pads a text of fixed length, and has its own order and spaces for JSON. */
+  private boolean isRespelled(Object value, Object stored) throws SQLException {
+    if (value == null
+        || stored == null
+        || !(part.type() instanceof BasicType<?> type)
+        || !(written(value) instanceof String text && written(stored) instanceof String kept))
+      return false;
+    if (type.getJdbcType().getDefaultSqlTypeCode() == SqlTypes.JSON)
+      return rows.isSameJson(text, kept);
+    return stored instanceof String
+        && kept.length() > text.length()
+        && kept.equals(text + " ".repeat(kept.length() - text.length()))
+        && rows.isPadded(part, row[0], kept);
   }
 
   /** The database rounds the times and the amounts that the program has saved. */
