@@ -217,6 +217,21 @@ groups:
         annotations:
           summary: "The outcome of {{ $value }} keys of cluster {{ $labels.cluster }} is unknown."
           runbook: docs/operate/troubleshooting.md#lockkeeperunknownoutcome
+      - alert: LockkeeperScheduleFailed
+        expr: max by (cluster) (lockkeeper_failed_schedules) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "The last run of {{ $value }} schedules of cluster {{ $labels.cluster }} has failed or was interrupted."
+          runbook: docs/operate/troubleshooting.md#lockkeeperschedulefailed
+      - alert: LockkeeperScheduleOverdue
+        expr: max by (cluster) (lockkeeper_overdue_schedules) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $value }} schedules of cluster {{ $labels.cluster }} should have begun a run, and have not."
+          runbook: docs/operate/troubleshooting.md#lockkeeperscheduleoverdue
       - alert: LockkeeperResultQuota
         expr: max by (cluster) (lockkeeper_stored_results_bytes / lockkeeper_stored_results_quota_bytes) > 0.9
         for: 1m

@@ -30,3 +30,18 @@ test('no command reports a lock as absent that its client may not read', { timeo
     assert.equal(ended.code, code, line)
   }
 })
+
+test('a client sees only the schedules whose names it may read', { timeout: 180_000 }, async () => {
+  await using cluster = await LocalCluster.start({ isSecure: true, nodes: 1 })
+  const as = (tls: string, line: string) =>
+    runCli(['--connect', cluster.addresses, '--tls', tls, ...line.split(' ')])
+  for (const line of ['role set app --allow read:shop/', 'auth enable'])
+    assert.equal((await as(cluster.tls, line)).code, 0)
+  const app = await addClientCertificate('app', join(cluster.directory, 'certs'), ['app'])
+  for (const name of ['other/job', 'shop/job'])
+    assert.equal((await as(cluster.tls, `schedule ${name} --at-least 1h -- true`)).code, 0)
+  const { stdout, stderr } = await as(app, 'schedules')
+  assert.deepEqual(stdout.match(/^\S+/gm), ['NAME', 'shop/job'])
+  assert.match(stderr, /may not read are left out/)
+  assert.equal((await as(app, 'schedules other/job')).code, EXIT.noPermission)
+})
