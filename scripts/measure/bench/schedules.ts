@@ -98,6 +98,8 @@ async function runCommand({ addresses }: LocalCluster, ...args: string[]): Promi
 }
 
 async function entriesDuring(keeper: Keeper, durationMs: number): Promise<number> {
+  // Earlier requests, such as releases, have entered the log by then.
+  await sleep(1_000)
   const before = (await keeper.status()).commitIndex
   await sleep(durationMs)
   return (await keeper.status()).commitIndex - before

@@ -175,7 +175,14 @@ describe('unary calls', () => {
 })
 
 function granted(token: number): AcquireResponse {
-  return { token, permitNumbers: [], storedResult: undefined, askAgain: undefined }
+  return {
+    token,
+    permitNumbers: [],
+    storedResult: undefined,
+    askAgain: undefined,
+    dueMs: undefined,
+    report: undefined,
+  }
 }
 
 function fail(): never {
