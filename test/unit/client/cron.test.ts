@@ -40,6 +40,22 @@ describe('a cron schedule', () => {
       assert.deepEqual([runs, w.errors], [[DUE], []])
     })
 
+  it('adds no entry to the log while it waits', async () => {
+    await using w = await world()
+    const keeper = await w.t.connect({ ttlMs: 600_000 })
+    const entriesInTenMinutes = async (): Promise<number> => {
+      await w.t.advance('1s')
+      const before = (await keeper.status()).commitIndex
+      await w.t.advance('10m')
+      return (await keeper.status()).commitIndex - before
+    }
+    const without = await entriesInTenMinutes()
+    for (let k = 0; k < 50; k++) keeper.schedule(`job/${k}`, NIGHTLY, assert.fail)
+    // The session's own entries depend a little on when it was renewed.
+    const added = (await entriesInTenMinutes()) - without
+    assert.ok(added < 10, `${added} more than ${without}`)
+  })
+
   it('reports no error if its keeper is closed while it waits, and no long wait', async () => {
     await using w = await world()
     const keeper = await w.host('job', assert.fail, { cron: '0 3 * * *' })
