@@ -2,11 +2,29 @@
 import type { CommandReply } from '../commands/command.js'
 import { CLOCK_UNKNOWN, refuse } from '../commands/refusals.js'
 import type { ScheduleRecord } from '../records/generated.js'
-import { change, newPending, nowOf, remove, skippedRun, withPending, withReport, withRun } from './changes.js'
+import {
+  change,
+  newPending,
+  nowOf,
+  remove,
+  skip,
+  skippedRun,
+  withPending,
+  withReport,
+  withRun,
+} from './changes.js'
 import type { ScheduleContext } from './context.js'
 import { oldestOffer } from './next-step.js'
 import { ended } from './run-ends.js'
-import { hostCountOf, isRunning, NO_HISTORY, PERIOD_KEY, type ScheduleEntry, timeKeyOf } from './schedules.js'
+import {
+  areReplaced,
+  hostCountOf,
+  isRunning,
+  NO_HISTORY,
+  PERIOD_KEY,
+  type ScheduleEntry,
+  timeKeyOf,
+} from './schedules.js'
 
 const NO_SCHEDULE = refuse(
   'NOT_HELD',
@@ -33,7 +51,11 @@ export function runSchedule(context: ScheduleContext, name: string): CommandRepl
   if (context.claims.queues.get(name)?.suspension !== undefined) return IS_PAUSED
   if (isRunning(schedule)) return IS_RUNNING
   if (oldestOffer(context, schedule, []) === undefined) return NO_HOST
-  if (schedule.pending !== undefined) return IS_PENDING
+  const { pending } = schedule
+  if (pending !== undefined) {
+    if (!areReplaced(schedule, pending.times)) return IS_PENDING
+    skip(context, schedule, pending, 'dropped')
+  }
   const { wallMs } = nowOf(context)
   const hasCron = schedule.offers.keys().some((key) => key !== PERIOD_KEY)
   change(

@@ -5,7 +5,7 @@ import type { Claim } from '../names/queues.js'
 import type { Moment, OwedReport, PendingRun } from '../records/generated.js'
 import type { ScheduleReading } from './context.js'
 import { oldHostsUse } from './old-hosts.js'
-import { hasHostFor, isRunning, PERIOD_KEY, type ScheduleEntry, timeKeyOf } from './schedules.js'
+import { areReplaced, hasHostFor, isRunning, PERIOD_KEY, type ScheduleEntry, timeKeyOf } from './schedules.js'
 import { isClockSetBack } from './trouble.js'
 import { msSince } from './wall-clock.js'
 
@@ -58,9 +58,13 @@ export function nextRuleStep(
   const { pending, reservation } = schedule
   if (reservation !== undefined && reservation.untilAt <= now.at) return { kind: 'endReservation' }
   if (isClockSetBack(schedule, now) !== schedule.isClockReported) return { kind: 'noteClock' }
-  if (pending !== undefined) return stepOfPending(state, schedule, pending, now)
   const leftMs = periodLeftMs(schedule, now)
-  return leftMs <= 0 ? { kind: 'beginPeriod' } : wait(leftMs)
+  if (pending === undefined) return leftMs <= 0 ? { kind: 'beginPeriod' } : wait(leftMs)
+  const step = stepOfPending(state, schedule, pending, now)
+  if (step.kind !== 'wait' || !hasHostFor(schedule, PERIOD_KEY) || !areReplaced(schedule, pending.times))
+    return step
+  // A time of cron that a period has replaced yields to it, as it would to a later time.
+  return leftMs <= 0 ? { kind: 'skip', reason: 'dropped' } : { ...step, ms: Math.min(step.ms, leftMs) }
 }
 
 /** Until a period is due. It is infinite without one, and during a run. */

@@ -2,8 +2,10 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { FEATURE_LEVEL } from '../../../src/machine/cluster/feature-level.js'
+import type { Command } from '../../../src/machine/commands/command.js'
 import { DEFAULT_USER_QUOTA } from '../../../src/machine/commands/generated.js'
 import { Machine } from '../../../src/machine/machine.js'
+import { nextStep } from '../../../src/machine/schedules/next-step.js'
 import { isOverdue } from '../../../src/machine/schedules/trouble.js'
 import { DAY_MS, LogWriter, type RequestWriter } from '../../releases/record/log-writer.js'
 import { advance, finishRun, offer } from './schedule-commands.js'
@@ -27,8 +29,8 @@ const linesOf = ({ machine }: LogWriter) =>
   machine.schedules
     .get(JOB)!
     .runs.map(({ dueMs, outcome, reason }) => [(dueMs - NOON) / HOUR_MS, outcome, reason])
-const isLate = ({ machine }: LogWriter) =>
-  isOverdue(machine.schedules.get(JOB)!, false, machine.schedules.clock.momentAt(machine.at))
+const momentOf = ({ machine }: LogWriter) => machine.schedules.clock.momentAt(machine.at)
+const isLate = (log: LogWriter) => isOverdue(log.machine.schedules.get(JOB)!, false, momentOf(log))
 
 describe('a schedule without a host', () => {
   function leftAtNoon(): LogWriter {
@@ -61,6 +63,36 @@ describe('a schedule without a host', () => {
     assert.equal(log.machine.schedules.size, 1)
     log.append([advance(NOON + 31 * DAY_MS, [JOB], { isAbandoned: true })], DAY_MS)
     assert.equal(log.machine.schedules.size, 0)
+  })
+})
+
+describe('a schedule whose times were replaced', () => {
+  const PERIOD = { cron: '', timeZone: '', everyMs: 60_000 }
+  const kindOf = (log: LogWriter, command: Command) => log.append([command])[0]!.kind
+
+  for (const queues of [false, true])
+    it(`goes on with its period while a time of cron waits for a host, ${queues ? 'with' : 'without'} queue`, () => {
+      const { log, host: old } = beforeNoon()
+      const host = log.open()
+      const offerPeriod = () => offer(host.next(), JOB, { ...PERIOD, queues })
+      log.append([close(old), offerPeriod(), finishRun(host.next(), JOB), offerPeriod()])
+      log.append([advance(NOON, [JOB], { dueMs: NOON })], 1_000)
+      const step = nextStep(log.machine.scheduleReading, log.machine.schedules.get(JOB)!, momentOf(log))
+      assert.deepEqual(step, { kind: 'wait', ms: 59_000, isReady: true })
+      log.append([advance(NOON + 59_000, [JOB])], 59_000)
+      assert.equal(kindOf(log, offerPeriod()), 'began')
+      assert.deepEqual(linesOf(log).at(-1), [0, 'skipped', 'dropped'])
+    })
+
+  it('can be run on request while its old period waits for a host', () => {
+    const { log, host } = beforeNoon()
+    const old = log.open()
+    log.append([offer(old.next(), JOB, PERIOD), finishRun(old.next(), JOB), close(old)])
+    log.append([advance(NOON + 59_000, [JOB])], 60_000)
+    assert.equal(log.machine.schedules.get(JOB)!.pending?.dueMs, 0)
+    assert.equal(kindOf(log, { op: 'runSchedule', ...log.open().next(), name: JOB }), 'done')
+    log.append([advance(NOON + 59_000, [JOB])])
+    assert.equal(kindOf(log, offer(host.next(), JOB)), 'began')
   })
 })
 

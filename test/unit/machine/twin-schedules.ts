@@ -94,10 +94,19 @@ export class TwinSchedules extends TwinScheduleEnds {
       schedule.isClockReported = isSetBack
       if (isSetBack) this.addReport(schedule, 'heldUp', 'clockSetBack', schedule.lastDueMs)
       else schedule.reports = schedule.reports.filter(({ reason }) => reason !== 'clockSetBack')
-    } else if (pending) return this.pendingStep(schedule, pending)
+    } else if (pending) return this.pendingStep(schedule, pending) || this.yieldsToPeriod(schedule, pending)
     else if (schedule.begun?.claim || !schedule.times.some(({ key }) => key === 'every')) return false
     else if (period && this.msSince(period.start) < period.lengthMs) return false
     else schedule.pending = dueAt(0, ['every'])
+    return true
+  }
+
+  yieldsToPeriod(schedule: TwinSchedule, due: TwinDue): boolean {
+    const { period, begun, times } = schedule
+    if (!this.hostedTimes(schedule).includes('every') || !this.isReplaced(schedule, due.times)) return false
+    if (begun?.claim || !times.some(({ key }) => key === 'every')) return false
+    if (period && this.msSince(period.start) < period.lengthMs) return false
+    this.skip(schedule, due, 'dropped')
     return true
   }
 
@@ -292,7 +301,8 @@ export class TwinSchedules extends TwinScheduleEnds {
     }
     if (this.found(name, 'suspension')) return 'CONFLICT'
     if (!this.nextOffer(schedule, [])) return 'NOT_HELD'
-    if (schedule.pending) return 'CONFLICT'
+    if (schedule.pending && !this.isReplaced(schedule, schedule.pending.times)) return 'CONFLICT'
+    if (schedule.pending) this.skip(schedule, schedule.pending, 'dropped')
     schedule.pending = {
       ...dueAt(hosted.some((key) => key !== 'every') ? this.now.wallMs : 0, []),
       isManual: true,
