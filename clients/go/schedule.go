@@ -51,7 +51,7 @@ func (k *Keeper) Schedule(ctx context.Context, name string, options ScheduleOpti
 		return invalid("a schedule takes either Every, or Cron with an optional TimeZone")
 	}
 	if err := cmp.Or(
-		checkDuration("Every", options.Every, 0, keptMax),
+		checkDuration("Every", cmp.Or(options.Every, keptMax), time.Millisecond, keptMax),
 		checkDuration("AtMost", options.AtMost, 0, keptMax),
 		checkDuration("AtLeast", options.AtLeast, 0, keptMax),
 	); err != nil {

@@ -29,6 +29,11 @@ func TestAStopCancelsOnlyARepeatableRunWhichTheNextHostThenGets(t *testing.T) {
 	}
 }
 
+func TestAPeriodWithoutAUnitIsRefused(t *testing.T) {
+	err := locktest.Start(t).Connect().Schedule(t.Context(), "a", lockkeeper.ScheduleOptions{Every: 3600}, nil)
+	expect(t, err, lockkeeper.ErrInvalid)
+}
+
 func TestAPanicAndBrokenTextAreRecordedAsFailures(t *testing.T) {
 	keeper := locktest.Start(t).Connect()
 	options := lockkeeper.ScheduleOptions{Every: time.Millisecond, OnError: func(err error) {

@@ -8,7 +8,8 @@ const WORKS: readonly Partial<DriverOnce>[] = [
   ...Array(9).fill({}),
   { fails: true },
   { ends: 'not done' },
-  { ends: 'when stopped' },
+  // Go does not cancel strict work with its caller. In the other languages, the cancellation comes before this limit.
+  { ends: 'when stopped', maxHoldMs: 3 * TTL_MS },
 ]
 
 /** One call of strict `once`. Its work returns the id of the call. */
