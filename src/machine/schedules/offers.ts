@@ -194,7 +194,9 @@ function begin(
   const cooldown = lifecycle.claims.queues.get(schedule.name)?.cooldown
   if (cooldown !== undefined) lifecycle.endAttribute(cooldown)
   const lockDelayMs = time === '' ? 0 : Math.max(atLeastMs, repeatable ? 0 : everyMs)
-  const options = { ...command.options, minHoldMs: atLeastMs, lockDelayMs }
+  // Default options are one shared object, as they are after a restart.
+  const isSame = command.options.minHoldMs === atLeastMs && command.options.lockDelayMs === lockDelayMs
+  const options = isSame ? command.options : { ...command.options, minHoldMs: atLeastMs, lockDelayMs }
   const claim = lifecycle.enter(session, { ...command, options, offer: undefined, isRun: true })
   const { token } = lifecycle.grant(claim)
   const start = nowOf(lifecycle)
