@@ -18,7 +18,7 @@ test('the manual sets up a cluster, frees a lock, replaces all certificates and 
     const lock = await stuck.lock('payout')
     const waiting = stuck.lock('payout')
     await operator.follow('A lock is stuck')
-    await waiting
+    await using _next = await waiting
     assert.equal(lock.state, 'lost')
   }
   await operator.follow('Collect a support bundle')

@@ -60,7 +60,7 @@ export class UsingService {
 
   async #checkClient(tls: string): Promise<void> {
     await using keeper = await this.connect(this.#copy(tls))
-    await this.#lock(keeper, 'orders/42')
+    await using _order = await this.#lock(keeper, 'orders/42')
     assert.equal(await keeper.tryLock(HELD), null)
     if (this.isRestricted) await assert.rejects(keeper.lock('payroll/1'), { code: 'PERMISSION_DENIED' })
   }
