@@ -152,6 +152,6 @@ export function quotaBytesOf(dataHeapBytes: number, description = ''): number {
 }
 
 /** What a claim for work that is done once reserves in that quota: the room for the record of an unknown outcome. */
-export function reservationOf({ work }: Pick<Claim, 'work'>): number {
-  return quotaBytesOf(0, work?.description)
+export function reservationOf({ options, work }: Pick<Claim, 'options' | 'work'>): number {
+  return options.fingerprint === undefined ? 0 : quotaBytesOf(0, work?.description)
 }

@@ -52,6 +52,7 @@ import { NameAttributes } from './names/name-attributes.js'
 import type { NameChange } from './names/name-change.js'
 import type { ResultQuota } from './names/result-quota.js'
 import { BacklogByArrival } from './old-levels/backlog.js'
+import { type DoneKeysPage, type DoneKeysQuery, findDoneKeys, forgetResults } from './once/forgetting.js'
 import { DirtyRecords, type RecordChange } from './records/dirty-records.js'
 import { type SummaryRecord, writeMachineRecord } from './records/generated.js'
 import { changeOf, RECORD_FORMAT, RecordReader, SUMMARY_KEY } from './records/records.js'
@@ -338,6 +339,10 @@ export class Machine {
     return views.viewClaims(queues.get(name), list, this.#lifecycle, last, limit)
   }
 
+  doneKeys(query: DoneKeysQuery): DoneKeysPage {
+    return findDoneKeys(this.#lifecycle, query)
+  }
+
   session(id: SessionId): views.SessionView | undefined {
     const session = this.sessions.get(id)
     return session === undefined || isOver(session, this.at)
@@ -407,6 +412,7 @@ export class Machine {
       return this.revocations.change(command, this.access.rules, this.rules)
     if (command.op === 'endSession') return this.#endSession(command)
     if (command.op === 'setResultQuota') return this.#setResultQuota(command)
+    if (command.op === 'forgetResults') return forgetResults(this.#lifecycle, command)
     if (command.op === 'advanceSchedules') advanceSchedules(this.#lifecycle, command)
     else this.#raise(command.level)
     return ACCEPTED
@@ -435,6 +441,7 @@ export class Machine {
   }
 
   #setAccessPolicy(command: SetAccessPolicy): CommandReply {
+    if (command.resultLimits && !this.rules.sharesResultRoom) return refusals.UNSUPPORTED
     const before = this.access.policy
     const reply = this.access.set(command)
     if (mayRevoke(before, this.access.policy)) this.#lifecycle.recheckedUpTo = ''

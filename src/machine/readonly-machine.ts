@@ -26,6 +26,7 @@ export interface ReadonlyMachine
     | 'scheduleReading'
     | 'workMax'
     // Views for people:
+    | 'doneKeys'
     | 'hasLeftovers'
     | 'listClaims'
     | 'listSessions'
@@ -58,7 +59,7 @@ interface ReadonlySessions {
   readonly size: number
   readonly openCount: number
   readonly renewalLoad: number
-  readonly usages: Pick<Machine['sessions']['usages'], 'get'>
+  readonly usages: Pick<Machine['sessions']['usages'], 'get' | 'values'>
   readonly promisedBytes: number
   get(id: SessionId): ReadonlySession | undefined
   withKey(key: number): ReadonlySession | undefined
@@ -78,6 +79,7 @@ interface ReadonlyClaims {
   readonly size: number
   readonly waits: { readonly count: number; readonly oldestSince: number | undefined }
   readonly lockWaits: ReadonlyClaims['waits']
+  readonly nextId: number
   readonly nextToken: Token
   readonly queues: {
     readonly size: number

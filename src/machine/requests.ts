@@ -30,7 +30,7 @@ import { looksAt } from './deadlocks/wait-for.js'
 import type { AdapterRequests } from './keys/adapter-requests.js'
 import type { Claim, Queue } from './names/queues.js'
 import { finish, settle } from './once/outcomes.js'
-import { keepResult, storedAnswer } from './once/records.js'
+import { keepResult, storedAnswer, unlessDropped } from './once/records.js'
 import { begin, replyByRecord, withFittingDescription } from './once/runs.js'
 import { forgetSchedule, runSchedule } from './schedules/interventions.js'
 import { offer } from './schedules/offers.js'
@@ -215,7 +215,7 @@ export class Requests {
       return this.#isDueToLeftover(reply, command) ? refusals.LEFTOVERS_IN_THE_WAY : reply
     const claim = lifecycle.enter(
       session,
-      command.work ? withFittingDescription(lifecycle, command) : command,
+      command.work ? withFittingDescription(lifecycle, session, command) : command,
     )
     const isWaiting = !isGrantable(claim)
     const isExtended =
@@ -273,7 +273,7 @@ export class Requests {
         storedAnswer(lifecycle, command))
     return (
       first ??
-      this.#checkResultRoom(command) ??
+      this.#checkResultRoom(session, command) ??
       (options.upgradeToken > 0 ? this.#checkUpgrade(session, command) : undefined) ??
       (options.reentrant ? this.#reenter(session, command) : undefined) ??
       this.#checkQuota(session, command) ??
@@ -302,9 +302,9 @@ export class Requests {
     return refusals.tooManyNames(max)
   }
 
-  #checkResultRoom({ options }: Acquire): Refused | undefined {
+  #checkResultRoom({ principal }: Session, { options }: Acquire): Refused | undefined {
     const { rules, resultQuota } = this.#lifecycle
-    return options.fingerprint === undefined ? undefined : rules.resultRoom.checkClaim(resultQuota)
+    return options.fingerprint === undefined ? undefined : rules.resultRoom.checkClaim(resultQuota, principal)
   }
 
   /** For a repeated request whose reply was a stored result. It is never performed again. */
@@ -359,7 +359,8 @@ export class Requests {
     return held.size < granted.count ? claimsAt(held) : granted
   }
 
-  #release(session: Session, { token, successor, cooldownMs, result }: Release): CommandReply {
+  #release(session: Session, command: Release): CommandReply {
+    const { token, successor, cooldownMs, result, dropsResult } = command
     const claim = this.#findHeld(session, token)
     if ('code' in claim) return claim
     if (claim.holdCount > 1) {
@@ -373,7 +374,13 @@ export class Requests {
     const tooMany = cooldownMs > 0 ? this.#lifecycle.checkAttributes() : undefined
     if (tooMany !== undefined) return tooMany
     if (successor > 0 && !this.#promote(successor, claim)) return refusals.NOT_A_SUCCESSOR
-    if (result !== undefined) keepResult(this.#lifecycle, claim, result.result, result.resultTtlMs)
+    if (result !== undefined)
+      keepResult(
+        this.#lifecycle,
+        claim,
+        unlessDropped(this.#lifecycle, result.result, dropsResult),
+        result.resultTtlMs,
+      )
     this.#lifecycle.leave(claim, 'released', cooldownMs)
     return RELEASED
   }

@@ -31,6 +31,7 @@ export function rulesAt(level: number): Rules {
     revokesOtherClusters: level >= 6,
     recordsWork: level >= 7,
     hasSchedules: level >= 8,
+    sharesResultRoom: level >= 8,
     lacksId: level >= 8 ? lacksId : lacksIdAtLevel7,
   }
 }

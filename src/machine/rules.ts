@@ -38,6 +38,8 @@ export interface Rules {
   readonly recordsWork: boolean
   /** The machine has schedules: see `src/machine/schedules`. */
   readonly hasSchedules: boolean
+  /** Each user has a limit in the quota of results: see `ResultQuota`. A node can have a result dropped. */
+  readonly sharesResultRoom: boolean
   /** True if new work is refused because its key has no id. */
   readonly lacksId: (key: string, priority: number) => boolean
 }

@@ -38,6 +38,8 @@ const CALLS: Readonly<Record<LinkedMethod, PurposeRow>> = {
   setAccessPolicy: TAKES,
   endSession: TAKES,
   setResultQuota: TAKES,
+  listResultUsers: TAKES,
+  forgetResults: TAKES,
   getDiagnostics: TAKES,
   setLogLevel: TAKES,
   revokeCertificates: TAKES,

@@ -27,7 +27,7 @@ if not all. What is denied is not allowed by any other rule or role. Verbs:
   acquire         acquire locks, and change what is held
   read, watch     see names with their holders and waiters
   release-others  ask holders to release
-  force           steal, force-release, suspend and resume
+  force           steal, force-release, suspend, resume and forget
   admin           change this policy
   backup          make backups, which have everything in them
   members         change the members and the leader
@@ -38,7 +38,8 @@ last three verbs take no prefix.
 
 Limits are sessions, names and waiters, of one user in the whole cluster, and
 watches and requests (per second), on one node. A cooldown or a stored result
-counts as a name until it ends.
+counts as a name until it ends. "results=16MiB" limits the size of a user's
+stored results.
 
 ${exitCodesOfConnecting({ 0: 'the role has these rules, and no others' })}`
 
@@ -101,8 +102,10 @@ function rulesOf(isDenied: boolean): (text: string, earlier?: readonly AccessRul
 
 function limit(text: string, quota?: AccessQuota): AccessQuota {
   const changed = parseLimit(text, quota)
-  if (changed !== undefined && /=0+$/.test(text))
+  if (changed !== undefined && /=0+\s*[a-z]*$/i.test(text))
     printError(`warning: ${text} means no limit; to forbid something, use --deny`)
   if (changed !== undefined) return changed
-  throw new InvalidArgumentError('Write sessions=100, or names, waiters, watches or requests.')
+  throw new InvalidArgumentError(
+    'Write sessions=100, or names, waiters, watches or requests, or results=16MiB.',
+  )
 }

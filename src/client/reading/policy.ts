@@ -1,4 +1,5 @@
 /** The access policy of a cluster, as people write it. */
+import { parseSize } from '../../platform/input/sizes.js'
 import { ACCESS_VERBS, nameOfVerb, VERB_NAMES } from '../../protocol/access-verbs.js'
 import {
   AccessEffect,
@@ -42,11 +43,18 @@ const LIMITS = {
   requests: 'requestsPerSecond',
 } as const
 
-/** Adds `sessions=100` to the others. Undefined if there is no such limit, or no number. */
+const RESULTS = 'results='
+
+/** Adds `sessions=100` or `results=16MiB` to the others. Undefined if there is no such limit, or no number. */
 export function parseLimit(
   text: string,
   others = AccessQuota.decode(new Uint8Array()),
 ): AccessQuota | undefined {
+  if (text.startsWith(RESULTS)) {
+    const size = text.slice(RESULTS.length)
+    const resultBytes = size === '0' ? 0 : parseSize(size)
+    return resultBytes === undefined ? undefined : { ...others, resultBytes }
+  }
   const [, what = '', number = ''] = /^(\w+)=(\d{1,9})$/.exec(text) ?? []
   const limit = Object.hasOwn(LIMITS, what) ? LIMITS[what as keyof typeof LIMITS] : undefined
   return limit && { ...others, [limit]: Number(number) }
@@ -54,5 +62,14 @@ export function parseLimit(
 
 /** `sessions=100` */
 export function quotaText(quota: AccessQuota | undefined): string[] {
-  return Object.entries(LIMITS).flatMap(([what, limit]) => (quota?.[limit] ? `${what}=${quota[limit]}` : []))
+  const counts = Object.entries(LIMITS).flatMap(([what, limit]) =>
+    quota?.[limit] ? `${what}=${quota[limit]}` : [],
+  )
+  return quota?.resultBytes ? [...counts, RESULTS + exactSize(quota.resultBytes)] : counts
+}
+
+/** It is not rounded, so that `parseLimit` reads the same number. */
+function exactSize(bytes: number): string {
+  const power = [3, 2, 1].find((each) => bytes % 1024 ** each === 0) ?? 0
+  return `${bytes / 1024 ** power}${['B', 'KiB', 'MiB', 'GiB'][power]}`
 }

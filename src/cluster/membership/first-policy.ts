@@ -12,6 +12,7 @@ export const FIRST_POLICY: SetAccessPolicy = {
     users: [],
     tokens: [],
   },
+  resultLimits: undefined,
   by: { name: 'lockkeeper init', roles: [ADMIN_ROLE] },
 }
 

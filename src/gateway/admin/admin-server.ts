@@ -15,7 +15,7 @@ import type { GatewayParts } from '../gateway-parts.js'
 import { type AdminNode, adminNodesOf, hostNamesOf, originsOf, sharingHeaders } from './admin-nodes.js'
 import { pageFile, securityPolicy } from './page-files.js'
 import { bodyOf, ENCODINGS, encodingOf, isRebound, REQUEST_BYTES_MAX, REQUEST_MS_MAX } from './requests.js'
-import { errorResponse, type HttpResponse, readiness, text } from './responses.js'
+import { errorResponse, type HttpResponse, readiness, text, unreadCall } from './responses.js'
 
 const SERVICE_PATH = '/lockkeeper.v1.Lockkeeper/'
 const NO_CONTENT = 204
@@ -135,18 +135,26 @@ export class AdminServer {
 
   async #call(name: string, exchange: HttpExchange): Promise<HttpResponse> {
     const { request, accepted } = exchange
-    if (request.method !== 'POST') return text(405, 'send the request with POST\n')
+    if (request.method !== 'POST') return unreadCall(405, 'INVALID', 'send the request with POST')
     // Browsers send these only with the permission of the server, which only the pages of other nodes get.
     const format = request.headers['content-type']?.split(';')[0]?.trim().toLowerCase() ?? ''
     if (!FORMATS.includes(format))
-      return text(415, `the header content-type must be ${FORMATS.join(' or ')}\n`)
+      return unreadCall(415, 'INVALID', `the header content-type must be ${FORMATS.join(' or ')}`)
     if (!ENCODINGS.includes(encodingOf(request)))
-      return text(415, `the header content-encoding must be ${ENCODINGS.join(' or ')}\n`)
+      return unreadCall(415, 'INVALID', `the header content-encoding must be ${ENCODINGS.join(' or ')}`)
     if (isRebound(request, accepted, this.#hostNames))
-      return text(403, 'use an IP address, localhost, or a name from the configuration of the nodes\n')
+      return unreadCall(
+        403,
+        'PERMISSION_DENIED',
+        'use an IP address, localhost, or a name from the configuration of the nodes',
+      )
     const body = await bodyOf(request)
     if (body === undefined)
-      return text(413, `a request has at most ${REQUEST_BYTES_MAX} bytes, and ${REQUEST_MS_MAX} ms\n`)
+      return unreadCall(
+        413,
+        'LIMIT',
+        `nothing was done, because a request has at most ${REQUEST_BYTES_MAX} bytes, and ${REQUEST_MS_MAX} ms`,
+      )
     const method = contractMethod(name)
     if (method === undefined || METHODS[method].responseStream)
       throw new RefusalError('UNSUPPORTED', `there is no unary call ${name}: see lockkeeper.proto`)

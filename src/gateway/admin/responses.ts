@@ -1,6 +1,13 @@
 import { Refusal, RefusalCode } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import type { Check } from '../../protocol/readiness.js'
-import { CALLER_LEFT, grpcStatus, type RefusalError, STATUS, toRefusal } from '../../protocol/refusal.js'
+import {
+  CALLER_LEFT,
+  type CodeName,
+  grpcStatus,
+  RefusalError,
+  STATUS,
+  toRefusal,
+} from '../../protocol/refusal.js'
 
 export interface HttpResponse {
   readonly status: number
@@ -48,6 +55,11 @@ export function errorResponse(error: RefusalError): HttpResponse {
   }
   const details = [{ type: 'lockkeeper.v1.Refusal', value, debug }]
   return { status, contentType, body: JSON.stringify({ code, message: error.message, details }) }
+}
+
+/** Refuses a call before its request is read. The status is that of HTTP, and the body is that of any other error. */
+export function unreadCall(status: number, code: CodeName, message: string): HttpResponse {
+  return { ...errorResponse(new RefusalError(code, message)), status }
 }
 
 /** As Kubernetes writes it: `ok`, or a line for each check. */

@@ -2,7 +2,7 @@
  * What each client may do. The policy is replicated, and what sessions request is checked when it is applied: so a
  * change takes effect at one index of the log, on all nodes alike.
  */
-import type { CommandReply, Policy, SetAccessPolicy } from '../commands/command.js'
+import type { CommandReply, Policy, ResultLimit, SetAccessPolicy } from '../commands/command.js'
 import { ADMIN_ROLE } from '../commands/policy.js'
 import { nameOfUser, refuse } from '../commands/refusals.js'
 import type { Bookkeeping, ChangeTracker, DirtyLink } from '../records/dirty-records.js'
@@ -28,18 +28,22 @@ export class AccessControl implements Bookkeeping {
     return this.rules.policy
   }
 
+  get resultLimits(): readonly ResultLimit[] | undefined {
+    return this.rules.resultLimits
+  }
+
   /**
    * The reply has the new revision. The policy that is in force already is accepted again: the request was repeated.
    */
-  set({ by, ifRevision, policy }: SetAccessPolicy): CommandReply {
+  set({ by, ifRevision, policy, resultLimits }: SetAccessPolicy): CommandReply {
     const denied = this.rules.check(by, 'admin', [''])
     if (denied !== undefined) return denied
-    if (JSON.stringify(policy) !== this.rules.policyText) {
+    if (JSON.stringify([policy, resultLimits]) !== this.rules.policyText) {
       if (ifRevision !== this.revision) {
         const revisions = `it has revision ${this.revision}, not ${ifRevision}`
         return refuse('CONFLICT', `the policy has changed meanwhile: ${revisions}; read it again`)
       }
-      const rules = new AccessRules(policy)
+      const rules = new AccessRules(policy, resultLimits)
       if (rules.check(by, 'admin', ['']) !== undefined) return lockedOut(by.name)
       this.#dirtyRecords.touch(this)
       this.rules = rules
@@ -57,9 +61,9 @@ export class AccessControl implements Bookkeeping {
   }
 
   /** As it was recorded. */
-  restore({ revision, policy }: AccessRecord): void {
+  restore({ revision, policy, resultLimits }: AccessRecord): void {
     this.revision = revision
-    this.rules = new AccessRules(policy)
+    this.rules = new AccessRules(policy, resultLimits)
     this.isRecorded = true
   }
 }

@@ -1,4 +1,12 @@
-import type { Policy, PolicyRole, PolicyRule, Principal, Refused, UserQuota } from '../commands/command.js'
+import type {
+  Policy,
+  PolicyRole,
+  PolicyRule,
+  Principal,
+  Refused,
+  ResultLimit,
+  UserQuota,
+} from '../commands/command.js'
 import { DEFAULT_USER_QUOTA } from '../commands/generated.js'
 import { ADMIN_ROLE, NODE_ROLE, POLICY_VERBS, type PolicyVerb } from '../commands/policy.js'
 import { nameOfUser, permissionDenied, refuse } from '../commands/refusals.js'
@@ -16,13 +24,18 @@ export class AccessRules {
   readonly #roles: ReadonlyMap<string, RoleRules>
   readonly #rolesByUser: ReadonlyMap<string, readonly string[]>
   readonly #userByToken: ReadonlyMap<string, string>
+  readonly #resultBytesByRole: ReadonlyMap<string, number>
   readonly #interveningRoles: ReadonlySet<string>
   readonly #rangesByVerb = new Map<PolicyVerb, NameRanges>()
   #roleSets = new WeakMap<Principal, RoleSet>()
   #roleSetCount = 0
   #policyText: string | undefined
 
-  constructor(readonly policy: Policy) {
+  constructor(
+    readonly policy: Policy,
+    readonly resultLimits: readonly ResultLimit[] | undefined = undefined,
+  ) {
+    this.#resultBytesByRole = new Map(resultLimits?.map(({ role, bytes }) => [role, bytes]))
     this.#roles = new Map([...BUILT_IN, ...policy.roles].map((role) => [role.name, new RoleRules(role)]))
     this.#interveningRoles = new Set(
       [...BUILT_IN, ...policy.roles].filter(intervenes).map(({ name }) => name),
@@ -31,9 +44,9 @@ export class AccessRules {
     this.#userByToken = new Map(policy.tokens.map(({ hash, user }) => [hash, user]))
   }
 
-  /** As JSON. It is made only once, because a request that is compared with it may be far smaller. */
+  /** The policy and the limits of results as JSON. It is made only once, because a request that is compared with it may be far smaller. */
   get policyText(): string {
-    this.#policyText ??= JSON.stringify(this.policy)
+    this.#policyText ??= JSON.stringify([this.policy, this.resultLimits])
     return this.#policyText
   }
 
@@ -82,6 +95,11 @@ export class AccessRules {
     return this.policy.isEnabled ? this.#roleSetOf(principal).quota : DEFAULT_USER_QUOTA
   }
 
+  /** See `RoleSet.resultBytesMax`. */
+  resultBytesMaxOf(principal: Principal): number {
+    return this.policy.isEnabled ? this.#roleSetOf(principal).resultBytesMax : 0
+  }
+
   /** See `RoleSet.nextReadable`. */
   readableBy(principal: Principal): (from: string) => string | undefined {
     if (!this.policy.isEnabled) return (from) => from
@@ -101,6 +119,7 @@ export class AccessRules {
     const roleSet = new RoleSet(
       [...names].flatMap((name) => this.#roles.get(name) ?? []),
       this.#rangesOf,
+      [...names].flatMap((name) => this.#resultBytesByRole.get(name) ?? []),
     )
     if (++this.#roleSetCount % ROLE_SETS_MAX === 0) this.#roleSets = new WeakMap()
     this.#roleSets.set(principal, roleSet)

@@ -15,10 +15,17 @@ export interface AccessDecision {
 export class RoleSet {
   /** The smallest limits of all roles. */
   readonly quota: UserQuota
+  /** The smallest limit of their results in bytes; 0: there is none. */
+  readonly resultBytesMax: number
   readonly #roles: readonly RoleRules[]
   readonly #rangesOf: (verb: PolicyVerb) => NameRanges
 
-  constructor(roles: readonly RoleRules[], rangesOf: (verb: PolicyVerb) => NameRanges) {
+  constructor(
+    roles: readonly RoleRules[],
+    rangesOf: (verb: PolicyVerb) => NameRanges,
+    resultLimits: readonly number[],
+  ) {
+    this.resultBytesMax = resultLimits.length === 0 ? 0 : Math.min(...resultLimits)
     this.quota = roles.map(({ quota }) => quota).reduce(smallest, DEFAULT_USER_QUOTA)
     this.#roles = roles
     this.#rangesOf = rangesOf

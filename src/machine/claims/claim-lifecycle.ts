@@ -72,7 +72,7 @@ export class ClaimLifecycle {
     /** Only `Machine` replaces them, when the feature level rises. */
     public rules: Rules,
   ) {
-    this.resultQuota = new ResultQuota(claims, nameAttributes)
+    this.resultQuota = new ResultQuota(this)
   }
 
   /** Whether something has ended, or is due, and is not removed yet. */

@@ -286,7 +286,7 @@ export class Claims {
     this.#byId.delete(claim.id)
     this.#dataHeapBytes -= claim.dataHeapBytes
     this.#heldBytes -= claimBytes(claim)
-    if (claim.options.fingerprint !== undefined) this.#reservedResultBytes -= reservationOf(claim)
+    this.#reservedResultBytes -= reservationOf(claim)
     if (claim.token !== undefined) this.#byToken.delete(claim.token)
     this.queueKeys.remove(claim)
     this.leasedKeys.remove(claim)
@@ -306,7 +306,7 @@ export class Claims {
     this.leasedKeys.add(claim)
     this.#dataHeapBytes += claim.dataHeapBytes
     this.#heldBytes += claimBytes(claim)
-    if (claim.options.fingerprint !== undefined) this.#reservedResultBytes += reservationOf(claim)
+    this.#reservedResultBytes += reservationOf(claim)
   }
 
   #hold(claim: Claim, token: Token): void {

@@ -18,9 +18,9 @@ import {
   text,
   union,
 } from '../../protocol/schema/kinds.js'
+import { POLICY, PRINCIPAL, RESULT_LIMIT } from '../access/command-fields.js'
 import { ADVANCE, OFFER, WALL_MS } from '../schedules/command-fields.js'
 import { LIMITS } from './limits.js'
-import { POLICY_VERBS } from './policy.js'
 
 /** Drawn from counters, or at random. */
 const ID = integer(1, Number.MAX_SAFE_INTEGER)
@@ -122,64 +122,7 @@ const OUTCOME = {
   notDone: [flag, 'The work has had no effect.'],
 } as const
 
-const ROLES = list(LABEL, 0, LIMITS.rolesPerUserMax)
-
-export const PRINCIPAL = struct('Principal', {
-  doc: 'The identity of a client, as its credential says.',
-  common: { name: [LABEL, "'' for a client without a credential."], roles: [ROLES] },
-})
-
-const RULE = struct('PolicyRule', {
-  doc: 'Allows or denies something for all names with a prefix.',
-  common: {
-    effect: [choice('allow', 'deny')],
-    verb: [choice(...POLICY_VERBS)],
-    prefix: [text(LIMITS.nameBytesMax), "'' for all names, and for what concerns no name."],
-  },
-})
-
-const NO_LIMIT_OR = integer(0, Number.MAX_SAFE_INTEGER)
-const QUOTA = struct('UserQuota', {
-  doc: 'How much one user may use. 0: as much as the cluster allows.',
-  common: {
-    sessions: [NO_LIMIT_OR],
-    names: [
-      NO_LIMIT_OR,
-      'Of its claims, held and waiting, each counted once for each claim; and the cooldowns and stored results that they have left.',
-    ],
-    waiters: [NO_LIMIT_OR, 'Claims that wait.'],
-    watches: [NO_LIMIT_OR, 'On one node.'],
-    requestsPerSecond: [NO_LIMIT_OR, 'On one node. Renewals and releases are not counted.'],
-  },
-})
-
-const ROLE = struct('PolicyRole', {
-  common: { name: [text(LIMITS.labelBytesMax, 1)], rules: [list(RULE, 0, LIMITS.rulesPerRoleMax)] },
-  rare: { quota: [inline(QUOTA)] },
-})
-
-const USER = struct('PolicyUser', {
-  doc: 'The roles of a client, beyond those that its credential gives it.',
-  common: { name: [text(LIMITS.labelBytesMax, 1)], roles: [ROLES] },
-})
-
-const POLICY_TOKEN = struct('PolicyToken', {
-  doc: 'A static token, with which a client is this user.',
-  common: {
-    hash: [text(64, 1), 'SHA-256, as hex: the cluster does not know the token itself.'],
-    user: [text(LIMITS.labelBytesMax, 1)],
-  },
-})
-
-export const POLICY = struct('Policy', {
-  doc: 'What each client may do.',
-  common: {
-    isEnabled: [flag, 'Otherwise everybody may do everything.'],
-    roles: [list(ROLE, 0, LIMITS.rolesMax)],
-    users: [list(USER, 0, LIMITS.usersMax)],
-    tokens: [list(POLICY_TOKEN, 0, LIMITS.accessTokensMax)],
-  },
-})
+const DROPS_RESULT = [flag, 'The node is short of memory, so a long result is stored as `(done)`.'] as const
 
 const RENEWED = struct('RenewedSession', { common: { session: [ID], key: [ID_OR_0] } })
 
@@ -268,6 +211,7 @@ export const COMMAND = union('Command', '', 'op', 'What the log tells the machin
       policy: [POLICY],
     },
     rare: { by: [inline(PRINCIPAL)] },
+    later: { 8: { resultLimits: [optional(list(RESULT_LIMIT, 1, LIMITS.rolesMax))] } },
   },
   endSession: {
     number: 10,
@@ -327,6 +271,16 @@ export const COMMAND = union('Command', '', 'op', 'What the log tells the machin
     doc: 'The leader sets the wall clock, and lets these schedules do what is due by then.',
     common: { wallMs: [WALL_MS], schedules: [list(ADVANCE, 0, LIMITS.advancedSchedulesMax)] },
   },
+  forgetResults: {
+    number: 20,
+    since: 8,
+    doc: 'Deletes the records of those keys that are done. The reply counts them: 0 if it is repeated.',
+    common: {
+      keys: [list(NAME, 1, LIMITS.forgottenKeysMax)],
+      upTo: [ID, 'Records with a greater id stay, so that a late copy does not delete the next result.'],
+    },
+    rare: { by: [inline(PRINCIPAL)] },
+  },
   acquire: {
     number: 64,
     doc: 'Claims names.',
@@ -368,6 +322,7 @@ export const COMMAND = union('Command', '', 'op', 'What the log tells the machin
       cooldownMs: [COOLDOWN_MS, 'Nobody is granted the names for this long from now.'],
       result: [optional(RESULT), 'Undefined: none is stored.'],
     },
+    later: { 8: { dropsResult: DROPS_RESULT } },
   },
   cancel: {
     number: 66,
@@ -474,7 +429,11 @@ export const COMMAND = union('Command', '', 'op', 'What the log tells the machin
       fingerprint: [LABEL],
     },
     later: {
-      8: { failed: [flag, 'This and the next are for a scheduled run.'], exitCode: [optional(ID_OR_0)] },
+      8: {
+        failed: [flag, 'This and the next are for a scheduled run.'],
+        exitCode: [optional(ID_OR_0)],
+        dropsResult: DROPS_RESULT,
+      },
     },
   },
   settle: {

@@ -71,6 +71,12 @@ export interface Policy {
   readonly tokens: readonly PolicyToken[]
 }
 
+/** How many bytes of the quota of results each user with this role may use. */
+export interface ResultLimit {
+  readonly role: string
+  readonly bytes: number
+}
+
 export interface RenewedSession {
   readonly session: number
   readonly key: number
@@ -294,6 +300,7 @@ export interface SetAccessPolicy {
   /** Of the policy that it replaces: another change meanwhile is not undone. */
   readonly ifRevision: number
   readonly policy: Policy
+  readonly resultLimits: readonly ResultLimit[] | undefined
   readonly by: Principal
 }
 
@@ -365,6 +372,15 @@ export interface AdvanceSchedules {
   readonly schedules: readonly ScheduleAdvance[]
 }
 
+/** Deletes the records of those keys that are done. The reply counts them: 0 if it is repeated. */
+export interface ForgetResults {
+  readonly op: 'forgetResults'
+  readonly keys: readonly string[]
+  /** Records with a greater id stay, so that a late copy does not delete the next result. */
+  readonly upTo: number
+  readonly by: Principal
+}
+
 /** Claims names. */
 export interface Acquire extends RequestId {
   readonly op: 'acquire'
@@ -393,6 +409,8 @@ export interface Release extends RequestId {
   readonly cooldownMs: number
   /** Undefined: none is stored. */
   readonly result: WorkResult | undefined
+  /** The node is short of memory, so a long result is stored as `(done)`. */
+  readonly dropsResult: boolean
 }
 
 /**
@@ -526,6 +544,8 @@ export interface Finish extends RequestId {
   /** This and the next are for a scheduled run. */
   readonly failed: boolean
   readonly exitCode: number | undefined
+  /** The node is short of memory, so a long result is stored as `(done)`. */
+  readonly dropsResult: boolean
 }
 
 /** An operator records the outcome of work that is unknown. */
@@ -580,6 +600,7 @@ export type Command =
   | OpenOperator
   | RevokeCertificates
   | AdvanceSchedules
+  | ForgetResults
   | Acquire
   | Release
   | Cancel
@@ -693,6 +714,10 @@ export function writePolicy(value: Policy): unknown[] {
   ]
 }
 
+export function writeResultLimit(value: ResultLimit): unknown[] {
+  return [value.role, value.bytes]
+}
+
 export function writeRenewedSession(value: RenewedSession): unknown[] {
   return [value.session, value.key]
 }
@@ -793,6 +818,8 @@ export function writeCommand(value: Command): unknown[] {
       return writeRevokeCertificates(value)
     case 'advanceSchedules':
       return [16, value.wallMs, value.schedules.map(writeScheduleAdvance)]
+    case 'forgetResults':
+      return writeForgetResults(value)
     case 'acquire':
       return writeAcquire(value)
     case 'release':
@@ -877,9 +904,21 @@ function writeFoundCluster(value: FoundCluster): unknown[] {
 }
 
 function writeSetAccessPolicy(value: SetAccessPolicy): unknown[] {
-  if (value.by === DEFAULT_PRINCIPAL || (value.by.name === '' && value.by.roles.length === 0))
+  if (
+    (value.by === DEFAULT_PRINCIPAL || (value.by.name === '' && value.by.roles.length === 0)) &&
+    value.resultLimits === undefined
+  )
     return [9, value.ifRevision, writePolicy(value.policy)]
-  return [9, value.ifRevision, writePolicy(value.policy), value.by.name, value.by.roles]
+  if (value.resultLimits === undefined)
+    return [9, value.ifRevision, writePolicy(value.policy), value.by.name, value.by.roles]
+  return [
+    9,
+    value.ifRevision,
+    writePolicy(value.policy),
+    value.by.name,
+    value.by.roles,
+    value.resultLimits === undefined ? null : value.resultLimits.map(writeResultLimit),
+  ]
 }
 
 function writeEndSession(value: EndSession): unknown[] {
@@ -925,6 +964,12 @@ function writeRevokeCertificates(value: RevokeCertificates): unknown[] {
     value.by.name,
     value.by.roles,
   ]
+}
+
+function writeForgetResults(value: ForgetResults): unknown[] {
+  if (value.by === DEFAULT_PRINCIPAL || (value.by.name === '' && value.by.roles.length === 0))
+    return [20, value.keys, value.upTo]
+  return [20, value.keys, value.upTo, value.by.name, value.by.roles]
 }
 
 function writeAcquire(value: Acquire): unknown[] {
@@ -1025,8 +1070,20 @@ function writeAcquire(value: Acquire): unknown[] {
 }
 
 function writeRelease(value: Release): unknown[] {
-  if (value.successor === 0 && value.cooldownMs === 0 && value.result === undefined)
+  if (value.successor === 0 && value.cooldownMs === 0 && value.result === undefined && !value.dropsResult)
     return [65, value.session, value.key, value.slot, value.seq, value.token]
+  if (!value.dropsResult)
+    return [
+      65,
+      value.session,
+      value.key,
+      value.slot,
+      value.seq,
+      value.token,
+      value.successor,
+      value.cooldownMs,
+      value.result === undefined ? null : writeWorkResult(value.result),
+    ]
   return [
     65,
     value.session,
@@ -1037,6 +1094,7 @@ function writeRelease(value: Release): unknown[] {
     value.successor,
     value.cooldownMs,
     value.result === undefined ? null : writeWorkResult(value.result),
+    value.dropsResult,
   ]
 }
 
@@ -1096,7 +1154,8 @@ function writeFinish(value: Finish): unknown[] {
     !value.repeatable &&
     value.fingerprint === '' &&
     !value.failed &&
-    value.exitCode === undefined
+    value.exitCode === undefined &&
+    !value.dropsResult
   )
     return [
       77,
@@ -1110,7 +1169,7 @@ function writeFinish(value: Finish): unknown[] {
       value.notDone,
       value.ttlMs,
     ]
-  if (!value.failed && value.exitCode === undefined)
+  if (!value.failed && value.exitCode === undefined && !value.dropsResult)
     return [
       77,
       value.session,
@@ -1142,6 +1201,7 @@ function writeFinish(value: Finish): unknown[] {
     value.fingerprint,
     value.failed,
     value.exitCode ?? null,
+    value.dropsResult,
   ]
 }
 
@@ -1228,6 +1288,14 @@ export function readPolicy(tuple: unknown): Policy | undefined {
   )
     return undefined
   return { isEnabled, roles, users, tokens }
+}
+
+export function readResultLimit(tuple: unknown): ResultLimit | undefined {
+  if (!Array.isArray(tuple)) return undefined
+  const role = tuple[0]
+  const bytes = tuple[1]
+  if (tuple.length !== 2 || typeof role !== 'string' || typeof bytes !== 'number') return undefined
+  return { role, bytes }
 }
 
 export function readRenewedSession(tuple: unknown): RenewedSession | undefined {
@@ -1414,6 +1482,8 @@ export function readCommand(tuple: unknown): Command | undefined {
       return readRevokeCertificates(tuple)
     case 16:
       return readAdvanceSchedules(tuple)
+    case 20:
+      return readForgetResults(tuple)
     case 64:
       return readAcquire(tuple)
     case 65:
@@ -1539,14 +1609,26 @@ function readSetAccessPolicy(tuple: readonly unknown[]): SetAccessPolicy | undef
   const ifRevision = tuple[1]
   const policy = readPolicy(tuple[2])
   if (typeof ifRevision !== 'number' || policy === undefined) return undefined
-  if (tuple.length === 3) return { op: 'setAccessPolicy', ifRevision, policy, by: DEFAULT_PRINCIPAL }
+  if (tuple.length === 3)
+    return { op: 'setAccessPolicy', ifRevision, policy, resultLimits: undefined, by: DEFAULT_PRINCIPAL }
   const name = tuple[3]
   const roles = tuple[4]
-  if (tuple.length !== 5 || typeof name !== 'string' || !isTexts(roles)) return undefined
+  if (typeof name !== 'string' || !isTexts(roles)) return undefined
+  if (tuple.length === 5)
+    return {
+      op: 'setAccessPolicy',
+      ifRevision,
+      policy,
+      resultLimits: undefined,
+      by: name === '' && roles.length === 0 ? DEFAULT_PRINCIPAL : { name, roles },
+    }
+  const resultLimits = tuple[5] === null ? undefined : readList(tuple[5], readResultLimit)
+  if (tuple.length !== 6 || (resultLimits === undefined && tuple[5] !== null)) return undefined
   return {
     op: 'setAccessPolicy',
     ifRevision,
     policy,
+    resultLimits,
     by: name === '' && roles.length === 0 ? DEFAULT_PRINCIPAL : { name, roles },
   }
 }
@@ -1648,6 +1730,22 @@ function readAdvanceSchedules(tuple: readonly unknown[]): AdvanceSchedules | und
   const schedules = readList(tuple[2], readScheduleAdvance)
   if (tuple.length !== 3 || typeof wallMs !== 'number' || schedules === undefined) return undefined
   return { op: 'advanceSchedules', wallMs, schedules }
+}
+
+function readForgetResults(tuple: readonly unknown[]): ForgetResults | undefined {
+  const keys = tuple[1]
+  const upTo = tuple[2]
+  if (!isTexts(keys) || typeof upTo !== 'number') return undefined
+  if (tuple.length === 3) return { op: 'forgetResults', keys, upTo, by: DEFAULT_PRINCIPAL }
+  const name = tuple[3]
+  const roles = tuple[4]
+  if (tuple.length !== 5 || typeof name !== 'string' || !isTexts(roles)) return undefined
+  return {
+    op: 'forgetResults',
+    keys,
+    upTo,
+    by: name === '' && roles.length === 0 ? DEFAULT_PRINCIPAL : { name, roles },
+  }
 }
 
 function readAcquire(tuple: readonly unknown[]): Acquire | undefined {
@@ -1840,18 +1938,43 @@ function readRelease(tuple: readonly unknown[]): Release | undefined {
   )
     return undefined
   if (tuple.length === 6)
-    return { op: 'release', session, key, slot, seq, token, successor: 0, cooldownMs: 0, result: undefined }
+    return {
+      op: 'release',
+      session,
+      key,
+      slot,
+      seq,
+      token,
+      successor: 0,
+      cooldownMs: 0,
+      result: undefined,
+      dropsResult: false,
+    }
   const successor = tuple[6]
   const cooldownMs = tuple[7]
   const result = tuple[8] === null ? undefined : readWorkResult(tuple[8])
   if (
-    tuple.length !== 9 ||
     typeof successor !== 'number' ||
     typeof cooldownMs !== 'number' ||
     (result === undefined && tuple[8] !== null)
   )
     return undefined
-  return { op: 'release', session, key, slot, seq, token, successor, cooldownMs, result }
+  if (tuple.length === 9)
+    return {
+      op: 'release',
+      session,
+      key,
+      slot,
+      seq,
+      token,
+      successor,
+      cooldownMs,
+      result,
+      dropsResult: false,
+    }
+  const dropsResult = tuple[9]
+  if (tuple.length !== 10 || typeof dropsResult !== 'boolean') return undefined
+  return { op: 'release', session, key, slot, seq, token, successor, cooldownMs, result, dropsResult }
 }
 
 function readCancel(tuple: readonly unknown[]): Cancel | undefined {
@@ -2163,6 +2286,7 @@ function readFinish(tuple: readonly unknown[]): Finish | undefined {
       fingerprint: '',
       failed: false,
       exitCode: undefined,
+      dropsResult: false,
     }
   const afterSession = tuple[10]
   const repeatable = tuple[11]
@@ -2186,13 +2310,16 @@ function readFinish(tuple: readonly unknown[]): Finish | undefined {
       fingerprint,
       failed: false,
       exitCode: undefined,
+      dropsResult: false,
     }
   const failed = tuple[13]
   const exitCode = tuple[14]
+  const dropsResult = tuple[15]
   if (
-    tuple.length !== 15 ||
+    tuple.length !== 16 ||
     typeof failed !== 'boolean' ||
-    (exitCode !== null && typeof exitCode !== 'number')
+    (exitCode !== null && typeof exitCode !== 'number') ||
+    typeof dropsResult !== 'boolean'
   )
     return undefined
   return {
@@ -2211,6 +2338,7 @@ function readFinish(tuple: readonly unknown[]): Finish | undefined {
     fingerprint,
     failed,
     exitCode: exitCode ?? undefined,
+    dropsResult,
   }
 }
 
@@ -2355,6 +2483,10 @@ export function checkPolicyFields(value: Policy): Refused | undefined {
   )
 }
 
+export function checkResultLimitFields(value: ResultLimit): Refused | undefined {
+  return checkText('role', value.role, 1, 256) ?? checkInteger('bytes', value.bytes, 1, 4_294_967_296)
+}
+
 export function checkRenewedSessionFields(value: RenewedSession): Refused | undefined {
   return (
     checkInteger('session', value.session, 1, Number.MAX_SAFE_INTEGER) ??
@@ -2477,6 +2609,8 @@ export function checkCommandFields(value: Command): Refused | undefined {
       return checkRevokeCertificatesFields(value)
     case 'advanceSchedules':
       return checkAdvanceSchedulesFields(value)
+    case 'forgetResults':
+      return checkForgetResultsFields(value)
     case 'acquire':
       return checkAcquireFields(value)
     case 'release':
@@ -2561,6 +2695,9 @@ export function checkSetAccessPolicyFields(value: SetAccessPolicy): Refused | un
   return (
     checkInteger('if_revision', value.ifRevision, 0, Number.MAX_SAFE_INTEGER) ??
     checkPolicyFields(value.policy) ??
+    (value.resultLimits === undefined
+      ? undefined
+      : checkEach('result_limits', value.resultLimits, 1, 1_000, checkResultLimitFields)) ??
     (value.by === DEFAULT_PRINCIPAL ? undefined : checkPrincipalFields(value.by))
   )
 }
@@ -2613,6 +2750,14 @@ export function checkAdvanceSchedulesFields(value: AdvanceSchedules): Refused | 
   return (
     checkInteger('wall_ms', value.wallMs, 0, Number.MAX_SAFE_INTEGER) ??
     checkEach('schedules', value.schedules, 0, 128, checkScheduleAdvanceFields)
+  )
+}
+
+export function checkForgetResultsFields(value: ForgetResults): Refused | undefined {
+  return (
+    checkTexts('keys', value.keys, 1, 256, 1, 512) ??
+    checkInteger('up_to', value.upTo, 1, Number.MAX_SAFE_INTEGER) ??
+    (value.by === DEFAULT_PRINCIPAL ? undefined : checkPrincipalFields(value.by))
   )
 }
 
@@ -2784,6 +2929,7 @@ export const COMMAND_LEVELS: Readonly<Record<Command['op'], number>> = {
   openOperator: 5,
   revokeCertificates: 5,
   advanceSchedules: 8,
+  forgetResults: 8,
   acquire: 1,
   release: 1,
   cancel: 1,
@@ -2815,7 +2961,7 @@ export const COMMAND_SIZES: Readonly<Record<number, readonly number[]>> = {
   6: [2],
   7: [3],
   8: [4],
-  9: [5],
+  9: [5, 5, 5, 5, 5, 5, 5, 6],
   10: [4],
   11: [0, 4],
   12: [0, 0, 2],
@@ -2823,8 +2969,9 @@ export const COMMAND_SIZES: Readonly<Record<number, readonly number[]>> = {
   14: [0, 0, 0, 0, 5],
   15: [0, 0, 0, 0, 8],
   16: [0, 0, 0, 0, 0, 0, 0, 3],
+  20: [0, 0, 0, 0, 0, 0, 0, 5],
   64: [19, 19, 19, 19, 19, 19, 20, 21],
-  65: [9],
+  65: [9, 9, 9, 9, 9, 9, 9, 10],
   66: [5],
   67: [7],
   68: [6],
@@ -2836,7 +2983,7 @@ export const COMMAND_SIZES: Readonly<Record<number, readonly number[]>> = {
   74: [0, 0, 8, 8, 9],
   75: [0, 0, 0, 12],
   76: [0, 0, 0, 8],
-  77: [0, 0, 0, 0, 0, 0, 13, 15],
+  77: [0, 0, 0, 0, 0, 0, 13, 16],
   78: [0, 0, 0, 0, 0, 0, 11],
   79: [0, 0, 0, 0, 0, 0, 0, 6],
   80: [0, 0, 0, 0, 0, 0, 0, 6],
@@ -2930,10 +3077,13 @@ function hashAcquire(hash: number, value: Acquire): number {
 function hashRelease(hash: number, value: Release): number {
   let next = hashNumber(hash, 65)
   next = hashNumber(next, value.token)
-  if (value.successor === 0 && value.cooldownMs === 0 && value.result === undefined) return next
+  if (value.successor === 0 && value.cooldownMs === 0 && value.result === undefined && !value.dropsResult)
+    return next
   next = hashNumber(next, value.successor)
   next = hashNumber(next, value.cooldownMs)
   next = value.result === undefined ? hashAbsent(next) : hashWorkResult(next, value.result)
+  if (!value.dropsResult) return next
+  next = hashNumber(next, value.dropsResult ? 1 : 0)
   return next
 }
 
@@ -3034,15 +3184,17 @@ function hashFinish(hash: number, value: Finish): number {
     !value.repeatable &&
     value.fingerprint === '' &&
     !value.failed &&
-    value.exitCode === undefined
+    value.exitCode === undefined &&
+    !value.dropsResult
   )
     return next
   next = hashNumber(next, value.afterSession)
   next = hashNumber(next, value.repeatable ? 1 : 0)
   next = hashText(next, value.fingerprint)
-  if (!value.failed && value.exitCode === undefined) return next
+  if (!value.failed && value.exitCode === undefined && !value.dropsResult) return next
   next = hashNumber(next, value.failed ? 1 : 0)
   next = value.exitCode === undefined ? hashAbsent(next) : hashNumber(next, value.exitCode)
+  next = hashNumber(next, value.dropsResult ? 1 : 0)
   return next
 }
 
@@ -3152,6 +3304,8 @@ export function textSizeOfCommand(value: Command, sizeOf: (text: string) => numb
       return textSizeOfRevokeCertificates(value, sizeOf)
     case 'advanceSchedules':
       return textSizeOfAdvanceSchedules(value, sizeOf)
+    case 'forgetResults':
+      return textSizeOfForgetResults(value, sizeOf)
     case 'acquire':
       return textSizeOfAcquire(value, sizeOf)
     case 'release':
@@ -3233,6 +3387,13 @@ export function textSizeOfPolicy(
   )
 }
 
+export function textSizeOfResultLimit(
+  value: Pick<ResultLimit, 'role'>,
+  sizeOf: (text: string) => number,
+): number {
+  return sizeOf(value.role)
+}
+
 export function textSizeOfScheduleAdvance(
   value: Pick<ScheduleAdvance, 'name' | 'times'>,
   sizeOf: (text: string) => number,
@@ -3303,13 +3464,16 @@ export function textSizeOfSetMemberAddresses(
 }
 
 export function textSizeOfSetAccessPolicy(
-  value: Pick<SetAccessPolicy, 'policy' | 'by'>,
+  value: Pick<SetAccessPolicy, 'policy' | 'by' | 'resultLimits'>,
   sizeOf: (text: string) => number,
 ): number {
   return (
     textSizeOfPolicy(value.policy, sizeOf) +
     sizeOf(value.by.name) +
-    value.by.roles.reduce((sum, each) => sum + sizeOf(each), 0)
+    value.by.roles.reduce((sum, each) => sum + sizeOf(each), 0) +
+    (value.resultLimits === undefined
+      ? 0
+      : value.resultLimits.reduce((sum, each) => sum + textSizeOfResultLimit(each, sizeOf), 0))
   )
 }
 
@@ -3367,6 +3531,17 @@ export function textSizeOfAdvanceSchedules(
   sizeOf: (text: string) => number,
 ): number {
   return value.schedules.reduce((sum, each) => sum + textSizeOfScheduleAdvance(each, sizeOf), 0)
+}
+
+export function textSizeOfForgetResults(
+  value: Pick<ForgetResults, 'keys' | 'by'>,
+  sizeOf: (text: string) => number,
+): number {
+  return (
+    value.keys.reduce((sum, each) => sum + sizeOf(each), 0) +
+    sizeOf(value.by.name) +
+    value.by.roles.reduce((sum, each) => sum + sizeOf(each), 0)
+  )
 }
 
 export function textSizeOfAcquire(

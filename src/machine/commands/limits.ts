@@ -197,6 +197,11 @@ const LEVEL_8 = {
   /** One command advances this many schedules, each by this many steps. */
   advancedSchedulesMax: 128,
   stepsPerScheduleMax: 8,
+  /** A user with more than this part of the quota of results leaves the next part of it to the other users. */
+  largeUserShare: 1 / 2,
+  sparedShare: 1 / 10,
+  /** One command forgets this many keys. A long key counts as several: see `workOfName`. */
+  forgottenKeysMax: 256,
 } as const
 
 export const LIMITS_BY_LEVEL = {
@@ -218,6 +223,8 @@ const OF_VIEWS = {
   sessionsSkippedMax: 5_000,
   /** Gaps of hidden names that one step of a listing skips. A long name counts as several. */
   namesSkippedMax: 500,
+  /** Records that one step of a search for the keys of a prefix looks at. */
+  recordsSkippedMax: 5_000,
   /** Claims shown of one list. Their full count is always shown. */
   claimsShownMax: 100,
 } as const

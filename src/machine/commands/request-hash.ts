@@ -9,5 +9,7 @@ const SEED = 0x6c6f636b
  */
 export function hashRequest(request: Request): number {
   if (request.op === 'cancel' || request.op === 'unknownRequest') return 0
-  return hashCommand(SEED, request) || 1
+  // Each node sets this flag by itself, so two copies of one request may differ in it.
+  const sent = 'dropsResult' in request && request.dropsResult ? { ...request, dropsResult: false } : request
+  return hashCommand(SEED, sent) || 1
 }

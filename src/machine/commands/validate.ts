@@ -3,8 +3,10 @@
  * command in the log may come from another version, and must be refused the same way on every node.
  */
 
+import { workOfNames } from '../backlog/budget.js'
 import type { Request } from './command.js'
 import { type Command, checkCommandFields, checkRequestIdFields } from './generated.js'
+import { LIMITS } from './limits.js'
 import { type Refused, refuse, UNSUPPORTED } from './refusals.js'
 import { validateClaim } from './validate-claim.js'
 import { validateOutcome } from './validate-outcome.js'
@@ -21,6 +23,8 @@ export function validateCommand(command: Command): Refused | undefined {
     return refuse('INVALID', 'give either a capacity or unset')
   if (command.op === 'finish' || command.op === 'settle') return validateOutcome(command)
   if (command.op === 'swap') return validateSwap(command)
+  if (command.op === 'forgetResults' && workOfNames(command.keys) > LIMITS.forgottenKeysMax)
+    return refuse('INVALID', 'these keys are too long for one command; forget fewer at once')
   return command.op === 'setAccessPolicy' ? validatePolicy(command.policy) : undefined
 }
 

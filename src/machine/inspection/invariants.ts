@@ -284,14 +284,24 @@ function checkWaits({ claims }: Machine): void {
 function checkUsages({ sessions, nameAttributes, schedules }: Machine): void {
   const expected = new UserUsages(0)
   for (const { user } of schedules.values()) expected.countAttribute(user, 1)
-  for (const each of nameAttributes.values()) if ('user' in each) expected.countAttribute(each.user, 1)
+  for (const each of nameAttributes.values()) {
+    if (each.kind === 'cooldown') expected.countAttribute(each.user, 1)
+    if (each.kind === 'storedResult')
+      expected.countResult(each.user, 1, quotaBytesOf(each.dataHeapBytes, each.description))
+  }
   for (const { use, principal, claims, ended } of sessions.values()) {
     const usage = expected.join(accountOf({ use, principal }))
     if (ended !== '') usage.endedSessions++
-    for (const { names, token } of claims) {
-      usage.names += names.length
-      if (token === undefined) usage.waiters++
+    for (const claim of claims) {
+      usage.names += claim.names.length
+      usage.resultBytes += reservationOf(claim)
+      if (claim.token === undefined) usage.waiters++
     }
+  }
+  for (const { user, results, resultBytes } of expected.values()) {
+    const usage = sessions.usages.get(user)
+    const isCounted = usage?.results === results && usage.resultBytes === resultBytes
+    assert(isCounted, 'the results and reservations of a user count as its part of the quota', { user })
   }
   for (const each of nameAttributes.values())
     if ('user' in each) {
@@ -331,8 +341,7 @@ function checkNameAttribute(machine: Machine, attribute: NameAttribute): void {
 function checkResultQuota({ claims, nameAttributes, resultQuota }: Machine): void {
   let count = 0
   let bytes = 0
-  for (const claim of claims.values())
-    if (claim.options.fingerprint !== undefined) bytes += reservationOf(claim)
+  for (const claim of claims.values()) bytes += reservationOf(claim)
   for (const each of nameAttributes.values()) {
     if (each.kind !== 'storedResult') continue
     count++

@@ -63,8 +63,9 @@ export class NameAttributes {
     return this.#byId.get(id)
   }
 
-  values(): IterableIterator<NameAttribute> {
-    return this.#byId.values()
+  /** In the order of their ids, from `firstId` on. */
+  values(firstId = 0): IterableIterator<NameAttribute> {
+    return this.#byId.values(firstId)
   }
 
   /** Replaces the one of the same kind that the name has. */
@@ -116,11 +117,13 @@ export class NameAttributes {
     this.counts[attribute.kind] += sign
     const bytes = nameAttributeBytes(attribute)
     this.#heldBytes += sign * bytes
-    if ('user' in attribute) this.#usages.countAttribute(attribute.user, sign)
+    if (attribute.kind === 'cooldown') this.#usages.countAttribute(attribute.user, sign)
     if (attribute.kind !== 'storedResult') return
+    const quotaBytes = quotaBytesOf(attribute.dataHeapBytes, attribute.description)
+    this.#usages.countResult(attribute.user, sign, quotaBytes)
     this.#resultHeldBytes += sign * bytes
     this.#dataHeapBytes += sign * attribute.dataHeapBytes
-    this.#resultQuotaBytes += sign * quotaBytesOf(attribute.dataHeapBytes, attribute.description)
+    this.#resultQuotaBytes += sign * quotaBytes
   }
 }
 

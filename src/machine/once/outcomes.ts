@@ -3,26 +3,29 @@ import { MARKERS } from '../../protocol/schema/work-keys.js'
 import { clearNames } from '../backlog/leftovers.js'
 import type { ClaimLifecycle } from '../claims/claim-lifecycle.js'
 import { useOf } from '../claims/grant-rule.js'
-import type { CommandReply, Finish, Refused, Settle } from '../commands/command.js'
+import type { CommandReply, Finish, Principal, Refused, Settle } from '../commands/command.js'
 import * as refusals from '../commands/refusals.js'
 import { heapBytesOf, quotaBytesOf } from '../held-bytes.js'
 import type { Queue } from '../names/queues.js'
+import { bytesBeyondMarker } from '../names/result-quota.js'
 import { finishRun } from '../schedules/run-ends.js'
 import { isOver, type Session } from '../sessions/sessions.js'
-import { keepResult, type NewRecord, store } from './records.js'
+import { keepResult, type NewRecord, store, unlessDropped } from './records.js'
 import { dropExcusedMarker, markOf, recordOf } from './released-keys.js'
+import { checkNoSchedule } from './runs.js'
 
 const RECORDED: CommandReply = { kind: 'done', count: 1 }
 const NOT_RECORDED: CommandReply = { kind: 'done', count: 0 }
 const OF_NO_CLAIM = { token: 0, fingerprint: '', run: 0, description: '' } as const
 
 export function finish(lifecycle: ClaimLifecycle, session: Session, command: Finish): CommandReply {
-  const { name, run, result, ttlMs } = command
+  const { name, run, ttlMs } = command
   const earlier = lifecycle.sessions.get(command.afterSession)
   if (earlier !== undefined && !isOver(earlier, lifecycle.at)) return refusals.EARLIER_SESSION_IS_OPEN
   const isRunRecorded = finishRun(lifecycle, command)
   if (isRunRecorded !== undefined || command.failed || command.exitCode !== undefined)
     return isRunRecorded ? RECORDED : NOT_RECORDED
+  const result = command.result && unlessDropped(lifecycle, command.result, command.dropsResult)
   const holder = cleared(lifecycle, name)?.granted.first?.claim
   if (holder === undefined)
     return result === undefined
@@ -55,10 +58,12 @@ function finishLate(
   const queue = lifecycle.claims.queues.get(name)
   const { resultQuota, at } = lifecycle
   if (record === undefined) {
-    if (!command.repeatable || checkWaiters(queue) !== undefined) return NOT_RECORDED
-    const noRoom = checkRoom(lifecycle, session, '')
+    if (!command.repeatable || (checkWaiters(queue) ?? checkNoSchedule(lifecycle, name))) return NOT_RECORDED
+    const noRoom = checkNewRecord(lifecycle, session, '')
     if (noRoom !== undefined) return noRoom
-    const data = resultQuota.hasRoomFor(quotaBytesOf(heapBytesOf(result))) ? result : MARKERS.done
+    const data = resultQuota.hasRoomFor(quotaBytesOf(heapBytesOf(result)), session.principal)
+      ? result
+      : MARKERS.done
     store(lifecycle, {
       ...OF_NO_CLAIM,
       name,
@@ -76,7 +81,7 @@ function finishLate(
   const own = queue!.storedResult!
   replaceUnknown(lifecycle, name, {
     ...own,
-    data: resultQuota.fit(result),
+    data: resultQuota.fit(result, principalOf(own.user, session)),
     untilAt: ttlMs > 0 ? at + ttlMs : own.untilAt,
   })
   return RECORDED
@@ -97,12 +102,14 @@ export function settle(lifecycle: ClaimLifecycle, session: Session, command: Set
   if (command.token !== 0 && command.token !== token) return refusals.KEY_HAS_OTHER_TOKEN
   if (record === undefined && (result === undefined || command.ttlMs === 0)) return refusals.KEY_HAS_NO_RECORD
   const own = queue?.storedResult
-  const noRoom = result === undefined ? undefined : checkRoom(lifecycle, record ? undefined : session, result)
+  const user = (own ?? mark?.cooldown)?.user ?? session.principal.name
+  const noRoom = record
+    ? lifecycle.resultQuota.checkGrowth(bytesBeyondMarker(result ?? ''), principalOf(user, session))
+    : (checkNoSchedule(lifecycle, name) ?? checkNewRecord(lifecycle, session, result!))
   if (noRoom !== undefined) return noRoom
   const untilAt = record
     ? Math.max(own?.untilAt ?? 0, mark?.cooldown?.untilAt ?? 0)
     : lifecycle.at + command.ttlMs
-  const user = (own ?? mark?.cooldown)?.user ?? session.principal.name
   const known = { ...OF_NO_CLAIM, name, untilAt, token, fingerprint: own?.fingerprint ?? '', user }
   if (mark?.cooldown !== undefined) lifecycle.endAttribute(mark.cooldown)
   replaceUnknown(lifecycle, name, result === undefined ? undefined : { ...known, data: result })
@@ -135,23 +142,20 @@ function checkWaiters(queue: Queue | undefined): Refused | undefined {
   return refusals.otherUse(queue!.name, useOf(first, queue))
 }
 
-/** @param session given for a new record, which takes a name of its user. Any other has the room for a marker already. */
-function checkRoom(
+/** A record keeps only the name of its user. The roles of that user's credential are known if it makes the request itself. */
+function principalOf(user: string, { principal }: Session): Principal {
+  return principal.name === user ? principal : { name: user, roles: [] }
+}
+
+/** A new record has no reservation, and takes a name of its user. */
+function checkNewRecord(
   { resultQuota, access, sessions }: ClaimLifecycle,
-  session: Session | undefined,
+  { principal }: Session,
   result: string,
 ): Refused | undefined {
-  const fits = session
-    ? resultQuota.hasRoomFor(quotaBytesOf(heapBytesOf(result)))
-    : resultQuota.fit(result) === result
-  if (!fits)
-    return refusals.limitReached(
-      'bytes of stored results',
-      resultQuota.quotaBytes,
-      'raise the quota with "lockkeeper results --set-quota"',
-    )
-  if (session === undefined) return undefined
-  const { names: max } = access.rules.quotaOf(session.principal)
-  const used = sessions.usages.get(session.principal.name)?.names ?? 0
+  const noRoom = resultQuota.checkGrowth(quotaBytesOf(heapBytesOf(result)), principal)
+  if (noRoom !== undefined) return noRoom
+  const { names: max } = access.rules.quotaOf(principal)
+  const used = sessions.usages.get(principal.name)?.names ?? 0
   return max > 0 && used >= max ? refusals.tooManyNames(max) : undefined
 }

@@ -8,11 +8,12 @@ import type { Acquire, Refused, StoredResultReply } from '../commands/command.js
 import { otherUse } from '../commands/refusals.js'
 import type { NameAttributes } from '../names/name-attributes.js'
 import type { Claim } from '../names/queues.js'
-import type { ResultQuota } from '../names/result-quota.js'
+import { bytesBeyondMarker, type ResultQuota } from '../names/result-quota.js'
 import type { StoredResultRecord } from '../records/generated.js'
 import type { Rules } from '../rules.js'
 import { resultForOldHost } from '../schedules/old-hosts.js'
 import type { Schedules } from '../schedules/schedules.js'
+import type { Sessions } from '../sessions/sessions.js'
 import { type KeyLifecycle, recordOf } from './released-keys.js'
 
 /** What these functions need of `ClaimLifecycle`. */
@@ -21,7 +22,7 @@ interface RecordState extends KeyLifecycle {
   readonly nameAttributes: NameAttributes
   readonly resultQuota: ResultQuota
   readonly schedules: Schedules
-  userOf(claim: Claim): string
+  readonly sessions: Sessions
 }
 
 /** What the stored results of its names make of a claim. Returns undefined if it may hold them, or must wait. It changes nothing. */
@@ -47,8 +48,14 @@ export function storedAnswer(
 /** Stores the result of a holder, which must leave next. It takes over the room that the claim has reserved. */
 export function keepResult(lifecycle: RecordState, claim: Claim, result: string, ttlMs: number): void {
   if (claim.hasBegun) lifecycle.claims.setBegun(claim, false)
-  const data = lifecycle.rules.resultRoom.fit(lifecycle.resultQuota, result)
-  store(lifecycle, recordOfClaim(claim, data, lifecycle.at + ttlMs, lifecycle.userOf(claim)))
+  const { principal } = lifecycle.sessions.get(claim.session)!
+  const data = lifecycle.rules.resultRoom.fit(lifecycle.resultQuota, result, principal)
+  store(lifecycle, recordOfClaim(claim, data, lifecycle.at + ttlMs, principal.name))
+}
+
+/** The result of a request, or the marker if its node has had no memory for it. A short result takes no more room than the marker. */
+export function unlessDropped({ rules }: RecordState, result: string, dropsResult = false): string {
+  return dropsResult && rules.sharesResultRoom && bytesBeyondMarker(result) > 0 ? MARKERS.done : result
 }
 
 /** The claim has left, and has started its cooldown. */

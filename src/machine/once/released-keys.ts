@@ -16,6 +16,7 @@ import type { StoredResultRecord } from '../records/generated.js'
 
 /** It keeps a key of the user from being taken for the name of a settlement. */
 const SETTLEMENT_FINGERPRINT = '(settlement)'
+const ABOUT = new RegExp(`${KEY_SUFFIXES.about}\\d+-[^#]*$`)
 /** A host that has lost its key during the work takes it again with this priority, to store its result. */
 export const RETAKE_PRIORITY = 255
 
@@ -75,6 +76,11 @@ export function isLateMark(
   const holder = key?.granted.first?.claim
   if (holder === undefined) return key?.storedResult !== undefined
   return holder.options.fingerprint !== undefined && holder.session !== session
+}
+
+/** True if the record settles or describes another key. */
+export function belongsToOtherKey({ name, fingerprint }: StoredResultRecord): boolean {
+  return fingerprint === SETTLEMENT_FINGERPRINT || ABOUT.test(name)
 }
 
 function isExcused(lifecycle: KeyLifecycle, { name, token }: StoredResultRecord): boolean {

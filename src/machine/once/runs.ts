@@ -1,7 +1,7 @@
 /** How a run gets its key, and begins. */
 import type { ClaimLifecycle } from '../claims/claim-lifecycle.js'
 import { grantOf } from '../claims/claims.js'
-import type { Acquire, CommandReply, WorkRun } from '../commands/command.js'
+import type { Acquire, CommandReply, Refused, WorkRun } from '../commands/command.js'
 import * as refusals from '../commands/refusals.js'
 import { reservationOf } from '../held-bytes.js'
 import type { Claim } from '../names/queues.js'
@@ -28,7 +28,15 @@ export function replyByRecord(
   dropExcusedMarker(lifecycle, key)
   holdBackOldHost(lifecycle, key)
   const isRefused = lifecycle.rules.lacksId(key, options.priority)
-  return storedAnswer(lifecycle, command) ?? (isRefused ? refusals.missingId(key) : undefined)
+  return (
+    storedAnswer(lifecycle, command) ??
+    (isRefused ? refusals.missingId(key) : checkNoSchedule(lifecycle, key))
+  )
+}
+
+/** A record on the name of a schedule would make it skip every run. */
+export function checkNoSchedule({ schedules }: ClaimLifecycle, key: string): Refused | undefined {
+  return schedules.get(key) && refusals.otherUse(key, 'a schedule')
 }
 
 /** The client gets the token with the reply to this acquire, so strict work may take effect from now on. */
@@ -37,8 +45,12 @@ export function begin({ claims }: ClaimLifecycle, claim: Claim, { repeatable }: 
 }
 
 /** The work matters more than its description. */
-export function withFittingDescription({ resultQuota }: ClaimLifecycle, command: Acquire): Acquire {
-  if (resultQuota.hasRoomFor(reservationOf(command))) return command
+export function withFittingDescription(
+  { resultQuota }: ClaimLifecycle,
+  { principal }: Session,
+  command: Acquire,
+): Acquire {
+  if (resultQuota.hasRoomFor(reservationOf(command), principal)) return command
   return { ...command, work: { ...command.work!, description: '' } }
 }
 

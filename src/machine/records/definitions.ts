@@ -19,7 +19,8 @@ import {
   text,
   union,
 } from '../../protocol/schema/kinds.js'
-import { MODE, OPTIONS, POLICY, PRINCIPAL, WORK } from '../commands/definitions.js'
+import { POLICY, PRINCIPAL, RESULT_LIMIT } from '../access/command-fields.js'
+import { MODE, OPTIONS, WORK } from '../commands/definitions.js'
 import { REFUSAL_CODES } from '../commands/refusals.js'
 import { OFFER } from '../schedules/command-fields.js'
 import { MOMENT, REPORT_FIELDS, SCHEDULE_FIELDS } from '../schedules/record-fields.js'
@@ -253,7 +254,11 @@ export const RECORD = union(
     members: { number: 8, common: { all: [list(MEMBER)] } },
     disks: { number: 9, common: { registered: [list(DISK)] } },
     interventions: { number: 10, common: { all: [list(INTERVENTION)] } },
-    access: { number: 11, common: { revision: [NUMBER], policy: [POLICY] } },
+    access: {
+      number: 11,
+      common: { revision: [NUMBER], policy: [POLICY] },
+      later: { 8: { resultLimits: [optional(list(RESULT_LIMIT))] } },
+    },
     waiterGroup: {
       number: 12,
       doc: 'See `GrantQueue`.',

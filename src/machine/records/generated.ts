@@ -92,6 +92,12 @@ export interface Intervention {
   readonly at: number
 }
 
+/** How many bytes of the quota of results each user with this role may use. */
+export interface ResultLimit {
+  readonly role: string
+  readonly bytes: number
+}
+
 /** See `Revocation` in the contract. */
 export interface RevokedCertificates {
   readonly selector: string
@@ -380,6 +386,7 @@ export interface AccessRecord {
   readonly kind: 'access'
   readonly revision: number
   readonly policy: Policy
+  readonly resultLimits: readonly ResultLimit[] | undefined
 }
 
 /** See `GrantQueue`. */
@@ -552,6 +559,10 @@ export function writeIntervention(value: Intervention): unknown[] {
   return [value.kind, value.name, value.token, value.session, value.note, value.at]
 }
 
+export function writeResultLimit(value: ResultLimit): unknown[] {
+  return [value.role, value.bytes]
+}
+
 export function writeRevokedCertificates(value: RevokedCertificates): unknown[] {
   return [value.selector, value.note]
 }
@@ -643,7 +654,7 @@ export function writeMachineRecord(value: MachineRecord): unknown[] {
     case 'interventions':
       return [10, value.all.map(writeIntervention)]
     case 'access':
-      return [11, value.revision, writePolicy(value.policy)]
+      return writeAccessRecord(value)
     case 'waiterGroup':
       return [12, value.id, value.claims]
     case 'capacity':
@@ -1034,6 +1045,16 @@ function writeStoredResultRecord(value: StoredResultRecord): unknown[] {
   ]
 }
 
+function writeAccessRecord(value: AccessRecord): unknown[] {
+  if (value.resultLimits === undefined) return [11, value.revision, writePolicy(value.policy)]
+  return [
+    11,
+    value.revision,
+    writePolicy(value.policy),
+    value.resultLimits === undefined ? null : value.resultLimits.map(writeResultLimit),
+  ]
+}
+
 export function readEviction(tuple: unknown): Eviction | undefined {
   if (!Array.isArray(tuple)) return undefined
   const kind = tuple[0]
@@ -1376,6 +1397,14 @@ export function readIntervention(tuple: unknown): Intervention | undefined {
   )
     return undefined
   return { kind, name, token, session, note, at }
+}
+
+export function readResultLimit(tuple: unknown): ResultLimit | undefined {
+  if (!Array.isArray(tuple)) return undefined
+  const role = tuple[0]
+  const bytes = tuple[1]
+  if (tuple.length !== 2 || typeof role !== 'string' || typeof bytes !== 'number') return undefined
+  return { role, bytes }
 }
 
 export function readRevokedCertificates(tuple: unknown): RevokedCertificates | undefined {
@@ -2253,8 +2282,11 @@ function readInterventionsRecord(tuple: readonly unknown[]): InterventionsRecord
 function readAccessRecord(tuple: readonly unknown[]): AccessRecord | undefined {
   const revision = tuple[1]
   const policy = readPolicy(tuple[2])
-  if (tuple.length !== 3 || typeof revision !== 'number' || policy === undefined) return undefined
-  return { kind: 'access', revision, policy }
+  if (typeof revision !== 'number' || policy === undefined) return undefined
+  if (tuple.length === 3) return { kind: 'access', revision, policy, resultLimits: undefined }
+  const resultLimits = tuple[3] === null ? undefined : readList(tuple[3], readResultLimit)
+  if (tuple.length !== 4 || (resultLimits === undefined && tuple[3] !== null)) return undefined
+  return { kind: 'access', revision, policy, resultLimits }
 }
 
 function readWaiterGroupRecord(tuple: readonly unknown[]): WaiterGroupRecord | undefined {
@@ -2440,6 +2472,13 @@ export function textSizeOfIntervention(
   return sizeOf(value.name) + sizeOf(value.note)
 }
 
+export function textSizeOfResultLimit(
+  value: Pick<ResultLimit, 'role'>,
+  sizeOf: (text: string) => number,
+): number {
+  return sizeOf(value.role)
+}
+
 export function textSizeOfRevokedCertificates(
   value: Pick<RevokedCertificates, 'selector' | 'note'>,
   sizeOf: (text: string) => number,
@@ -2569,10 +2608,15 @@ export function textSizeOfInterventionsRecord(
 }
 
 export function textSizeOfAccessRecord(
-  value: Pick<AccessRecord, 'policy'>,
+  value: Pick<AccessRecord, 'policy' | 'resultLimits'>,
   sizeOf: (text: string) => number,
 ): number {
-  return textSizeOfPolicy(value.policy, sizeOf)
+  return (
+    textSizeOfPolicy(value.policy, sizeOf) +
+    (value.resultLimits === undefined
+      ? 0
+      : value.resultLimits.reduce((sum, each) => sum + textSizeOfResultLimit(each, sizeOf), 0))
+  )
 }
 
 export function textSizeOfCapacityRecord(

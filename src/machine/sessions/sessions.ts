@@ -28,7 +28,14 @@ import {
   SESSION_UNKNOWN,
 } from '../commands/refusals.js'
 import { type Deadline, Deadlines } from '../deadlines.js'
-import { grantBytes, lossBytes, promisedBytes, sessionBytes, slotBytes } from '../held-bytes.js'
+import {
+  grantBytes,
+  lossBytes,
+  promisedBytes,
+  reservationOf,
+  sessionBytes,
+  slotBytes,
+} from '../held-bytes.js'
 import type { Claim } from '../names/queues.js'
 import type { Bookkeeping, ChangeTracker } from '../records/dirty-records.js'
 import type { SessionRecord, SlotRecord } from '../records/generated.js'
@@ -388,6 +395,7 @@ export class Sessions {
     this.#placeBySize(session)
     this.#promisedBytes += promisedBytes(claim, principal.name)
     usage.names += claim.names.length
+    usage.resultBytes += reservationOf(claim)
     usage.waiters++
     this.tasks.add(claim)
   }
@@ -410,6 +418,7 @@ export class Sessions {
     this.#placeBySize(session)
     this.#promisedBytes -= promisedBytes(claim, principal.name)
     usage.names -= claim.names.length
+    usage.resultBytes -= reservationOf(claim)
     if (claim.token === undefined) usage.waiters--
     this.tasks.remove(claim)
     if (session.use !== 'key' || session.ended !== '') return

@@ -1,4 +1,5 @@
 /** What a node knows about a command before it is in the log. A new command does not compile without its row in `TRAITS`. */
+import { workOfNames } from '../../machine/backlog/budget.js'
 import type { Command, RequestId, SessionAndKey, Token } from '../../machine/commands/command.js'
 import { textSizeOfCommand, textSizeOfPrincipal } from '../../machine/commands/generated.js'
 import { createsKey } from '../../machine/keys/steps.js'
@@ -114,12 +115,14 @@ const TRAITS: { readonly [C in Command as C['op']]: CommandTraits<C> } = {
   setAccessPolicy: {
     ...SMALL,
     isDroppable: always,
-    bytes: ({ policy, by }) =>
-      POLICY_FACTOR * weights.bytesOf(JSON.stringify(policy)) + textSizeOfPrincipal(by, weights.bytesOf),
+    bytes: ({ policy, resultLimits, by }) =>
+      POLICY_FACTOR * weights.bytesOf(JSON.stringify(resultLimits ? [policy, resultLimits] : policy)) +
+      textSizeOfPrincipal(by, weights.bytesOf),
   },
   revokeCertificates: SMALL,
   endSession: SMALL,
   setResultQuota: SMALL,
+  forgetResults: { ...SMALL, isDroppable: always, work: ({ keys }) => workOfNames(keys) },
   openSession: {
     ...SMALL,
     lane: () => SHARED_LANE.opening,

@@ -53,6 +53,10 @@ const NEEDS: { readonly [M in AnyMethod]: 'in the log' | ((request: RequestTo<M>
   // Not `force`, which can be denied for some of the names that the session holds.
   endSession: () => ['admin', ''],
   setResultQuota: () => ['admin', ''],
+  // Only an administrator sees other users.
+  listResultUsers: () => 'a role',
+  // Each key is checked as well.
+  forgetResults: ({ prefix }) => ['force', prefix],
   revokeCertificates: () => ['admin', ''],
   listRevocations: () => ['admin', ''],
   getDiagnostics: () => ['admin', ''],

@@ -2,6 +2,7 @@
 import type { Command } from '../../machine/commands/command.js'
 import type { ReadonlyMachine } from '../../machine/readonly-machine.js'
 import { isNew, takesNeedlessSlot } from '../../replica/command-traits/growth.js'
+import type { Reserves } from '../reserves/reserves.js'
 
 /** Whether it asks for a key that no caller has yet, in order to store a result for it. */
 export function takesNewKey(request: Command, machine: ReadonlyMachine): boolean {
@@ -23,6 +24,14 @@ export function finishesWork(request: Command, machine: ReadonlyMachine): boolea
   if (request.op !== 'acquire' || request.work === undefined) return false
   const holder = claims.queues.get(request.names[0]!)?.granted.first?.claim
   return holder?.session === request.session && holder.work?.run === request.work.run
+}
+
+/** While memory is short, work is recorded as done without its result, so that results never take the room of locks. */
+export function withinMemory(command: Command, reserves: Reserves, machine: ReadonlyMachine): Command {
+  if (command.op !== 'finish' && command.op !== 'release') return command
+  if (command.result === undefined || !machine.rules.sharesResultRoom) return command
+  const isShort = (reserves.resultShortage ?? reserves.nearShortage) !== undefined
+  return isShort ? { ...command, dropsResult: true } : command
 }
 
 function runOf(key: string, { claims }: ReadonlyMachine): number | undefined {

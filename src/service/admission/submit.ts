@@ -5,7 +5,7 @@ import { traitsOf } from '../../replica/command-traits/command-traits.js'
 import { LARGE_SESSION } from '../../replica/command-traits/growth.js'
 import type { ReplyListener } from '../../replica/proposals/proposals.js'
 import type { ServiceContext } from '../service-context.js'
-import { finishesWork, takesNewKey } from './once-steps.js'
+import { finishesWork, takesNewKey, withinMemory } from './once-steps.js'
 import { reservedNameRefusal } from './reserved-names.js'
 
 /**
@@ -38,7 +38,8 @@ export function submit(
   const listener = machine.level < machine.levelMax ? explainingLevel(client, levelProblem) : client
   const reservation = sessionBudget.reserve(command, listener)
   if (reservation instanceof RefusalError) return reservation
-  if (proposals.submit(command, reservation ?? listener, waitMsMax)) return undefined
+  if (proposals.submit(withinMemory(command, reserves, machine), reservation ?? listener, waitMsMax))
+    return undefined
   reservation?.release()
   return tooManyInProgress()
 }

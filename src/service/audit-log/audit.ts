@@ -1,4 +1,4 @@
-import type { ClaimId, Policy } from '../../machine/commands/command.js'
+import type { ClaimId } from '../../machine/commands/command.js'
 import { LIMITS } from '../../machine/commands/limits.js'
 import type { PolicyVerb } from '../../machine/commands/policy.js'
 import type { NameChange } from '../../machine/names/name-change.js'
@@ -7,11 +7,11 @@ import type { AccessPolicy, SetAccessPolicyRequest } from '../../protocol/lockke
 import { METHODS } from '../../protocol/methods.js'
 import type { CodeName } from '../../protocol/refusal.js'
 import type { ClientIdentity } from '../access/client-identity.js'
-import { toPolicy } from '../messages/policy-messages.js'
+import { toPolicy, type WholePolicy } from '../messages/policy-messages.js'
 import type { ServiceContext } from '../service-context.js'
 import { AttemptLimit } from './attempt-limit.js'
 import type { AuditLog } from './audit-log.js'
-import { policyChanges } from './policy-changes.js'
+import { policyChanges, resultLimitChanges } from './policy-changes.js'
 
 export type AuditedMethod = keyof typeof METHODS
 export type AuditedResult = CodeName | 'OK'
@@ -72,6 +72,9 @@ const RECORDED: { readonly [M in AuditedMethod]: PolicyVerb | 'with all' | 'if r
   setAccessPolicy: 'admin',
   endSession: 'admin',
   setResultQuota: 'admin',
+  listResultUsers: 'if refused',
+  // With `confirmed` it is an intervention.
+  forgetResults: 'if refused',
   revokeCertificates: 'admin',
   listRevocations: 'if refused',
   getDiagnostics: 'admin',
@@ -124,6 +127,8 @@ const REQUEST_FIELDS = [
   'rejoins',
   'notDone',
   'failed',
+  'prefix',
+  'confirmed',
 ]
 const RESPONSE_FIELDS = ['token', 'grants', 'count', 'revision', 'leaderId', 'wasOpen', 'outcome', 'recorded']
 
@@ -144,9 +149,14 @@ interface AuditedCall {
   readonly client: ClientIdentity
   readonly address: string
   readonly method: AuditedMethod
-  readonly details: { names: readonly string[]; readonly steal?: boolean }
+  readonly details: {
+    names: readonly string[]
+    readonly steal?: boolean
+    readonly confirmed?: boolean
+    readonly prefix?: string
+  }
   /** Of a call that sets it: the policy when the call began, and the one in the request. */
-  readonly policy: { readonly before: Policy; readonly after: AccessPolicy } | undefined
+  readonly policy: { readonly before: WholePolicy; readonly after: AccessPolicy } | undefined
 }
 
 /** Records in the audit log what the clients of this node do. */
@@ -174,7 +184,7 @@ export class Audit {
   /** `address`: of the client, with its port. */
   of(client: ClientIdentity, address: string): BeginAudit {
     return (method, request) => {
-      const { policy: before } = this.#context.replica.machine.access
+      const { rules: before } = this.#context.replica.machine.access
       const { policy: after } = request as Partial<SetAccessPolicyRequest>
       const details = { names: this.#namesIn(request), ...fieldsOf(request, REQUEST_FIELDS) }
       const call = { client, address, method, details, policy: after && { before, after } }
@@ -188,7 +198,7 @@ export class Audit {
 
   #end(call: AuditedCall, result: AuditedResult, response: unknown): void {
     const { client, address, method, details, policy } = call
-    const kind = details.steal ? 'force' : RECORDED[method]
+    const kind = details.steal || details.confirmed ? 'force' : RECORDED[method]
     const isRecorded = kind === 'with all' ? this.#recordsAll : kind !== 'if refused'
     if (!isRecorded && !NO_PERMISSION.has(result)) return
     const mayHaveEffect = result === 'OK' || (UNCERTAIN.has(result) && this.#mayBePerformed(call, kind))
@@ -199,7 +209,7 @@ export class Audit {
       address,
       call: method,
       ...(mayHaveEffect ? details : shortened(details)),
-      ...(mayHaveEffect && policy && { changes: policyChanges(policy.before, toPolicy(policy.after)) }),
+      ...(mayHaveEffect && policy && { changes: changesOf(policy.before, toPolicy(policy.after)) }),
       result,
       ...fieldsOf(decoded(method, response), RESPONSE_FIELDS),
       applied: this.#context.replica.appliedIndex,
@@ -216,7 +226,10 @@ export class Audit {
     if (isTooLarge(details, namesMax) || (method === 'setAccessPolicy' && policy === undefined)) return false
     if (kind === 'with all' || kind === 'if refused') return true
     const { rules } = this.#context.replica.machine.access
-    return rules.check(client, kind, details.names.length === 0 ? [''] : details.names) === undefined
+    return (
+      rules.check(client, kind, details.names.length === 0 ? [details.prefix ?? ''] : details.names) ===
+      undefined
+    )
   }
 
   /** A claim that is released or changed is named by its token. */
@@ -242,6 +255,13 @@ export class Audit {
     const applied = this.#context.replica.appliedIndex
     this.#log.record({ event: 'lock lost', names, token, reason, applied }, 'routine')
   }
+}
+
+function changesOf(before: WholePolicy, after: WholePolicy): string[] {
+  return [
+    ...policyChanges(before.policy, after.policy),
+    ...resultLimitChanges(before.resultLimits, after.resultLimits),
+  ]
 }
 
 function decoded(method: AuditedMethod, response: unknown): object {

@@ -1,4 +1,4 @@
-import type { Policy, PolicyRole } from '../../machine/commands/command.js'
+import type { Policy, PolicyRole, ResultLimit } from '../../machine/commands/command.js'
 import { POLICY_VERBS, tokenId } from '../../machine/commands/policy.js'
 
 /** What a new access policy removes ('- …') and adds ('+ …'). About as long as the two policies at most: no name is repeated for each rule. */
@@ -7,6 +7,16 @@ export function policyChanges(before: Policy, after: Policy): string[] {
     ...onlyIn(before, after).map((each) => `- ${each}`),
     ...onlyIn(after, before).map((each) => `+ ${each}`),
   ]
+}
+
+/** The same for the limits of results. */
+export function resultLimitChanges(
+  before: readonly ResultLimit[] = [],
+  after: readonly ResultLimit[] = [],
+): string[] {
+  const textOf = ({ role, bytes }: ResultLimit): string => `role ${quoted(role)}: resultBytes up to ${bytes}`
+  const [old, now] = [before.map(textOf), after.map(textOf)]
+  return [...without(old, now).map((each) => `- ${each}`), ...without(now, old).map((each) => `+ ${each}`)]
 }
 
 function onlyIn(policy: Policy, other: Policy): string[] {

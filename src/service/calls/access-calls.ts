@@ -24,8 +24,8 @@ export class AccessCalls {
 
   readonly getAccessPolicy = (_: GetAccessPolicyRequest, caller: Caller): Promise<Buffer> =>
     this.#reads.read(caller, () => {
-      const { policy, revision } = this.#servedClients.context.replica.machine.access
-      return LockkeeperService.getAccessPolicy.responseSerialize({ policy: policyMessage(policy), revision })
+      const { rules, revision } = this.#servedClients.context.replica.machine.access
+      return LockkeeperService.getAccessPolicy.responseSerialize({ policy: policyMessage(rules), revision })
     })
 
   readonly checkAccess = async (request: CheckAccessRequest, caller: Caller): Promise<Buffer> => {

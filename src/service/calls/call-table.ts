@@ -24,6 +24,7 @@ import { DebugCalls, type Diagnose } from './debug-calls.js'
 import { Inspection, type PortsStatus } from './inspection.js'
 import { MemberCalls } from './member-calls.js'
 import { PolicyRequests } from './policy-requests.js'
+import { ResultCalls } from './result-calls.js'
 import { RevocationCalls } from './revocation-calls.js'
 import { ScheduleCalls } from './schedule-calls.js'
 import { WriteCalls } from './write-calls.js'
@@ -65,6 +66,7 @@ export class CallTable {
       ...new WriteCalls(servedClients, reads, randomKey).handlers,
       ...new Inspection(servedClients, reads, portsStatus),
       ...new ScheduleCalls(servedClients, reads),
+      ...new ResultCalls(servedClients, reads),
       ...new MemberCalls(servedClients, reads),
       ...new AccessCalls(servedClients, reads),
       ...new RevocationCalls(servedClients, reads),

@@ -95,7 +95,7 @@ export class WriteCalls {
   async #setAccessPolicy({ ifRevision, policy }: SetAccessPolicyRequest, caller: Caller): Promise<Buffer> {
     caller.permission.check()
     const by = principalOf(caller.principal)
-    const command: Command = { op: 'setAccessPolicy', by, ifRevision, policy: toPolicy(policy) }
+    const command: Command = { op: 'setAccessPolicy', by, ifRevision, ...toPolicy(policy) }
     const reply = await propose(this.#servedClients, caller, command)
     if (reply.kind !== 'done') throw refusalIn(reply)
     return LockkeeperService.setAccessPolicy.responseSerialize({ revision: reply.count })

@@ -173,6 +173,7 @@ function toFinish({ session, key, slot, seq }: RequestId, request: FinishRequest
     fingerprint,
     failed: request.failed ?? false,
     exitCode: request.exitCode,
+    dropsResult: false,
   }
 }
 
@@ -180,7 +181,7 @@ function toRelease({ session, key, slot, seq }: RequestId, request: ReleaseReque
   const { token, successor, cooldownMs, result: data, resultTtlMs } = request
   // A result without a TTL is kept here, and validation refuses it: if it were dropped silently, the work would be done again.
   const result = data === '' && resultTtlMs === 0 ? undefined : { result: data, resultTtlMs }
-  return { op: 'release', session, key, slot, seq, token, successor, cooldownMs, result }
+  return { op: 'release', session, key, slot, seq, token, successor, cooldownMs, result, dropsResult: false }
 }
 
 function emptyIf(reply: FinalReply, kind: FinalReply['kind']): Record<string, never> | undefined {

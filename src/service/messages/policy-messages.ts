@@ -1,5 +1,5 @@
 /** The access policy as the contract has it, and as the state machine does. */
-import type { Policy, PolicyRule, UserQuota } from '../../machine/commands/command.js'
+import type { PolicyRule, SetAccessPolicy, UserQuota } from '../../machine/commands/command.js'
 import { checkCount } from '../../machine/commands/fields.js'
 import { DEFAULT_USER_QUOTA, isDefaultUserQuota } from '../../machine/commands/generated.js'
 import { LIMITS } from '../../machine/commands/limits.js'
@@ -15,8 +15,11 @@ import { RefusalError } from '../../protocol/refusal.js'
 /** No more fit into a policy: as JSON, each has over 40 bytes. */
 const RULES_MAX = Math.floor(LIMITS.policyBytesMax / 40)
 
+/** The state machine keeps the limits of results next to the policy. */
+export type WholePolicy = Pick<SetAccessPolicy, 'policy' | 'resultLimits'>
+
 /** @throws RefusalError if its lists are too long, or it has values that this version does not know */
-export function toPolicy(message: AccessPolicy | undefined): Policy {
+export function toPolicy(message: AccessPolicy | undefined): WholePolicy {
   if (message === undefined) throw new RefusalError('INVALID', 'policy is missing')
   const { enabled, roles, users, tokens } = message
   // To copy 50,000 empty ones would take longer than to decode them.
@@ -31,17 +34,23 @@ export function toPolicy(message: AccessPolicy | undefined): Policy {
       RULES_MAX,
     )
   if (tooMany !== undefined) throw RefusalError.of(tooMany)
-  return {
+  const policy = {
     isEnabled: enabled,
     roles: roles.map(({ name, rules, quota }) => ({ name, rules: rules.map(toRule), quota: toQuota(quota) })),
     users: users.map((user) => ({ name: user.name, roles: user.roles })),
     tokens: tokens.map(({ hash, user }) => ({ hash, user })),
   }
+  const limits = roles.flatMap(({ name, quota }) =>
+    quota?.resultBytes ? { role: name, bytes: quota.resultBytes } : [],
+  )
+  return { policy, resultLimits: limits.length === 0 ? undefined : limits }
 }
 
 /** Codecs recognize the constant for a role without limits. */
 function toQuota(quota: AccessQuota | undefined): UserQuota {
-  return quota === undefined || isDefaultUserQuota(quota) ? DEFAULT_USER_QUOTA : quota
+  if (quota === undefined || isDefaultUserQuota(quota)) return DEFAULT_USER_QUOTA
+  const { sessions, names, waiters, watches, requestsPerSecond } = quota
+  return { sessions, names, waiters, watches, requestsPerSecond }
 }
 
 function toRule({ effect, verb: number, prefix }: AccessRule): PolicyRule {
@@ -51,13 +60,18 @@ function toRule({ effect, verb: number, prefix }: AccessRule): PolicyRule {
   return { effect: effect === AccessEffect.ALLOW ? 'allow' : 'deny', verb, prefix }
 }
 
-export function policyMessage({ isEnabled, roles, users, tokens }: Policy): AccessPolicy {
+export function policyMessage({ policy, resultLimits }: WholePolicy): AccessPolicy {
+  const { isEnabled, roles, users, tokens } = policy
+  const resultBytes = new Map(resultLimits?.map(({ role, bytes }) => [role, bytes]))
   return {
     enabled: isEnabled,
     roles: roles.map(({ name, rules, quota }) => ({
       name,
       rules: rules.map(ruleMessage),
-      quota: isDefaultUserQuota(quota) ? undefined : quota,
+      quota:
+        isDefaultUserQuota(quota) && !resultBytes.has(name)
+          ? undefined
+          : { ...quota, resultBytes: resultBytes.get(name) ?? 0 },
     })),
     users: users.map((user) => ({ name: user.name, roles: [...user.roles] })),
     tokens: [...tokens],

@@ -21,6 +21,7 @@ import { keyEntriesWith } from '../../unit/machine/key-stories.js'
 import { onceEntriesWith } from '../../unit/machine/once-stories.js'
 import { poolEntriesWith } from '../../unit/machine/pool-stories.js'
 import { disksOf, membersOf, portrait } from '../../unit/machine/portrait.js'
+import { resultEntriesWith } from '../../unit/machine/result-stories.js'
 import { scheduleEntriesWith } from '../../unit/machine/schedule-stories.js'
 import { entries, entriesWith } from '../../unit/machine/stories.js'
 import { Twin } from '../../unit/machine/twin.js'
@@ -166,6 +167,17 @@ const WITH_SCHEDULES = [
   'an old host waits',
   'an old host found a run',
   'forgetSchedule: done',
+  'work met a schedule',
+]
+
+const WITH_USERS = [
+  'the last room is spared for other users',
+  'a role has no room for results',
+  'a result was dropped',
+  'a key was forgotten',
+  'forgetResults: PERMISSION_DENIED',
+  'forgetResults: UNSUPPORTED',
+  'setAccessPolicy: UNSUPPORTED',
 ]
 
 /** How often a command came to something, and a rule decided. */
@@ -277,6 +289,14 @@ describe('the machine', () => {
     await playWithBudgets([1, 2, LIMITS.workMax], onceEntriesWith, effort(600, 6_000))
     assert.deepEqual(
       WITH_RUNS.filter((what) => !tally.has(what)),
+      [],
+    )
+  })
+
+  it('replies like the model when users share the quota of results', async () => {
+    await playWithBudgets([2, LIMITS.workMax], resultEntriesWith, effort(200, 3_000))
+    assert.deepEqual(
+      WITH_USERS.filter((what) => !tally.has(what)),
       [],
     )
   })

@@ -206,6 +206,19 @@ describe('the command line', { timeout: 120_000 }, () => {
     )
   })
 
+  it('results forget lets the work of done keys run again, and says so first', async () => {
+    const runs = async (key: string, text: string) => (await run('once', key, ...SH, `echo ${text}`)).stdout
+    await Promise.all([runs('forget/1', 'first'), runs('remember/1', 'first')])
+    assert.match((await run('results')).stdout, /^USER +RESULTS +SIZE\n\(no credential\) +\d+ /m)
+    const { code, stdout } = await run('results', 'forget', 'forget/')
+    assert.equal(code, 0)
+    assert.match(stdout, /^Found 1 done key .* can run again\.\nForgot 1 key\.\n$/)
+    assert.deepEqual(await Promise.all([runs('forget/1', 'second'), runs('remember/1', 'second')]), [
+      'second\n',
+      'first\n',
+    ])
+  })
+
   it('once does not run the command again if its output was too long to be stored', async () => {
     const args = ['once', 'long', ...SH, 'head -c 40000 /dev/zero | tr "\\0" x'] as const
     assert.equal((await run(...args)).stdout.length, 40_000)

@@ -51,8 +51,12 @@ it('results that fill the smallest heap stop only new keys of once', { timeout: 
   await other.forceRelease('evicted')
   gate.dispatchEvent(new Event('open'))
   assert.deepEqual([await begun, await evicted], [RESULT, 'done'])
-  for (const key of ['begun', 'evicted', 'charge/0'])
-    assert.equal(await other.once(key, assert.fail, STRICT), RESULT)
+  assert.equal(await other.once('charge/0', assert.fail, STRICT), RESULT)
+  // The result is dropped, unless a collection has just ended the shortage.
+  for (const key of ['begun', 'evicted'])
+    assert.ok(
+      [RESULT, 'done'].includes(await other.once(key, assert.fail, STRICT).catch((error) => error.outcome)),
+    )
   stop.abort()
   assert.ok((await waiting).some(({ status }) => status === 'rejected'))
 })

@@ -56,27 +56,49 @@ export function appendEveryCommand(log: LogWriter): void {
     { ...resize(0, 'pool', 2), ...other.next() },
   ])
   const { policy } = log.machine.access
-  log.setPolicy({ ...policy, users: [...policy.users, { name: 'operator', roles: ['admin'] }] })
+  log.setPolicy({ ...policy, users: [...policy.users, { name: 'operator', roles: ['admin'] }] }, [
+    { role: 'admin', bytes: 1024 * 1024 },
+  ])
   appendKeys(log)
   appendRuns(log)
   appendSchedules(log)
   leaveWork(log)
 }
 
-/** Leaves a key in each state: running, reserved, done, unknown and settled. */
+/** Leaves a key in each state: running, reserved, done, unknown, settled, and done without its result. One more is forgotten. */
 function appendRuns(log: LogWriter): void {
   const [host, waiter] = [log.open(), log.open()]
   const work = (run: number) => ({
     work: { run, ttlMs: DAY_MS, description: `order ${run}`, repeatable: false },
   })
-  const keys = ['running', 'reserved', 'done', 'unknown', 'settled'].map((state) => `run/${state}`)
+  const keys = ['running', 'reserved', 'done', 'unknown', 'settled', 'dropped', 'forgotten'].map(
+    (state) => `run/${state}`,
+  )
   const tokens = log.hold(keys.map((key, k) => host.acquire(key, { fingerprint: 'work' }, work(k + 1))))
-  const finish = { op: 'finish', ttlMs: 0, afterSession: 0, repeatable: false, fingerprint: '' } as const
+  const finish = {
+    op: 'finish',
+    failed: false,
+    ttlMs: 0,
+    afterSession: 0,
+    repeatable: false,
+    fingerprint: '',
+  } as const
   log.append([
     waiter.acquire('run/reserved', { fingerprint: '' }, work(9)),
     { ...finish, ...host.next(), name: 'run/reserved', run: 2, result: undefined, notDone: true },
     { ...finish, ...host.next(), name: 'run/done', run: 3, result: '"paid"', notDone: false },
-    ...tokens.slice(3).map((token) => host.release(token)),
+    {
+      ...finish,
+      ...host.next(),
+      name: 'run/dropped',
+      run: 6,
+      result: 'x'.repeat(100),
+      notDone: false,
+      dropsResult: true,
+    },
+    { ...finish, ...host.next(), name: 'run/forgotten', run: 7, result: '1', notDone: false },
+    { op: 'forgetResults', keys: ['run/forgotten', 'run/running'], upTo: Number.MAX_SAFE_INTEGER, by: ADMIN },
+    ...tokens.slice(3, 5).map((token) => host.release(token)),
     {
       op: 'settle',
       ...waiter.next(),

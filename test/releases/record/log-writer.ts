@@ -8,6 +8,7 @@ import type {
   Principal,
   Release,
   RequestId,
+  ResultLimit,
 } from '../../../src/machine/commands/command.js'
 import { Machine } from '../../../src/machine/machine.js'
 import { encodeCommands, encodePayload } from '../../../src/replica/payload.js'
@@ -87,10 +88,16 @@ export class LogWriter {
     return new RequestWriter(session, session)
   }
 
-  setPolicy(policy: Partial<Policy>): void {
+  setPolicy(policy: Partial<Policy>, resultLimits?: readonly ResultLimit[]): void {
     const whole = { isEnabled: true, roles: [], users: [], tokens: [], ...policy }
     this.append([
-      { op: 'setAccessPolicy', ifRevision: this.machine.access.revision, policy: whole, by: ADMIN },
+      {
+        op: 'setAccessPolicy',
+        ifRevision: this.machine.access.revision,
+        policy: whole,
+        resultLimits,
+        by: ADMIN,
+      },
     ])
   }
 

@@ -1,5 +1,6 @@
 /** Random logs in which runs, operators and clients of 0.9.0 meet on one key, among all other commands. */
 import type { Acquire, RequestId } from '../../../src/machine/commands/command.js'
+import { DEFAULT_PRINCIPAL } from '../../../src/machine/commands/generated.js'
 import fc from '../../support/fast-check.js'
 import { EXCLUSIVE, options } from './commands.js'
 import { among, entriesWith, ofSession, requester, requestOf, rests, type Wish, wish } from './stories.js'
@@ -118,11 +119,22 @@ const oldSteps = fc.record({ by: requester, step: fc.nat(5), pick }).map(
     },
 )
 
+const forgets = fc.record({ pick, withSettlement: fc.boolean() }).map(
+  ({ pick, withSettlement }): Wish =>
+    (twin) => ({
+      op: 'forgetResults',
+      keys: withSettlement ? [KEY, `${KEY}#settled`] : [KEY],
+      upTo: Math.max(1, twin.ids - (pick % 3)),
+      by: DEFAULT_PRINCIPAL,
+    }),
+)
+
 const onceWish = fc.oneof(
   { weight: 8, arbitrary: runs },
   { weight: 4, arbitrary: finishes },
   { weight: 2, arbitrary: settles },
   { weight: 2, arbitrary: losses },
+  { weight: 1, arbitrary: forgets },
   { weight: 6, arbitrary: oldSteps },
   { weight: 6, arbitrary: wish },
 )
@@ -133,4 +145,4 @@ const step = fc.record({
 })
 
 export const onceEntriesWith = (workMax: number): ReturnType<typeof entriesWith> =>
-  entriesWith(workMax, fc.array(step, { maxLength: 40 }), [7, 7, 7, 6])
+  entriesWith(workMax, fc.array(step, { maxLength: 40 }), [8, 7, 7, 6])

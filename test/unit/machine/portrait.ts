@@ -58,6 +58,7 @@ export function portrait(machine: Machine): object {
     heldBytes: machine.heldBytes,
     kept: machine.nameAttributes.dataHeapBytes,
     results: [machine.resultQuota.usedBytes, machine.resultQuota.quotaBytes],
+    resultLimits: machine.access.resultLimits,
     grantQueue: { ...machine.claims.grantQueue.summary, all: machine.claims.grantQueue.ids },
   }
   const state = {

@@ -145,11 +145,12 @@ const oldSteps = fc
     seconds: often(0, 1, -1),
     end: fc.constantFrom('take', 'take', '17', 'not done'),
     repeatable: fc.boolean(),
+    isOnName: often(0, 0, 0, 1),
   })
   .map(
-    ({ by, run, seconds, end, repeatable }): Wish =>
+    ({ by, run, seconds, end, repeatable, isOnName }): Wish =>
       (twin) => {
-        const [request, key] = [requestOf(by, twin), oldKeyOf(twin, seconds)]
+        const [request, key] = [requestOf(by, twin), isOnName ? NAME : oldKeyOf(twin, seconds)]
         if (end !== 'take') return finish(request, key, twin.holders(key)[0]?.work?.run ?? run, end)
         const work = { run, ttlMs: 1_000, description: '', repeatable }
         return claim(request, key, {

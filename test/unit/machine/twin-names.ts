@@ -2,7 +2,13 @@
  * The part of the naive model that knows names: their claims in order, their attributes, and which claims may be
  * granted. Every question is asked of every claim there is.
  */
-import type { Acquire, AcquireOptions, Offer, WorkRun } from '../../../src/machine/commands/command.js'
+import type {
+  Acquire,
+  AcquireOptions,
+  Offer,
+  Principal,
+  WorkRun,
+} from '../../../src/machine/commands/command.js'
 import { LIMITS } from '../../../src/machine/commands/limits.js'
 
 export interface TwinClaim {
@@ -45,6 +51,7 @@ export interface TwinAttribute {
   run?: number
   isOfRun?: boolean
   description?: string
+  user?: string
 }
 
 /** The rank of successors and upgrades: before all priorities. */
@@ -272,7 +279,10 @@ export class TwinNames {
       isLost: false,
     }
     if (work !== undefined)
-      claim.work = 64 + work.description.length <= this.resultRoom() ? work : { ...work, description: '' }
+      claim.work =
+        64 + work.description.length <= this.resultRoom(this.principalOf(claim.session))
+          ? work
+          : { ...work, description: '' }
     this.claims.push(claim)
     return claim
   }
@@ -313,9 +323,10 @@ export class TwinNames {
     const held = minHoldMs > 0 ? claim.since + minHoldMs : 0
     const lost = isLost && lockDelayMs > 0 ? this.at + lockDelayMs : 0
     for (const name of claim.names)
-      if (this.startCooldown(name, Math.max(held, lost)))
+      if (this.startCooldown(name, Math.max(held, lost), claim))
         this.saw(held > lost ? 'minimum hold' : 'lock delay')
-    for (const name of claim.names) if (this.startCooldown(name, this.at + cooldownMs)) this.saw('cooldown')
+    for (const name of claim.names)
+      if (this.startCooldown(name, this.at + cooldownMs, claim)) this.saw('cooldown')
     if (!claim.hasBegun) return
     this.saw(`unknown after it was ${reason}`)
     const from = Math.max(this.at, this.found(claim.names[0]!, 'cooldown')?.until ?? 0)
@@ -343,10 +354,16 @@ export class TwinNames {
     this.events.push(`claim ${claim.id}: ${outcome}`)
   }
 
-  startCooldown(name: string, until: number): boolean {
+  startCooldown(name: string, until: number, claim?: TwinClaim): boolean {
     const known = this.found(name, 'cooldown')
     if (until <= this.at || (known !== undefined && known.until >= until)) return false
-    this.keep({ ...NOTHING, kind: 'cooldown', name, until })
+    this.keep({
+      ...NOTHING,
+      kind: 'cooldown',
+      name,
+      until,
+      user: claim && this.principalOf(claim.session).name,
+    })
     return true
   }
 
@@ -357,31 +374,29 @@ export class TwinNames {
     this.nameAttributes.push({ ...what, id: ++this.ids })
   }
 
-  /** The results of the stories are Latin text. */
-  resultRoom(): number {
-    if (this.level < 2) return Infinity
-    const stored = this.nameAttributes.filter(({ kind }) => kind === 'storedResult')
-    const reserved = this.claims.filter(({ options }) => options.fingerprint !== undefined)
-    const used = stored.reduce((sum, { data }) => sum + Math.max(64, data.length), 64 * reserved.length)
-    const descriptions = [...stored, ...reserved.map(({ work }) => work)].map(
-      (each) => each?.description ?? '',
-    )
-    return this.resultQuota - used - descriptions.join('').length
+  /** Overridden by the class that has sessions. */
+  principalOf(_session: number): Principal {
+    return { name: '', roles: [] }
+  }
+
+  /** Overridden by the class that has the records of work. */
+  resultRoom(_user: Principal): number {
+    return Infinity
   }
 
   /** What is stored in the place of a reservation. */
-  fitted(result: string): string {
-    const fits = result.length <= 64 + Math.max(0, this.resultRoom())
+  fitted(result: string, user: Principal): string {
+    const fits = result.length <= 64 + Math.max(0, this.resultRoom(user))
     if (!fits) this.saw('marker for a result')
     return fits ? result : '(done)'
   }
 
   keepResult(claim: TwinClaim, result: string, ttlMs: number): void {
     claim.hasBegun = false
-    this.keepRecord(claim, this.fitted(result), this.at + ttlMs)
+    this.keepRecord(claim, this.fitted(result, this.principalOf(claim.session)), this.at + ttlMs)
   }
 
-  keepRecord({ names, token, options, work }: TwinClaim, data: string, until: number): void {
+  keepRecord({ session, names, token, options, work }: TwinClaim, data: string, until: number): void {
     const { fingerprint } = options
     this.store({
       name: names[0]!,
@@ -391,6 +406,7 @@ export class TwinNames {
       data,
       run: work?.run,
       description: work?.description,
+      user: this.principalOf(session).name,
     })
   }
 

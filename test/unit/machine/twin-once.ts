@@ -1,14 +1,21 @@
 /** The part of the naive model that keeps the records of work, and reads those that release 0.9.0 has stored next to a key. */
-import type { Acquire, Finish, Settle } from '../../../src/machine/commands/command.js'
+import type {
+  Acquire,
+  Finish,
+  ForgetResults,
+  Principal,
+  Settle,
+} from '../../../src/machine/commands/command.js'
+import { isAllowed } from './twin-access.js'
 import type { TwinAttribute, TwinClaim } from './twin-names.js'
-import { TwinRevocations } from './twin-revocations.js'
+import { TwinResults } from './twin-results.js'
 
 const UNKNOWN = '(unknown)'
 const MISSING_IDS = ['', 'undefined', 'null', 'None', 'NaN', '<nil>', '[object Object]']
 
 type TwinRecord = Pick<TwinAttribute, 'token' | 'data' | 'run'> & { readonly isMark?: boolean }
 
-export class TwinOnce extends TwinRevocations {
+export class TwinOnce extends TwinResults {
   isSameWork(known: string | undefined, given: string | undefined): boolean {
     if (known === undefined || given === undefined) return false
     return known === given || (this.level >= 7 && [known, given].includes(''))
@@ -88,7 +95,32 @@ export class TwinOnce extends TwinRevocations {
     this.holdBackOldHost(name)
     const lacksId =
       (this.level >= 8 || options.priority !== 255) && MISSING_IDS.includes(name.split('/').at(-1)!)
-    return this.result(command) ?? (lacksId ? 'INVALID' : undefined)
+    return this.result(command) ?? (lacksId ? 'INVALID' : this.isSchedule(name) ? 'CONFLICT' : undefined)
+  }
+
+  /** Overridden by the class that has schedules. */
+  isSchedule(_name: string): boolean {
+    return false
+  }
+
+  forget({ keys, upTo, by }: ForgetResults): string {
+    if (this.level < 8) return 'UNSUPPORTED'
+    if (!keys.every((key) => isAllowed(this.policy, by, 'force', key))) return 'PERMISSION_DENIED'
+    const done = keys
+      .flatMap((key) => this.found(key, 'storedResult') ?? [])
+      .filter(({ id, data, fingerprint }) => id <= upTo && data !== UNKNOWN && fingerprint !== '(settlement)')
+      .filter(({ name }) => !this.isMarked(name) && this.waiters(name).length === 0)
+    for (const record of done) {
+      this.saw('a key was forgotten')
+      this.end(record)
+    }
+    return `done ${done.length}`
+  }
+
+  /** The roles in the credential of another user are not known. */
+  userOf(name: string, session: number): Principal {
+    const principal = this.principalOf(session)
+    return principal.name === name ? principal : { name, roles: [] }
   }
 
   /** Overridden by the class that has schedules. */
@@ -121,7 +153,9 @@ export class TwinOnce extends TwinRevocations {
     this.dropExcused(name)
   }
 
-  finish({ name, run, result, ttlMs, repeatable, fingerprint }: Finish): boolean | 'LIMIT' {
+  finish(command: Finish): boolean | 'LIMIT' {
+    const { session, name, run, ttlMs, repeatable, fingerprint } = command
+    const result = command.result && this.unlessDropped(command.result, command.dropsResult)
     const [holder] = this.holders(name)
     if (holder !== undefined) {
       if (holder.work?.run !== run) return false
@@ -136,20 +170,27 @@ export class TwinOnce extends TwinRevocations {
     if (record?.run === run && record.data === UNKNOWN) {
       this.saw(result === undefined ? 'withdrawn late' : 'finished late')
       const until = ttlMs > 0 ? this.at + ttlMs : own!.until
-      this.replace(name, result === undefined ? undefined : { ...own!, data: this.fitted(result), until })
+      this.replace(
+        name,
+        result === undefined
+          ? undefined
+          : { ...own!, data: this.fitted(result, this.userOf(own!.user!, session)), until },
+      )
       return true
     }
     if (result === undefined) return own === undefined
     if (record !== undefined) return record.run === run
-    if (!repeatable || this.isLock(name)) return false
-    if (this.resultRoom() < 64) return 'LIMIT'
+    if (!repeatable || this.isLock(name) || this.isSchedule(name)) return false
+    const user = this.principalOf(session)
+    if (this.resultRoom(user) < 64) return 'LIMIT'
     this.saw('repeatable work filled a free key')
     this.store({
       name,
       until: this.at + ttlMs,
       token: 0,
       fingerprint,
-      data: result.length <= this.resultRoom() ? result : '(done)',
+      data: result.length <= this.resultRoom(user) ? result : '(done)',
+      user: user.name,
       run,
     })
     return true
@@ -164,14 +205,17 @@ export class TwinOnce extends TwinRevocations {
     if (this.holders(name).length + this.holders(mark).length > 0) return 'TIMEOUT'
     if (token !== 0 && token !== (record?.token ?? 0)) return 'CONFLICT'
     if (record === undefined && (result === undefined || ttlMs === 0)) return 'NOT_HELD'
-    const room = record === undefined ? this.resultRoom() : 64 + Math.max(0, this.resultRoom())
-    if (result !== undefined && Math.max(64, result.length) > room) return 'LIMIT'
+    if (record === undefined && this.isSchedule(name)) return 'CONFLICT'
     const own = this.found(name, 'storedResult')
     const cooldown = this.isMarked(name) ? this.found(mark, 'cooldown') : undefined
+    const user = (own ?? cooldown)?.user ?? this.principalOf(session).name
+    const free = this.resultRoom(this.userOf(user, session))
+    const room = record === undefined ? free : 64 + Math.max(0, free)
+    if (result !== undefined && Math.max(64, result.length) > room) return 'LIMIT'
     const until = record === undefined ? this.at + ttlMs : Math.max(own?.until ?? 0, cooldown?.until ?? 0)
     this.saw(record === undefined ? 'settled a free key' : cooldown ? 'settled a mark' : 'settled')
     if (cooldown !== undefined) this.end(cooldown)
-    const known = { name, until, token: record?.token ?? 0, fingerprint: own?.fingerprint ?? '' }
+    const known = { name, user, until, token: record?.token ?? 0, fingerprint: own?.fingerprint ?? '' }
     this.replace(name, result === undefined ? undefined : { ...known, data: result })
     this.intervene('settle', name, known.token, session, note)
     return 'done 1'

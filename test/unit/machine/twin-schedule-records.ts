@@ -156,6 +156,11 @@ export class TwinScheduleRecords extends TwinOnce {
     return reserved ? Number.MAX_SAFE_INTEGER : (pending!.notBeforeAt ?? 0)
   }
 
+  override isSchedule(name: string): boolean {
+    if (this.scheduleOf(name)) this.saw('work met a schedule')
+    return this.scheduleOf(name) !== undefined
+  }
+
   override holdBackOldHost(key: string): void {
     const schedule = this.scheduleOf(key.split('@')[0])
     if (schedule === undefined || this.keyHeldUntil(schedule, key) <= this.at) return

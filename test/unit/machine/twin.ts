@@ -10,7 +10,6 @@ import type {
   OpenSession,
   RegisterDisk,
   Release,
-  SetAccessPolicy,
 } from '../../../src/machine/commands/command.js'
 import { LIMITS } from '../../../src/machine/commands/limits.js'
 import { isAllowed, verbsFor } from './twin-access.js'
@@ -102,6 +101,8 @@ export class Twin extends TwinSchedules {
         if (!isAllowed(this.policy, command.by, 'admin', '')) return 'PERMISSION_DENIED'
         this.resultQuota = command.quotaBytes
         return 'accepted'
+      case 'forgetResults':
+        return this.forget(command)
       case 'advanceSchedules':
         return this.advanceSchedules(command)
       case 'setAccessPolicy':
@@ -128,20 +129,6 @@ export class Twin extends TwinSchedules {
     session.principal = principal
     session.deadline = this.at + session.ttlMs
     return `opened ${session.id} ${session.ttlMs}`
-  }
-
-  setPolicy({ by, ifRevision, policy }: SetAccessPolicy): string {
-    if (!isAllowed(this.policy, by, 'admin', '')) return 'PERMISSION_DENIED'
-    if (JSON.stringify(policy) !== JSON.stringify(this.policy)) {
-      if (ifRevision !== this.policyRevision) return 'CONFLICT'
-      if (!isAllowed(policy, by, 'admin', '')) return 'INVALID'
-      const isOther =
-        JSON.stringify({ ...policy, tokens: [] }) !== JSON.stringify({ ...this.policy, tokens: [] })
-      if (isOther && policy.isEnabled) this.recheckedUpTo = ''
-      this.policy = policy
-      this.policyRevision++
-    }
-    return `done ${this.policyRevision}`
   }
 
   identify({ node, disk }: RegisterDisk): string {
@@ -205,9 +192,11 @@ export class Twin extends TwinSchedules {
     this.removeIfEnded(this.claims.find((claim) => claim.token === token))
     const answer = this.mayAsk(command) ? this.answerTo(command) : 'PERMISSION_DENIED'
     if (this.level < 2) return answer
-    // A run may be refused although its name is free.
+    // A run, and work on the name of a schedule, may be refused although the name is free.
     const isOffer = command.op === 'acquire' && command.offer !== undefined
-    const promise = isOffer ? undefined : brokenPromise(command, answer, { ended, awaited }, this)
+    const isOfSchedule =
+      isOffer || (command.op === 'acquire' && command.work && this.scheduleOf(command.names[0]))
+    const promise = isOfSchedule ? undefined : brokenPromise(command, answer, { ended, awaited }, this)
     if (promise !== undefined) this.broken(promise, { command, answer })
     return answer === 'LIMIT' && this.isBehind() ? 'BUSY' : answer
   }
@@ -326,7 +315,7 @@ export class Twin extends TwinSchedules {
     if (mode.kind !== 'member' && isOtherUse) return 'CONFLICT'
     const result = this.result(command)
     if (result !== undefined) return result
-    if (options.fingerprint !== undefined && this.resultRoom() < 64) {
+    if (options.fingerprint !== undefined && this.resultRoom(this.principalOf(command.session)) < 64) {
       this.saw('no room for a result')
       return 'LIMIT'
     }
@@ -430,7 +419,8 @@ export class Twin extends TwinSchedules {
       if (result !== undefined && claim.options.fingerprint === undefined) return 'INVALID'
       if (cooldownMs > 0 && claim.kind === 'member') return 'INVALID'
       if (successor > 0 && !this.promote(successor, claim)) return 'INVALID'
-      if (result !== undefined) this.keepResult(claim, result.result, result.resultTtlMs)
+      if (result !== undefined)
+        this.keepResult(claim, this.unlessDropped(result.result, command.dropsResult), result.resultTtlMs)
       this.leave(claim, 'released', cooldownMs)
       return 'released'
     })
@@ -481,9 +471,11 @@ export class Twin extends TwinSchedules {
   }
 }
 
-/** All of a request but its numbers; undefined of one that nobody understands. */
+/** All of a request but its numbers, and what a node adds; undefined of one that nobody understands. */
 function payloadOf({ session, key, slot, seq, ...asked }: Spoken): string | undefined {
-  return asked.op === 'unknownRequest' ? undefined : JSON.stringify(asked, inOrder)
+  return asked.op === 'unknownRequest'
+    ? undefined
+    : JSON.stringify({ ...asked, dropsResult: undefined }, inOrder)
 }
 
 /** What is the same, written in another order, is written alike. */

@@ -7,8 +7,6 @@ import { Machine } from '../../../src/machine/machine.js'
 import {
   AccessVerb,
   CheckAccessResponse,
-  ClaimMode,
-  ClaimRole,
   GetAccessPolicyResponse,
   GetNameResponse,
   ListNamesResponse,
@@ -32,70 +30,13 @@ import { AttachedStream } from '../../../src/service/stream/attached-stream.js'
 import { WatchedName } from '../../../src/service/watch/watched-name.js'
 import { NO_PORTS } from '../../../src/testing/simulated/serving.js'
 import { HandDrivenNode } from '../replica/hand-driven.js'
-import { PLAIN_CLAIM, PLAIN_FINISH, PLAIN_RELEASE } from './plain.js'
+import { CALLS, KEY, SESSION } from './every-call.js'
+import { PLAIN_CLAIM } from './plain.js'
 import { KEEP_ALIVE } from './raw-stream.js'
 import { deliver } from './stream-by-hand.js'
 
 const ROOT: ClientIdentity = { ...ANONYMOUS, name: 'root', roles: ['admin'] }
 const ANN: ClientIdentity = { ...ANONYMOUS, name: 'ann' }
-const KEY = 7
-const SESSION = { id: 1, key: KEY }
-const NUMBERS = { session: SESSION, slot: 0, seq: 1 }
-const POLICY = { enabled: true, roles: [], users: [], tokens: [] }
-
-/** A request of each call, and the permission that it needs. `undefined`: none beyond a role. */
-const CALLS: {
-  readonly [M in Extract<AnyMethod, keyof typeof LockkeeperService>]: readonly [
-    request: RequestTo<M>,
-    verb: PolicyVerb | undefined,
-  ]
-} = {
-  openSession: [{ key: 8, ttlMs: 1_000, label: '' }, undefined],
-  keepAlive: [{ session: SESSION }, undefined],
-  keepAliveSessions: [{ sessions: [SESSION] }, undefined],
-  closeSession: [{ session: SESSION }, undefined],
-  acquire: [{ ...PLAIN_CLAIM, ...NUMBERS, names: ['gate'], mode: ClaimMode.EXCLUSIVE }, 'acquire'],
-  acquireAny: [{ ...PLAIN_CLAIM, ...NUMBERS, names: ['gate'], count: 1 }, 'acquire'],
-  release: [{ ...PLAIN_RELEASE, ...NUMBERS, token: 1 }, undefined],
-  cancel: [NUMBERS, undefined],
-  update: [{ ...NUMBERS, token: 1, data: 'new' }, 'acquire'],
-  downgrade: [{ ...NUMBERS, token: 1 }, 'acquire'],
-  forceRelease: [{ ...NUMBERS, name: 'door', token: 0, note: '' }, 'force'],
-  requestRelease: [{ ...NUMBERS, name: 'door', token: 0, note: '' }, 'release-others'],
-  suspend: [{ ...NUMBERS, name: 'door', forMs: 0, note: '' }, 'force'],
-  resume: [{ ...NUMBERS, name: 'door', note: '' }, 'force'],
-  resize: [{ ...NUMBERS, name: 'gate', capacity: 2, unset: false }, 'force'],
-  finish: [{ ...PLAIN_FINISH, ...NUMBERS, key: 'job', run: 1, result: '1' }, 'acquire'],
-  settle: [
-    { ...NUMBERS, key: 'job', result: '1', notDone: false, note: '', token: 0, ttlMs: 1_000 },
-    'force',
-  ],
-  runSchedule: [{ ...NUMBERS, name: 'job' }, 'force'],
-  forgetSchedule: [{ ...NUMBERS, name: 'job' }, 'force'],
-  listSchedules: [{ prefix: '', after: '', pageSize: 0 }, undefined],
-  getName: [{ name: 'door' }, 'read'],
-  listNames: [{ prefix: '', after: '', pageSize: 0 }, undefined],
-  listClaims: [{ name: 'door', role: ClaimRole.HOLDER, after: 0, pageSize: 0 }, 'read'],
-  listSessions: [{ after: 0, pageSize: 0 }, 'read'],
-  watch: [{ name: 'door', afterRevision: undefined }, 'watch'],
-  getStatus: [{}, undefined],
-  backup: [{}, 'backup'],
-  addMember: [{ id: 2, peerAddress: 'b:1', clientAddress: 'b:2' }, 'members'],
-  updateMember: [{ id: 2, peerAddress: 'b:1', clientAddress: 'b:2' }, 'members'],
-  promoteMember: [{ id: 2 }, 'members'],
-  removeMember: [{ id: 2 }, 'members'],
-  transferLeadership: [{ id: 2 }, 'members'],
-  listMembers: [{}, undefined],
-  getAccessPolicy: [{}, 'admin'],
-  setAccessPolicy: [{ policy: POLICY, ifRevision: 1 }, 'admin'],
-  endSession: [{ id: 2 }, 'admin'],
-  setResultQuota: [{ quotaBytes: 1_000_000 }, 'admin'],
-  revokeCertificates: [{ selector: 'name:thief', note: '', undo: false }, 'admin'],
-  listRevocations: [{}, 'admin'],
-  getDiagnostics: [{ nodeId: 0, profileMs: 0 }, 'admin'],
-  setLogLevel: [{ nodeId: 0, level: 'silent' }, 'admin'],
-  checkAccess: [{ user: 'ben', roles: [], verb: AccessVerb.READ, resource: '' }, 'admin'],
-}
 
 function allow(verb: PolicyVerb, prefix = ''): PolicyRule {
   return { effect: 'allow', verb, prefix }

@@ -35,7 +35,7 @@ describe('a large access policy', () => {
   it('is decoded if it is valid, however many fields it has', () => {
     const policy = densestPolicy()
     assert.equal(validatePolicy(policy), undefined)
-    assert.deepEqual(toPolicy(sent(policyMessage(policy))), policy)
+    assert.deepEqual(toPolicy(sent(policyMessage({ policy }))).policy, policy)
   })
 
   it('is not decoded if it has more fields than a valid one can', () => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { Acquire, Command } from '../../../src/machine/commands/command.js'
+import type { Acquire, Command, CommandReply } from '../../../src/machine/commands/command.js'
 import { heapForResults, largeSessionThreshold, resultThreshold } from '../../../src/protocol/heap-stages.js'
 import { submit } from '../../../src/service/admission/submit.js'
 import { acquire, options, release } from '../machine/commands.js'
@@ -50,6 +50,9 @@ async function withResults(count: number, nodes = 1) {
     afterSession: 0,
     repeatable: false,
     fingerprint: '',
+    failed: false,
+    exitCode: undefined,
+    dropsResult: false,
   })
   const perform = async (...commands: Command[]): Promise<void> => {
     node.submit(...commands)
@@ -95,6 +98,32 @@ describe('when stored results fill the heap', () => {
     assert.match(await node.metrics(), /^lockkeeper_refuses_new_results\S* 1$/m)
     await leave(FREE_BYTES.results + 1)
     assert.equal(refusalOf(key('new')), undefined)
+  })
+
+  it('work that has begun is recorded without its result, and a copy of its request gets the same reply', async () => {
+    const { cluster, node, key, end, store, perform, leave } = await withResults(MANY_RESULTS)
+    const send = async (command: Command): Promise<CommandReply | undefined> => {
+      let reply: CommandReply | undefined
+      submit(node.servedClients.context, command, { isGone: false, onReply: (each) => (reply = each) })
+      await cluster.clock.pass(20)
+      return reply
+    }
+    const names = ['before', 'finished', 'released', 'short', 'after']
+    await perform(...names.map((name) => key(name)))
+    const [before, finished] = [store('before'), store('finished')]
+    const recorded = { kind: 'done', count: 1 }
+    await send(before)
+    await leave(FREE_BYTES.results)
+    assert.deepEqual([await send(before), await send(finished)], [recorded, recorded])
+    await send(end('released', { result: { result: RESULT, resultTtlMs: HOUR_MS } }))
+    await send({ ...store('short'), result: '17' } as Command)
+    await leave(FREE_BYTES.results + 1)
+    assert.deepEqual(await send(finished), recorded)
+    await send(store('after'))
+    assert.deepEqual(
+      names.map((name) => node.machine.claims.queues.get(name)!.storedResult!.data),
+      [RESULT, '(done)', '(done)', '17', RESULT],
+    )
   })
 
   it('the majority decides, on every node', async () => {

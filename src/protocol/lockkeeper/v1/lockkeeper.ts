@@ -966,9 +966,52 @@ export interface SetResultQuotaRequest {
 export interface SetResultQuotaResponse {
 }
 
+export interface ListResultUsersRequest {
+}
+
+export interface ListResultUsersResponse {
+  /** The largest is first. */
+  users: ResultUser[];
+  /** The caller may see only itself. */
+  othersHidden: boolean;
+}
+
+export interface ResultUser {
+  /** Empty for clients without a credential. */
+  user: string;
+  count: number;
+  /** With the reservations. */
+  usedBytes: number;
+}
+
+/**
+ * Keys that are running or unknown are left out, and so are those for which the caller lacks the permission `force`. A request may be
+ * repeated at any node: it never deletes a result that was stored after `up_to` was given out.
+ */
+export interface ForgetResultsRequest {
+  /** The beginning of the keys. It must not be empty. */
+  prefix: string;
+  /** The `next` of the previous page; 0 for the first one. */
+  after: number;
+  /** The `up_to` of the first reply; 0 in the first request. */
+  upTo: number;
+  /** Deletes the keys. Otherwise they are only counted. It needs `up_to`. */
+  confirmed: boolean;
+}
+
+export interface ForgetResultsResponse {
+  /** The keys of this page that were counted or deleted. A repeated request does not count what an earlier copy has deleted. */
+  count: number;
+  /** 0 after the last page. A page may be empty although more follow. */
+  next: number;
+  /** Stands for the results that were stored by the time of the first request. */
+  upTo: number;
+}
+
 /**
  * From feature level 2 on, stored results have a quota of their own. A result counts as its size, and as 64 bytes at least. A WORK claim
- * reserves 64 bytes, or is refused with LIMIT.
+ * reserves 64 bytes, or is refused with LIMIT. From level 8 on, once another user has results too, a user with more than half of the
+ * quota has no room while less than a tenth of it is free.
  */
 export interface ResultUsage {
   count: number;
@@ -1447,6 +1490,8 @@ export interface AccessQuota {
   watches: number;
   /** Renewals, releases and cancellations are not counted. */
   requestsPerSecond: number;
+  /** Its part of the quota of results, up to 4 GiB: see ResultUsage. Needs feature level 8. */
+  resultBytes: number;
 }
 
 export interface AccessRule {
@@ -7081,6 +7126,313 @@ export const SetResultQuotaResponse: MessageFns<SetResultQuotaResponse> = {
   },
 };
 
+function createBaseListResultUsersRequest(): ListResultUsersRequest {
+  return {};
+}
+
+export const ListResultUsersRequest: MessageFns<ListResultUsersRequest> = {
+  encode(_: ListResultUsersRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListResultUsersRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListResultUsersRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseListResultUsersResponse(): ListResultUsersResponse {
+  return { users: [], othersHidden: false };
+}
+
+export const ListResultUsersResponse: MessageFns<ListResultUsersResponse> = {
+  encode(message: ListResultUsersResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.users) {
+      ResultUser.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message.othersHidden !== false) {
+      writer.uint32(16).bool(message.othersHidden);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListResultUsersResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListResultUsersResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.users.push(ResultUser.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.othersHidden = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseResultUser(): ResultUser {
+  return { user: "", count: 0, usedBytes: 0 };
+}
+
+export const ResultUser: MessageFns<ResultUser> = {
+  encode(message: ResultUser, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.user !== "") {
+      writer.uint32(10).string(message.user);
+    }
+    if (message.count !== 0) {
+      writer.uint32(16).uint32(message.count);
+    }
+    if (message.usedBytes !== 0) {
+      writer.uint32(24).uint64(message.usedBytes);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ResultUser {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseResultUser();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.user = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.count = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.usedBytes = longToNumber(reader.uint64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseForgetResultsRequest(): ForgetResultsRequest {
+  return { prefix: "", after: 0, upTo: 0, confirmed: false };
+}
+
+export const ForgetResultsRequest: MessageFns<ForgetResultsRequest> = {
+  encode(message: ForgetResultsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.prefix !== "") {
+      writer.uint32(10).string(message.prefix);
+    }
+    if (message.after !== 0) {
+      writer.uint32(16).uint64(message.after);
+    }
+    if (message.upTo !== 0) {
+      writer.uint32(24).uint64(message.upTo);
+    }
+    if (message.confirmed !== false) {
+      writer.uint32(32).bool(message.confirmed);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ForgetResultsRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseForgetResultsRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.prefix = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.after = longToNumber(reader.uint64());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.upTo = longToNumber(reader.uint64());
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.confirmed = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseForgetResultsResponse(): ForgetResultsResponse {
+  return { count: 0, next: 0, upTo: 0 };
+}
+
+export const ForgetResultsResponse: MessageFns<ForgetResultsResponse> = {
+  encode(message: ForgetResultsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.count !== 0) {
+      writer.uint32(8).uint32(message.count);
+    }
+    if (message.next !== 0) {
+      writer.uint32(16).uint64(message.next);
+    }
+    if (message.upTo !== 0) {
+      writer.uint32(24).uint64(message.upTo);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ForgetResultsResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseForgetResultsResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.count = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.next = longToNumber(reader.uint64());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.upTo = longToNumber(reader.uint64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
 function createBaseResultUsage(): ResultUsage {
   return { count: 0, usedBytes: 0, quotaBytes: 0 };
 }
@@ -10808,7 +11160,7 @@ export const AccessRole: MessageFns<AccessRole> = {
 };
 
 function createBaseAccessQuota(): AccessQuota {
-  return { sessions: 0, names: 0, waiters: 0, watches: 0, requestsPerSecond: 0 };
+  return { sessions: 0, names: 0, waiters: 0, watches: 0, requestsPerSecond: 0, resultBytes: 0 };
 }
 
 export const AccessQuota: MessageFns<AccessQuota> = {
@@ -10827,6 +11179,9 @@ export const AccessQuota: MessageFns<AccessQuota> = {
     }
     if (message.requestsPerSecond !== 0) {
       writer.uint32(40).uint32(message.requestsPerSecond);
+    }
+    if (message.resultBytes !== 0) {
+      writer.uint32(48).uint64(message.resultBytes);
     }
     return writer;
   },
@@ -10882,6 +11237,14 @@ export const AccessQuota: MessageFns<AccessQuota> = {
             }
 
             message.requestsPerSecond = reader.uint32();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.resultBytes = longToNumber(reader.uint64());
             continue;
           }
         }
@@ -11325,6 +11688,32 @@ export const LockkeeperService = {
       Buffer.from(SetResultQuotaResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): SetResultQuotaResponse => SetResultQuotaResponse.decode(value),
   },
+  /** The ten users that use the most of that quota. A caller without the permission `admin` sees only itself. Linearizable. */
+  listResultUsers: {
+    path: "/lockkeeper.v1.Lockkeeper/ListResultUsers" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ListResultUsersRequest): Buffer =>
+      Buffer.from(ListResultUsersRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ListResultUsersRequest => ListResultUsersRequest.decode(value),
+    responseSerialize: (value: ListResultUsersResponse): Buffer =>
+      Buffer.from(ListResultUsersResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ListResultUsersResponse => ListResultUsersResponse.decode(value),
+  },
+  /**
+   * Counts or deletes the keys that are done, a page at a time. Their work can then run again. Needs the permission `force` for the
+   * prefix, and feature level 8 to delete.
+   */
+  forgetResults: {
+    path: "/lockkeeper.v1.Lockkeeper/ForgetResults" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ForgetResultsRequest): Buffer => Buffer.from(ForgetResultsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ForgetResultsRequest => ForgetResultsRequest.decode(value),
+    responseSerialize: (value: ForgetResultsResponse): Buffer =>
+      Buffer.from(ForgetResultsResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ForgetResultsResponse => ForgetResultsResponse.decode(value),
+  },
   /** Who holds a name and who waits for it. Linearizable. */
   getName: {
     path: "/lockkeeper.v1.Lockkeeper/GetName" as const,
@@ -11622,6 +12011,13 @@ export interface LockkeeperServer extends UntypedServiceImplementation {
   endSession: handleUnaryCall<EndSessionRequest, EndSessionResponse>;
   /** Sets the quota of stored results: see ResultUsage. Needs the permission `admin`, and feature level 2. */
   setResultQuota: handleUnaryCall<SetResultQuotaRequest, SetResultQuotaResponse>;
+  /** The ten users that use the most of that quota. A caller without the permission `admin` sees only itself. Linearizable. */
+  listResultUsers: handleUnaryCall<ListResultUsersRequest, ListResultUsersResponse>;
+  /**
+   * Counts or deletes the keys that are done, a page at a time. Their work can then run again. Needs the permission `force` for the
+   * prefix, and feature level 8 to delete.
+   */
+  forgetResults: handleUnaryCall<ForgetResultsRequest, ForgetResultsResponse>;
   /** Who holds a name and who waits for it. Linearizable. */
   getName: handleUnaryCall<GetNameRequest, GetNameResponse>;
   /** The names in use, in order, a page at a time. Each page is linearizable. */

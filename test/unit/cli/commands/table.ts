@@ -56,6 +56,7 @@ const LOCKS: CommandRow[] = [
   { run: 'why boss', prints: /boss.*held/s },
   { run: 'sessions', prints: /^ *(?<SESSION>\d+) .* 4m 0s +[34]m/m, json: /"ttlMs":300000/ },
   { run: 'results', prints: /^Stored results: 1,/, json: /"count":1\b/ },
+  { run: 'results forget nothing/', prints: /^No key that begins with "nothing\/" is done/ },
   { run: `once refund --strict -- sh -c 'echo failed; exit 1' | cat`, prints: /^failed\n$/ },
   { run: 'settle refund --not-done', prints: /^Settled "refund" as not done/ },
   { run: 'suspend report --note maintenance', prints: /suspended/i },

@@ -150,7 +150,7 @@ describe('the calls of the contract with JSON', TIMEOUT, () => {
     })
     return {
       status,
-      ...(status === 415 || status === 403 || status === 413 ? { text: body } : JSON.parse(body)),
+      ...JSON.parse(body),
     }
   }
 
@@ -224,7 +224,8 @@ describe('the calls of the contract with JSON', TIMEOUT, () => {
   })
 
   it('are refused if they are too large', async () => {
-    assert.equal((await call('GetStatus', { x: 'x'.repeat(300_000) })).status, 413)
+    const { status, code, details } = await call('Finish', { key: 'k', result: 'x'.repeat(2 ** 20) })
+    assert.deepEqual([status, code, details[0].debug.code], [413, 'resource_exhausted', 'REFUSAL_CODE_LIMIT'])
     const { message } = await call('SetAccessPolicy', { policy: { roles: Array(2_048).fill({}) } })
     assert.match(message, /roles must have 0 to 1000 elements/)
     const digits = await call('ListSessions', { after: '9'.repeat(100) })
