@@ -3,7 +3,6 @@ import { appendFileSync, renameSync } from 'node:fs'
 import { join } from 'node:path'
 import { copySources, execute, type ReleasePlan, TOOLS } from './release.js'
 
-/** npm 10 runs `prepare` despite `--ignore-scripts`, so that script checks the option itself. */
 export function packNpm({ out, version }: ReleasePlan): void {
   for (const [name, folder] of Object.entries({
     lockkeeper: '.',

@@ -22,6 +22,16 @@ describe('the package lockkeeper', () => {
     assert.match(manual, /^\.SH MEMBERS ADD$/m)
   })
 
+  it('has no script of which npm warns when it is installed', () => {
+    const { scripts } = JSON.parse(
+      readFileSync(join(app.directory, 'node_modules/lockkeeper/package.json'), 'utf8'),
+    )
+    assert.deepEqual(
+      ['preinstall', 'install', 'postinstall', 'prepare'].filter((name) => name in scripts),
+      [],
+    )
+  })
+
   it('has a lock file that "npm ci" accepts', async () => {
     const cwd = join(app.elsewhere, 'clone')
     for (const file of ['.npmrc', 'package.json', 'package-lock.json', 'test/support/dependencies'])
