@@ -85,9 +85,23 @@ export class EntryEvents {
   }
 
   /** One for each name of the claim. */
-  change(kind: NameChange['kind'], claim: Claim, reason: EndReason = '', tookMs = 0): void {
+  change(
+    kind: NameChange['kind'],
+    claim: Claim,
+    reason: EndReason = '',
+    tookMs = 0,
+    sessionLabel = '',
+  ): void {
     const values = valuesOf(claim)
     for (const name of claim.names)
-      this.#changes.push({ revision: ++this.revision, kind, name, claim: values, reason, tookMs })
+      this.#changes.push({
+        revision: ++this.revision,
+        kind,
+        name,
+        claim: values,
+        reason,
+        tookMs,
+        sessionLabel,
+      })
   }
 }

@@ -336,7 +336,13 @@ export class ClaimLifecycle {
     this.claims.leave(claim)
     if (this.rules.forgetsEndedGrants && claim.keyed === undefined)
       forgetEndedGrants(this.sessions, this.claims, claim)
-    this.entryEvents.change('left', claim, reason, this.at - claim.since)
+    this.entryEvents.change(
+      'left',
+      claim,
+      reason,
+      this.at - claim.since,
+      this.sessions.get(claim.session)?.label,
+    )
     this.startCooldowns(claim, cooldownEndOf(claim, reason, this.at), claim.isRun)
     if (cooldownMs > 0) this.startCooldowns(claim, this.at + cooldownMs, false)
     if (claim.isRun) onRunLeft(this, claim, reason)

@@ -15,4 +15,6 @@ export interface NameChange {
   readonly reason: EndReason
   /** How long it had waited when it was granted, or had waited or held when it left, in ms; otherwise 0. */
   readonly tookMs: number
+  /** If it has left, the label of its session, which may be gone at the end of the entry; otherwise ''. */
+  readonly sessionLabel: string
 }

@@ -3,10 +3,15 @@ import { LIMITS } from '../../machine/commands/limits.js'
 import type { PolicyVerb } from '../../machine/commands/policy.js'
 import type { NameChange } from '../../machine/names/name-change.js'
 import type { KeyId } from '../../protocol/key-calls.js'
-import type { AccessPolicy, SetAccessPolicyRequest } from '../../protocol/lockkeeper/v1/lockkeeper.js'
+import type {
+  AccessPolicy,
+  SessionCredentials,
+  SetAccessPolicyRequest,
+} from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import { METHODS } from '../../protocol/methods.js'
 import type { CodeName } from '../../protocol/refusal.js'
 import type { ClientIdentity } from '../access/client-identity.js'
+import { boundKey } from '../access/session-key.js'
 import { toPolicy, type WholePolicy } from '../messages/policy-messages.js'
 import type { ServiceContext } from '../service-context.js'
 import { AttemptLimit } from './attempt-limit.js'
@@ -22,8 +27,8 @@ export interface EndAudit {
   /** The request waits as this claim. Its names replace those of the request, which no limit would count. */
   readonly onQueued: (claim: ClaimId) => void
 }
-/** To be called for each call of a client, and each operation in its Attach stream. */
-export type BeginAudit = (method: AuditedMethod, request: object) => EndAudit
+/** To be called for each call of a client, and each operation in its Attach stream, which has the `session` with its bound key. */
+export type BeginAudit = (method: AuditedMethod, request: object, session?: SessionCredentials) => EndAudit
 
 /** Besides interventions and refused attempts: nothing else, or everything that changes a lock. */
 export type AuditedOperations = 'interventions' | 'all'
@@ -141,14 +146,25 @@ const NAMES_MAX: { readonly [M in AuditedMethod]?: number } = {
 /** Characters. Nothing has checked how long the texts of a refused request are. */
 const REFUSED_DETAILS_MAX = 1_000
 
-/** Why a lock is no longer held although its holder has not released it. */
-const LOSSES: ReadonlySet<NameChange['reason']> = new Set(['expired', 'closed', 'forced'])
+/** How a hold has ended. A holder that closes its session gives up its locks itself. */
+const END_EVENTS: { readonly [Reason in NameChange['reason']]?: string } = {
+  released: 'lock released',
+  closed: 'lock released',
+  expired: 'lock lost',
+  forced: 'lock lost',
+}
+
+interface SessionFields {
+  readonly session: number
+  readonly label: string
+}
 
 /** Without the request, which may be large: it is kept for as long as its claim waits. */
 interface AuditedCall {
   readonly client: ClientIdentity
   readonly address: string
   readonly method: AuditedMethod
+  readonly session: () => SessionFields | undefined
   readonly details: {
     names: readonly string[]
     readonly steal?: boolean
@@ -165,10 +181,13 @@ export class Audit {
   readonly #log: Pick<AuditLog, 'record'>
   readonly #recordsAll: boolean
   readonly #attempts: AttemptLimit
+  /** An earlier process has recorded the entries up to here. */
+  readonly #replayedIndex: number
 
   constructor(context: ServiceContext, log: Pick<AuditLog, 'record'>, operations: AuditedOperations) {
     this.#context = context
     this.#log = log
+    this.#replayedIndex = context.replica.status.lastIndex
     this.#recordsAll = operations === 'all'
     this.#attempts = new AttemptLimit(context.clock, (client, attempts) =>
       log.record({ event: 'attempts not recorded', client, attempts }),
@@ -183,11 +202,13 @@ export class Audit {
 
   /** `address`: of the client, with its port. */
   of(client: ClientIdentity, address: string): BeginAudit {
-    return (method, request) => {
+    return (method, request, attached) => {
       const { rules: before } = this.#context.replica.machine.access
       const { policy: after } = request as Partial<SetAccessPolicyRequest>
       const details = { names: this.#namesIn(request), ...fieldsOf(request, REQUEST_FIELDS) }
-      const call = { client, address, method, details, policy: after && { before, after } }
+      const shown = (request as { session?: SessionCredentials }).session
+      const session = this.#sessionOf(attached ?? shown, attached === undefined ? client.name : '')
+      const call = { client, address, method, session, details, policy: after && { before, after } }
       const onQueued = (claim: ClaimId): void => {
         details.names = this.#context.replica.machine.claims.get(claim)?.names ?? details.names
       }
@@ -207,6 +228,7 @@ export class Audit {
       client: client.name,
       roles: client.roles,
       address,
+      ...call.session(),
       call: method,
       ...(mayHaveEffect ? details : shortened(details)),
       ...(mayHaveEffect && policy && { changes: changesOf(policy.before, toPolicy(policy.after)) }),
@@ -215,6 +237,21 @@ export class Audit {
       applied: this.#context.replica.appliedIndex,
     }
     this.#log.record(fields, kind === 'with all' && mayHaveEffect ? 'routine' : 'important')
+  }
+
+  /**
+   * Looks now, because the session may be over when the call ends, and then again, because this node may lag. Without the check of the
+   * key, a client could put the session of another into the log. `owner`: see `boundKey`.
+   */
+  #sessionOf(shown: SessionCredentials | undefined, owner: string): AuditedCall['session'] {
+    if (shown === undefined) return () => undefined
+    const { id, key } = shown
+    const find = () => this.#context.replica.machine.sessions.get(id)
+    const known = find()
+    return () => {
+      const session = known ?? find()
+      return session?.key === boundKey(key, owner) ? { session: id, label: session.label } : undefined
+    }
   }
 
   /** Otherwise it is refused in any case, although the client may not wait for the reply. */
@@ -249,11 +286,15 @@ export class Audit {
     return (token && this.#context.replica.machine.claims.withToken(token)?.names) || []
   }
 
-  #onChange({ kind, name, claim: { token, names }, reason }: NameChange): void {
-    // A claim has a change for each of its names, and gets one line.
-    if (kind !== 'left' || token === undefined || !LOSSES.has(reason) || name !== names[0]) return
+  #onChange({ name, claim, reason, tookMs, sessionLabel }: NameChange): void {
+    const { token, names, session } = claim
+    const event = END_EVENTS[reason]
     const applied = this.#context.replica.appliedIndex
-    this.#log.record({ event: 'lock lost', names, token, reason, applied }, 'routine')
+    // A claim has a change for each of its names, and gets one line.
+    if (event === undefined || token === undefined || name !== names[0] || applied <= this.#replayedIndex)
+      return
+    const holder = { session, label: sessionLabel, ...(claim.label !== '' && { claimLabel: claim.label }) }
+    this.#log.record({ event, names, token, ...holder, reason, heldMs: tookMs, applied }, 'routine')
   }
 }
 

@@ -197,7 +197,7 @@ export class AttachedStream implements RequestSource, GreetedStream, SendingStre
 
   #submit({ slot, seq, operation }: NumberedRequest, charge: Charge): void {
     const { id: session, key } = this.#session!
-    const endAudit = operation && this.#client.audit?.(operation.$case, operation.value)
+    const endAudit = operation && this.#client.audit?.(operation.$case, operation.value, { id: session, key })
     const { attachments } = this.#context
     const request = new PendingRequest(attachments, this, slot, seq, operation?.$case, endAudit)
     if (operation === undefined) return this.#refuse(request, UNKNOWN_OPERATION)

@@ -75,6 +75,10 @@ class AuditedNode {
 
   /** Without what differs each time. */
   lines(): Line[] {
+    return this.linesWithSessions().map(({ session, label, ...rest }) => rest)
+  }
+
+  linesWithSessions(): Line[] {
     if (!existsSync(this.#directory)) return []
     const texts = readdirSync(this.#directory).map((name) =>
       readFileSync(join(this.#directory, name), 'utf8'),
@@ -82,7 +86,7 @@ class AuditedNode {
     return texts
       .flatMap((text) => text.split('\n').slice(0, -1))
       .map((line) => {
-        const { prev, seq, time, address, applied, ...rest } = JSON.parse(line)
+        const { prev, seq, time, address, applied, heldMs, ...rest } = JSON.parse(line)
         if (rest.call !== undefined) assert.match(address, /^127\.0\.0\.1:\d+$/)
         assert.equal(new Date(time).toISOString(), time)
         return rest
@@ -219,18 +223,53 @@ describe('an audit log of all operations', { timeout: 60_000 }, () => {
     const audited = await AuditedNode.start('all')
     const { node } = audited
     const client = 'ann'
-    const ann = await connect(node.address, { token: await audited.tokenOf(client) })
+    const ann = await connect(node.address, { token: await audited.tokenOf(client), label: 'ann@host-1' })
+    const { id } = ann.session
     const lock = await ann.lock('a')
     await lock.release()
     const names = ['b', 'c']
     const { token } = await ann.lock(names)
     await ann.close({ waitFor: 'work' })
-    await audited.linesAfter(1, [
-      { client, roles: [], call: 'acquire', names: ['a'], result: 'OK', token: lock.token },
-      { client, roles: [], call: 'release', names: ['a'], token: lock.token, result: 'OK' },
-      { client, roles: [], call: 'acquire', names, result: 'OK', token },
-      { client, roles: [], call: 'closeSession', names: [], result: 'OK' },
-      { event: 'lock lost', names, token, reason: 'closed' },
+    await until(() => audited.lines().length >= 7)
+    const lines = audited.lines().slice(1)
+    assert.deepEqual(
+      lines.filter(({ call }) => call !== undefined),
+      [
+        { client, roles: [], call: 'acquire', names: ['a'], result: 'OK', token: lock.token },
+        { client, roles: [], call: 'release', names: ['a'], token: lock.token, result: 'OK' },
+        { client, roles: [], call: 'acquire', names, result: 'OK', token },
+        { client, roles: [], call: 'closeSession', names: [], result: 'OK' },
+      ],
+    )
+    assert.deepEqual(
+      lines.filter(({ event }) => event !== undefined),
+      [
+        { event: 'lock released', names: ['a'], token: lock.token, reason: 'released' },
+        { event: 'lock released', names, token, reason: 'closed' },
+      ],
+    )
+    for (const line of audited.linesWithSessions().slice(1))
+      assert.deepEqual([line.session, line.label], [id, 'ann@host-1'])
+    await audited.stop()
+  })
+
+  it('names the session that has lost a lock, and no session that the caller may not use', async () => {
+    const audited = await AuditedNode.start('all')
+    const opened = await audited.call('ann', 'openSession', { ttlMs: 60_000, label: 'cron-2', key: 0 })
+    const { session } = opened as { session: SessionCredentials }
+    const claim = { ...PLAIN_CLAIM, session, slot: 1, seq: 1, names: ['payout'] }
+    await audited.call('ann', 'acquire', claim)
+    await audited.call('ben', 'acquire', { ...claim, seq: 2 })
+    await audited.call('root', 'endSession', { id: session.id })
+    await until(() => audited.lines().some(({ event }) => event === 'lock lost'))
+    const found = audited
+      .linesWithSessions()
+      .filter(({ names }) => String(names) === 'payout')
+      .map((line) => [line.client ?? line.event, line.session, line.label])
+    assert.deepEqual(found, [
+      ['ann', session.id, 'cron-2'],
+      ['ben', undefined, undefined],
+      ['lock lost', session.id, 'cron-2'],
     ])
     await audited.stop()
   })
