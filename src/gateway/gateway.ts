@@ -130,6 +130,8 @@ export class Gateway {
   readonly #load = async <Code>(load: () => Promise<Code>): Promise<Code> => {
     this.#loads++
     this.#report()
+    // Loading blocks this process before a queued report would be sent.
+    this.#link.flush()
     try {
       return await load()
     } finally {

@@ -9,7 +9,7 @@ import type { RunningNode } from '../../server/start-node.js'
 import { exitCodeOf } from '../errors.js'
 import { CliError, EXIT, exitCodeOfSignal } from '../exit-codes.js'
 import { warnOfLoopbackNames } from './loopback-names.js'
-import { onEndSignal } from './signals.js'
+import { type EndSignal, onEndSignal } from './signals.js'
 import { reportToSystemd } from './systemd.js'
 import { writesToTerminal } from './terminal.js'
 
@@ -58,17 +58,33 @@ function readyLine({ id, clusterId, peer, admin, data }: NodeConfig, clientAddre
  * closed: supervisors send it to have a configuration read again.
  */
 function stopRequest(logger: Logger): AbortSignal {
+  // The first process of a container ignores a signal for which it has no listener.
+  const endsBySystem = process.pid !== 1
   const stop = new AbortController()
   onEndSignal((signal) => {
     if (signal === 'SIGHUP' && !writesToTerminal)
       return logger.info(
         'SIGHUP has no effect: new connections use the newest certificates anyway, and other changes need a restart',
       )
-    if (stop.signal.aborted) process.exit(exitCodeOfSignal(signal))
+    if (stop.signal.aborted) exitAtOnce(signal)
     nodeStderr.write(`lockkeeper: received ${signal}, stopping. Send it again to exit at once.\n`)
     stop.abort()
+    // No listener runs while the event loop is blocked, so the system handles the next one. One that has arrived already comes first.
+    if (endsBySystem) setImmediate(() => process.removeAllListeners('SIGTERM'))
   })
   return stop.signal
+}
+
+/**
+ * An ordinary exit waits for all threads, and one of them may wait for a stalled disk. So the process ends by a signal, after the
+ * listeners for its exit. Only the first process of a container is immune to that.
+ */
+function exitAtOnce(signal: EndSignal): never {
+  // SIGQUIT would write the whole heap into a core file.
+  const fatal = signal === 'SIGQUIT' ? 'SIGTERM' : signal
+  process.removeAllListeners(fatal)
+  process.once('exit', () => process.kill(process.pid, fatal))
+  process.exit(exitCodeOfSignal(signal))
 }
 
 /** SIGUSR1 switches between the chosen level and `debug`. */
