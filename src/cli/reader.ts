@@ -13,6 +13,7 @@ const TIMEOUT_MS = 5_000
 export interface Readers {
   readonly reader: Reader
   readonly watcher: Watcher
+  readonly route: Route
 }
 
 /** A name that this client may not read counts as absent, so a key that it cannot check is shown as unknown. */
@@ -47,7 +48,7 @@ export async function withReaders<T>(
   const closed = new AbortController()
   const watcher = new Watcher(ports, route, TIMEOUT_MS, () => undefined, closed.signal)
   try {
-    return await read({ reader, watcher })
+    return await read({ reader, watcher, route })
   } finally {
     closed.abort()
     connector.close()

@@ -38,10 +38,10 @@ export function addTop(program: Command): void {
       const stopListening = onEndSignal(() => end.abort())
       const connector = createConnector()
       try {
-        await withReaders(addressesOf(self), async ({ reader }) => {
+        await withReaders(addressesOf(self), async ({ reader, route }) => {
           while (!end.signal.aborted) {
             const beganMs = performance.now()
-            const reports = await askAll(connector, addressesOf(self))
+            const reports = await askAll(connector, route.addresses)
             const { names, isPartial } = await namesIn(reader)
             const text = topText(reports, names, screenOf(process.stdout), isPartial)
             if (!process.stdout.isTTY) return print(text)

@@ -1,6 +1,7 @@
 import { createConnector } from '../../client/connection/connector.js'
 import type { NodeConnector } from '../../client/connection/node-connector.js'
 import { LockkeeperError } from '../../client/index.js'
+import type { KnownCluster } from '../../client/ports.js'
 import type { VerifiedBackup } from '../../cluster/recovery/backup/read.js'
 import { diskBackup } from '../../cluster/recovery/disk-backup.js'
 import { verifyDisk } from '../../cluster/recovery/verify-disk.js'
@@ -8,6 +9,9 @@ import { exitCodeOf } from '../errors.js'
 import { CliError, EXIT } from '../exit-codes.js'
 import { type BackupTarget, openBackupTarget } from './backup-target.js'
 import { assertSound } from './sound-disk.js'
+
+/** The cluster that must answer at an address that was learned. */
+type ExpectedAt = (address: string) => KnownCluster | undefined
 
 export interface SavedBackup extends VerifiedBackup {
   /** Nothing else may be printed there. */
@@ -18,11 +22,15 @@ export interface SavedBackup extends VerifiedBackup {
  * Saves the state of the cluster to `file`, from the first of the nodes that can. Rejects with a `CliError`; then an earlier backup in the
  * file is untouched.
  */
-export function saveBackup(addresses: readonly string[], file: string): Promise<SavedBackup> {
+export function saveBackup(
+  addresses: readonly string[],
+  file: string,
+  expectedAt: ExpectedAt = () => undefined,
+): Promise<SavedBackup> {
   return saveTo(file, async (target) => {
     const connector = createConnector()
     try {
-      return await fromFirstOf(addresses, connector, target)
+      return await fromFirstOf(addresses, (address) => download(connector, address, expectedAt), target)
     } finally {
       connector.close()
     }
@@ -58,20 +66,24 @@ export async function saveTo(
   }
 }
 
-async function* download(connector: NodeConnector, address: string): AsyncGenerator<Uint8Array> {
-  for await (const { data } of connector.backup(address)) yield data
+async function* download(
+  connector: NodeConnector,
+  address: string,
+  expectedAt: ExpectedAt,
+): AsyncGenerator<Uint8Array> {
+  for await (const { data } of connector.backup(address, expectedAt(address))) yield data
 }
 
 /** Uses the first node that is available. Rejects with a `CliError` that names all addresses if none is. */
 async function fromFirstOf(
   addresses: readonly string[],
-  connector: NodeConnector,
+  partsFrom: (address: string) => AsyncGenerator<Uint8Array>,
   target: BackupTarget,
 ): Promise<VerifiedBackup> {
   const problems: string[] = []
   for (const address of addresses) {
     try {
-      return await target.write(download(connector, address))
+      return await target.write(partsFrom(address))
     } catch (error) {
       if (!(error instanceof LockkeeperError) || exitCodeOf(error) !== EXIT.unavailable) throw error
       const problem = `${address}: ${error.message}`

@@ -1,6 +1,7 @@
 import { mkdir, readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { Route } from '../../client/connection/route.js'
 import { DamagedBackupError } from '../../cluster/recovery/backup/format.js'
 import { verifyBackup } from '../../cluster/recovery/backup/read.js'
 import { messageOf } from '../../platform/error-message.js'
@@ -9,6 +10,7 @@ import { CliError, EXIT } from '../exit-codes.js'
 import { printError } from '../printing/print.js'
 import { type SavedBackup, saveBackup } from './backup-file.js'
 import { isSystemError } from './backup-target.js'
+import { followMembers } from './follow-members.js'
 
 export interface BackupSchedule {
   readonly addresses: readonly string[]
@@ -34,11 +36,19 @@ export async function saveRegularly(
 ): Promise<void> {
   await prepare(directory)
   const origins = new Map<string, string>()
+  const route = new Route(addresses)
+  using cleanup = new DisposableStack()
+  void followMembers(route, cleanup.adopt(new AbortController(), (over) => over.abort()).signal)
   while (!signal.aborted) {
     let waitMs = everyMs
     try {
       const file = join(directory, nameAt(new Date()))
-      onSaved(file, await saveBackup(addresses, file))
+      onSaved(
+        file,
+        await saveBackup([...new Set([route.next(), ...route.addresses])], file, (address) =>
+          route.expectedAt(address),
+        ),
+      )
     } catch (error) {
       if (exitCodeOf(error) === undefined && !isSystemError(error)) throw error
       printError(`no backup was saved: ${messageOf(error)}`)

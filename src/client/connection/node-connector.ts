@@ -95,12 +95,12 @@ export class NodeConnector implements Connector {
   }
 
   /** A backup of one node in parts, as fast as they are asked for. Throws a `Problem`, also if no part comes for too long. */
-  async *backup(address: string): AsyncGenerator<BackupResponse, void, undefined> {
+  async *backup(address: string, expected?: KnownCluster): AsyncGenerator<BackupResponse, void, undefined> {
     const silence = new AbortController()
     const awaitPart = (): NodeJS.Timeout => setTimeout(() => silence.abort(), BACKUP_PART_MS_MAX)
     let timeout = awaitPart()
     try {
-      for await (const part of this.responses(address, 'backup', {}, silence.signal)) {
+      for await (const part of this.responses(address, 'backup', {}, silence.signal, expected)) {
         // The time that a slow reader takes is not the node's.
         clearTimeout(timeout)
         yield part

@@ -1,7 +1,17 @@
-import type { Topology } from '../../protocol/lockkeeper/v1/lockkeeper.js'
+import type { GetStatusResponse, Topology } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import type { Tried } from '../errors.js'
 import type { KnownCluster, Problem } from '../ports.js'
-import { otherCluster } from './cluster-identity.js'
+import { identityOf, otherCluster } from './cluster-identity.js'
+
+/** The members according to the status of a node. */
+interface ListedMembers {
+  readonly cluster: KnownCluster
+  readonly addresses: readonly string[]
+  /** The address that has answered, until it fails. */
+  via: string | undefined
+  /** After a failure, these addresses take turns with the others. */
+  isTheirTurn: boolean
+}
 
 /**
  * Which node to try next: the leader while it is known and has not just failed, otherwise the one that was tried longest ago. The
@@ -10,6 +20,8 @@ import { otherCluster } from './cluster-identity.js'
  * attempt goes to such an address.
  *
  * An address that was only learned counts for the cluster that taught it. Another one may answer there, as behind a tunnel.
+ *
+ * Without a session, the members come from the status of a node. They may be out of reach, so they are tried only after a failure.
  */
 export class Route {
   readonly seeds: readonly string[]
@@ -25,6 +37,8 @@ export class Route {
   /** The address from which the topology came; '' if it is not known. */
   #via = ''
   #isProxyNext = true
+  /** It is newer than the topology. */
+  #listed: ListedMembers | undefined
 
   constructor(seeds: readonly string[]) {
     this.seeds = seeds
@@ -39,6 +53,27 @@ export class Route {
     this.#via = via
     if (topology.leaderId !== this.#topology.leaderId) this.#leaderFailed = false
     this.#topology = topology
+    this.#listed = undefined
+  }
+
+  /** The node at `via` has sent its status. Without a leader, it may be behind. Only a session brings its route to another cluster. */
+  learnStatus(status: Pick<GetStatusResponse, 'clusterId' | 'topology'>, via: string): void {
+    const { leaderId = 0, members = [] } = status.topology ?? {}
+    const cluster = identityOf(status)
+    if (members.length === 0 || (leaderId === 0 && this.#listed !== undefined) || this.isOther(cluster))
+      return
+    const addresses = members.map(({ clientAddress }) => clientAddress).filter((address) => address !== '')
+    this.#listed = {
+      cluster,
+      addresses,
+      via: leaderId === 0 ? undefined : via,
+      isTheirTurn: !this.seeds.includes(via),
+    }
+  }
+
+  /** The addresses that the user gave, and then those of the other members in the newest status. */
+  get addresses(): string[] {
+    return [...new Set([...this.seeds, ...(this.#listed?.addresses ?? [])])]
   }
 
   get topology(): Topology {
@@ -51,7 +86,7 @@ export class Route {
 
   /** The cluster that must answer at this address. It is undefined for an address that the user gave, where any may. */
   expectedAt(address: string): KnownCluster | undefined {
-    return this.seeds.includes(address) ? undefined : this.#cluster
+    return this.seeds.includes(address) ? undefined : (this.#cluster ?? this.#listed?.cluster)
   }
 
   isOther(found: KnownCluster): boolean {
@@ -66,6 +101,17 @@ export class Route {
 
   /** The address to try next; not `except`, if there is any other, unless it may lead to another node this time. */
   next(except?: string): string {
+    const listed = this.#listed
+    if (listed === undefined) return this.#nextKnown(except)
+    if (listed.via === except) listed.via = undefined
+    if (except === undefined && listed.via !== undefined) return listed.via
+    const further = listed.addresses.filter((address) => !this.seeds.includes(address))
+    const isTheirTurn = further.length > 0 && listed.isTheirTurn
+    listed.isTheirTurn = !isTheirTurn
+    return isTheirTurn ? this.#leastRecent(further) : this.#nextKnown(except)
+  }
+
+  #nextKnown(except: string | undefined): string {
     const leader = this.leaderAddress
     const members = this.#topology.members
       .map(({ clientAddress }) => clientAddress)
@@ -97,6 +143,7 @@ export class Route {
 
   onFailed(address: string, problem: Problem): void {
     if (address === this.leaderAddress) this.#leaderFailed = true
+    if (address === this.#listed?.via) this.#listed.via = undefined
     const attempts = (this.#tried.get(address)?.attempts ?? 0) + 1
     this.#tried.set(address, { address, attempts, problem: problem.message, code: problem.code })
   }

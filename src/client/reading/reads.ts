@@ -13,6 +13,7 @@ import { KeeperClosedError, RefusedError } from '../errors.js'
 import type { ReaderPorts, ReadMethod, Reads } from '../ports.js'
 import { CALL_TIMEOUT_MS, callAnyNode } from './any-node.js'
 import { type ClaimInfo, type NameInfo, type NodeInfo, toClaimInfo, toNameInfo, toNodeInfo } from './info.js'
+import { MemberRefresh } from './member-refresh.js'
 
 /** The claims that hold a name, that wait for it, or that are members of it. */
 export type ClaimList = 'holders' | 'waiters' | 'members'
@@ -29,6 +30,7 @@ export class Reader {
   readonly #route: Route
   readonly #timeoutMs: number
   readonly #preferred: () => string | undefined
+  readonly #members: MemberRefresh
   #closed = false
 
   constructor(ports: ReaderPorts, route: Route, timeoutMs: number, preferred: () => string | undefined) {
@@ -36,6 +38,7 @@ export class Reader {
     this.#route = route
     this.#timeoutMs = timeoutMs
     this.#preferred = preferred
+    this.#members = new MemberRefresh(ports, route, preferred)
   }
 
   close(): void {
@@ -152,9 +155,17 @@ export class Reader {
   async #call<M extends ReadMethod>(method: M, request: Reads[M]['request']): Promise<Reads[M]['response']> {
     const { clock, random, connector } = this.#ports
     const search = { clock, random, route: this.#route, first: this.#preferred(), timeoutMs: this.#timeoutMs }
-    return await callAnyNode(search, (address, withinMs) => {
+    return await callAnyNode(search, async (address, withinMs) => {
       if (this.#closed) throw new KeeperClosedError()
-      return connector.call(address, method, request, withinMs, this.#route.expectedAt(address))
+      const response = await connector.call(
+        address,
+        method,
+        request,
+        withinMs,
+        this.#route.expectedAt(address),
+      )
+      if (!this.#closed) this.#members.onAnswered(address)
+      return response
     })
   }
 }

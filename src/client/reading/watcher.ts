@@ -10,6 +10,7 @@ import type { ReaderPorts } from '../ports.js'
 import type { RepeatedFailure } from '../reports/repeated-failure.js'
 import { AnySignal } from '../time/any-signal.js'
 import { CALL_TIMEOUT_MS } from './any-node.js'
+import { MemberRefresh } from './member-refresh.js'
 import { eventsIn, type WatchEvent, type WatchOptions } from './watch.js'
 
 const RETRY_FIRST_MS = 20
@@ -27,6 +28,7 @@ export class Watcher {
   readonly #timeoutMs: number
   readonly #preferred: () => string | undefined
   readonly #closed: AbortSignal
+  readonly #members: MemberRefresh
 
   /**
    * @param timeoutMs after how long without a usable node an outage is reported
@@ -44,6 +46,7 @@ export class Watcher {
     this.#timeoutMs = timeoutMs
     this.#preferred = preferred
     this.#closed = closed
+    this.#members = new MemberRefresh(ports, route, preferred)
   }
 
   /**
@@ -120,6 +123,7 @@ export class Watcher {
     const status = await this.#ports.connector.call(address, 'getStatus', {}, CALL_TIMEOUT_MS)
     const stranger = otherCluster(this.#route.expectedAt(address), identityOf(status))
     if (stranger !== undefined) throw stranger
+    this.#members.onStatus(status, address)
     const current = status.topology?.foundingId
     // It may be founding a new cluster, and would then get a revision of the old one.
     if (current === undefined && known !== undefined)
@@ -154,6 +158,7 @@ export class Watcher {
       )) {
         timer.cancel()
         hasAnswered = true
+        this.#members.onAnswered(address)
         yield response
         timer = clock.after(FOLLOW_MS, follow)
       }
