@@ -42,6 +42,15 @@ groups:
         annotations:
           summary: "The node at {{ $labels.instance }} does not reply. A cluster of three survives the loss of one."
           runbook: docs/operate/troubleshooting.md#lockkeepernodedown
+      - alert: LockkeeperTooFewVoters
+        # Only the leader is sure to know the members. Their number is even for a moment whenever a node is replaced.
+        expr: max by (cluster) (lockkeeper_missing_voters and lockkeeper_is_leader == 1) > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Cluster {{ $labels.cluster }} has fewer voters than it is meant to have, so it survives fewer failures."
+          runbook: docs/operate/troubleshooting.md#lockkeepertoofewvoters
       - alert: LockkeeperNodeRestarts
         # Each start resets the `for` of the other alerts. An upgrade, its rollback and a second attempt are three restarts.
         expr: changes(process_start_time_seconds{job="lockkeeper"}[30m]) > 3

@@ -9,6 +9,7 @@ import { ConfigError } from '../platform/config/config-error.js'
 import { DataError } from '../platform/data-error.js'
 import { messageOf } from '../platform/error-message.js'
 import { ListenError } from '../platform/net/listen.js'
+import { RunsElsewhereError } from '../platform/runs-elsewhere-error.js'
 import { CredentialsError } from '../platform/tls/credential-files.js'
 import { CliError, EXIT, SkippedError } from './exit-codes.js'
 import { printError } from './printing/print.js'
@@ -35,8 +36,9 @@ export function exitCodeOf(error: unknown): number | undefined {
   if (error instanceof CredentialsError) return EXIT.noInput
   if (error instanceof ListenError || error instanceof DataError || error instanceof FeatureLevelError)
     return EXIT.fatal
-  const isConfig =
-    error instanceof ConfigError || error instanceof SameClusterError || error instanceof ClockBehindError
+  const isConfig = [ConfigError, SameClusterError, ClockBehindError, RunsElsewhereError].some(
+    (kind) => error instanceof kind,
+  )
   return isConfig ? EXIT.config : undefined
 }
 

@@ -33,7 +33,7 @@ export class StoppedItselfError extends Error {}
  * Rejects with a `StoppedItselfError`, or with the reason why it cannot start or be repaired.
  */
 export async function runAndRepair(stop: AbortSignal, run: NodeRun): Promise<void> {
-  const { config, logger, gateway } = run
+  const { logger, gateway } = run
   for (;;) {
     try {
       await runUntil(stop, run)
@@ -46,7 +46,7 @@ export async function runAndRepair(stop: AbortSignal, run: NodeRun): Promise<voi
       if (!isIdentityLost(cause)) throw error
       const level = cause instanceof FencedOffError ? logLevelOf(cause.fenceReason) : 'error'
       logger[level]({ reason: messageOf(cause) }, level === 'warn' ? OTHER_DISK : DATA_LOST)
-      await repairUntil(stop, cause, config, logger)
+      await repairUntil(stop, cause, run)
       if (stop.aborted) return
     }
   }
@@ -56,15 +56,17 @@ export async function runAndRepair(stop: AbortSignal, run: NodeRun): Promise<voi
 async function repairUntil(
   stop: AbortSignal,
   loss: unknown,
-  config: NodeConfig,
-  logger: Logger,
+  { config, logger, gateway }: NodeRun,
 ): Promise<void> {
+  // Its refusals show operators that it runs. The repair does not need the port.
+  await gateway.listen().catch((err: unknown) => logger.warn({ err }, 'the port for clients stays closed'))
   const repaired = repair(config, loss, logger, stop).catch((error: unknown) => {
     if (!stop.aborted) throw error
   })
   await Promise.race([repaired, untilAborted(stop)])
   // Until it has ended, there are temporary files of it.
   if (stop.aborted) await Promise.race([repaired, sleep(CLOSE_MS, undefined, { ref: false })])
+  else await gateway.drain()
 }
 
 /** Also resolves when the node has stopped to begin with what `lockkeeper init` or `lockkeeper restore` has written. */

@@ -5,7 +5,7 @@ import { RAFT_DEFAULTS } from '../../raft/index.js'
 import { refuseOldDirectory } from '../cluster/format-0/directory.js'
 import type { EmptyLog } from '../cluster/membership/empty-log.js'
 import { MemberCertificates } from '../cluster/membership/member-certificates.js'
-import { watchListedNodes } from '../cluster/recovery/index.js'
+import { refuseCopy, watchListedNodes } from '../cluster/recovery/index.js'
 import { PeerTransport } from '../cluster/transport/index.js'
 import { FEATURE_LEVEL } from '../machine/cluster/feature-level.js'
 import { systemClock } from '../platform/clock.js'
@@ -74,6 +74,7 @@ export async function startNode(config: NodeConfig, processPorts: ProcessPorts):
   const { logger, gateway } = processPorts
   logger.info({ version, runtime: process.version, config: own }, 'starting')
   await refuseOldDirectory(config.data)
+  await refuseCopy(config)
   await takeStagedDisk(config.data)
   const joins = config.joins && !(await mayFound(config))
   if (!joins && !(await hasWrites(config.data))) {

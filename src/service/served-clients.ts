@@ -93,6 +93,7 @@ export class ServedClients {
   enter(call: OpenCall): () => void {
     const refusal =
       this.refusalOf(call) ??
+      leavingRefusal(this.context) ??
       revocationOf(call.principal, this.context) ??
       (call.needsLeader ? this.#leaderOutlook.refusal : undefined)
     if (refusal !== undefined) throw refusal
@@ -246,7 +247,7 @@ function stoppingRefusal(): RefusalError {
   return new RefusalError('STOPPING', 'this node is stopping; repeat the request at another node')
 }
 
-/** A node that is being removed may get no further entries, and so no reply to a hello. Its client would learn that only by a timeout. */
+/** A node that is being removed may get no further entries, and so no reply to a hello or a call, although the others may grant it. */
 function leavingRefusal({ nodeId, replica }: ServiceContext): RefusalError | undefined {
   const { voters, learners } = replica.status.config
   if (voters.includes(nodeId) || learners.includes(nodeId)) return undefined

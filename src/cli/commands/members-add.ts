@@ -1,7 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Command, Option } from 'commander'
 import { RefusedError } from '../../client/errors.js'
-import { Operator } from '../../client/reading/operator.js'
+import { type LeaderView, Operator } from '../../client/reading/operator.js'
+import { memberName, numberOf } from '../../platform/member-id.js'
 import { CliError, EXIT } from '../exit-codes.js'
 import { findMember, promoteMember } from '../members.js'
 import { addressesOf, connectOption } from '../options.js'
@@ -58,30 +59,45 @@ export function addMembersAdd(members: Command): void {
         self: Command,
       ) => {
         using operator = new Operator(addressesOf(self))
-        const member = { id, peerAddress, clientAddress }
-        await operator.change('addMember', member, (seen) => findMember(seen, id) !== undefined)
+        const member = { id: incarnationIn(await operator.members(), id), peerAddress, clientAddress }
+        await operator.change(
+          'addMember',
+          member,
+          (seen) => findMember(seen, incarnationIn(seen, id)) !== undefined,
+        )
         print(`Node ${id} is a member now.`)
         if (learner) return
-        await promoteWhenCaughtUp(operator, id, timeout)
-        print(`Node ${id} is a voter now.`)
+        print(`Node ${memberName(await promoteWhenCaughtUp(operator, id, timeout))} is a voter now.`)
       },
     )
 }
 
-/** Rejects if it makes no progress for `timeoutMs`: then it is not running, or cannot be reached. */
-async function promoteWhenCaughtUp(operator: Operator, id: number, timeoutMs: number): Promise<void> {
+/** A node whose number was used before, on another disk, becomes its next incarnation as soon as it is added. */
+function incarnationIn({ members }: LeaderView, node: number): number {
+  return members.findLast(({ id }) => numberOf(id) === node)?.id ?? node
+}
+
+/** Resolves with the member that has got the vote. Rejects if it makes no progress for `timeoutMs`: then it is not running, or cannot be reached. */
+async function promoteWhenCaughtUp(operator: Operator, node: number, timeoutMs: number): Promise<number> {
   let match = 0
   const beganMs = performance.now()
   let progressAtMs = beganMs
   let isReported = false
-  for (;;) {
+  for (; ; await sleep(CATCH_UP_POLL_MS)) {
+    const seen = await operator.members()
+    const id = incarnationIn(seen, node)
+    const { matchIndex = 0 } = findMember(seen, id) ?? {}
+    if (matchIndex > match) progressAtMs = performance.now()
+    match = matchIndex
     try {
-      return await promoteMember(operator, id)
+      await promoteMember(operator, id)
+      return id
     } catch (error) {
-      const isBehind = error instanceof RefusedError && error.code === 'NOT_READY'
-      if (!isBehind) throw error
+      if (!(error instanceof RefusedError)) throw error
+      const isReplaced = error.code === 'INVALID' && incarnationIn(await operator.members(), node) !== id
+      if (!isReplaced && error.code !== 'NOT_READY' && error.code !== 'BUSY') throw error
       if (performance.now() - progressAtMs > timeoutMs) {
-        const remedy = `It stays a learner: repeat this command, or undo it with "lockkeeper members remove ${id}"`
+        const remedy = `It stays a learner: repeat this command, or undo it with "lockkeeper members remove ${memberName(id)}"`
         throw new CliError(EXIT.tempFail, `${error.message}. ${remedy}`, { cause: error })
       }
       if (!isReported && performance.now() - beganMs > QUIET_MS) {
@@ -89,9 +105,5 @@ async function promoteWhenCaughtUp(operator: Operator, id: number, timeoutMs: nu
         isReported = true
       }
     }
-    await sleep(CATCH_UP_POLL_MS)
-    const { matchIndex = 0 } = findMember(await operator.members(), id) ?? {}
-    if (matchIndex > match) progressAtMs = performance.now()
-    match = matchIndex
   }
 }

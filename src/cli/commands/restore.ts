@@ -1,6 +1,8 @@
 import { createReadStream } from 'node:fs'
 import { access, constants, stat } from 'node:fs/promises'
 import type { Command } from 'commander'
+import type { NodeConfig } from '../../platform/config/config.js'
+import { DataError } from '../../platform/data-error.js'
 import { messageOf } from '../../platform/error-message.js'
 import { CliError, EXIT } from '../exit-codes.js'
 import { configOption, nodeOption } from '../options.js'
@@ -53,14 +55,17 @@ export function addRestore(program: Command): void {
       const { keepFilesPrivate } = await import('../../cluster/recovery/new-directory.js')
       await assertReadable(file)
       keepFilesPrivate()
-      const { id, clusterId, data, nodes, tls, audit, jwt } = loadFounderConfig(options.config, options.node)
+      const config = loadFounderConfig(options.config, options.node)
+      const { id, clusterId, data, nodes, tls, audit, jwt } = config
       const voters = nodes.map((node) => node.id)
       const expected = [file, options.config, tls, audit?.directory, jwt?.keys].filter(
         (path) => path !== undefined,
       )
       const target = { clusterId, nodeId: id, voters, directory: data, expected, wallMs: Date.now }
       const source = { name: file === '-' ? 'stdin' : file, parts: partsOf(file) }
-      const { from, takenAt, index, nextToken, kept } = await restoreBackup(source, target)
+      const { from, takenAt, index, nextToken, kept } = await restoreBackup(source, target).catch(
+        (error: unknown) => explainData(error, config),
+      )
       print(`Restored node ${id} of cluster ${clusterId} in ${data}.`)
       print(
         `State: cluster ${from} at ${takenAt}, up to log entry ${index}. Next token: at least ${nextToken}.`,
@@ -68,6 +73,26 @@ export function addRestore(program: Command): void {
       print(keptText(kept))
       if (kept.hasAccessControl && tls === undefined) printError(WITHOUT_TLS)
     })
+}
+
+/** A node that waits has data as soon as a majority has founded the cluster, which can be before its own `restore`. */
+async function explainData(error: unknown, config: NodeConfig): Promise<never> {
+  const { findCluster } = await import('../../cluster/recovery/index.js')
+  const { assertNoData } = await import('../../cluster/recovery/new-directory.js')
+  const { id, clusterId, data } = config
+  const hasData =
+    error instanceof DataError &&
+    (await assertNoData(data).then(
+      () => false,
+      () => true,
+    ))
+  const cluster = hasData ? await findCluster(config).catch(() => undefined) : undefined
+  if (!cluster?.isMember) throw error
+  throw new CliError(
+    EXIT.fatal,
+    `nothing was written: cluster ${clusterId} runs already, with node ${id} as a member. Leave ${data} as it is: the node gets its data from the others. If they were restored from this backup, nothing is left to do; see "lockkeeper status"`,
+    { cause: error },
+  )
 }
 
 const WITHOUT_TLS =

@@ -28,7 +28,7 @@ ${exitCodes({
   0: 'stopped by a signal',
   66: 'a certificate is missing or invalid',
   70: 'the node could not start, or stopped itself: see stderr',
-  78: 'the configuration is invalid',
+  78: 'the configuration is invalid, or this node runs elsewhere',
 })}`
 
 interface ServeFlags {

@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Command } from 'commander'
 import { createConnector } from '../../client/connection/connector.js'
+import type { NodeConnector } from '../../client/connection/node-connector.js'
 import { type Connector, LockkeeperError } from '../../client/index.js'
 import { toNodeInfo } from '../../client/reading/info.js'
 import { exitCodeOf } from '../errors.js'
@@ -19,6 +20,7 @@ import {
 } from '../printing/cluster.js'
 import { statusText } from '../printing/cluster-text.js'
 import { exitCodesOfConnecting } from '../printing/help.js'
+import { missingVotersText } from '../printing/missing-voters.js'
 import { print } from '../printing/print.js'
 
 const REPLY_MS_MAX = 2_000
@@ -70,7 +72,9 @@ export function addStatus(program: Command): void {
         await sleep(POLL_MS)
         reports = await askAll(connector, addressesOf(self))
       }
-      const warnings = json ? [] : await accessWarning(connector, reports)
+      const warnings = json
+        ? []
+        : [...(await votersWarning(connector, reports)), ...(await accessWarning(connector, reports))]
       connector.close()
       print(json ? JSON.stringify(statusJson(reports)) : statusText(reports, warnings))
       if (rivalsIn(reports) !== undefined) process.exitCode = EXIT.config
@@ -78,14 +82,31 @@ export function addStatus(program: Command): void {
     })
 }
 
+/** The reply of the leader, or else of a node that follows it. */
+function bestReport(reports: readonly Report[]): Extract<Report, { status: unknown }> | undefined {
+  const known = leaderOf(reports) ?? followerOf(reports)
+  return reports.filter((each) => 'status' in each).find(({ status }) => status === known)
+}
+
+/** The status of a node does not say which members vote. */
+async function votersWarning(connector: NodeConnector, reports: readonly Report[]): Promise<string[]> {
+  const report = bestReport(reports)
+  if (report === undefined) return []
+  try {
+    return missingVotersText((await connector.call(report.address, 'listMembers', {}, REPLY_MS_MAX)).members)
+  } catch (error) {
+    if (!(error instanceof LockkeeperError)) throw error
+    return []
+  }
+}
+
 /** While access control is off, every client may read the policy. So a refusal means that it is on. */
 async function accessWarning(
   connector: Pick<Connector, 'call'>,
   reports: readonly Report[],
 ): Promise<string[]> {
-  const known = leaderOf(reports) ?? followerOf(reports)
-  const report = reports.find((each) => 'status' in each && each.status === known)
-  if (report === undefined || !known?.certificateExpiresMs) return []
+  const report = bestReport(reports)
+  if (!report?.status.certificateExpiresMs) return []
   try {
     const { policy } = await connector.call(report.address, 'getAccessPolicy', {}, REPLY_MS_MAX)
     return policy?.enabled ? [] : NO_ACCESS_CONTROL
@@ -133,7 +154,7 @@ async function ask(connector: Pick<Connector, 'call'>, address: string): Promise
     // The node is there, and others would give the same reply.
     const isDenied = exitCodeOf(error) === EXIT.noPermission
     if (isDenied || !(error instanceof LockkeeperError)) throw error
-    return { address, problem: error.message }
+    return { address, problem: error.message, isRunning: error.code === 'NO_LEADER' }
   }
 }
 

@@ -15,6 +15,7 @@ import {
   FENCED_OFF,
   followerOf,
   leaderOf,
+  NOT_SERVING,
   type NodeRow,
   type Report,
   rivalsIn,
@@ -30,6 +31,8 @@ const DAY_MS = 24 * 60 * 60 * 1_000
 const WARNING_DAYS = 30
 /** Of the quota of results, as in the alert `LockkeeperResultQuota`. */
 const WARNING_SHARE = 0.9
+const SEE_LOGS =
+  'The log of a node that does not serve says what it waits for: see docs/operate/disasters.md.'
 
 export function statusText(reports: readonly Report[], moreWarnings: readonly string[] = []): string {
   const rows = rowsOf(reports)
@@ -173,6 +176,7 @@ export function summaryOf(
       `Cluster ${clusterId}: node ${memberName(nodeId)} is the leader (term ${term}).`,
       ...fenced,
       ...rejoins,
+      ...notServingLines(reports, rows),
       ...(rows.some((row) => isWaiting(row) && row.role !== FENCED_OFF) ? [waitingText(rows)] : []),
     ].join('\n')
   }
@@ -184,10 +188,14 @@ export function summaryOf(
   const problems = reports.flatMap((report) => ('problem' in report ? [report] : []))
   if (problems.length === reports.length) {
     const list = problems.map(({ address, problem }) => `  ${address}: ${problem}`)
-    return [`No node answered. ${unreachableRemedy}`, ...list].join('\n')
+    const isRunning = problems.some((report) => report.isRunning)
+    return [
+      isRunning ? `No node serves. ${SEE_LOGS}` : `No node answered. ${unreachableRemedy}`,
+      ...list,
+    ].join('\n')
   }
   const outage = 'There is no leader: locks cannot be acquired or released.'
-  return [outage, ...fenced, remedyFor(rows)].join('\n')
+  return [outage, ...fenced, ...notServingLines(reports, rows), remedyFor(rows)].join('\n')
 }
 
 function rivalsText(rivals: NonNullable<ReturnType<typeof rivalsIn>>): string {
@@ -203,6 +211,16 @@ function rivalsText(rivals: NonNullable<ReturnType<typeof rivalsIn>>): string {
   ].join('\n')
 }
 
+function notServingLines(reports: readonly Report[], rows: readonly NodeRow[]): string[] {
+  const problems = reports.filter((report) => 'problem' in report)
+  return rows
+    .filter(({ role }) => role === NOT_SERVING)
+    .map(({ id, address }) => {
+      const problem = problems.find((report) => report.address === address)?.problem
+      return `Node ${memberName(id!)} runs, but does not serve: ${problem}.`
+    })
+}
+
 function fencedText({ id, status }: NodeRow): string {
   return `Node ${memberName(id!)} is fenced off, and cannot vote or lead: ${status?.fenceReason}.`
 }
@@ -214,6 +232,8 @@ function remedyFor(rows: readonly NodeRow[]): string {
   const down = rows
     .filter(({ role }) => role === UNREACHABLE)
     .map(({ id, address }) => `node ${memberName(id!)} (${address})`)
+  if (rows.some(({ role }) => role === NOT_SERVING))
+    return down.length > 0 ? `Start ${down.join(' and ')}. ${SEE_LOGS}` : SEE_LOGS
   if (fenced === 0) return remedyForIntact(rows)
   if ((rows.length - fenced) * 2 <= rows.length)
     return (

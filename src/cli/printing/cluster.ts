@@ -5,7 +5,7 @@ import { numberOf } from '../../platform/member-id.js'
 /** The reply of the node at an address, or why there is none. */
 export type Report =
   | { readonly address: string; readonly status: NodeInfo }
-  | { readonly address: string; readonly problem: string }
+  | { readonly address: string; readonly problem: string; readonly isRunning?: boolean }
 
 type StatusReport = Extract<Report, { status: NodeInfo }>
 
@@ -20,6 +20,8 @@ export interface NodeRow {
 export const FENCED_OFF = 'fenced off'
 const OTHER_FOUNDING = 'other founding'
 export const UNREACHABLE = 'unreachable'
+/** The node has refused to report its status, as it does while it waits for its repair. */
+export const NOT_SERVING = 'not serving'
 
 export function statusJson(reports: readonly Report[]): object {
   const known = leaderOf(reports) ?? followerOf(reports)
@@ -89,16 +91,35 @@ export function rowsOf(reports: readonly Report[]): NodeRow[] {
   const replies = repliesIn(reports)
   const leader = leaderOf(reports)
   const best = leader ?? replies.map(({ status }) => status).sort((a, b) => b.commitIndex - a.commitIndex)[0]
+  const roleWithout = (address: string): string =>
+    reports.some((report) => report.address === address && 'problem' in report && report.isRunning)
+      ? NOT_SERVING
+      : UNREACHABLE
   if (best === undefined)
-    return reports.map(({ address }) => ({ id: undefined, address, status: undefined, role: UNREACHABLE }))
+    return reports.map(({ address }) => ({
+      id: undefined,
+      address,
+      status: undefined,
+      role: roleWithout(address),
+    }))
   const members = best.topology?.members ?? []
   const replyOf = (id: number, address: string): StatusReport | undefined =>
     replies.find(({ status }) => status.nodeId === id) ??
     // A node that has lost its disk does not know yet which member it was.
-    replies.find((reply) => reply.address === address && numberOf(reply.status.nodeId) === numberOf(id))
+    replies.find(
+      (reply) =>
+        reply.address === address &&
+        numberOf(reply.status.nodeId) === numberOf(id) &&
+        members.every((member) => member.id !== reply.status.nodeId),
+    )
   const ofMembers = members.map(({ id, clientAddress: address }) => {
     const status = replyOf(id, address)?.status
-    return { id, address, status, role: roleOf(status, leader, true) }
+    return {
+      id,
+      address,
+      status,
+      role: status === undefined ? roleWithout(address) : roleOf(status, leader, true),
+    }
   })
   const shown = new Set(ofMembers.flatMap(({ status }) => (status === undefined ? [] : [identityOf(status)])))
   const distinct = new Map(replies.map((reply) => [identityOf(reply.status), reply]))
@@ -116,8 +137,7 @@ function identityOf({ clusterId, nodeId, topology }: NodeInfo): string {
 }
 
 /** The role that the node reports, unless the leader contradicts it: it may have been removed, or never have been a member. */
-function roleOf(status: NodeInfo | undefined, leader: NodeInfo | undefined, isMember: boolean): string {
-  if (status === undefined) return UNREACHABLE
+function roleOf(status: NodeInfo, leader: NodeInfo | undefined, isMember: boolean): string {
   if (leader !== undefined && status.clusterId !== leader.clusterId) return `in cluster ${status.clusterId}`
   if (status.fenceReason !== '') return FENCED_OFF
   if (leader === undefined) return status.role

@@ -1,6 +1,6 @@
 import type { NodeId } from '../../../raft/index.js'
 import { validateCommand } from '../../machine/commands/validate.js'
-import { memberName } from '../../platform/member-id.js'
+import { memberName, numberOf } from '../../platform/member-id.js'
 import { isWildcard, parseAddress } from '../../platform/net/address.js'
 import type { ChangeCode } from '../../replica/ports/member-requests.js'
 import { ChangeRefused } from './change-refused.js'
@@ -19,7 +19,7 @@ export function checkAddresses(id: NodeId, addresses: Addresses, members: readon
       )
     }
   }
-  for (const member of members.filter((each) => each.id !== id)) {
+  for (const member of members.filter((each) => numberOf(each.id) !== numberOf(id))) {
     const taken = [member.peer, member.client].find(
       (own) => own === addresses.peer || own === addresses.client,
     )

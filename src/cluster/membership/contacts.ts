@@ -11,11 +11,12 @@ export async function saveMembers(
   members: readonly ClusterMember[],
   identity: IdentityStore,
 ): Promise<void> {
-  const others = members.map(({ id, peer, client }) => ({ id: numberOf(id), peer, client }))
-  await save(
-    others.filter(({ id }) => id !== numberOf(self)),
-    identity,
+  // While one incarnation replaces another, both are members. The later one counts.
+  const nodes = new Map(
+    members.map(({ id, peer, client }) => [numberOf(id), { id: numberOf(id), peer, client }]),
   )
+  nodes.delete(numberOf(self))
+  await save([...nodes.values()], identity)
 }
 
 /** Adds the sender of a hello to the contacts. A node with an empty disk may know of no other. */

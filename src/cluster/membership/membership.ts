@@ -9,13 +9,14 @@ import {
 } from '../../../raft/index.js'
 import type { Command, CommandReply } from '../../machine/commands/command.js'
 import type { Clock } from '../../platform/clock.js'
-import { memberName, otherIncarnation } from '../../platform/member-id.js'
+import { memberName, numberOf, otherIncarnation } from '../../platform/member-id.js'
 import type { MemberList } from '../../replica/ports/member-requests.js'
 import type { Transport } from '../../replica/ports/transport.js'
 import type { Proposals, ReplyListener } from '../../replica/proposals/proposals.js'
 import type { Replica } from '../../replica/replica.js'
 import { ChangeRefused } from './change-refused.js'
 import { checkAddresses } from './check-addresses.js'
+import { checkNewMember } from './check-new-member.js'
 import type { Addresses, Directory } from './directory.js'
 
 export interface MembershipParts {
@@ -96,16 +97,21 @@ export class MembershipService {
     return { leader: self, lastIndex, members, changing: this.isChanging() }
   }
 
-  /** Adds a node as a learner. Does nothing if it is a member with these addresses. */
+  /**
+   * Adds a node as a learner. Does nothing if it is a member with these addresses. An earlier incarnation that is a voter stays
+   * one until this one is promoted, so the members show that the node has a vote however often its rejoining is interrupted.
+   */
   async add(id: NodeId, addresses: Addresses): Promise<void> {
     const { peer, client } = this.#parts.directory.addressesOf(id)
     const isSame = peer === addresses.peer && client === addresses.client
     if (isSame && (await this.#isDone(membersOf(this.#status.config).includes(id)))) return
-    this.#checkNew(id, addresses)
+    this.#mustLead()
+    if (this.isChanging()) throw this.#ignored('change_in_progress')
+    checkNewMember(id, addresses, this.#list().members)
     await this.#exclusively(async () => {
       await this.#registerAddresses(id, addresses)
       const { voters, learners } = this.#status.config
-      await this.#reconfigure({ voters, learners: [...learners, id] })
+      await this.#reconfigure({ voters, learners: [...otherNodes(learners, id), id] })
     })
   }
 
@@ -117,7 +123,7 @@ export class MembershipService {
     await this.#exclusively(() => this.#propose({ op: 'setMemberAddresses', node: id, ...addresses }))
   }
 
-  /** Gives a vote to a learner that has caught up. Does nothing if it has one. */
+  /** Gives a vote to a learner that has caught up, in place of its earlier incarnation. Does nothing if it has one. */
   async promote(id: NodeId): Promise<void> {
     if (await this.#isDone(this.#status.config.voters.includes(id))) return
     this.#mustLead()
@@ -125,7 +131,7 @@ export class MembershipService {
     this.#mustBeMember(id)
     this.#mustBeCaughtUp(id, lastIndex)
     const learners = config.learners.filter((learner) => learner !== id)
-    await this.#changeTo({ voters: [...config.voters, id], learners })
+    await this.#changeTo({ voters: [...otherNodes(config.voters, id), id], learners })
   }
 
   /** Removes a member and its addresses. Does nothing if it is not a member. */
@@ -349,18 +355,6 @@ export class MembershipService {
     })
   }
 
-  #checkNew(id: NodeId, addresses: Addresses): void {
-    this.#mustLead()
-    const members = this.#parts.directory.members()
-    const member = members.find((each) => each.id === id)
-    if (member === undefined) return checkAddresses(id, addresses, members)
-    const what = member.isVoter ? 'voter' : 'learner; give it a vote with "lockkeeper members promote"'
-    throw new ChangeRefused(
-      'INVALID',
-      `node ${memberName(id)} is already a ${what}; a new node needs a number that was never used, and "lockkeeper members update" changes addresses`,
-    )
-  }
-
   #mustBeMember(id: NodeId): void {
     if (!membersOf(this.#status.config).includes(id)) throw this.#notA('member', id)
   }
@@ -455,6 +449,11 @@ function noMajority(count: number, voters: number, what: string): ChangeRefused 
     'NOT_READY',
     `only ${count} of the ${voters} voters of the new configuration ${what}, which is not a majority; start the others, or remove those that are lost first`,
   )
+}
+
+/** The members that are not an incarnation of the same node as `id`. */
+function otherNodes(members: readonly NodeId[], id: NodeId): NodeId[] {
+  return members.filter((member) => numberOf(member) !== numberOf(id))
 }
 
 function sameMembers(one: MemberSet, other: MemberSet): boolean {

@@ -1,5 +1,5 @@
 export { findCluster, waitingProblem, watchEmptyNode } from './empty-node.js'
 export { watchFencedOff } from './fenced-off.js'
 export { watchListedNodes } from './listed-nodes.js'
-export { rejoin } from './rejoin.js'
+export { refuseCopy, rejoin } from './rejoin.js'
 export { isIdentityLost, repair } from './repair.js'

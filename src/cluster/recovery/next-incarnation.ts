@@ -4,7 +4,7 @@ import type { NodeConfig } from '../../platform/config/config.js'
 import { DataError } from '../../platform/data-error.js'
 import type { Logger } from '../../platform/log/logger.js'
 import { memberName, nextIncarnation, numberOf } from '../../platform/member-id.js'
-import { QUARANTINE, reinitialiseNodeDisk } from '../../storage/node-disk/index.js'
+import { QUARANTINE, reinitialiseNodeDisk, revokeFounding } from '../../storage/node-disk/index.js'
 
 /** A node that has lost its data can't rejoin its cluster by itself. The message says what to do. */
 export class CannotRejoinError extends DataError {
@@ -24,6 +24,7 @@ export async function beginNextIncarnation(
   const next = nextIncarnationOf(config, seen)
   if (next === undefined) return false
   const { nodeId, votes } = next
+  await revokeFounding(data)
   await reinitialiseNodeDisk(data, { clusterId, nodeId, votes })
   logger.warn(
     { member: memberName(nodeId), quarantine: join(data, QUARANTINE) },
@@ -60,5 +61,5 @@ export function nextIncarnationOf(
       `node ${id} has used all its incarnations: remove it, and add it as a new node with a new number`,
     )
   }
-  return { nodeId: next, votes: last.voter }
+  return { nodeId: next, votes: incarnations.some(({ voter }) => voter) }
 }

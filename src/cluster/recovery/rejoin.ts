@@ -1,3 +1,4 @@
+import { join } from 'node:path'
 import { LockkeeperError, RefusedError } from '../../client/errors.js'
 import { type LeaderView, Operator } from '../../client/reading/operator.js'
 import { systemClock } from '../../platform/clock.js'
@@ -5,11 +6,21 @@ import type { NodeConfig } from '../../platform/config/config.js'
 import type { Logger } from '../../platform/log/logger.js'
 import { memberName, numberOf } from '../../platform/member-id.js'
 import { pause } from '../../platform/pause.js'
+import { RunsElsewhereError } from '../../platform/runs-elsewhere-error.js'
+import { RUNS_ELSEWHERE, recordRunsElsewhere, runsElsewhere } from '../../storage/node-disk/index.js'
 import { othersOf, tlsOf } from './other-nodes.js'
 
 const RETRY_MS = 500
 /** A node is usually a member again within a few seconds. */
 const STUCK_MS = 30_000
+/**
+ * This many reports that another process runs as this node take 30 s. A process that has died stays connected for at most a third
+ * of that. Reports are counted, because time without one proves nothing: this process may be frozen or cut off.
+ */
+const ELSEWHERE_REPORTS_MAX = 30_000 / RETRY_MS
+
+type SeenMember = LeaderView['members'][number]
+export type RejoinOutcome = 'rejoined' | 'removed' | 'runs elsewhere'
 
 export interface RejoiningNode {
   readonly member: number
@@ -20,9 +31,10 @@ export interface RejoiningNode {
 }
 
 /**
- * Makes this running node a member of its cluster again, in place of its earlier incarnations: those are removed, and it becomes
- * a learner and, once it has caught up, a voter, if the one before was one. Each step can be repeated after a crash of any
- * node. If an operator has removed the new incarnation, it stays removed. Resolves when nothing is left to do or `signal` is aborted.
+ * Makes this running node a member of its cluster again: it becomes a learner and, once it has caught up, takes over the vote of its
+ * earlier incarnation. Each step can be repeated after a crash of any node. If an operator has removed the new incarnation, it stays
+ * removed. Resolves when nothing is left to do or `signal` is aborted. Rejects with a `RunsElsewhereError` if another process keeps
+ * running as this node.
  */
 export async function rejoin(
   config: NodeConfig,
@@ -37,6 +49,13 @@ export async function rejoin(
   while (!signal.aborted) {
     try {
       const outcome = await rejoining.step()
+      if (outcome === 'runs elsewhere') {
+        await recordRunsElsewhere(
+          config.data,
+          `Node ${config.id} ran elsewhere at ${new Date().toISOString()}.`,
+        )
+        return await refuseCopy(config)
+      }
       if (outcome === 'rejoined') logger.info({ member }, 'the node has rejoined the cluster')
       if (outcome === 'removed')
         logger.warn({ member }, 'the node was removed from the cluster and stays out')
@@ -50,6 +69,11 @@ export async function rejoin(
   }
 }
 
+/** Rejects with a `RunsElsewhereError` if a process on this data directory has found its node running elsewhere. */
+export async function refuseCopy({ id, data }: NodeConfig): Promise<void> {
+  if (await runsElsewhere(data)) throw new RunsElsewhereError(id, join(data, RUNS_ELSEWHERE))
+}
+
 /** Takes one step after the other, each by the members that the leader lists at that moment. */
 export class Rejoin {
   readonly #operator: Pick<Operator, 'members' | 'change'>
@@ -59,6 +83,8 @@ export class Rejoin {
   readonly #wasMember: () => boolean
   /** The leader has listed it, without a change in progress. */
   #isMember = false
+  /** How often another incarnation was connected, less how often none was. So a copy does not use a short absence of the real node. */
+  #elsewhereReports = 0
 
   constructor(
     operator: Pick<Operator, 'members' | 'change'>,
@@ -78,29 +104,47 @@ export class Rejoin {
   }
 
   /** Undefined: there is more to do. */
-  async step(): Promise<'rejoined' | 'removed' | undefined> {
+  async step(): Promise<RejoinOutcome | undefined> {
     const { members, changing } = await this.#operator.members()
     const own = members.find(({ id }) => id === this.#member)
-    if (own !== undefined && (own.voter || !this.#votes)) return 'rejoined'
     if (own === undefined && (this.#isMember || this.#wasMember())) return 'removed'
     // A change that is not committed yet may be undone.
-    this.#isMember ||= own !== undefined && !changing
-    const earlier = members.find(({ id }) => numberOf(id) === this.#config.id && id < this.#member)
-    if (earlier !== undefined) await this.#remove(earlier)
-    else if (own === undefined) await this.#add()
-    else await this.#promote()
+    if (changing) return undefined
+    this.#isMember ||= own !== undefined
+    const others = members.filter(({ id }) => numberOf(id) === this.#config.id && id !== this.#member)
+    const running = others.find(({ connected }) => connected)
+    if (running !== undefined) return this.#onRunning(running)
+    const earlier = others.find(({ id }) => id < this.#member)
+    if (this.#elsewhereReports > 0) this.#elsewhereReports--
+    else if (own === undefined) await this.#join(earlier)
+    else if (!own.voter && (this.#votes || earlier?.voter)) await this.#promote()
+    else if (earlier !== undefined) await this.#remove(earlier)
+    else return 'rejoined'
     return undefined
   }
 
-  /** An earlier incarnation that is connected runs in another process. */
-  async #remove({ id, connected }: LeaderView['members'][number]): Promise<void> {
-    if (connected) {
-      const { id: number } = this.#config
-      throw new RefusedError(
-        'NOT_READY',
-        `member ${memberName(id)} is running elsewhere: stop the other process of node ${number}, or give this node a number of its own`,
-      )
+  /** Another incarnation that is connected runs in another process, or has died a moment ago. */
+  #onRunning({ id }: SeenMember): RejoinOutcome {
+    if (++this.#elsewhereReports > ELSEWHERE_REPORTS_MAX) return 'runs elsewhere'
+    throw new RefusedError(
+      'NOT_READY',
+      `member ${memberName(id)} is running elsewhere: stop the other process of node ${this.#config.id}, or give this node a number of its own`,
+    )
+  }
+
+  /** During an upgrade, the leader may be of a version that refuses the addresses until the earlier incarnation is removed. */
+  async #join(earlier: SeenMember | undefined): Promise<void> {
+    try {
+      await this.#add()
+    } catch (error) {
+      const { peer, client } = this.#config
+      const isInvalid = error instanceof RefusedError && error.code === 'INVALID'
+      if (!isInvalid || (earlier?.peerAddress !== peer && earlier?.clientAddress !== client)) throw error
+      await this.#remove(earlier)
     }
+  }
+
+  async #remove({ id }: SeenMember): Promise<void> {
     await this.#operator.change('removeMember', { id, rejoins: true }, (seen) => !this.#has(seen, id))
   }
 

@@ -208,7 +208,7 @@ function lostDisk(
   { addresses, disks }: PeerDirectory,
 ): HelloRefusal | undefined {
   const later = [...addresses.keys()].find((id) => numberOf(id) === numberOf(from) && id > from)
-  if (later !== undefined && !addresses.has(from) && lastIndex > 0) {
+  if (later !== undefined && lastIndex > 0) {
     const reason = `node ${memberName(from)} has rejoined as ${memberName(later)}, and this disk is a copy from before that: it can't continue as either member`
     return { reason, fenceReason: 'earlier_copy' }
   }

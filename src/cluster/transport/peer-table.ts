@@ -1,5 +1,6 @@
 import type { NodeId } from '../../../raft/index.js'
 import type { Clock, Timer } from '../../platform/clock.js'
+import { numberOf } from '../../platform/member-id.js'
 import {
   EMPTY_PEER_DIRECTORY,
   type Hello,
@@ -128,7 +129,8 @@ export class PeerTable<L extends OutboundLink> {
     for (const peer of new Set([...this.#directory.addresses.keys(), ...this.#inbound.keys()])) {
       const address = this.#addressOf(peer)
       const known = this.#links.get(peer)
-      if (peer === this.#options.self || address === '' || known?.adopt(address)) continue
+      // An earlier incarnation of this node stays a member until this one has caught up.
+      if (numberOf(peer) === numberOf(this.#options.self) || address === '' || known?.adopt(address)) continue
       known?.stop()
       this.#links.set(peer, this.#dial(peer, address))
     }

@@ -1,5 +1,6 @@
 import type { Registry } from '@prometheus-io/client'
 import type { NodeId } from '../../../raft/index.js'
+import { countVoters } from '../../cluster/membership/missing-voters.js'
 import { memberName, numberOf } from '../../platform/member-id.js'
 import type { Replica } from '../../replica/replica.js'
 import type { Reserves } from '../../service/reserves/reserves.js'
@@ -31,6 +32,7 @@ export function addNodeState(registry: Registry, parts: ObservedParts): void {
     ...stateMetrics(parts),
     ...raftMetrics(parts),
     lagMetric(parts),
+    votersMetric(parts),
     ...reserveMetrics(parts),
     quotaMetric(parts),
     ...clientMetrics(parts),
@@ -174,6 +176,14 @@ function raftMetrics({
       read: meetsOtherCluster,
     },
   ]
+}
+
+function votersMetric({ replica }: ObservedParts): MetricSpec {
+  return {
+    name: 'lockkeeper_missing_voters',
+    help: 'Voters that the cluster lacks: their number is even, or a node that rejoins has no vote yet.',
+    read: () => countVoters(replica.status.config.voters, replica.status.config.learners).missing,
+  }
 }
 
 function lagMetric({ replica }: ObservedParts): MetricSpec {

@@ -31,7 +31,7 @@ export interface GatewayLinkOptions {
   readonly onControl: (message: unknown) => void
 }
 
-const LOADING = new RefusalError('BUSY', 'this node loads its data, or is being repaired by its peers')
+const LOADING = new RefusalError('NO_LEADER', 'this node loads its data, or is being repaired by its peers')
 /** No connection waits for less credit than this, so less is sent only along with other frames. */
 const URGENT_CREDIT = Math.min(...Object.values(NODE_LIMITS.credit).map(({ shareBytesMin }) => shareBytesMin))
 

@@ -370,6 +370,8 @@ export class Cluster {
     const { id, votes, disk } = site
     const outcome = await this.#repairs.rejoin(id, votes, () => disk.facts.wasMember, process)
     this.#parts.history.note(hostOf(id), `member ${id}: ${outcome}`)
+    if (outcome === 'runs elsewhere')
+      this.#parts.history.broken('P10 availability: a real node takes itself for a copy', { id })
     if (outcome === 'rejoined' && site.isRejoining) this.counts.rejoined++
     site.isRejoining = false
   }

@@ -2,7 +2,7 @@ import type { NodeId } from '../../../raft/index.js'
 import { LockkeeperError, UnreachableError } from '../../../src/client/errors.js'
 import type { LeaderView } from '../../../src/client/reading/operator.js'
 import { nextIncarnationOf } from '../../../src/cluster/recovery/next-incarnation.js'
-import { Rejoin } from '../../../src/cluster/recovery/rejoin.js'
+import { Rejoin, type RejoinOutcome } from '../../../src/cluster/recovery/rejoin.js'
 import { numberOf } from '../../../src/platform/member-id.js'
 import type { LeaderMethod, RequestTo } from '../../../src/protocol/methods.js'
 import { addressOf, type ClientNetwork } from '../../../src/testing/simulated/client-network.js'
@@ -44,7 +44,7 @@ export class Repairs {
     votes: boolean,
     wasMember: () => boolean,
     process: Process,
-  ): Promise<'rejoined' | 'removed'> {
+  ): Promise<RejoinOutcome> {
     const operator = {
       members: () => this.#members(process),
       change: async <M extends LeaderMethod>(method: M, request: RequestTo<M>) => {

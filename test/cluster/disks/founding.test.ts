@@ -211,6 +211,21 @@ fullTest(
   },
 )
 
+fullTest(
+  'a restore that comes after the founding tells the operator to leave the data alone',
+  LONG,
+  async () => {
+    await using site = await Site.create()
+    const file = await oldBackup(site)
+    for (const id of [1, 2]) assert.equal((await onNode(site, id, 'restore', file)).code, 0)
+    await Promise.all(ALL.map((id) => site.serve(id)))
+    await charge(site, 'first', [site.node(3).client])
+    const { code, stderr } = await onNode(site, 3, 'restore', file)
+    assert.equal(code, EXIT.fatal)
+    assert.match(stderr, /nothing was written: cluster \S+ runs already, with node 3 as a member\. Leave/)
+  },
+)
+
 fullTest('init refuses a certificate without the role of a node', LONG, async () => {
   await using site = await Site.create({ tls: true })
   const certs = join(site.directory, 'certs')

@@ -40,6 +40,9 @@ tests:
       - { series: 'lockkeeper_longest_wait_seconds{cluster="c",node="1"}', values: "2592000x400" }
       - { series: 'lockkeeper_longest_lock_wait_seconds{cluster="c",node="1"}', values: "86400x400" }
       - { series: 'lockkeeper_other_cluster{cluster="c",node="1"}', values: "0x400" }
+      # A node that was removed knows other members than the leader.
+      - { series: 'lockkeeper_missing_voters{cluster="c",node="9"}', values: "1x400" }
+      - { series: 'lockkeeper_is_leader{cluster="c",node="9"}', values: "0x400" }
       - { series: 'lockkeeper_gateway_restarts_total{cluster="c",node="1"}', values: "0x300 1x20 2x80" }
       - { series: 'lockkeeper_stored_results_bytes{cluster="c",node="1"}', values: "80x400" }
       - { series: 'lockkeeper_stored_results_quota_bytes{cluster="c",node="1"}', values: "100x400" }
@@ -77,6 +80,8 @@ tests:
       - { series: 'lockkeeper_gateway_connections_refused_total{cluster="c",node="1"}', values: "0+1x400" }
       - { series: 'lockkeeper_longest_lock_wait_seconds{cluster="c",node="1"}', values: "700x400" }
       - { series: 'lockkeeper_other_cluster{cluster="c",node="1"}', values: "1x400" }
+      - { series: 'lockkeeper_missing_voters{cluster="c",node="1"}', values: "1x400" }
+      - { series: 'lockkeeper_is_leader{cluster="c",node="1"}', values: "1x400" }
       - { series: 'lockkeeper_gateway_restarts_total{cluster="c",node="1"}', values: "0x300 1x20 2x20 3x60" }
       - { series: 'lockkeeper_stored_results_bytes{cluster="c",node="1"}', values: "99x400" }
       - { series: 'lockkeeper_stored_results_quota_bytes{cluster="c",node="1"}', values: "100x400" }
@@ -93,6 +98,7 @@ tests:
           - { labels: '{alertname="LockkeeperNoLeader"}', value: 1 }
           - { labels: '{alertname="LockkeeperNoMajority"}', value: 1 }
           - { labels: '{alertname="LockkeeperNodeDown"}', value: 1 }
+          - { labels: '{alertname="LockkeeperTooFewVoters"}', value: 1 }
           - { labels: '{alertname="LockkeeperRefusesNewLocks"}', value: 1 }
           - { labels: '{alertname="LockkeeperRefusesNewResults"}', value: 1 }
           - { labels: '{alertname="LockkeeperLowDisk"}', value: 1 }

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { ANONYMOUS } from '../../../../src/service/access/client-identity.js'
 import { open } from '../../machine/commands.js'
 import { HandDrivenNode } from '../../replica/hand-driven.js'
 
@@ -55,6 +56,32 @@ describe('the leader', () => {
     await node.restart()
     await node.clock.pass(50)
     assert.deepEqual(registered(node), [])
+  })
+
+  it('replaces a learner by its next incarnation, at the same addresses', async () => {
+    const node = await HandDrivenNode.leading()
+    await after(node, node.membership.add(4, FOURTH))
+    await after(node, node.membership.add(1_004, FOURTH))
+    assert.deepEqual(node.replica.status.config, { voters: [1], outgoing: [], learners: [1_004] })
+    assert.deepEqual(registered(node), [1, 1_004])
+  })
+
+  it('replaces no member that runs, and none by an earlier incarnation', async () => {
+    const node = await HandDrivenNode.leading()
+    await after(node, node.membership.add(1_004, FOURTH))
+    await assert.rejects(node.membership.add(4, FIFTH), { code: 'INVALID', message: /node 4#1 is already/ })
+    node.reached.add(1_004)
+    await assert.rejects(node.membership.add(2_004, FOURTH), { code: 'NOT_READY' })
+    await assert.rejects(node.membership.add(1_001, FIFTH), { code: 'NOT_READY' })
+  })
+
+  it('admits no call while it is being removed, because it might not learn of its effect', async () => {
+    const node = await HandDrivenNode.leading()
+    const call = { principal: ANONYMOUS, needsLeader: true, refuse: () => undefined }
+    node.servedClients.enter(call)()
+    node.replica.reconfigure({ voters: [4], learners: [] }, assert.fail)
+    await node.clock.pass(10)
+    assert.throws(() => node.servedClients.enter(call), { code: 'NO_LEADER', message: /is being removed/ })
   })
 
   it('refuses an operation while another is in progress', async () => {

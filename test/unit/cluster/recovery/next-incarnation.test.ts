@@ -16,6 +16,7 @@ describe('a node without its data', () => {
   it('continues as the incarnation after its last one, with a vote if that had one', () => {
     assert.deepEqual(nextIncarnationOf(THREE, seen([1, 2, 3])), { nodeId: 1_003, votes: true })
     assert.deepEqual(nextIncarnationOf(THREE, seen([1, 2], [1_003])), { nodeId: 2_003, votes: false })
+    assert.deepEqual(nextIncarnationOf(THREE, seen([1, 2, 3], [1_003])), { nodeId: 2_003, votes: true })
   })
 
   it('can not rejoin a cluster that it is not a member of', () => {

@@ -91,6 +91,11 @@ describe('a hello', () => {
     const peerDirectory = { addresses: members(1, 1_002, 3), disks: new Map([[1_002, 22]]) }
     assertRefused(refusalOf({ lastIndex: 0 }, peerDirectory), /on another disk/, 'other_disk')
     assertRefused(refusalOf({}, peerDirectory), /has rejoined as 2#1/, 'earlier_copy')
+    assertRefused(
+      refusalOf({}, { addresses: members(1, 2, 1_002, 3) }),
+      /has rejoined as 2#1/,
+      'earlier_copy',
+    )
     assert.equal(refusalOf({ from: 1_002 }, peerDirectory), undefined)
     // It may be the next incarnation, which is not a member yet.
     assertRefused(refusalOf({ from: 2_002 }, peerDirectory), /not a member/)

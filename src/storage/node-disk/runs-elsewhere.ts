@@ -1,0 +1,20 @@
+import { writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { exists, syncDirectory } from '../files/directory.js'
+import { inDirectory } from '../files/errors.js'
+
+/** In the data directory, from when its process has found that its node runs elsewhere until an operator deletes it. */
+export const RUNS_ELSEWHERE = 'runs-elsewhere'
+
+/** Only the existence of the file counts: `note` is for people. Rejects with an `UnusableDirectoryError`. */
+export function recordRunsElsewhere(directory: string, note: string): Promise<void> {
+  return inDirectory(directory, async () => {
+    await writeFile(join(directory, RUNS_ELSEWHERE), `${note}\n`, { mode: 0o600, flush: true })
+    await syncDirectory(directory)
+  })
+}
+
+/** Rejects with an `UnusableDirectoryError`. */
+export function runsElsewhere(directory: string): Promise<boolean> {
+  return inDirectory(directory, () => exists(join(directory, RUNS_ELSEWHERE)))
+}
