@@ -4,7 +4,7 @@ import type { KnownCluster, Problem } from '../ports.js'
 import { identityOf, otherCluster } from './cluster-identity.js'
 
 /** The members according to the status of a node. */
-interface ListedMembers {
+interface StatusMembers {
   readonly cluster: KnownCluster
   readonly addresses: readonly string[]
   /** The address that has answered, until it fails. */
@@ -38,7 +38,7 @@ export class Route {
   #via = ''
   #isProxyNext = true
   /** It is newer than the topology. */
-  #listed: ListedMembers | undefined
+  #listed: StatusMembers | undefined
 
   constructor(seeds: readonly string[]) {
     this.seeds = seeds

@@ -19,7 +19,7 @@ const STUCK_MS = 30_000
  */
 const ELSEWHERE_REPORTS_MAX = 30_000 / RETRY_MS
 
-type SeenMember = LeaderView['members'][number]
+type Incarnation = LeaderView['members'][number]
 export type RejoinOutcome = 'rejoined' | 'removed' | 'runs elsewhere'
 
 export interface RejoiningNode {
@@ -124,7 +124,7 @@ export class Rejoin {
   }
 
   /** Another incarnation that is connected runs in another process, or has died a moment ago. */
-  #onRunning({ id }: SeenMember): RejoinOutcome {
+  #onRunning({ id }: Incarnation): RejoinOutcome {
     if (++this.#elsewhereReports > ELSEWHERE_REPORTS_MAX) return 'runs elsewhere'
     throw new RefusedError(
       'NOT_READY',
@@ -133,7 +133,7 @@ export class Rejoin {
   }
 
   /** During an upgrade, the leader may be of a version that refuses the addresses until the earlier incarnation is removed. */
-  async #join(earlier: SeenMember | undefined): Promise<void> {
+  async #join(earlier: Incarnation | undefined): Promise<void> {
     try {
       await this.#add()
     } catch (error) {
@@ -144,7 +144,7 @@ export class Rejoin {
     }
   }
 
-  async #remove({ id }: SeenMember): Promise<void> {
+  async #remove({ id }: Incarnation): Promise<void> {
     await this.#operator.change('removeMember', { id, rejoins: true }, (seen) => !this.#has(seen, id))
   }
 
