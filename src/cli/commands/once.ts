@@ -38,7 +38,7 @@ Examples:
 
 The first caller runs the command. Others wait until it has finished, and print
 its stored output (stdout, up to 15 KiB) without running it. So do later
-callers, until the time of --keep has passed. If the output was longer, they
+callers, until the time of --keep has passed. If the output is not stored, they
 exit with 73 where stdout is a file that > has opened, and otherwise with 0.
 
 If the command fails, its exit code is returned. It may have taken effect, so
@@ -176,14 +176,21 @@ async function runOnce(
       session.keeper.once(key, work, { ...waiting, ttl: `${keep}ms`, fingerprint, label, strict }),
     )
     if (!hasRun) process.stdout.write(outputOf(result))
-    if (!result?.isCut) return 0
-    const text = `"${key}" has succeeded; its output was too long to be stored`
-    const isMissed = !hasRun && replacesFile(process.stdout.fd)
-    printError(isMissed ? `${text}, so the file on stdout does not have it. ${WITHOUT_OUTPUT}` : text)
-    return isMissed ? EXIT.conflict : 0
+    return result?.isCut
+      ? exitCodeWithoutOutput(`"${key}" has succeeded; its output was too long to be stored`, hasRun)
+      : 0
   } catch (error) {
+    if (!hasRun && error instanceof NoResultError && error.outcome === 'done')
+      return exitCodeWithoutOutput(`"${key}" has succeeded; its output could not be stored`, hasRun)
     return exitCodeAfter(error instanceof NotDoneError ? error.cause : error, key)
   }
+}
+
+/** The shell has emptied a file on stdout, and a command that has not run now does not fill it again. */
+function exitCodeWithoutOutput(text: string, hasRun: boolean): number {
+  const isMissed = !hasRun && replacesFile(process.stdout.fd)
+  printError(isMissed ? `${text}, so the file on stdout does not have it. ${WITHOUT_OUTPUT}` : text)
+  return isMissed ? EXIT.conflict : 0
 }
 
 /** True if the command was not started, or says so itself. */
@@ -238,7 +245,7 @@ function outputOf(result: Partial<StoredOutput> | null | undefined): string | Bu
 function differentCommand(key: string): CliError {
   return new CliError(
     EXIT.conflict,
-    `the key "${key}" is in use for a different command, or as a lock. Use another key, or the same --fingerprint if the work is the same`,
+    `the key "${key}" is in use for a different command, or as a lock or a schedule. Use another key, or the same --fingerprint if the work is the same`,
   )
 }
 

@@ -2,12 +2,15 @@
 
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
+import { mkdtempDisposable } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import { promisify } from 'node:util'
 import { EXIT } from '../../../src/cli/exit-codes.js'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect, type Keeper } from '../../../src/client/index.js'
-import { Cli, runCli } from '../../support/harness/cli.js'
+import { Cli, MAIN, runCli } from '../../support/harness/cli.js'
 import { eventually } from '../../support/harness/eventually.js'
 import type { Ended } from '../../support/harness/program.js'
 
@@ -217,6 +220,24 @@ describe('the command line', { timeout: 120_000 }, () => {
       'second\n',
       'first\n',
     ])
+  })
+
+  it('once fails if the cluster has dropped the output that an emptied file should get', async () => {
+    await using folder = await mkdtempDisposable(join(tmpdir(), 'once-'))
+    const command = ['once', 'dropped', ...SH, 'seq 1000']
+    const { usedBytes, quotaBytes } = (await keeper.status()).results!
+    await keeper.setResultQuota(usedBytes + 1_000)
+    const first = await run(...command).finally(() => keeper.setResultQuota(quotaBytes))
+    const piped = await run(...command)
+    assert.deepEqual([first.code, piped.code, piped.stdout], [0, 0, ''])
+    const program = [process.execPath, MAIN, '--connect', cluster.addresses, ...command]
+    await assert.rejects(
+      promisify(execFile)('sh', ['-c', '"$@" > out', 'sh', ...program], { cwd: folder.path }),
+      {
+        code: EXIT.conflict,
+        stderr: /could not be stored, so the file on stdout does not have it/,
+      },
+    )
   })
 
   it('once does not run the command again if its output was too long to be stored', async () => {

@@ -8,6 +8,7 @@ import { Machine } from '../../../src/machine/machine.js'
 import { nextStep } from '../../../src/machine/schedules/next-step.js'
 import { isOverdue } from '../../../src/machine/schedules/trouble.js'
 import { DAY_MS, LogWriter, type RequestWriter } from '../../releases/record/log-writer.js'
+import { outcome } from './commands.js'
 import { advance, finishRun, offer } from './schedule-commands.js'
 
 const HOUR_MS = 3_600_000
@@ -26,11 +27,37 @@ function beforeNoon(): { log: LogWriter; host: RequestWriter } {
 
 const close = ({ session, key }: RequestWriter) => ({ op: 'closeSession', session, key }) as const
 const linesOf = ({ machine }: LogWriter) =>
-  machine.schedules
-    .get(JOB)!
-    .runs.map(({ dueMs, outcome, reason }) => [(dueMs - NOON) / HOUR_MS, outcome, reason])
+  machine.schedules.get(JOB)!.runs.map((run) => [(run.dueMs - NOON) / HOUR_MS, run.outcome, run.reason])
 const momentOf = ({ machine }: LogWriter) => machine.schedules.clock.momentAt(machine.at)
 const isLate = (log: LogWriter) => isOverdue(log.machine.schedules.get(JOB)!, false, momentOf(log))
+
+describe('the name of a schedule', () => {
+  it('gets no record of once in any way, so its next run begins', () => {
+    const { log, host } = beforeNoon()
+    const other = log.open()
+    const work = { run: 7, ttlMs: DAY_MS, description: '', repeatable: true }
+    const late = { ...finishRun(other.next(), JOB), run: 7, result: '1', repeatable: true, ttlMs: DAY_MS }
+    const replies = log.append([
+      other.acquire(JOB, { fingerprint: '' }, { work }),
+      {
+        op: 'settle',
+        ...other.next(),
+        name: JOB,
+        note: '',
+        result: '1',
+        notDone: false,
+        token: 0,
+        ttlMs: DAY_MS,
+      },
+      late,
+      other.acquire(`${JOB}@2028-02-29T11:00:00.000Z`, { fingerprint: '' }, { work }),
+    ])
+    assert.deepEqual(replies.map(outcome), ['CONFLICT', 'CONFLICT', 'done', 'granted'])
+    assert.deepEqual(replies[2], { kind: 'done', count: 0 })
+    log.append([advance(NOON, [JOB], { dueMs: NOON })], 1_000)
+    assert.equal(log.append([offer(host.next(), JOB)])[0]!.kind, 'began')
+  })
+})
 
 describe('a schedule without a host', () => {
   function leftAtNoon(): LogWriter {
