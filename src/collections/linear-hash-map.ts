@@ -1,14 +1,20 @@
 /** Buckets are in pages, so that no array is copied when the map grows. */
 const PAGE_SIZE = 256
 
-interface HashEntry<V> {
+/** What a `LinearHashTable` keeps in each of its entries. */
+export interface HashEntry<E> {
+  /** It is `hashOf` its key. */
   readonly hash: number
   readonly key: string
-  value: V
-  next: HashEntry<V> | undefined
+  /** The next entry of its bucket. Only the table writes it. */
+  next: E | undefined
 }
 
-type BucketPage<V> = (HashEntry<V> | undefined)[]
+interface MapEntry<V> extends HashEntry<MapEntry<V>> {
+  value: V
+}
+
+type BucketPage<E> = (E | undefined)[]
 
 /**
  * A map for millions of keys that clients choose, in which every operation takes expected constant time. It grows by one bucket at a
@@ -22,14 +28,47 @@ type BucketPage<V> = (HashEntry<V> | undefined)[]
  * rehashed as a whole too, and read in the pause of every full garbage collection.
  */
 export class LinearHashMap<V> {
+  readonly #table: LinearHashTable<MapEntry<V>>
+
+  /** `seed`: 32 secret bits. A client that knew them could choose keys that are all in one bucket. */
+  constructor(seed: number) {
+    this.#table = new LinearHashTable(seed)
+  }
+
+  get size(): number {
+    return this.#table.size
+  }
+
+  get(key: string): V | undefined {
+    return this.#table.get(key)?.value
+  }
+
+  set(key: string, value: V): void {
+    const hash = this.#table.hashOf(key)
+    const known = this.#table.get(key, hash)
+    if (known === undefined) this.#table.add({ hash, key, value, next: undefined })
+    else known.value = value
+  }
+
+  delete(key: string): void {
+    this.#table.delete(key)
+  }
+
+  /** See `LinearHashTable.values`. */
+  *values(): Generator<V, void> {
+    for (const { value } of this.#table.values()) yield value
+  }
+}
+
+/** The table of a `LinearHashMap`. Values that are their own entries can be in it directly, which saves an object for each. */
+export class LinearHashTable<E extends HashEntry<E>> {
   readonly #seed: number
-  readonly #pages: BucketPage<V>[] = [newPage()]
+  readonly #pages: BucketPage<E>[] = [newPage()]
   #buckets = PAGE_SIZE
   /** The smallest power of two that is not less than `buckets`. */
   #span = PAGE_SIZE
   #size = 0
 
-  /** `seed`: 32 secret bits. A client that knew them could choose keys that are all in one bucket. */
   constructor(seed: number) {
     this.#seed = seed
   }
@@ -38,48 +77,44 @@ export class LinearHashMap<V> {
     return this.#size
   }
 
-  get(key: string): V | undefined {
-    return this.#find(hashOfKey(this.#seed, key), key)?.value
+  hashOf(key: string): number {
+    return hashOfKey(this.#seed, key)
   }
 
-  set(key: string, value: V): void {
-    const hash = hashOfKey(this.#seed, key)
-    const known = this.#find(hash, key)
-    if (known !== undefined) {
-      known.value = value
-      return
-    }
-    this.#insert({ hash, key, value, next: undefined })
+  get(key: string, hash = this.hashOf(key)): E | undefined {
+    let entry = this.#firstIn(this.#bucketOf(hash))
+    while (entry !== undefined && (entry.hash !== hash || entry.key !== key)) entry = entry.next
+    return entry
+  }
+
+  /** The table must not have its key. */
+  add(entry: E): void {
+    this.#insert(entry)
     if (++this.#size > this.#buckets) this.#splitBucket()
   }
 
   delete(key: string): void {
-    const hash = hashOfKey(this.#seed, key)
+    const hash = this.hashOf(key)
     const bucket = this.#bucketOf(hash)
-    let previous: HashEntry<V> | undefined
+    let previous: E | undefined
     for (let entry = this.#firstIn(bucket); entry !== undefined; previous = entry, entry = entry.next) {
       if (entry.hash !== hash || entry.key !== key) continue
       if (previous === undefined) this.#setFirst(bucket, entry.next)
       else previous.next = entry.next
+      // The entry may be kept, and must not keep its bucket in memory.
+      entry.next = undefined
       this.#size--
       return
     }
   }
 
   /** Bucket by bucket: the order depends on the seed, and so differs between nodes. The map must not change meanwhile. */
-  *values(): Generator<V, void> {
+  *values(): Generator<E, void> {
     for (const page of this.#pages)
-      for (const first of page)
-        for (let entry = first; entry !== undefined; entry = entry.next) yield entry.value
+      for (const first of page) for (let entry = first; entry !== undefined; entry = entry.next) yield entry
   }
 
-  #find(hash: number, key: string): HashEntry<V> | undefined {
-    let entry = this.#firstIn(this.#bucketOf(hash))
-    while (entry !== undefined && (entry.hash !== hash || entry.key !== key)) entry = entry.next
-    return entry
-  }
-
-  #insert(entry: HashEntry<V>): void {
+  #insert(entry: E): void {
     const bucket = this.#bucketOf(entry.hash)
     entry.next = this.#firstIn(bucket)
     this.#setFirst(bucket, entry)
@@ -105,16 +140,16 @@ export class LinearHashMap<V> {
     return bucket < this.#buckets ? bucket : bucket - this.#span / 2
   }
 
-  #firstIn(bucket: number): HashEntry<V> | undefined {
+  #firstIn(bucket: number): E | undefined {
     return this.#pages[Math.floor(bucket / PAGE_SIZE)]![bucket % PAGE_SIZE]
   }
 
-  #setFirst(bucket: number, entry: HashEntry<V> | undefined): void {
+  #setFirst(bucket: number, entry: E | undefined): void {
     this.#pages[Math.floor(bucket / PAGE_SIZE)]![bucket % PAGE_SIZE] = entry
   }
 }
 
-function newPage<V>(): BucketPage<V> {
+function newPage<E>(): BucketPage<E> {
   return new Array(PAGE_SIZE).fill(undefined)
 }
 

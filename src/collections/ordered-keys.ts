@@ -10,7 +10,7 @@ const CHANGED_LENGTH_MAX = 64 * CHANGED_MAX
 /** Of a B+ tree. Only the root can be empty. */
 interface KeyNode<K> {
   /** Ascending. With children, the lowest key of each: a bound that is no longer a key would keep its text in memory. */
-  readonly keys: K[]
+  keys: K[]
   readonly children: KeyNode<K>[] | undefined
 }
 
@@ -89,7 +89,9 @@ function toggleIn<K>(node: KeyNode<K>, key: K): KeyNode<K> | undefined {
     }
   }
   if (keys.length <= NODE_MAX) return undefined
-  return { keys: keys.splice(NODE_MAX / 2), children: children?.splice(NODE_MAX / 2) }
+  // An array that is shortened keeps its memory, and ascending keys would never fill it again.
+  node.keys = keys.slice(0, NODE_MAX / 2)
+  return { keys: keys.slice(NODE_MAX / 2), children: children?.splice(NODE_MAX / 2) }
 }
 
 /** Merges the child at this index into the one before it, if both exist. */

@@ -41,7 +41,7 @@ export class Deadlines {
     return this.put({ at, kind, id, index: -1 })
   }
 
-  /** Adds a deadline that was removed from other `Deadlines`. */
+  /** Adds a deadline that is in no heap. */
   put(deadline: Deadline): Deadline {
     deadline.index = this.#heap.length
     this.#heap.push(deadline)

@@ -30,7 +30,7 @@ export const BYTES = {
   owner: 340,
   /** The bytes of a claim that is a key; a queue key takes `queueKey` more. */
   key: 70,
-  queueKey: 200,
+  queueKey: 270,
   /** The bytes of the reply to a swap in a slot, and of each of its steps. */
   swapReply: 400,
   swapStep: 16,
@@ -38,7 +38,7 @@ export const BYTES = {
   anyReply: 50,
   anyGrant: 64,
   /** Of a claim on a semaphore. */
-  semaphore: 640,
+  semaphore: 710,
   /** For each permit of a claim, and of a grant that a slot stores: the grant may keep the numbers after the release. */
   permit: 12,
   /** A word of `PermitNumbers`, with the spare room of their array. */
@@ -46,7 +46,7 @@ export const BYTES = {
   /** The id of a claim in the grant queue, where it may outlast the claim. */
   queuedId: 10,
   /** A name, without its claims and attributes. */
-  queue: 310,
+  queue: 235,
   /** A request whose reply is stored, without what its reply alone has. */
   slot: 190,
   session: 810,
@@ -55,10 +55,10 @@ export const BYTES = {
   role: 30,
   /** A claim that was lost by force, and is remembered for its session. */
   loss: 80,
-  /** A cooldown, a suspension or a stored result. */
+  /** A cooldown, a suspension or a capacity. */
   nameAttribute: 210,
-  /** What a stored result takes more, without its text. */
-  storedResult: 132,
+  /** A stored result without its texts. It takes more, but `queue` counts two lists of claims, which its name does not have. */
+  storedResult: 90,
   /** A schedule without its texts, and each of its runs. */
   schedule: 1_500,
   run: 170,
@@ -128,9 +128,9 @@ export function lossBytes(losses: readonly Notice[]): number {
 
 /** With its name, which may have no claim that counts it. The text of a result counts with the size that it really has. */
 export function nameAttributeBytes(attribute: NameAttribute): number {
-  const bytes = BYTES.nameAttribute + textSizeOfMachineRecord(attribute, textBytes)
-  if (attribute.kind !== 'storedResult') return bytes
-  return bytes + BYTES.storedResult + attribute.dataHeapBytes - textBytes(attribute.data)
+  const texts = textSizeOfMachineRecord(attribute, textBytes)
+  if (attribute.kind !== 'storedResult') return texts + BYTES.nameAttribute
+  return texts + BYTES.storedResult + attribute.dataHeapBytes - textBytes(attribute.data)
 }
 
 export function scheduleBytes(schedule: ScheduleRecord): number {

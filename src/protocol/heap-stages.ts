@@ -12,7 +12,7 @@ export const MARGIN_BYTES_MAX = 32 * BYTES_PER_MIB
 /** Results that take less of the heap than this are not the cause of a shortage. */
 const RESULTS_SHARE_MIN = 1 / 16
 /** A stored result takes this much besides its text, if its key, fingerprint and user have 40 characters together. */
-const RESULT_BYTES = 700
+const RESULT_BYTES = 400
 
 /** With less free memory, large sessions may not grow. */
 export function largeSessionThreshold(reserveBytes: number): number {

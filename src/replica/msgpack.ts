@@ -9,8 +9,6 @@ import { shapeProblem } from '../protocol/schema/msgpack-shape.js'
 const BYTE_ORDER_MARK = 0xfeff
 /** Part of the formats of the log and of checkpoints. */
 const BOM_TEXT_TYPE = 77
-/** The texts of a smaller batch or record may remain slices: a claim takes more memory than that anyway. */
-const SLICED_BYTES_MAX = 512
 /** V8 copies shorter slices. */
 const SLICED_FROM = 13
 
@@ -40,7 +38,7 @@ export function pack(fields: readonly unknown[]): Uint8Array {
 /** Throws if the bytes are not msgpack. */
 export function unpack(bytes: Uint8Array): unknown {
   const value: unknown = packr.unpack(bytes)
-  if (bytes.length > SLICED_BYTES_MAX && Array.isArray(value)) copyTexts(value)
+  if (Array.isArray(value)) copyTexts(value)
   return value
 }
 
@@ -68,9 +66,9 @@ function copyTexts(values: unknown[]): void {
   }
 }
 
-/** V8 has no function that copies a string, but it copies both parts when the result of `+` is sliced. */
+/** V8 has no function that copies a string, but `join` copies its parts into a new one. */
 function copyOf(text: string): string {
-  return text.length < SLICED_FROM ? text : ` ${text}`.slice(1)
+  return text.length < SLICED_FROM ? text : [text[0], text.slice(1)].join('')
 }
 
 function hasBomText(values: readonly unknown[]): boolean {

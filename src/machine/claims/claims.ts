@@ -322,15 +322,16 @@ export class Claims {
 
   /** Takes free permit numbers for the claim, or those that it had before a restart. */
   #takePermits(queue: Queue, claim: Claim, { permits }: PermitsMode): void {
-    queue.permitNumbers ??= new PermitNumbers()
-    if (claim.permitNumbers === undefined) claim.permitNumbers = queue.permitNumbers.take(permits)
-    else queue.permitNumbers.occupy(claim.permitNumbers)
+    const { extras } = queue
+    extras.permitNumbers ??= new PermitNumbers()
+    if (claim.permitNumbers === undefined) claim.permitNumbers = extras.permitNumbers.take(permits)
+    else extras.permitNumbers.occupy(claim.permitNumbers)
   }
 
   #returnPermits(queue: Queue, claim: Claim): void {
     const numbers = queue.permitNumbers!
     numbers.giveBack(claim.permitNumbers!)
-    if (numbers.isUnused) queue.permitNumbers = undefined
+    if (numbers.isUnused) queue.extras.permitNumbers = undefined
   }
 
   #endWait(claim: Claim): void {

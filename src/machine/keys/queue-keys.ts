@@ -22,8 +22,8 @@ export class QueueKeys {
     if (!claim.keyed?.key) return
     const { queue } = claim.places[0]!
     const place = { claim, queue, previous: undefined, next: undefined }
-    queue.keys ??= new LinkedClaims()
-    queue.keys.append(place)
+    queue.extras.keys ??= new LinkedClaims()
+    queue.extras.keys.append(place)
     this.#byPath.set(pathOf(queue.name, claim.keyed.key), place)
   }
 
@@ -33,7 +33,7 @@ export class QueueKeys {
     const place = this.#byPath.get(path)!
     this.#byPath.delete(path)
     place.queue.keys!.remove(place)
-    if (place.queue.keys!.count === 0) place.queue.keys = undefined
+    if (place.queue.keys!.count === 0) place.queue.extras.keys = undefined
   }
 }
 

@@ -6,6 +6,7 @@ import type { Deadline, Deadlines } from '../deadlines.js'
 import { heapBytesOf, nameAttributeBytes, quotaBytesOf } from '../held-bytes.js'
 import type { ChangeTracker } from '../records/dirty-records.js'
 import type { NameAttribute, NameAttributeRecord, Queue, Queues } from './queues.js'
+import { StoredResult } from './stored-result.js'
 
 export class NameAttributes {
   readonly counts = { cooldown: 0, suspension: 0, storedResult: 0, capacity: 0 }
@@ -85,25 +86,35 @@ export class NameAttributes {
   remove(attribute: NameAttribute): Queue {
     const queue = this.#queues.get(attribute.name)!
     this.#drop(attribute)
-    queue[attribute.kind] = undefined
+    if (attribute.kind === 'storedResult') queue.storedResult = undefined
+    else queue.extras[attribute.kind] = undefined
     this.#queues.deleteIfEmpty(queue)
     return queue
   }
 
   #add(queue: Queue, record: NameAttributeRecord): NameAttribute {
-    const { id } = record
-    const deadline =
-      record.kind === 'capacity' || record.untilAt === undefined
-        ? undefined
-        : this.#deadlines.add(record.kind, id, record.untilAt)
-    const attribute = newAttribute(record, deadline)
-    if (attribute.kind === 'cooldown') queue.cooldown = attribute
-    else if (attribute.kind === 'suspension') queue.suspension = attribute
-    else if (attribute.kind === 'capacity') queue.capacity = attribute
+    const attribute = this.#withDeadline(queue, record)
+    if (attribute.kind === 'cooldown') queue.extras.cooldown = attribute
+    else if (attribute.kind === 'suspension') queue.extras.suspension = attribute
+    else if (attribute.kind === 'capacity') queue.extras.capacity = attribute
     else queue.storedResult = attribute
-    this.#byId.add(id, attribute)
+    this.#byId.add(attribute.id, attribute)
     this.#count(attribute, 1)
     return attribute
+  }
+
+  #withDeadline({ name }: Queue, record: NameAttributeRecord): NameAttribute {
+    if (record.kind === 'storedResult') {
+      const { user } = this.#usages.get(record.user) ?? record
+      const result = new StoredResult(record, name, user, heapBytesOf(record.data))
+      this.#deadlines.put(result)
+      return result
+    }
+    const isTimed = record.kind !== 'capacity' && record.untilAt !== undefined
+    return newAttribute(
+      record,
+      isTimed ? this.#deadlines.add(record.kind, record.id, record.untilAt) : undefined,
+    )
   }
 
   #drop(attribute: NameAttribute): void {
@@ -128,7 +139,10 @@ export class NameAttributes {
 }
 
 /** Field by field: objects that are made with a spread take almost twice the memory. */
-function newAttribute(record: NameAttributeRecord, deadline: Deadline | undefined): NameAttribute {
+function newAttribute(
+  record: Exclude<NameAttributeRecord, { kind: 'storedResult' }>,
+  deadline: Deadline | undefined,
+): NameAttribute {
   const { id, name } = record
   switch (record.kind) {
     case 'cooldown': {
@@ -153,26 +167,6 @@ function newAttribute(record: NameAttributeRecord, deadline: Deadline | undefine
     case 'capacity': {
       const { kind, permits } = record
       return { kind, id, name, permits, deadline, isRecorded: false, isGone: false, dirty: undefined }
-    }
-    case 'storedResult': {
-      const { kind, untilAt, token, fingerprint, data, user, run, description } = record
-      return {
-        kind,
-        id,
-        name,
-        untilAt,
-        token,
-        fingerprint,
-        data,
-        dataHeapBytes: heapBytesOf(data),
-        user,
-        run,
-        description,
-        deadline,
-        isRecorded: false,
-        isGone: false,
-        dirty: undefined,
-      }
     }
   }
 }

@@ -4,7 +4,7 @@
  * has claims, or the name has a cooldown, a suspension, a stored result or a capacity.
  */
 
-import { hashOfKey, LinearHashMap } from '../../collections/linear-hash-map.js'
+import { type HashEntry, hashOfKey, LinearHashTable } from '../../collections/linear-hash-map.js'
 import type { Linked, LinkedList } from '../../collections/linked-list.js'
 import { OrderedKeys } from '../../collections/ordered-keys.js'
 import type { PermitNumbers } from '../claims/permit-numbers.js'
@@ -19,6 +19,7 @@ import type {
   StoredResultRecord,
   SuspensionRecord,
 } from '../records/generated.js'
+import type { StoredResult } from './stored-result.js'
 
 export interface Claim extends Bookkeeping {
   readonly kind: 'claim'
@@ -87,11 +88,9 @@ export type NameAttributeRecord = CooldownRecord | SuspensionRecord | StoredResu
 
 /** What a name can have without any claim on it. */
 export type NameAttribute =
-  ((CooldownRecord | SuspensionRecord) & TimedRecord) | StoredResultAttribute | CapacityAttribute
+  ((CooldownRecord | SuspensionRecord) & TimedRecord) | StoredResult | CapacityAttribute
 
 type CapacityAttribute = CapacityRecord & TimedRecord & { readonly untilAt?: never }
-
-type StoredResultAttribute = StoredResultRecord & TimedRecord & Pick<Claim, 'dataHeapBytes'>
 
 interface TimedRecord extends Bookkeeping {
   readonly deadline: Deadline | undefined
@@ -195,11 +194,8 @@ export function isBefore(a: Claim, b: Claim): boolean {
   return a.rank === b.rank ? a.id < b.id : a.rank > b.rank
 }
 
-export class Queue {
-  /** In the order of their grants. */
-  readonly granted = new LinkedClaims()
-  /** By rank, then in the order of arrival, which is that of claim ids. */
-  readonly waiting = new LinkedClaims()
+/** What few names have. */
+class QueueExtras {
   /** In the order of their tokens. They neither wait nor block others. */
   members: LinkedClaims | undefined
   /** The claims of `granted` and `waiting` that are queue keys, in the same order. See `QueueKeys`. */
@@ -208,10 +204,60 @@ export class Queue {
   permitNumbers: PermitNumbers | undefined
   cooldown: (CooldownRecord & TimedRecord) | undefined
   suspension: (SuspensionRecord & TimedRecord) | undefined
-  storedResult: StoredResultAttribute | undefined
   capacity: CapacityAttribute | undefined
+}
 
-  constructor(readonly name: string) {}
+/** All names without claims share this list, which stays empty. */
+const NO_CLAIMS = new LinkedClaims()
+
+/** There may be millions of names that have only a stored result, so a queue has its lists and its extras only while it needs them. */
+export class Queue implements HashEntry<Queue> {
+  /** In the order of their grants. */
+  granted = NO_CLAIMS
+  /** By rank, then in the order of arrival, which is that of claim ids. */
+  waiting = NO_CLAIMS
+  storedResult: StoredResult | undefined
+  next: Queue | undefined
+  #extras: QueueExtras | undefined
+
+  constructor(
+    readonly name: string,
+    readonly hash: number,
+  ) {}
+
+  get key(): string {
+    return this.name
+  }
+
+  /** Whoever changes one of the extras does it here. */
+  get extras(): QueueExtras {
+    this.#extras ??= new QueueExtras()
+    return this.#extras
+  }
+
+  get members(): QueueExtras['members'] {
+    return this.#extras?.members
+  }
+
+  get keys(): QueueExtras['keys'] {
+    return this.#extras?.keys
+  }
+
+  get permitNumbers(): QueueExtras['permitNumbers'] {
+    return this.#extras?.permitNumbers
+  }
+
+  get cooldown(): QueueExtras['cooldown'] {
+    return this.#extras?.cooldown
+  }
+
+  get suspension(): QueueExtras['suspension'] {
+    return this.#extras?.suspension
+  }
+
+  get capacity(): QueueExtras['capacity'] {
+    return this.#extras?.capacity
+  }
 
   /** The number of all claims. */
   get count(): number {
@@ -231,18 +277,34 @@ export class Queue {
   listOf(claim: Claim): LinkedClaims {
     if (claim.token === undefined) return this.waiting
     if (claim.mode.kind !== 'member') return this.granted
-    this.members ??= new LinkedClaims()
-    return this.members
+    this.extras.members ??= new LinkedClaims()
+    return this.extras.members
+  }
+
+  enter(place: QueuePlace): void {
+    if (this.waiting === NO_CLAIMS) {
+      this.granted = new LinkedClaims()
+      this.waiting = new LinkedClaims()
+    }
+    this.waiting.enter(place)
+  }
+
+  /** Frees what only claims need, if there are none. */
+  shrink(): void {
+    if (this.count > 0) return
+    this.granted = NO_CLAIMS
+    this.waiting = NO_CLAIMS
+    if (!this.isBlocked && this.capacity === undefined) this.#extras = undefined
   }
 }
 
 export class Queues {
-  readonly #byName: LinearHashMap<Queue>
+  readonly #byName: LinearHashTable<Queue>
   /** Ordered by code units. */
   readonly names: OrderedKeys<string>
 
   constructor(hashSeed: number) {
-    this.#byName = new LinearHashMap(hashSeed)
+    this.#byName = new LinearHashTable(hashSeed)
     this.names = new OrderedKeys((name) => hashOfKey(hashSeed, name))
   }
 
@@ -261,7 +323,7 @@ export class Queues {
 
   enter(name: string, claim: Claim): QueuePlace {
     const place: QueuePlace = { claim, queue: this.getOrCreate(name), previous: undefined, next: undefined }
-    place.queue.waiting.enter(place)
+    place.queue.enter(place)
     return place
   }
 
@@ -272,17 +334,18 @@ export class Queues {
   }
 
   deleteIfEmpty(queue: Queue): void {
-    if (!queue.isEmpty) return
+    if (!queue.isEmpty) return queue.shrink()
     this.#byName.delete(queue.name)
     this.names.toggle(queue.name)
   }
 
   /** Creates the queue if there is none. */
   getOrCreate(name: string): Queue {
-    const found = this.#byName.get(name)
+    const hash = this.#byName.hashOf(name)
+    const found = this.#byName.get(name, hash)
     if (found !== undefined) return found
-    const queue = new Queue(name)
-    this.#byName.set(name, queue)
+    const queue = new Queue(name, hash)
+    this.#byName.add(queue)
     this.names.toggle(name)
     return queue
   }

@@ -210,7 +210,8 @@ describe('the command line', { timeout: 120_000 }, () => {
   })
 
   it('results forget lets the work of done keys run again, and says so first', async () => {
-    const runs = async (key: string, text: string) => (await run('once', key, ...SH, `echo ${text}`)).stdout
+    const runs = async (key: string, text: string) =>
+      (await run('once', key, '--fingerprint', 'same', ...SH, `echo ${text}`)).stdout
     await Promise.all([runs('forget/1', 'first'), runs('remember/1', 'first')])
     assert.match((await run('results')).stdout, /^USER +RESULTS +SIZE\n\(no credential\) +\d+ /m)
     const { code, stdout } = await run('results', 'forget', 'forget/')

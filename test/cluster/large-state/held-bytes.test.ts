@@ -5,8 +5,10 @@ import { describe, it } from 'node:test'
 import type { Acquire, Command, Refused } from '../../../src/machine/commands/command.js'
 import { checkMachine } from '../../../src/machine/inspection/invariants.js'
 import { Machine } from '../../../src/machine/machine.js'
+import { heapForResults } from '../../../src/protocol/heap-stages.js'
 import { heapBytes } from '../../support/heap-bytes.js'
 import { acquire, machineWith, open, options, outcome, release, SHARED } from '../../unit/machine/commands.js'
+import { heapPerKey, RESULT } from '../memory/heap-per-key.js'
 
 /** A text of its own, as one that was read from the log. */
 function text(prefix: string, n: number, length = 15): string {
@@ -77,6 +79,12 @@ describe('the estimated memory of the machine', () => {
       assert.equal(machine.heldBytes, 0)
     })
   }
+
+  it('is about what stored results take, which is 400 bytes besides their size, also after a restart', () => {
+    const { appliedBytes, restoredBytes, estimatedBytes } = heapPerKey(200_000)
+    for (const bytes of [appliedBytes, restoredBytes, estimatedBytes])
+      assert.ok(Math.abs(bytes - heapForResults(1, RESULT.length)) < 25, `${bytes} bytes`)
+  })
 
   it('includes a copy of the note for each lost claim, as a checkpoint has them', () => {
     const note = text('д', 0, 255)

@@ -205,7 +205,7 @@ describe('lockkeeper status', () => {
       textWith([2_048, 160, 2_048], 0),
       /quota of results is 64.* node 2 \(160(\.0)? MiB\) has room for about 28/,
     )
-    assert.match(textWith([768], 1_000), /has room for about 60/)
+    assert.match(textWith([512], 1_000), /has room for about 50/)
     assert.doesNotMatch(textWith([160], 1_000, 0.6), /start no work/)
     assert.match(textWith([160], 30_000, 0.6), /^Stored results fill the heap, so once starts no work/m)
   })

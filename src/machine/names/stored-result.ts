@@ -1,0 +1,47 @@
+import type { Deadline } from '../deadlines.js'
+import type { Bookkeeping, DirtyLink } from '../records/dirty-records.js'
+import type { StoredResultRecord } from '../records/generated.js'
+
+/** There may be millions of these, and each field takes 8 bytes, or 24 with a large number. So a result is its own deadline. */
+export class StoredResult implements StoredResultRecord, Deadline, Bookkeeping {
+  readonly id: number
+  readonly token: number
+  readonly fingerprint: string
+  readonly data: string
+  readonly run: number
+  readonly description: string
+  at: number
+  index = -1
+  isRecorded = false
+  isGone = false
+  dirty: DirtyLink | undefined = undefined
+
+  /** `name` and `user` are equal to those of the record. They are the strings that the machine has already. */
+  constructor(
+    record: StoredResultRecord,
+    readonly name: string,
+    readonly user: string,
+    /** Stored, because `heapBytesOf` may read the whole text. */
+    readonly dataHeapBytes: number,
+  ) {
+    this.id = record.id
+    this.token = record.token
+    this.fingerprint = record.fingerprint
+    this.data = record.data
+    this.run = record.run
+    this.description = record.description
+    this.at = record.untilAt
+  }
+
+  get kind(): 'storedResult' {
+    return 'storedResult'
+  }
+
+  get untilAt(): number {
+    return this.at
+  }
+
+  get deadline(): Deadline {
+    return this
+  }
+}
