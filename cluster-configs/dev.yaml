@@ -15,7 +15,3 @@ nodes:
     admin: 127.0.0.1:7301
     redis: 127.0.0.1:7401
     data: ./data/dev
-
-# An idle node writes little. In return, a restart may delay an expiry by this much.
-timing:
-  failoverAllowanceMs: 5000

@@ -60,7 +60,6 @@ nodes:
 #   tickMs: 10           # one tick, in milliseconds
 #   heartbeatTicks: 6    # the leader sends a heartbeat every 60 ms
 #   electionTicks: 60    # after 600 to 1,200 ms of silence, an election; more than twice heartbeatTicks
-#   failoverAllowanceMs: 250   # a failover may delay an expiry by this much; with 5000, an idle cluster writes far less
 #
 # Optional. May differ from node to node. A node writes down its state (a checkpoint) each time that its log has grown by
 # this much, and keeps eight times as much of the log before it, for nodes that were away for a moment. A smaller figure means a

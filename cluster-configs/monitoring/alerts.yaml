@@ -105,6 +105,8 @@ groups:
           lockkeeper_log_write_in_progress_seconds > 1
           or
           histogram_quantile(0.99, rate(lockkeeper_log_write_seconds_bucket[5m])) > 0.25
+          and
+          increase(lockkeeper_log_write_seconds_count[5m]) - ignoring (le) increase(lockkeeper_log_write_seconds_bucket{le="0.25"}[5m]) > 2
         for: 1m
         labels:
           severity: warning

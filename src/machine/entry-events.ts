@@ -22,6 +22,7 @@ export class EntryEvents {
   #refusedNames: string[] = []
   #expiries: Expiry[] = []
   #scheduleNames: string[] = []
+  #steadySessions: number[] = []
 
   get events(): readonly MachineEvent[] {
     return this.#events
@@ -47,7 +48,12 @@ export class EntryEvents {
     return this.#scheduleNames
   }
 
+  get steadySessions(): readonly number[] {
+    return this.#steadySessions
+  }
+
   beginEntry(): void {
+    this.#steadySessions = []
     this.#scheduleNames = []
     this.#expiries = []
     this.#refusedNames = []
@@ -73,6 +79,11 @@ export class EntryEvents {
   /** The schedule or its offers may have changed. */
   noteSchedule(name: string): void {
     if (this.#scheduleNames.at(-1) !== name) this.#scheduleNames.push(name)
+  }
+
+  /** A renewal has made the session steady, or has kept it so. */
+  noteSteady(session: number): void {
+    this.#steadySessions.push(session)
   }
 
   /** A claim that may not wait was refused these names. */

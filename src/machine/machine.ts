@@ -26,7 +26,6 @@ import type {
   EntryCommands,
   ForgetMember,
   FoundCluster,
-  KeepAliveSessions,
   MachineEvent,
   OpenAdapter,
   OpenOperator,
@@ -63,6 +62,7 @@ import { raisedRules, rulesAt } from './rules-by-level.js'
 import { advanceSchedules } from './schedules/advance.js'
 import type { ScheduleReading } from './schedules/context.js'
 import { Schedules } from './schedules/schedules.js'
+import { keepAliveSessions, renew, setDeadlines } from './sessions/renewals.js'
 import { checkUse } from './sessions/session-uses.js'
 import { isOver, isRenewable, NEVER, Sessions } from './sessions/sessions.js'
 import { finish, type Steps } from './steps.js'
@@ -80,6 +80,8 @@ export interface EntryResult {
   readonly refusedNames: readonly string[]
   /** Names whose schedule may have changed. */
   readonly scheduleNames: readonly string[]
+  /** Sessions that a renewal has made steady, or has kept so. */
+  readonly steadySessions: readonly SessionId[]
   /** These are for the node's log. Unlike events, they are not in the digest. */
   readonly expiries: readonly Expiry[]
 }
@@ -238,9 +240,10 @@ export class Machine {
     this.#entryEvents.beginEntry()
     this.#backlog.beginEntry()
     const replies = entry.commands.map((command) => this.#perform(command))
-    const { events, changes, otherNames, refusedNames, scheduleNames, expiries } = this.#entryEvents
+    const { events, changes, otherNames, refusedNames, scheduleNames, steadySessions, expiries } =
+      this.#entryEvents
     this.#digestStep(replies, events)
-    return { replies, events, changes, otherNames, refusedNames, scheduleNames, expiries }
+    return { replies, events, changes, otherNames, refusedNames, scheduleNames, steadySessions, expiries }
   }
 
   /**
@@ -402,7 +405,11 @@ export class Machine {
     if (command.op === 'unknown' || this.rules.missingCommands.has(command.op)) return refusals.UNSUPPORTED
     if (command.op === 'openSession') return this.#openSession(command)
     if (command.op === 'openAdapter' || command.op === 'openOperator') return this.#openReserved(command)
-    if (command.op === 'keepAliveSessions') return this.#keepAliveSessions(command)
+    if (command.op === 'keepAliveSessions') return keepAliveSessions(this.#lifecycle, command)
+    if (command.op === 'setDeadlines')
+      return setDeadlines(this.#lifecycle, command, (session) =>
+        this.#backlog.endAndRemove(session, 'expired'),
+      )
     if (command.op === 'foundCluster') return this.#foundCluster(command)
     if (command.op === 'setMemberAddresses') return this.members.setAddresses(command)
     if (command.op === 'forgetMember') return this.#forgetMember(command)
@@ -425,7 +432,7 @@ export class Machine {
     switch (command.op) {
       case 'keepAlive':
         if (!isRenewable(session, this.at)) return refusals.LEASE_GONE
-        this.sessions.renew(session, this.at)
+        renew(this.#lifecycle, session)
         return { kind: 'renewed', ttlMs: session.ttlMs }
       case 'closeSession':
         this.#backlog.endAndRemove(session, 'closed')
@@ -474,18 +481,16 @@ export class Machine {
     const refused = isNew ? rules.checkRole(principal) : undefined
     const reply =
       refused ?? this.sessions.open(command, this.at, rules.quotaOf(principal), this.rules.leftovers)
-    if (!isNew && reply.kind === 'opened') this.#lifecycle.recheckWaitersOf(known)
+    if (!isNew && reply.kind === 'opened') {
+      renew(this.#lifecycle, known)
+      this.#lifecycle.recheckWaitersOf(known)
+    }
     return this.#lifecycle.unlessBehind(reply)
   }
 
   #openReserved(command: OpenAdapter | OpenOperator): CommandReply {
     if (this.founding.isAwaited) return refusals.NOT_FOUNDED
     return this.checkRoleOrSession(command.principal) ?? this.sessions.openReserved(command, this.at)
-  }
-
-  #keepAliveSessions({ sessions }: KeepAliveSessions): CommandReply {
-    const ttlsMs = sessions.map(({ session, key }) => this.sessions.keepAlive(session, key, this.at))
-    return { kind: 'renewedEach', ttlsMs }
   }
 
   #foundCluster(command: FoundCluster): CommandReply {

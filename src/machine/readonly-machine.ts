@@ -64,6 +64,7 @@ interface ReadonlySessions {
   get(id: SessionId): ReadonlySession | undefined
   withKey(key: number): ReadonlySession | undefined
   withLease(lease: string): ReadonlySession | undefined
+  listed(first: SessionId): Iterable<ReadonlySession>
 }
 
 export interface ReadonlySession
@@ -80,7 +81,9 @@ interface ReadonlyClaims {
   readonly waits: { readonly count: number; readonly oldestSince: number | undefined }
   readonly lockWaits: ReadonlyClaims['waits']
   readonly nextId: number
+  readonly heldCount: number
   readonly nextToken: Token
+  readonly minHolds: Pick<Machine['claims']['minHolds'], 'nextEndAfter'>
   readonly queues: {
     readonly size: number
     readonly names: { from(first: string): Iterable<string> }

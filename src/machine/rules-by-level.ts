@@ -32,6 +32,7 @@ export function rulesAt(level: number): Rules {
     recordsWork: level >= 7,
     hasSchedules: level >= 8,
     sharesResultRoom: level >= 8,
+    hasSteadySessions: level >= 8,
     lacksId: level >= 8 ? lacksId : lacksIdAtLevel7,
   }
 }

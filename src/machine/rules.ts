@@ -40,6 +40,8 @@ export interface Rules {
   readonly hasSchedules: boolean
   /** Each user has a limit in the quota of results: see `ResultQuota`. A node can have a result dropped. */
   readonly sharesResultRoom: boolean
+  /** A logged renewal makes a session steady: see `sessions/renewals.ts`. */
+  readonly hasSteadySessions: boolean
   /** True if new work is refused because its key has no id. */
   readonly lacksId: (key: string, priority: number) => boolean
 }

@@ -35,6 +35,7 @@ export interface AppliedEntry {
   readonly otherNames: readonly string[]
   readonly refusedNames: readonly string[]
   readonly scheduleNames: readonly string[]
+  readonly steadySessions: readonly number[]
   readonly expiries: readonly Expiry[]
   /** To decode and apply it, on this node. */
   readonly tookMs: number
@@ -181,7 +182,8 @@ export class Applier {
       this.#handlers.onForbidden(origin, op),
     )
     const result = this.machine.apply({ at, term, commands })
-    const { replies, events, changes, otherNames, refusedNames, scheduleNames, expiries } = result
+    const { replies, events, changes, otherNames, refusedNames, scheduleNames, steadySessions, expiries } =
+      result
     this.#divergence.onApplied(index, before, at, this.machine.digest)
     this.#appliedAtMs = this.#clock.nowMs()
     let start = 0
@@ -198,6 +200,7 @@ export class Applier {
       otherNames,
       refusedNames,
       scheduleNames,
+      steadySessions,
       expiries,
       tookMs: this.#appliedAtMs - beganMs,
     })

@@ -11,6 +11,7 @@ export class ConfirmedReads {
   readonly #workQueue: WorkQueue
   #newestId = 0
   readonly #unconfirmed = new Map<number, ReadCallback>()
+  readonly #urgent = new Map<number, (index: LogIndex) => void>()
   /** In the order in which they were confirmed, which is nearly that of their indexes. */
   #confirmed: { readonly index: LogIndex; readonly callback: ReadCallback }[] = []
 
@@ -24,9 +25,17 @@ export class ConfirmedReads {
     return this.#newestId
   }
 
+  /** The same for a callback that gets the read index as soon as Raft reports it, or 0. */
+  addUrgent(callback: (index: LogIndex) => void): number {
+    this.#urgent.set(++this.#newestId, callback)
+    return this.#newestId
+  }
+
   resolve(replies: readonly ReadResult[], appliedIndex: LogIndex): void {
     const refused: ReadCallback[] = []
     for (const { id, index } of replies) {
+      this.#urgent.get(id)?.(index ?? 0)
+      this.#urgent.delete(id)
       const callback = this.#unconfirmed.get(id)
       if (callback === undefined) continue
       this.#unconfirmed.delete(id)

@@ -41,10 +41,10 @@ export class DiskQueue {
     return !this.#isPaused && Math.max(this.#lastTookMs, this.writingForMs) > SLOW_WRITE_MS
   }
 
-  /** The time of a slow write that is in progress or has ended recently; undefined without one. */
+  /** The time of a slow write that is in progress, was the last one, or has ended recently; undefined without one. An idle node writes rarely. */
   get slowWriteMs(): number | undefined {
     const { tookMs, untilMs } = this.#lastSlow
-    const ms = Math.max(this.writingForMs, this.#clock.nowMs() < untilMs ? tookMs : 0)
+    const ms = Math.max(this.writingForMs, this.#lastTookMs, this.#clock.nowMs() < untilMs ? tookMs : 0)
     return ms > SLOW_WRITE_MS ? Math.round(ms) : undefined
   }
 

@@ -8,6 +8,8 @@ import type { Difference } from './divergence.js'
 export interface ReplicaHandlers {
   /** An entry has been applied to the machine. Called in log order, synchronously. */
   readonly onApplied: (applied: AppliedEntry) => void
+  /** `appliedIndex` has grown. This follows all other calls for those entries, or for that snapshot. */
+  readonly onProgress: () => void
   /** Leader, term, readiness to serve, the members or a transfer of leadership has changed. */
   readonly onStatus: (status: Status) => void
   /** `hasAppliedTerm` holds from now on, until the term changes. */

@@ -1,5 +1,4 @@
 import { FairQueue } from '../collections/fair-queue.js'
-import { waitOf } from './batch-wait.js'
 import { isOfLeader, type ProposalBatch } from './ports/proposal-batch.js'
 
 /** For all nodes, which share it fairly. */
@@ -8,7 +7,7 @@ const INBOX_BYTES_MAX = 64 * 1024 * 1024
 const WRITE_BYTES = 512 * 1024
 /** An entry with this many commands takes no further batch: to apply it takes a few milliseconds, in one turn. */
 const ENTRY_COMMANDS = 1_024
-/** A batch may have few commands with many names, which take about 2 ms. Batches that have waited have only renewals, and do not count. */
+/** A batch may have few commands with many names, which take about 2 ms. */
 const ENTRY_BATCHES = 4
 /** Long names and access policies take longer still. Only an entry of one batch may be larger. */
 const ENTRY_BYTES = 64 * 1024
@@ -40,20 +39,17 @@ export class Inbox {
     this.#own = []
     let commands = 0
     let entryBytes = 0
-    let batches = 0
     for (let bytes = 0; bytes < WRITE_BYTES;) {
       const taken = this.#batches.take()
       if (taken === undefined) break
       const isTooLarge = entryBytes > 0 && entryBytes + taken.bytes > ENTRY_BYTES
-      if (batches >= ENTRY_BATCHES || commands >= ENTRY_COMMANDS || isTooLarge) {
+      if (entry.length >= ENTRY_BATCHES || commands >= ENTRY_COMMANDS || isTooLarge) {
         entry = []
         entries.push(entry)
         commands = 0
         entryBytes = 0
-        batches = 0
       }
       entry.push(taken.item)
-      if (waitOf(taken.item) === 0) batches++
       commands += taken.item.count
       entryBytes += taken.bytes
       bytes += taken.bytes

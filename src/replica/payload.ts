@@ -19,7 +19,7 @@ import { BATCH_COMMANDS_MAX, isOfLeader, type ProposalBatch } from './ports/prop
  *     payload  = [1, at, origin, first, count, commands, origin, first, count, commands, …]
  *     commands = msgpack of [[opcode, field, …], …]
  *
- * A number may follow the commands: see `batch-wait.ts`. The commands of a batch stay packed until they are applied: the leader orders them without decoding them.
+ * Logs of earlier releases may have a number after the commands, which is ignored. The commands of a batch stay packed until they are applied: the leader orders them without decoding them.
  */
 const FORMAT = 1
 const BATCH_FIELDS = 4

@@ -1,8 +1,6 @@
 import type { IgnoredRequest, LeaderRequest } from '../../raft/index.js'
 import type { ReadonlyMachine } from '../machine/readonly-machine.js'
-import { RESERVED_SESSIONS } from '../machine/sessions/session-uses.js'
 import type { Clock } from '../platform/clock.js'
-import { waitOf } from './batch-wait.js'
 import { ClusterClock, TURN_MS_MAX } from './cluster-clock.js'
 import { Inbox } from './inbox.js'
 import { encodePayload } from './payload.js'
@@ -13,16 +11,15 @@ export interface ProposerParts {
   readonly machine: () => ReadonlyMachine
   readonly clock: Clock
   readonly tickMs: number
-  /** A change of the leader may delay an expiry by this much, in addition to 1 % of the time that was left (P7). */
-  readonly failoverAllowanceMs: number
 }
 
-/** This part of the allowance is for the tick and the commit. The last time in the log may get as old as the rest. */
-const COMMIT_MS = 50
-/** The writes of Redis and etcd clients count their deadlines from the last time in the log, so it stays this recent for them. */
-const ADAPTERS_UNLOGGED_MS = 200
-/** The estimate of a commit's time follows a slow one at once, and keeps this part of itself at each faster one. */
-const COMMIT_DECAY = 0.9
+/**
+ * A new leader continues from the last time in the log. That may get this old, plus 1 % of the time until the next deadline, which leaves 50 ms
+ * of the bound in P7 for a commit. The writes of Redis and etcd clients count their limit from it, and the sessions of their adapters have deadlines.
+ */
+const UNLOGGED_MS = 200
+/** While a claim is held or waits, the time is logged at least this often. Otherwise a change of the leader would reset for how long it has been held. */
+const WITH_CLAIMS_UNLOGGED_MS = 60_000
 
 /** What the machine needs of the log, until it applies another entry. */
 interface MachineNeeds {
@@ -30,8 +27,7 @@ interface MachineNeeds {
   readonly hasWorkLeft: boolean
   /** It is infinite if the machine has none. */
   readonly deadline: number
-  /** The last time in the log may get this old, in addition to 1 % of the time from it to the deadline. */
-  readonly unloggedMs: number
+  readonly hasClaims: boolean
 }
 
 /** With the batches in its payload, in case Raft ignores it. */
@@ -54,26 +50,26 @@ export class Proposer {
   #stampedAt = 0
   /** The cluster time of the last turn. */
   #at = 0
-  /** From then on, the batches in the inbox need an entry of their own. Before, they only join one that is written anyway. */
-  #inboxDueMs = Number.POSITIVE_INFINITY
-  /** How long recent entries took from their proposal until they were applied. */
-  #commitMs = 0
   clockLagMs = 0
 
   constructor(parts: ProposerParts) {
     this.#parts = parts
   }
 
-  /** Returns whether `next` must be called soon. It need not if the batch was dropped, or waits longer than another one. */
+  /** Returns false if the batch was dropped. */
   add(batch: ProposalBatch): boolean {
-    if (!this.#inbox.push(batch)) return false
-    const waitMs = waitOf(batch)
-    const { clock, tickMs } = this.#parts
-    // A leader that sleeps wakes up at a tick.
-    const dueMs = waitMs === 0 ? 0 : clock.nowMs() + waitMs - this.#commitMs - tickMs
-    if (dueMs > this.#inboxDueMs) return false
-    this.#inboxDueMs = dueMs
-    return true
+    return this.#inbox.push(batch)
+  }
+
+  /** Advances the cluster time, and returns it. This node must lead and serve. */
+  turn(): number {
+    const nowMs = this.#parts.clock.nowMs()
+    const { at } = this.#needs ?? this.#readNeeds()
+    // By the time a leader serves, it has applied all of its log up to its term's no-op, so the machine has the last `at`.
+    this.#clusterClock ??= new ClusterClock(at, nowMs, this.#parts.tickMs)
+    this.#at = Math.max(at, this.#clusterClock.turn(nowMs))
+    this.clockLagMs += this.#clusterClock.skippedMs
+    return this.#at
   }
 
   /**
@@ -82,21 +78,15 @@ export class Proposer {
    * their deadlines. An empty entry is not: a machine that is behind does not know yet which deadlines have been moved.
    */
   next(mayPropose: boolean, isMachineBehind: boolean): readonly Proposal[] {
-    const nowMs = this.#parts.clock.nowMs()
-    const needs = this.#needs ?? this.#readNeeds()
-    // By the time a leader serves, it has applied all of its log up to its term's no-op, so the machine has the last `at`.
-    this.#clusterClock ??= new ClusterClock(needs.at, nowMs, this.#parts.tickMs)
-    const at = Math.max(needs.at, this.#clusterClock.turn(nowMs))
-    this.#at = at
-    this.clockLagMs += this.#clusterClock.skippedMs
+    const at = this.turn()
+    const needs = this.#needs!
     if (!mayPropose) return NONE
     const gathered = this.#ignored
     this.#ignored = []
     const isDue =
-      gathered.length > 0 || nowMs >= this.#inboxDueMs || (!isMachineBehind && this.#timeDue(at, needs))
+      gathered.length > 0 || !this.#inbox.isEmpty || (!isMachineBehind && this.#timeDue(at, needs))
     if (!isDue) return NONE
     if (!this.#inbox.isEmpty) gathered.push(...this.#inbox.takeEntries())
-    this.#inboxDueMs = this.#inbox.isEmpty ? Number.POSITIVE_INFINITY : 0
     return gathered.length > 0
       ? gathered.map((batches) => this.#proposal(at, batches))
       : [this.#proposal(at, [])]
@@ -109,18 +99,14 @@ export class Proposer {
   get quietTicks(): number {
     if (this.#clusterClock === undefined) return 1
     const needs = this.#needs ?? this.#readNeeds()
-    if (needs.hasWorkLeft || this.#ignored.length > 0) return 1
-    const { clock, tickMs } = this.#parts
-    const inboxTicks = Math.ceil((this.#inboxDueMs - clock.nowMs()) / tickMs)
+    if (needs.hasWorkLeft || this.#ignored.length > 0 || !this.#inbox.isEmpty) return 1
     const untilAt = Math.min(needs.deadline - TURN_MS_MAX - 1, this.#unloggedUntil(needs))
-    return Math.max(1, Math.min(inboxTicks, Math.floor((untilAt - this.#at) / tickMs)))
+    return Math.max(1, Math.floor((untilAt - this.#at) / this.#parts.tickMs))
   }
 
   /** The machine has applied an entry. */
   onApplied(): void {
     this.#needs = undefined
-    if (this.#clusterClock === undefined) return
-    this.#commitMs = Math.max(this.#at - this.#parts.machine().at, this.#commitMs * COMMIT_DECAY)
   }
 
   /** The next turn comes within this time. */
@@ -144,7 +130,6 @@ export class Proposer {
     this.#stampedAt = 0
     this.#ignored = []
     this.#inbox.clear()
-    this.#inboxDueMs = Number.POSITIVE_INFINITY
   }
 
   /**
@@ -159,22 +144,20 @@ export class Proposer {
     return at >= Math.min(needs.deadline, this.#unloggedUntil(needs))
   }
 
-  #unloggedUntil({ at, deadline, unloggedMs }: MachineNeeds): number {
+  #unloggedUntil({ at, deadline, hasClaims }: MachineNeeds): number {
     const loggedAt = Math.max(at, this.#stampedAt)
-    return loggedAt + unloggedMs + (deadline - loggedAt) / 100
+    const unloggedMs = UNLOGGED_MS + (deadline - loggedAt) / 100
+    return loggedAt + (hasClaims ? Math.min(unloggedMs, WITH_CLAIMS_UNLOGGED_MS) : unloggedMs)
   }
 
   #readNeeds(): MachineNeeds {
     const machine = this.#parts.machine()
-    const { at, hasWorkLeft } = machine
-    const hasAdapters = (machine.sessions.usages.get(RESERVED_SESSIONS.adapter.account)?.sessions ?? 0) > 0
-    const unloggedMs = hasAdapters ? ADAPTERS_UNLOGGED_MS : this.#parts.failoverAllowanceMs - COMMIT_MS
-    this.#needs = {
-      at,
-      hasWorkLeft,
-      unloggedMs,
-      deadline: machine.nextDeadline() ?? Number.POSITIVE_INFINITY,
-    }
+    const { at, hasWorkLeft, claims } = machine
+    const deadline = Math.min(
+      machine.nextDeadline() ?? Number.POSITIVE_INFINITY,
+      claims.minHolds.nextEndAfter(at),
+    )
+    this.#needs = { at, hasWorkLeft, deadline, hasClaims: claims.heldCount + claims.waits.count > 0 }
     return this.#needs
   }
 

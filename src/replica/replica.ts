@@ -7,6 +7,7 @@ import {
   isValidConfiguration,
   type LeaderRequest,
   type LogIndex,
+  type LogStart,
   type MemberSet,
   type Message,
   type NodeId,
@@ -30,12 +31,12 @@ import { LogWindow } from './log-window.js'
 import { payloadProblem } from './payload.js'
 import type { NodeDisk } from './ports/node-disk.js'
 import type { ProposalBatch } from './ports/proposal-batch.js'
-import type { Backup, Staging } from './ports/snapshot.js'
+import type { Backup } from './ports/snapshot.js'
 import type { DigestItem, SnapshotItem, Transport } from './ports/transport.js'
 import { Proposer } from './proposer.js'
 import { RaftSender } from './raft-sender.js'
-import { MachineRestorer } from './record-codec.js'
 import { Resignation } from './resignation.js'
+import { SnapshotInstaller } from './snapshot-installer.js'
 import { SnapshotReceiver } from './snapshot-receiver.js'
 import { SnapshotSender } from './snapshot-sender.js'
 import { Ticker } from './ticker.js'
@@ -48,8 +49,6 @@ export interface ReplicaParts {
   readonly transport: Transport
   readonly clock: Clock
   readonly tickMs: number
-  /** See `ProposerParts`. */
-  readonly failoverAllowanceMs: number
   /** The log grows by this much from the beginning of one checkpoint to that of the next. */
   readonly checkpointBytes: number
   readonly applyBudget: ApplyBudget
@@ -87,8 +86,7 @@ export class Replica {
   #applyPaused = false
   #stopped = false
   readonly #resignation: Resignation
-  /** A peer's snapshot is replacing log, checkpoint and machine. Until then Raft does not step. */
-  #installing = false
+  readonly #installer: SnapshotInstaller
 
   constructor({ machine, ...parts }: ReplicaParts) {
     this.#parts = parts
@@ -124,9 +122,10 @@ export class Replica {
     })
     const onEnded = (peer: NodeId): void => this.#input({ kind: 'snapshot_ended', peer })
     this.#sender = new SnapshotSender(disk.records, transport, clock, { onEnded, onFailed })
+    this.#installer = this.#createInstaller()
     this.#receiver = new SnapshotReceiver(disk.records, transport, {
       commitIndex: () => this.#status.commitIndex,
-      install: (staging) => this.#install(staging),
+      install: (staging) => this.#installer.install(staging),
       onFailed,
     })
     this.#resignation = new Resignation(parts, (to, onIgnored) => this.transferTo(to, onIgnored))
@@ -196,6 +195,13 @@ export class Replica {
   /** The cluster's clock in whole ms, estimated since the last entry: for display, never for decisions. */
   clusterNow(): number {
     return this.machine.at + Math.floor(this.#parts.clock.nowMs() - this.#applier.appliedAtMs)
+  }
+
+  /** The cluster time at this moment, from which a deadline may count. This node must lead and serve. */
+  freshClusterTime(): number {
+    // The turn limits the next sleep by this time.
+    this.#turnSoon()
+    return this.#proposer.turn()
   }
 
   /** To be called before the transport delivers anything. */
@@ -307,6 +313,18 @@ export class Replica {
   }
 
   /**
+   * Calls back with the read index once a majority has responded to a round that begins after this call, or with 0 if this node no longer
+   * leads in this term. Unlike `confirmRead`, it waits behind no other read.
+   */
+  confirmLeadership(callback: (index: LogIndex) => void): void {
+    if (this.#stopped) return callback(0)
+    const { term } = this.#status
+    // A node that has lost its leadership has the next leader confirm its reads.
+    const isOwn = (): boolean => this.#status.serving && this.#status.term === term
+    this.#input({ kind: 'read_index', id: this.#reads.addUrgent((index) => callback(isOwn() ? index : 0)) })
+  }
+
+  /**
    * A snapshot of the state of now or later, on disk; its source is to be closed. Rejects if this node stops, or installs a peer's
    * snapshot meanwhile. Then its `chunk` rejects, too.
    */
@@ -346,12 +364,12 @@ export class Replica {
 
   #takeTicks(): void {
     const ticks = this.#ticker?.take() ?? []
-    if (!this.#installing) this.#inputs.push(...ticks)
+    if (!this.#installer.isInstalling) this.#inputs.push(...ticks)
   }
 
   readonly #turn = (): void => {
     this.#turnDue = false
-    if (this.#stopped || this.#installing) return
+    if (this.#stopped || this.#installer.isInstalling) return
     try {
       if (this.#status.serving) this.#propose()
       const inputs = this.#inputs
@@ -384,6 +402,7 @@ export class Replica {
     this.#disk.setPaused(this.#applier.isFarBehind)
     if (!this.#status.serving && this.#status.role === 'leader') this.#updateStatus(this.#parts.raft.status())
     this.#reads.onApplied(this.appliedIndex)
+    this.#handlers?.onProgress()
     if (!this.#applier.isBehind) return
     this.#applyPaused = true
     this.#parts.clock.after(0, () => {
@@ -460,26 +479,19 @@ export class Replica {
     this.#checkpoints.onApplied(entry, this.machine, this.#disk.isSlow)
   }
 
-  /**
-   * Replaces the log, the checkpoint and the machine of this node by those of a peer. The machine is built before that,
-   * while this node continues with the old one. Raft then takes no step, except to finish its writes, until it gets the input
-   * `restored`: so nothing of the old log is written over the new one.
-   */
-  async #install(staging: Staging): Promise<void> {
-    const machine = await this.#restore(staging)
-    await this.#checkpoints.pause()
-    this.#installing = true
-    await this.#finishWrites()
-    const wanted = machine !== undefined && !this.#stopped && this.#parts.raft.canRestore(staging.start)
-    if (wanted) await this.#replace(staging, machine)
-    else await staging.abandon()
-    this.#checkpoints.resume(wanted ? staging.start : undefined)
-    this.#installing = false
-    // At once: until Raft has stepped, its log does not belong to the machine.
-    this.#turn()
+  #createInstaller(): SnapshotInstaller {
+    return new SnapshotInstaller({
+      ...this.#parts,
+      checkpoints: this.#checkpoints,
+      machine: () => this.#applier.machine,
+      isStopped: () => this.#stopped,
+      finishWrites: () => this.#finishWrites(),
+      onReplaced: (machine, start) => this.#onReplaced(machine, start),
+      onEnded: this.#turn,
+    })
   }
 
-  /** Resolves when Raft has no write in progress, and knows it. Each finished write may cause another one. */
+  /** Each finished write may cause another one. */
   async #finishWrites(): Promise<void> {
     do {
       await this.#disk.flush()
@@ -490,20 +502,13 @@ export class Replica {
     } while (this.#disk.busy && !this.#stopped)
   }
 
-  /** Builds the machine of a checkpoint. Undefined if this node stops before it is done. */
-  async #restore(staging: Staging): Promise<Machine | undefined> {
-    const { hashSeed, workMax } = this.#applier.machine
-    const restorer = new MachineRestorer(hashSeed, workMax)
-    await staging.load(restorer.take)
-    return await restorer.finishInTurns(this.#parts.clock, () => this.#stopped)
-  }
-
-  async #replace(staging: Staging, machine: Machine): Promise<void> {
-    await this.#parts.disk.install(staging)
-    this.#applier.onRestored(machine, staging.start)
-    this.#inputs.unshift({ kind: 'restored', start: staging.start })
+  #onReplaced(machine: Machine, start: LogStart): void {
+    this.#applier.onRestored(machine, start)
+    this.#inputs.unshift({ kind: 'restored', start })
     this.#reads.onApplied(this.appliedIndex)
-    if (!this.#stopped) this.#handlers?.onRestored()
+    if (this.#stopped) return
+    this.#handlers?.onRestored()
+    this.#handlers?.onProgress()
   }
 
   #fail(error: unknown): void {

@@ -27,8 +27,6 @@ export interface NodeSettings {
   readonly tokensFromClock?: boolean | undefined
   readonly raft: Omit<RaftConfig, 'id'>
   readonly tickMs: number
-  /** See `ProposerParts`. */
-  readonly failoverAllowanceMs: number
   readonly preference?: LeaderPreference | undefined
   /** Bytes of log entries from one checkpoint to the next. */
   readonly checkpointBytes: number

@@ -23,6 +23,8 @@ import { streamsMaxOf } from '../protocol/node-limits.js'
 import { LoggedDisks } from '../replica/logged-disks.js'
 import { Proposals } from '../replica/proposals/proposals.js'
 import { recover } from '../replica/recover.js'
+import { SteadySessions } from '../replica/renewals/steady-sessions.js'
+import { UnloggedRenewals } from '../replica/renewals/unlogged-renewals.js'
 import { Replica } from '../replica/replica.js'
 import { LateRenewals } from '../service/admission/late-renewals.js'
 import { SessionBudget } from '../service/admission/session-budget.js'
@@ -43,9 +45,20 @@ export async function createParts(settings: NodeSettings, ports: NodePorts): Pro
   // Random, so that a reply to an earlier process of this node is never taken for one to this process.
   const firstNumber = randomId(ports)
   const proposals = new Proposals({ self, replica, transport, clock, firstNumber, limits })
+  const steadySessions = new SteadySessions({ replica, proposals, clock })
+  const unloggedRenewals = new UnloggedRenewals({
+    self,
+    replica,
+    proposals,
+    steadySessions,
+    transport,
+    clock,
+    firstNumber,
+    waitMsMax: limits.renewalWaitMsMax,
+  })
   const attachments = new Attachments(replica.machine.hashSeed)
   const reserves = createReserves(settings, ports, replica)
-  const served = { replica, proposals, attachments, reserves }
+  const served = { replica, proposals, unloggedRenewals, attachments, reserves }
   const members = createMembership(settings, ports, consensus, served, firstNumber)
   const servedClients = createServedClients(settings, ports, served, members)
   const reconciler = new MembershipReconciler({
@@ -60,11 +73,23 @@ export async function createParts(settings: NodeSettings, ports: NodePorts): Pro
   const metrics = createMetrics(settings, ports, { replica, reserves, servedClients }, members)
   const api = ports.createApi(servedClients)
   const scheduler = new Scheduler({ ...ports, self, replica, proposals })
-  return { ...consensus, ...members, ...served, servedClients, reconciler, scheduler, metrics, api }
+  return {
+    ...consensus,
+    ...members,
+    ...served,
+    steadySessions,
+    servedClients,
+    reconciler,
+    scheduler,
+    metrics,
+    api,
+  }
 }
 
 export interface NodeParts extends Consensus, MemberParts {
   readonly proposals: Proposals
+  readonly steadySessions: SteadySessions
+  readonly unloggedRenewals: UnloggedRenewals
   readonly attachments: Attachments
   readonly reserves: Reserves
   readonly servedClients: ServedClients
@@ -251,7 +276,7 @@ function createMetrics(
 function createServedClients(
   { clusterId, self, workBudgetMs, renewalsPerSecondMax, preference }: NodeSettings,
   { clock, wallMs, transport, identity, heap, logger, selectorsInUse }: NodePorts,
-  served: Pick<NodeParts, 'replica' | 'proposals' | 'attachments' | 'reserves'>,
+  served: Pick<NodeParts, 'replica' | 'proposals' | 'unloggedRenewals' | 'attachments' | 'reserves'>,
   { directory, leaderRequests, fencing, featureLevel, emptyLog }: MemberParts,
 ): ServedClients {
   return new ServedClients({

@@ -70,6 +70,7 @@ export class Node {
     if (led && replica.status.role !== 'leader') await servedClients.untilDrained(DRAIN_MS)
     // Tells the remaining clients to use another node.
     await api.stop()
+    this.parts.unloggedRenewals.stop()
     proposals.stop()
     // Saves the next process from applying many entries again.
     await replica.checkpoint()
@@ -79,6 +80,7 @@ export class Node {
 
   /** Afterwards the data directory may be moved or opened again. Both the replica and the peers cause saves of the identity. */
   async #stopWriting(): Promise<void> {
+    this.parts.steadySessions.stop()
     await this.parts.replica.stop()
     await this.#ports.transport.stop()
     await this.#ports.identity.flush()
@@ -93,6 +95,7 @@ export class Node {
 
   #replicaHandlers(): ReplicaHandlers {
     const { replica, proposals, attachments, reconciler, scheduler, servedClients, metrics, api } = this.parts
+    const { steadySessions, unloggedRenewals } = this.parts
     const { logger, clock, heap } = this.#ports
     const lastIndexAtStart = replica.status.lastIndex
     const appliedLog = new AppliedLog(logger, replica)
@@ -102,6 +105,7 @@ export class Node {
     return {
       // Replies come before events: a request whose claim was queued must listen before the claim is decided.
       onApplied: (applied) => {
+        steadySessions.onApplied(applied)
         proposals.onApplied(applied)
         attachments.onEvents(applied.events)
         attachments.onChanges(applied.changes, applied.otherNames)
@@ -120,6 +124,8 @@ export class Node {
         const { role, term, leader, config: members } = status
         logger.info({ role, term, leader, members }, 'status')
         proposals.onStatus(status)
+        steadySessions.onStatus()
+        unloggedRenewals.onStatus()
         api.setServing(leader !== 0)
         servedClients.onStatus()
         reconciler.onStatus()
@@ -127,6 +133,7 @@ export class Node {
         this.parts.preferredLeader.onStatus()
         metrics.onStatus(status)
       },
+      onProgress: () => unloggedRenewals.onProgress(),
       onTermApplied: () => reconciler.onTermApplied(),
       onRestored: () => {
         logger.info({ index: replica.appliedIndex }, 'caught up by a snapshot')
@@ -186,6 +193,8 @@ export class Node {
         if (item.kind === 'raft' && !emptyLog.admits(from, item.message)) return
         if (item.kind === 'raft') replica.onRaftMessage(from, item.message)
         else if (item.kind === 'forward') proposals.onForwarded(item.batch)
+        else if (item.kind === 'renew') this.parts.unloggedRenewals.onRequest(from, item)
+        else if (item.kind === 'renewed') this.parts.unloggedRenewals.onAnswer(item)
         else if (item.kind === 'digest') replica.onDigest(from, item)
         else if (item.kind === 'durable_index') durableIndexGossip.onReceived(from, item)
         else if (item.kind === 'wall_clock') this.parts.scheduler.onReceived(from, item)

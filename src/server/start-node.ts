@@ -132,7 +132,7 @@ async function checkPorts(config: NodeConfig): Promise<void> {
 
 function settingsOf(config: NodeConfig, disk: LevelNodeDisk, { heap }: NodePorts): NodeSettings {
   const { id, clusterId, joins, timing, storage, metricsPrefixes } = config
-  const { tickMs, heartbeatTicks, electionTicks, failoverAllowanceMs } = timing
+  const { tickMs, heartbeatTicks, electionTicks } = timing
   const self = disk.identity.nodeId
   const hasPriorities = config.nodes.some(({ leaderPriority }) => leaderPriority !== undefined)
   const priority = hasPriorities ? (config.leaderPriority ?? 1) : undefined
@@ -145,7 +145,6 @@ function settingsOf(config: NodeConfig, disk: LevelNodeDisk, { heap }: NodePorts
     tokensFromClock: config.tokensFromClock,
     raft: { ...RAFT_DEFAULTS, heartbeatTicks, electionTicks },
     tickMs,
-    failoverAllowanceMs,
     preference: { priority, roundMs: tickMs * electionTicks },
     checkpointBytes: storage.checkpointMiB * BYTES_PER_MIB,
     applyBudget: APPLY_BUDGET,

@@ -4,6 +4,7 @@ import type { LeaderRequests } from '../cluster/membership/leader-requests.js'
 import type { Clock } from '../platform/clock.js'
 import type { WorkQueue } from '../platform/work-queue.js'
 import type { Proposals } from '../replica/proposals/proposals.js'
+import type { UnloggedRenewals } from '../replica/renewals/unlogged-renewals.js'
 import type { Replica } from '../replica/replica.js'
 import type { LateRenewals } from './admission/late-renewals.js'
 import type { SessionBudget } from './admission/session-budget.js'
@@ -20,6 +21,7 @@ export interface ServiceContext {
   readonly leaderRequests: LeaderRequests
   readonly replica: Replica
   readonly proposals: Proposals
+  readonly unloggedRenewals: UnloggedRenewals
   readonly attachments: Attachments
   readonly reserves: Reserves
   readonly clock: Clock

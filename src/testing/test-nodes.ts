@@ -20,7 +20,6 @@ const HEAP_BYTES = 1024 ** 3
 /** The election timeouts of a server, in a fifth of the ticks: ticks and heartbeats are what virtual time costs. */
 const TUNING: NodeTuning = {
   tickMs: 50,
-  failoverAllowanceMs: 250,
   raft: { ...RAFT_DEFAULTS, heartbeatTicks: 5, electionTicks: 12, disconnectTicks: 2 },
   checkpointBytes: 2 * 1024 ** 2,
   applyBudget: APPLY_BUDGET,

@@ -18,8 +18,6 @@ import { runNode } from './node.js'
 /** Tests that run in parallel may find the same port free. */
 const FREE_PORT_ATTEMPTS = 3
 const PORT_MAX = 65_535
-/** With the default TTL, an idle node then writes only renewals. A restart may delay an expiry by this much. */
-const QUIET_ALLOWANCE_MS = 5_000
 
 /** Runs a cluster of one node, as `runNode` does. Port 0 chooses free ports. Without `data`, the directory is temporary. */
 export function runDevNode(
@@ -91,7 +89,7 @@ function configAt([client, peer, admin, redis]: readonly string[], data: string)
     clusterId: 'dev',
     nodes: [own],
     joins: false,
-    timing: { ...DEFAULT_TIMING, failoverAllowanceMs: QUIET_ALLOWANCE_MS },
+    timing: DEFAULT_TIMING,
     storage: DEFAULT_STORAGE,
     clients: DEFAULT_CLIENTS,
     metricsPrefixes: [],

@@ -113,6 +113,7 @@ export function toSession([id, key, ttlMs, label, openedAt, at, losses = []]: Ol
     label,
     openedAt,
     expiry: { at },
+    renewedAt: 0,
     losses: losses.map(([token, note]: OldFields) => ({ kind: 'lost', token, note })),
     ended: '',
     use: 'client',

@@ -122,6 +122,8 @@ export const NODE_ITEM = union('NodeItem', 'Item', 'kind', '', {
   chosen: { number: 26, since: 4, common: { term: [COUNT] } },
   fitness: { number: 27, since: 5, common: { reaches: [list(COUNT)], writeMs: [optional(COUNT)] } },
   wall_clock: { number: 28, since: 8, common: { wallMs: [COUNT] } },
+  renew: { number: 29, since: 8, common: { number: [COUNT], sessions: [list(COUNT)] } },
+  renewed: { number: 30, since: 8, common: { number: [COUNT], index: [COUNT], refused: [list(COUNT)] } },
 })
 
 export const HELLO = struct('Hello', {

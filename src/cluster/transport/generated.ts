@@ -193,6 +193,10 @@ export function writeNodeItem(value: NodeItem): unknown[] {
       return [27, value.reaches, value.writeMs ?? null]
     case 'wall_clock':
       return [28, value.wallMs]
+    case 'renew':
+      return [29, value.number, value.sessions]
+    case 'renewed':
+      return [30, value.number, value.index, value.refused]
   }
 }
 
@@ -689,6 +693,10 @@ export function readNodeItem(tuple: unknown): NodeItem | undefined {
       return readFitnessItem(tuple)
     case 28:
       return readWallClockItem(tuple)
+    case 29:
+      return readRenewItem(tuple)
+    case 30:
+      return readRenewedItem(tuple)
     default:
       return undefined
   }
@@ -816,6 +824,32 @@ function readWallClockItem(tuple: readonly unknown[]): Extract<NodeItem, { kind:
   const wallMs = tuple[1]
   if (tuple.length !== 2 || !isInteger(wallMs, 0, Number.MAX_SAFE_INTEGER)) return undefined
   return { kind: 'wall_clock', wallMs }
+}
+
+function readRenewItem(tuple: readonly unknown[]): Extract<NodeItem, { kind: 'renew' }> | undefined {
+  const number = tuple[1]
+  const sessions = tuple[2]
+  if (
+    tuple.length !== 3 ||
+    !isInteger(number, 0, Number.MAX_SAFE_INTEGER) ||
+    !isIntegers(sessions, 0, Number.MAX_SAFE_INTEGER)
+  )
+    return undefined
+  return { kind: 'renew', number, sessions }
+}
+
+function readRenewedItem(tuple: readonly unknown[]): Extract<NodeItem, { kind: 'renewed' }> | undefined {
+  const number = tuple[1]
+  const index = tuple[2]
+  const refused = tuple[3]
+  if (
+    tuple.length !== 4 ||
+    !isInteger(number, 0, Number.MAX_SAFE_INTEGER) ||
+    !isInteger(index, 0, Number.MAX_SAFE_INTEGER) ||
+    !isIntegers(refused, 0, Number.MAX_SAFE_INTEGER)
+  )
+    return undefined
+  return { kind: 'renewed', number, index, refused }
 }
 
 export function readHello(tuple: unknown): Hello | undefined {
@@ -1013,4 +1047,6 @@ export const LEVELS: Readonly<Record<Message['kind'] | NodeItem['kind'], number>
   chosen: 4,
   fitness: 5,
   wall_clock: 8,
+  renew: 8,
+  renewed: 8,
 }

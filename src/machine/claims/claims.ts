@@ -32,8 +32,8 @@ import type { ChangeTracker } from '../records/dirty-records.js'
 import type { ClaimRecord, KeyFields } from '../records/generated.js'
 import { forEach, type Steps, sorted, sortedById } from '../steps.js'
 import { isCampaign } from './campaign.js'
-
 import { isGrantable, isSameUse, useOf, type WorkRules } from './grant-rule.js'
+import { MinHolds } from './min-holds.js'
 
 import { PermitNumbers } from './permit-numbers.js'
 import { WaitAges } from './wait-ages.js'
@@ -68,6 +68,7 @@ export class Claims {
 
   readonly #deadlines: Deadlines
   readonly #dirtyRecords: ChangeTracker<Claim>
+  readonly minHolds = new MinHolds()
   readonly #byId = new IdMap<Claim>()
   readonly #byToken = new IdMap<Claim>()
   #dataHeapBytes = 0
@@ -108,6 +109,10 @@ export class Claims {
   /** Estimated memory of claims and names: see `BYTES`. */
   get heldBytes(): number {
     return this.#heldBytes + this.queues.size * BYTES.queue + this.grantQueue.heldBytes
+  }
+
+  get heldCount(): number {
+    return this.#byToken.size
   }
 
   get(id: ClaimId): Claim | undefined {
@@ -288,6 +293,7 @@ export class Claims {
     this.#heldBytes -= claimBytes(claim)
     this.#reservedResultBytes -= reservationOf(claim)
     if (claim.token !== undefined) this.#byToken.delete(claim.token)
+    if (claim.options.minHoldMs > 0) this.minHolds.remove(claim.id)
     this.queueKeys.remove(claim)
     this.leasedKeys.remove(claim)
     for (const place of claim.places) {
@@ -317,6 +323,7 @@ export class Claims {
     this.#heldBytes += permitsBytes(claim)
     claim.token = token
     this.#byToken.add(token, claim)
+    this.minHolds.add(claim)
     for (const place of claim.places) place.queue.listOf(claim).append(place)
   }
 

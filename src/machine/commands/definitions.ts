@@ -19,6 +19,7 @@ import {
   union,
 } from '../../protocol/schema/kinds.js'
 import { POLICY, PRINCIPAL, RESULT_LIMIT } from '../access/command-fields.js'
+import { KEY_STEP } from '../keys/command-fields.js'
 import { ADVANCE, OFFER, WALL_MS } from '../schedules/command-fields.js'
 import { LIMITS } from './limits.js'
 
@@ -126,30 +127,7 @@ const DROPS_RESULT = [flag, 'The node is short of memory, so a long result is st
 
 const RENEWED = struct('RenewedSession', { common: { session: [ID], key: [ID_OR_0] } })
 
-const KEY_STEP = struct('KeyStep', {
-  doc: 'What a swap expects of one key, and does to it.',
-  common: {
-    name: [NAME],
-    key: [text(LIMITS.queueKeyBytesMax), "'': the raw key, which is the whole name. Otherwise a queue key."],
-    seen: [
-      ID_OR_0,
-      'The mod revision that the key must have. 0: it is absent, and the name of a raw key is free. 1: the name of a raw key is in use in another way.',
-    ],
-    action: [
-      choice('compare', 'remove', 'put', 'succeed'),
-      '`succeed` is a put with a new claim, and so a new token. So is a put that changes the lease or the user of a key.',
-    ],
-  },
-  rare: {
-    value: [optional(DATA), 'The data of the claim. Undefined: it stays.'],
-    isBinary: [flag, 'The value is base64.'],
-    lease: [text(LIMITS.leaseIdBytesMax), "The id of the lease that the key ends with; '': none."],
-    ttlMs: [
-      optional(integer(0, LIMITS.longKeyTtlMsMax)),
-      'The key ends this long from now; 0: never. Undefined without a lease: its lease or its expiry stays.',
-    ],
-  },
-})
+const OVERDUE = struct('OverdueSession', { common: { session: [ID], heardAt: [ID_OR_0] } })
 
 /**
  * Numbers from 64 on are requests of sessions, so that a node that does not know the command can still remember its
@@ -270,6 +248,12 @@ export const COMMAND = union('Command', '', 'op', 'What the log tells the machin
     since: 8,
     doc: 'The leader sets the wall clock, and lets these schedules do what is due by then.',
     common: { wallMs: [WALL_MS], schedules: [list(ADVANCE, 0, LIMITS.advancedSchedulesMax)] },
+  },
+  setDeadlines: {
+    number: 17,
+    since: 8,
+    doc: 'The leader lets each of these steady sessions expire one TTL after the cluster time at which it last heard from it.',
+    common: { sessions: [list(OVERDUE, 1, LIMITS.deadlinesMax)] },
   },
   forgetResults: {
     number: 20,

@@ -96,6 +96,11 @@ export interface ScheduleAdvance {
   readonly isAbandoned: boolean
 }
 
+export interface OverdueSession {
+  readonly session: number
+  readonly heardAt: number
+}
+
 /**
  * A request is known by (session, slot, seq). A session has many slots. In each, requests are numbered upwards,
  * and one is in progress at a time. The newest reply of a slot is remembered until the next request uses the
@@ -372,6 +377,15 @@ export interface AdvanceSchedules {
   readonly schedules: readonly ScheduleAdvance[]
 }
 
+/**
+ * The leader lets each of these steady sessions expire one TTL after the cluster time at which it last heard from
+ * it.
+ */
+export interface SetDeadlines {
+  readonly op: 'setDeadlines'
+  readonly sessions: readonly OverdueSession[]
+}
+
 /** Deletes the records of those keys that are done. The reply counts them: 0 if it is repeated. */
 export interface ForgetResults {
   readonly op: 'forgetResults'
@@ -600,6 +614,7 @@ export type Command =
   | OpenOperator
   | RevokeCertificates
   | AdvanceSchedules
+  | SetDeadlines
   | ForgetResults
   | Acquire
   | Release
@@ -734,6 +749,10 @@ export function writeScheduleAdvance(value: ScheduleAdvance): unknown[] {
   return [value.name, value.dueMs, value.times, value.firstMissedMs, value.lastMissedMs, value.isAbandoned]
 }
 
+export function writeOverdueSession(value: OverdueSession): unknown[] {
+  return [value.session, value.heardAt]
+}
+
 export function writeMode(value: Mode): unknown[] {
   switch (value.kind) {
     case 'exclusive':
@@ -818,6 +837,8 @@ export function writeCommand(value: Command): unknown[] {
       return writeRevokeCertificates(value)
     case 'advanceSchedules':
       return [16, value.wallMs, value.schedules.map(writeScheduleAdvance)]
+    case 'setDeadlines':
+      return [17, value.sessions.map(writeOverdueSession)]
     case 'forgetResults':
       return writeForgetResults(value)
     case 'acquire':
@@ -1329,6 +1350,14 @@ export function readScheduleAdvance(tuple: unknown): ScheduleAdvance | undefined
   return { name, dueMs, times, firstMissedMs, lastMissedMs, isAbandoned }
 }
 
+export function readOverdueSession(tuple: unknown): OverdueSession | undefined {
+  if (!Array.isArray(tuple)) return undefined
+  const session = tuple[0]
+  const heardAt = tuple[1]
+  if (tuple.length !== 2 || typeof session !== 'number' || typeof heardAt !== 'number') return undefined
+  return { session, heardAt }
+}
+
 export function readMode(tuple: unknown): Mode | undefined {
   if (!Array.isArray(tuple)) return undefined
   switch (tuple[0]) {
@@ -1482,6 +1511,8 @@ export function readCommand(tuple: unknown): Command | undefined {
       return readRevokeCertificates(tuple)
     case 16:
       return readAdvanceSchedules(tuple)
+    case 17:
+      return readSetDeadlines(tuple)
     case 20:
       return readForgetResults(tuple)
     case 64:
@@ -1730,6 +1761,12 @@ function readAdvanceSchedules(tuple: readonly unknown[]): AdvanceSchedules | und
   const schedules = readList(tuple[2], readScheduleAdvance)
   if (tuple.length !== 3 || typeof wallMs !== 'number' || schedules === undefined) return undefined
   return { op: 'advanceSchedules', wallMs, schedules }
+}
+
+function readSetDeadlines(tuple: readonly unknown[]): SetDeadlines | undefined {
+  const sessions = readList(tuple[1], readOverdueSession)
+  if (tuple.length !== 2 || sessions === undefined) return undefined
+  return { op: 'setDeadlines', sessions }
 }
 
 function readForgetResults(tuple: readonly unknown[]): ForgetResults | undefined {
@@ -2504,6 +2541,13 @@ export function checkScheduleAdvanceFields(value: ScheduleAdvance): Refused | un
   )
 }
 
+export function checkOverdueSessionFields(value: OverdueSession): Refused | undefined {
+  return (
+    checkInteger('session', value.session, 1, Number.MAX_SAFE_INTEGER) ??
+    checkInteger('heard_at', value.heardAt, 0, Number.MAX_SAFE_INTEGER)
+  )
+}
+
 export function checkRequestIdFields(value: RequestId): Refused | undefined {
   return (
     checkSessionAndKeyFields(value) ??
@@ -2609,6 +2653,8 @@ export function checkCommandFields(value: Command): Refused | undefined {
       return checkRevokeCertificatesFields(value)
     case 'advanceSchedules':
       return checkAdvanceSchedulesFields(value)
+    case 'setDeadlines':
+      return checkSetDeadlinesFields(value)
     case 'forgetResults':
       return checkForgetResultsFields(value)
     case 'acquire':
@@ -2751,6 +2797,10 @@ export function checkAdvanceSchedulesFields(value: AdvanceSchedules): Refused | 
     checkInteger('wall_ms', value.wallMs, 0, Number.MAX_SAFE_INTEGER) ??
     checkEach('schedules', value.schedules, 0, 128, checkScheduleAdvanceFields)
   )
+}
+
+export function checkSetDeadlinesFields(value: SetDeadlines): Refused | undefined {
+  return checkEach('sessions', value.sessions, 1, 2_000, checkOverdueSessionFields)
 }
 
 export function checkForgetResultsFields(value: ForgetResults): Refused | undefined {
@@ -2929,6 +2979,7 @@ export const COMMAND_LEVELS: Readonly<Record<Command['op'], number>> = {
   openOperator: 5,
   revokeCertificates: 5,
   advanceSchedules: 8,
+  setDeadlines: 8,
   forgetResults: 8,
   acquire: 1,
   release: 1,
@@ -2969,6 +3020,7 @@ export const COMMAND_SIZES: Readonly<Record<number, readonly number[]>> = {
   14: [0, 0, 0, 0, 5],
   15: [0, 0, 0, 0, 8],
   16: [0, 0, 0, 0, 0, 0, 0, 3],
+  17: [0, 0, 0, 0, 0, 0, 0, 2],
   20: [0, 0, 0, 0, 0, 0, 0, 5],
   64: [19, 19, 19, 19, 19, 19, 20, 21],
   65: [9, 9, 9, 9, 9, 9, 9, 10],

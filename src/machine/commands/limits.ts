@@ -186,6 +186,8 @@ const LEVEL_8 = {
   runMessageLengthMax: 200,
   /** A run is reserved for this long for the host that was told to ask again. */
   reservationMs: 2_000,
+  /** Steady sessions that one command gives a deadline. */
+  deadlinesMax: 2_000,
   /** A run that has not begun this long after its time is skipped. */
   runLateMsMax: 60 * 60 * 1000,
   /** A schedule is overdue this long after a time that has had no run. */

@@ -218,7 +218,9 @@ function checkSession(machine: Machine, session: Session): void {
   const isScheduled =
     session.ended === '' ? expiries.has(expiry) : sessions.endings.has(expiry) && expiry.at <= at
   assert(isScheduled, 'each session will expire, or is being removed', { id })
-  const expiryMax = session.use === 'key' && session.ttlMs === 0 ? NEVER : at + session.ttlMs
+  const mayBeSteady = machine.rules.hasSteadySessions && (session.use === 'client' || session.use === 'lease')
+  const isEndless = mayBeSteady ? expiry.at === NEVER : session.use === 'key' && session.ttlMs === 0
+  const expiryMax = isEndless ? NEVER : at + session.ttlMs
   assert(expiry.at <= expiryMax, 'no session lives longer than its TTL from now', { id })
   const claims = [...session.claims]
   const { placeBySize } = session

@@ -1,4 +1,5 @@
 /** What people and tools see of the machine. Views are copies, which never change. They have no leftovers. */
+
 import { workOfName } from '../backlog/budget.js'
 import type { ClaimLifecycle } from '../claims/claim-lifecycle.js'
 import { type ClaimValues, valuesOf } from '../claims/claim-values.js'
@@ -12,6 +13,7 @@ import {
   type Queue,
   type Queues,
 } from '../names/queues.js'
+import { lifetimeOf, type SessionLifetime } from '../sessions/renewals.js'
 import { isOver, type Session, type Sessions } from '../sessions/sessions.js'
 
 /** What views are made from. */
@@ -25,10 +27,8 @@ type State = Readonly<
 /** Skipping this many leftovers takes as long as skipping a hidden name. */
 const LEFTOVERS_PER_NAME = 32
 
-export interface ClaimView extends ClaimValues {
+export interface ClaimView extends ClaimValues, SessionLifetime {
   readonly sessionLabel: string
-  /** Cluster clock: when its session expires, unless it is renewed. */
-  readonly expiresAt: number
 }
 
 /** Lists have the first `LIMITS.claimsShownMax` claims; counts are complete. Times are cluster times in ms. */
@@ -61,7 +61,7 @@ export interface ViewPage<View> {
 
 export type ClaimListKind = 'holders' | 'waiters' | 'members'
 
-export interface SessionView {
+export interface SessionView extends SessionLifetime {
   readonly session: SessionId
   readonly label: string
   /** '' for a client without a credential. */
@@ -69,7 +69,6 @@ export interface SessionView {
   readonly ttlMs: number
   /** Cluster clock. */
   readonly openedAt: number
-  readonly expiresAt: number
   /** Held and waiting. */
   readonly claimCount: number
   readonly heldCount: number
@@ -145,7 +144,7 @@ export function viewSession(session: Session, state: State): SessionView {
     user: session.principal.name,
     ttlMs: session.ttlMs,
     openedAt: session.openedAt,
-    expiresAt: session.expiry.at,
+    ...lifetimeOf(session),
     claimCount: session.claims.size - lost,
     heldCount: session.claims.heldCount - lost,
   }
@@ -303,5 +302,5 @@ function firstOf(claims: Iterable<Claim>, view: (claim: Claim) => ClaimView): Cl
 }
 
 function viewClaim(claim: Claim, session: Session): ClaimView {
-  return { ...valuesOf(claim), sessionLabel: session.label, expiresAt: session.expiry.at }
+  return { ...valuesOf(claim), sessionLabel: session.label, ...lifetimeOf(session) }
 }

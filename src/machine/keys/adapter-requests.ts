@@ -11,6 +11,7 @@ import { DEFAULT_ACQUIRE_OPTIONS, DEFAULT_MODE } from '../commands/generated.js'
 import * as refusals from '../commands/refusals.js'
 import type { Claim } from '../names/queues.js'
 import type { KeyFields } from '../records/generated.js'
+import { renew } from '../sessions/renewals.js'
 import { isOver, NEVER, type Session } from '../sessions/sessions.js'
 import { denialOfSteps } from './key-permissions.js'
 import type { KeyViews } from './key-views.js'
@@ -31,7 +32,7 @@ export class AdapterRequests {
   /** Each request renews the session, so that a node needs no timer for it. */
   perform(adapter: Session, request: Swap | GrantLease): CommandReply {
     if (adapter.use !== 'adapter') return refusals.UNSUPPORTED
-    this.#lifecycle.sessions.renew(adapter, this.#lifecycle.at)
+    renew(this.#lifecycle, adapter)
     if (this.#lifecycle.at > (request.notAfter ?? NEVER)) return refusals.TOO_LATE
     return request.op === 'swap' ? this.#swap(adapter, request) : this.#grantLease(adapter, request)
   }

@@ -9,19 +9,18 @@ import type { Token } from '../commands/command.js'
 import { LIMITS } from '../commands/limits.js'
 import type { Claim, LinkedClaims, Queue, QueuePlace } from '../names/queues.js'
 import type { KeyFields } from '../records/generated.js'
+import { lifetimeOf, type SessionLifetime } from '../sessions/renewals.js'
 import { SEEN } from './steps.js'
 
 const PASSED_MAX = 128
 
-export interface KeyView extends KeyFields {
+export interface KeyView extends KeyFields, SessionLifetime {
   readonly data: string
   /** Undefined while it waits. */
   readonly token: Token | undefined
   readonly user: string
   /** '' if it has none. */
   readonly lease: string
-  /** Cluster clock; `NEVER` without a TTL. */
-  readonly expiresAt: number
 }
 
 export interface QueueKeyRange {
@@ -130,7 +129,8 @@ export class KeyViews {
   }
 
   #view({ keyed, data, token, session }: Claim): KeyView {
-    const { principal, lease, expiry } = this.#state.sessions.get(session)!
+    const owner = this.#state.sessions.get(session)!
+    const { principal, lease } = owner
     const { key, createRevision, modRevision, version, isBinary } = keyed!
     const user = principal.name
     return {
@@ -143,7 +143,7 @@ export class KeyViews {
       token,
       user,
       lease,
-      expiresAt: expiry.at,
+      ...lifetimeOf(owner),
     }
   }
 }

@@ -183,6 +183,7 @@ export const RECORD = union(
           use: [choice('client', 'adapter', 'lease', 'key', 'operator'), 'See `Session`.'],
           lease: [TEXT, "Its id if it is a lease; otherwise ''."],
         },
+        8: { renewedAt: [NUMBER, 'See `Session`.'] },
       },
     },
     slot: {

@@ -285,6 +285,8 @@ export interface SessionRecord {
   readonly use: 'client' | 'adapter' | 'lease' | 'key' | 'operator'
   /** Its id if it is a lease; otherwise ''. */
   readonly lease: string
+  /** See `Session`. */
+  readonly renewedAt: number
   readonly principal: Principal
 }
 
@@ -804,6 +806,7 @@ function writeSessionRecord(value: SessionRecord): unknown[] {
     value.ended === '' &&
     value.use === 'client' &&
     value.lease === '' &&
+    value.renewedAt === 0 &&
     (value.principal === DEFAULT_PRINCIPAL ||
       (value.principal.name === '' && value.principal.roles.length === 0))
   )
@@ -816,7 +819,7 @@ function writeSessionRecord(value: SessionRecord): unknown[] {
       value.openedAt,
       writeRecordedDeadline(value.expiry),
     ]
-  if (value.use === 'client' && value.lease === '')
+  if (value.use === 'client' && value.lease === '' && value.renewedAt === 0)
     return [
       2,
       value.id,
@@ -829,6 +832,22 @@ function writeSessionRecord(value: SessionRecord): unknown[] {
       value.ended,
       value.principal.name,
       value.principal.roles,
+    ]
+  if (value.renewedAt === 0)
+    return [
+      2,
+      value.id,
+      value.key,
+      value.ttlMs,
+      value.label,
+      value.openedAt,
+      writeRecordedDeadline(value.expiry),
+      value.losses.map(writeNotice),
+      value.ended,
+      value.principal.name,
+      value.principal.roles,
+      value.use,
+      value.lease,
     ]
   return [
     2,
@@ -844,6 +863,7 @@ function writeSessionRecord(value: SessionRecord): unknown[] {
     value.principal.roles,
     value.use,
     value.lease,
+    value.renewedAt,
   ]
 }
 
@@ -1842,6 +1862,7 @@ function readSessionRecord(tuple: readonly unknown[]): SessionRecord | undefined
       ended: '',
       use: 'client',
       lease: '',
+      renewedAt: 0,
       principal: DEFAULT_PRINCIPAL,
     }
   const losses = readList(tuple[7], readNotice)
@@ -1868,16 +1889,34 @@ function readSessionRecord(tuple: readonly unknown[]): SessionRecord | undefined
       ended,
       use: 'client',
       lease: '',
+      renewedAt: 0,
       principal: name === '' && roles.length === 0 ? DEFAULT_PRINCIPAL : { name, roles },
     }
   const use = tuple[11]
   const lease = tuple[12]
   if (
-    tuple.length !== 13 ||
     (use !== 'client' && use !== 'adapter' && use !== 'lease' && use !== 'key' && use !== 'operator') ||
     typeof lease !== 'string'
   )
     return undefined
+  if (tuple.length === 13)
+    return {
+      kind: 'session',
+      id,
+      key,
+      ttlMs,
+      label,
+      openedAt,
+      expiry,
+      losses,
+      ended,
+      use,
+      lease,
+      renewedAt: 0,
+      principal: name === '' && roles.length === 0 ? DEFAULT_PRINCIPAL : { name, roles },
+    }
+  const renewedAt = tuple[13]
+  if (tuple.length !== 14 || typeof renewedAt !== 'number') return undefined
   return {
     kind: 'session',
     id,
@@ -1890,6 +1929,7 @@ function readSessionRecord(tuple: readonly unknown[]): SessionRecord | undefined
     ended,
     use,
     lease,
+    renewedAt,
     principal: name === '' && roles.length === 0 ? DEFAULT_PRINCIPAL : { name, roles },
   }
 }

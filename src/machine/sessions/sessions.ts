@@ -44,7 +44,7 @@ import { SessionClaims } from './session-claims.js'
 import { RESERVED_SESSIONS } from './session-uses.js'
 import { toStored } from './stored-replies.js'
 
-/** The expiry of a key without a TTL. */
+/** The expiry of a key without a TTL, and of a steady session. */
 export const NEVER = Number.MAX_SAFE_INTEGER
 
 export interface Session extends Bookkeeping {
@@ -64,6 +64,8 @@ export interface Session extends Bookkeeping {
   readonly openedAt: number
   /** The session is over as soon as the cluster time reaches it, at that very millisecond. */
   readonly expiry: Deadline
+  /** When the last renewal of a steady session was logged; 0 for other sessions. */
+  renewedAt: number
   /** Set when its end is reported. Its claims and slots are removed after that, in steps. */
   ended: '' | 'expired' | 'closed'
   /** Its place in `Sessions.endedBySize`. */
@@ -171,7 +173,7 @@ export class Sessions {
   }
 
   /**
-   * Repeated with the same key while the session lives, it renews the session and returns it as it was opened: id and
+   * Repeated with the same key while the session lives, it returns the session as it was opened: id and
    * TTL of the first request count. Its credential may have got other roles since.
    */
   open(command: OpenSession, at: number, quota: UserQuota, leftovers: SessionCounting): CommandReply {
@@ -179,7 +181,7 @@ export class Sessions {
     const isKnown = known !== undefined && !isOver(known, at)
     const { key, ttlMs, label, principal } = command
     const refused = isKnown
-      ? this.#reopen(known, command, at)
+      ? this.#reopen(known, command)
       : this.checkRoom(principal.name, 1, quota, leftovers)
     if (refused !== undefined) return refused
     const session = isKnown
@@ -211,9 +213,8 @@ export class Sessions {
     return limitReached('sessions of this user', quota.sessions, 'close some first')
   }
 
-  #reopen(session: Session, { principal }: OpenSession, at: number): Refused | undefined {
+  #reopen(session: Session, { principal }: OpenSession): Refused | undefined {
     if (session.principal.name !== principal.name) return SESSION_FOREIGN
-    this.renew(session, at)
     this.setPrincipal(session, principal)
     return undefined
   }
@@ -228,22 +229,14 @@ export class Sessions {
 
   /** The key of this session expires this long after `at`; 0: never. */
   setTtl(session: Session, ttlMs: number, at: number): void {
-    this.#dirtyRecords.touch(session)
+    this.setExpiry(session, ttlMs === 0 ? NEVER : at + ttlMs, 0)
     session.ttlMs = ttlMs
-    this.#deadlines.move(session.expiry, ttlMs === 0 ? NEVER : at + ttlMs)
   }
 
-  /** Renews the session if that is allowed. Returns its TTL then, and otherwise 0. */
-  keepAlive(id: SessionId, key: number, at: number): number {
-    const session = this.#byId.get(id)
-    if (session === undefined || session.key !== key || !isRenewable(session, at)) return 0
-    this.renew(session, at)
-    return session.ttlMs
-  }
-
-  renew(session: Session, at: number): void {
+  setExpiry(session: Session, expiresAt: number, renewedAt: number): void {
     this.#dirtyRecords.touch(session)
-    this.#deadlines.move(session.expiry, at + session.ttlMs)
+    session.renewedAt = renewedAt
+    this.#deadlines.move(session.expiry, expiresAt)
   }
 
   recordLoss(session: Session, notice: Notice): void {
@@ -379,6 +372,7 @@ export class Sessions {
       label,
       openedAt: at,
       expiry: { at: expiresAt },
+      renewedAt: 0,
       losses: [],
       ended: '',
       principal,
@@ -444,6 +438,7 @@ export class Sessions {
       label,
       openedAt,
       expiry: deadlines.add('session', id, expiry.at),
+      renewedAt: record.renewedAt,
       ended,
       placeBySize: undefined,
       slots: new PagedMap(),

@@ -60,7 +60,6 @@ const DATA = expect('a directory that only this node uses, for example /var/lib/
 const TLS = expect('the directory with the certificates of this node, or leave it out')
 const PRIORITY = expect('a whole number from 0 (lead only if no other node can) to 100, or leave it out')
 const TICK_MS = expect('milliseconds from 1 to 100 (10 is the default)')
-const ALLOWANCE_MS = expect('milliseconds from 250 to 3600000 (250 is the default)')
 const TICKS = expect('a whole number of ticks, 1 or more')
 const CHECKPOINT_MIB = expect('a whole number of MiB from 1 to 16 (2 is the default)')
 const RENEWALS_MAX = expect('a whole number from 100 to 3000000 (15000 is the default)')
@@ -124,7 +123,6 @@ export const DEFAULT_TIMING = {
   tickMs: 10,
   heartbeatTicks: 6,
   electionTicks: 60,
-  failoverAllowanceMs: 250,
 } as const
 
 const timing = section(
@@ -145,14 +143,8 @@ const timing = section(
       .describe(
         'An election begins after one to two times this many ticks of silence. It must exceed twice `heartbeatTicks`.',
       ),
-    failoverAllowanceMs: between(250, 3_600_000, ALLOWANCE_MS)
-      .meta({ kind: 'milliseconds' })
-      .default(DEFAULT_TIMING.failoverAllowanceMs)
-      .describe(
-        'How much a change of the leader may delay an expiry, in addition to 1 % of the TTL. With more, an idle cluster writes less.',
-      ),
   },
-  'any of tickMs, heartbeatTicks, electionTicks, failoverAllowanceMs, or leave it out',
+  'any of tickMs, heartbeatTicks, electionTicks, or leave it out',
 )
 
 /** With 20,000 acquires and releases a second, there is about one checkpoint a second. */

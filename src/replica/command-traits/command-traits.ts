@@ -111,6 +111,7 @@ const TRAITS: { readonly [C in Command as C['op']]: CommandTraits<C> } = {
   setMemberAddresses: OF_LEADER,
   forgetMember: OF_LEADER,
   advanceSchedules: OF_LEADER,
+  setDeadlines: OF_LEADER,
   registerDisk: OF_NODE,
   setAccessPolicy: {
     ...SMALL,

@@ -13,6 +13,8 @@ export type NodeItem =
   | LowItem
   | PreferenceItem
   | WallClockItem
+  | RenewItem
+  | RenewedItem
   | MemberRequestItem
   | MemberReplyItem
   | SnapshotItem
@@ -35,6 +37,23 @@ export interface DurableIndexItem {
 export interface WallClockItem {
   readonly kind: 'wall_clock'
   readonly wallMs: number
+}
+
+/** The sender asks the leader to note the renewals of these steady sessions: see `src/replica/renewals`. May be lost. */
+export interface RenewItem {
+  readonly kind: 'renew'
+  readonly number: number
+  readonly sessions: readonly number[]
+}
+
+/** The answer to the request with this number. May be lost. */
+export interface RenewedItem {
+  readonly kind: 'renewed'
+  readonly number: number
+  /** The read index. It is 0 if the leader could not confirm its leadership, and has then renewed nothing. */
+  readonly index: LogIndex
+  /** The sessions that it has not renewed. */
+  readonly refused: readonly number[]
 }
 
 export type Resource = 'disk' | 'memory'

@@ -4,7 +4,6 @@ import type { Command, CommandReply } from '../../machine/commands/command.js'
 import type { Clock, Timer } from '../../platform/clock.js'
 import { TURN_BUDGET_MS } from '../../platform/work-queue.js'
 import type { AppliedEntry } from '../applier.js'
-import { withWait } from '../batch-wait.js'
 import { mayGainWeight, traitsOf, weightOf } from '../command-traits/command-traits.js'
 import { groupOf } from '../command-traits/lanes.js'
 import { encodeCommands } from '../payload.js'
@@ -13,7 +12,6 @@ import type { Transport } from '../ports/transport.js'
 import type { Replica } from '../replica.js'
 import { queuesAfterHandover, SHARE_BATCH_MS } from './handover.js'
 import { RenewalQueue } from './renewal-queue.js'
-import { RENEWAL_WAIT_MS_MAX, renewalWaitMs } from './renewal-wait.js'
 import { SendWindow } from './send-window.js'
 
 /** Gets the reply to a command, once, synchronously when this node has applied it. `queued` is such a reply, too. */
@@ -26,7 +24,7 @@ export interface ReplyListener {
 export interface ProposalsParts {
   readonly self: NodeId
   readonly replica: Replica
-  readonly transport: Transport & { roundTripsMs(): ReadonlyMap<NodeId, number> }
+  readonly transport: Transport
   readonly clock: Clock
   /** Number of the first command, from 1. Random, so that a reply to an earlier process of this node is not taken for one to this process. */
   readonly firstNumber: number
@@ -39,7 +37,7 @@ export interface ProposalLimits {
   readonly heldBytesMax: number
   /** Commands that have been sent and not yet applied; renewals have as much again, so that neither keeps the other out. */
   readonly windowBytes: number
-  /** See `renewalWaitMs`. It is 0 where time does not pass by itself. */
+  /** How long a renewal may wait for others: see `UnloggedRenewals`. It is 0 where time does not pass by itself. */
   readonly renewalWaitMsMax: number
 }
 
@@ -52,7 +50,8 @@ export const PROPOSAL_LIMITS: ProposalLimits = {
   heldBytesMax: HELD_BYTES_MAX,
   /** 1,024 small commands, which a leader takes within some 25 ms. For slower ones, see `SendWindow`. */
   windowBytes: 512 * 1024,
-  renewalWaitMsMax: RENEWAL_WAIT_MS_MAX,
+  /** Clients suspect a node that leaves a renewal unanswered for a tenth of the TTL, or for 500 ms. */
+  renewalWaitMsMax: 200,
 }
 
 /** For a node with this much heap. */
@@ -70,11 +69,6 @@ const BATCH_WEIGHT = 64 * 1024
 export const BATCHES_MAX_WITH_WORK_LEFT = PROPOSAL_LIMITS.windowBytes / BATCH_WEIGHT
 /** While a checkpoint is overdue, a node sends small batches, and only this much, encoded. Renewals are exempt. */
 const PACED = { batchWeight: 16 * 1024, bytesPerMs: 1024 } as const
-/**
- * Renewals wait only while those in flight fill at most this part of their window. That is about 100, which are worth a write, and
- * fewer than one etcd stream may have in progress. So waiting never limits their rate.
- */
-const WAITING_SHARE = 1 / 10
 /** How often to look for batches that may have been lost. */
 const REPEAT_MS = 1_000
 
@@ -82,8 +76,6 @@ interface Submitted {
   readonly command: Command
   readonly listener: ReplyListener
   readonly isWeightFinal: boolean
-  /** It may wait for another entry, if it has its reply by then. It is 0 if it may not wait. */
-  readonly dueMs: number
 }
 
 /** The commands of one kind: those that wait to be sent, and how much is in flight. */
@@ -148,21 +140,15 @@ export class Proposals {
     return this.#queues.reduce((bytes, { waiting, pendingBytes }) => bytes + waiting.bytes + pendingBytes, 0)
   }
 
-  /**
-   * False: too much waits here, or in the lane of this session. Nothing was taken, and the request may be repeated as it is.
-   * A renewal waits for another entry for at most `waitMsMax`.
-   */
-  submit(command: Command, listener: ReplyListener, waitMsMax = 0): boolean {
+  /** False: too much waits here, or in the lane of this session. Nothing was taken, and the request may be repeated as it is. */
+  submit(command: Command, listener: ReplyListener): boolean {
     if (this.#stopped) return false
-    const { replica, limits, clock } = this.#parts
+    const { replica, clock } = this.#parts
     const { machine } = replica
     const traits = traitsOf(command)
     const lane = traits.lane(command, machine)
     const bytes = weightOf(command, machine)
-    const waitMs =
-      waitMsMax > 0 ? Math.min(waitMsMax, limits.renewalWaitMsMax, renewalWaitMs(command, replica)) : 0
-    const dueMs = waitMs > 0 ? clock.nowMs() + waitMs : 0
-    const submitted = { command, listener, isWeightFinal: !mayGainWeight(command, machine), dueMs }
+    const submitted = { command, listener, isWeightFinal: !mayGainWeight(command, machine) }
     const isTaken = traits.isUrgent(command)
       ? this.#urgent.waiting.push(groupOf(lane, machine), lane, submitted, bytes)
       : this.#normal.waiting.push(lane, submitted, bytes)
@@ -280,7 +266,6 @@ export class Proposals {
     const listeners: ReplyListener[] = []
     const { machine } = this.#parts.replica
     let bytes = 0
-    let dueMs = Number.POSITIVE_INFINITY
     for (let looked = 0; looked < BATCH_COMMANDS_MAX && bytes < roomBytes; looked++) {
       const taken = queue.waiting.take()
       if (taken === undefined) break
@@ -288,20 +273,13 @@ export class Proposals {
       if (listener.isGone && traitsOf(command).isDroppable(command)) continue
       commands.push(command)
       listeners.push(listener)
-      dueMs = Math.min(dueMs, taken.item.dueMs)
       bytes += isWeightFinal ? taken.bytes : weightOf(command, machine)
       if (!isWeightFinal && traitsOf(command).isClaimUnknown(command, machine)) break
     }
     if (commands.length === 0) return 0
     const batch = this.#batchOf(commands)
-    const mayWait = dueMs > 0 && queue.pendingBytes + bytes <= queue.window.bytes * WAITING_SHARE
-    this.#track(queue, batch, listeners, bytes, mayWait ? this.#leftAtLeaderMs(dueMs) : 0)
+    this.#track(queue, batch, listeners, bytes)
     return batch.commands.length
-  }
-
-  #leftAtLeaderMs(dueMs: number): number {
-    const { clock, transport, replica } = this.#parts
-    return dueMs - clock.nowMs() - (transport.roundTripsMs().get(replica.status.leader) ?? 0)
   }
 
   #sendAlone(command: Command, batch: ProposalBatch, listener: ReplyListener): void {
@@ -321,28 +299,22 @@ export class Proposals {
     return { ...batch, first: -batch.first }
   }
 
-  #track(
-    queue: SendQueue,
-    batch: ProposalBatch,
-    listeners: readonly ReplyListener[],
-    bytes: number,
-    waitMs = 0,
-  ): void {
+  #track(queue: SendQueue, batch: ProposalBatch, listeners: readonly ReplyListener[], bytes: number): void {
     const pending = { queue, batch, bytes, listeners, sentAtMs: 0, timeoutMs: REPEAT_MS }
     queue.pendingBytes += bytes
     queue.pendingBatches++
     this.#pending.set(batch.first, pending)
-    this.#send(pending, withWait(batch, waitMs))
+    this.#send(pending)
     this.#repeatLater()
   }
 
-  /** A batch that is sent again does not wait again. */
-  #send(pending: PendingBatch, batch = pending.batch): void {
+  #send(pending: PendingBatch): void {
+    const { batch } = pending
     const { replica, transport, self, clock } = this.#parts
     const { leader } = replica.status
     pending.sentAtMs = clock.nowMs()
     if (leader === self) replica.propose(batch)
-    else if (isOfLeader(pending.batch)) this.#drop(pending.batch.first, pending)
+    else if (isOfLeader(batch)) this.#drop(batch.first, pending)
     else if (leader !== NOBODY) transport.send(leader, { kind: 'forward', batch })
   }
 

@@ -1,7 +1,7 @@
 import type { Clock } from '../../platform/clock.js'
 import type { ConnectedClient } from '../access/caller.js'
 
-/** A renewal spends at most this part of its caller's time on waiting for another entry. */
+/** A renewal spends at most this part of its caller's time on waiting for others. */
 const WAIT_SHARE = 1 / 10
 /** A call that comes this soon after a reply has probably waited for that reply. */
 const IN_A_ROW_MS = 100

@@ -10,36 +10,44 @@ import { reservedNameRefusal } from './reserved-names.js'
 
 /**
  * Proposes a command, or returns a refusal. If there is no room, that is always `BUSY`, which invites a retry: the command may be a copy
- * of one in the log, and only the state machine knows the reply to that. A renewal may wait up to `waitMsMax` for another entry.
+ * of one in the log, and only the state machine knows the reply to that. A renewal with a `waitMsMax` may bypass the log, and wait that long
+ * for others.
  */
 export function submit(
   {
     reserves,
     proposals,
+    unloggedRenewals,
     replica,
     lateRenewals,
     sessionBudget,
     levelProblem,
   }: Pick<
     ServiceContext,
-    'reserves' | 'proposals' | 'replica' | 'lateRenewals' | 'sessionBudget' | 'levelProblem'
+    | 'reserves'
+    | 'proposals'
+    | 'unloggedRenewals'
+    | 'replica'
+    | 'lateRenewals'
+    | 'sessionBudget'
+    | 'levelProblem'
   >,
   command: Command,
   client: ReplyListener,
-  waitMsMax = 0,
+  waitMsMax?: number,
 ): RefusalError | undefined {
   const reserved = reservedNameRefusal(command)
   if (reserved !== undefined) return reserved
   const traits = traitsOf(command)
   const { machine } = replica
   for (const { session } of traits.renewedSessions(command)) lateRenewals.onRenewal(session)
+  if (waitMsMax !== undefined && unloggedRenewals.submit(command, client, waitMsMax)) return undefined
   const noRoom = traits.relieves(command, machine) ? undefined : shortageRefusal(reserves, command, machine)
   if (noRoom !== undefined) return noRoom
   const listener = machine.level < machine.levelMax ? explainingLevel(client, levelProblem) : client
   const reservation = sessionBudget.reserve(command, listener)
   if (reservation instanceof RefusalError) return reservation
-  if (proposals.submit(withinMemory(command, reserves, machine), reservation ?? listener, waitMsMax))
-    return undefined
+  if (proposals.submit(withinMemory(command, reserves, machine), reservation ?? listener)) return undefined
   reservation?.release()
   return tooManyInProgress()
 }

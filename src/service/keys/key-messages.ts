@@ -5,7 +5,7 @@ import { LIMITS } from '../../machine/commands/limits.js'
 import { limitReached } from '../../machine/commands/refusals.js'
 import { denialOfKey } from '../../machine/keys/key-permissions.js'
 import type { KeyView } from '../../machine/keys/key-views.js'
-import { NEVER } from '../../machine/sessions/sessions.js'
+import { ttlLeftMs } from '../../machine/sessions/renewals.js'
 import {
   ABSENT,
   KEY_LIMITS,
@@ -139,7 +139,7 @@ class KeyReader {
   }
 
   #state(view: KeyView, isShown: boolean): KeyState {
-    const { key, modRevision, createRevision, version, token, expiresAt } = view
+    const { key, modRevision, createRevision, version, token } = view
     return {
       key,
       modRevision,
@@ -149,7 +149,7 @@ class KeyReader {
       isGranted: token !== undefined,
       token: isShown ? (token ?? 0) : 0,
       lease: isShown ? view.lease : '',
-      ttlLeftMs: expiresAt === NEVER ? undefined : Math.max(0, expiresAt - this.#now),
+      ttlLeftMs: ttlLeftMs(view, this.#now),
       isOwn: view.user === this.#principal.name,
     }
   }

@@ -1,5 +1,6 @@
 import { LEASE_FOREIGN } from '../../machine/commands/refusals.js'
 import type { ReadonlySession } from '../../machine/readonly-machine.js'
+import { lifetimeOf, ttlLeftMs } from '../../machine/sessions/renewals.js'
 import { isOver } from '../../machine/sessions/sessions.js'
 import {
   type GrantLeaseRequest,
@@ -75,7 +76,7 @@ export class Leases {
         revision: replica.machine.revision,
         lease,
         ttlMs: session?.ttlMs ?? 0,
-        ttlLeftMs: Math.max(0, (session?.expiry.at ?? 0) - replica.clusterNow()),
+        ttlLeftMs: session === undefined ? 0 : ttlLeftMs(lifetimeOf(session), replica.clusterNow())!,
         keys: session === undefined ? [] : replica.machine.keys.ofSession(session.id, KEY_LIMITS.listedMax),
       })
     })
@@ -105,7 +106,10 @@ export class Leases {
     { id, key }: ReadonlySession,
     caller: Caller,
   ): Promise<boolean> {
-    return (await propose(this.#servedClients, caller, { op, session: id, key })).kind !== 'refused'
+    const reply = await propose(this.#servedClients, caller, { op, session: id, key })
+    // A client would take any other refusal for the end of its lease.
+    if (reply.kind === 'refused' && reply.code === 'BUSY') throw RefusalError.of(reply)
+    return reply.kind !== 'refused'
   }
 
   #open(lease: LeaseId): ReadonlySession | undefined {

@@ -3,7 +3,7 @@
 import type { ClaimView, NameView, SessionView } from '../../machine/inspection/views.js'
 import type { NameChange } from '../../machine/names/name-change.js'
 import type { ReadonlyMachine } from '../../machine/readonly-machine.js'
-import { NEVER } from '../../machine/sessions/sessions.js'
+import { lifetimeOf, ttlLeftMs } from '../../machine/sessions/renewals.js'
 import {
   ChangeKind,
   type ClaimChange,
@@ -74,12 +74,13 @@ const INTERVENTION_KINDS = {
 /** `isShown`: whether the client may see this name of the claim. */
 export function claimState(claim: ClaimView, now: number, isShown: (name: string) => boolean): ClaimState {
   const { mode } = claim
+  const ttlMs = ttlLeftMs(claim, now)
   const [permits, capacity] = mode.kind === 'permits' ? [mode.permits, mode.capacity] : [0, 0]
   return {
     id: claim.id,
     sessionId: claim.session,
     sessionLabel: claim.sessionLabel,
-    ttlLeftMs: claim.expiresAt === NEVER ? 0 : leftMs(claim.expiresAt, now),
+    ttlLeftMs: ttlMs ?? 0,
     names: claim.names.filter(isShown),
     mode: claim.isOnce ? ClaimMode.ONCE : CLAIM_MODES[mode.kind],
     token: claim.token ?? 0,
@@ -93,7 +94,7 @@ export function claimState(claim: ClaimView, now: number, isShown: (name: string
     permitNumbers: [...claim.permitNumbers],
     holdCount: claim.holdCount,
     traceParent: claim.traceParent,
-    neverExpires: claim.expiresAt === NEVER || undefined,
+    neverExpires: ttlMs === undefined || undefined,
   }
 }
 
@@ -113,7 +114,8 @@ export function changeState(
 ): ClaimChange {
   const { revision, kind, reason, claim } = change
   const session = machine.sessions.get(claim.session)
-  const view = { ...claim, sessionLabel: session?.label ?? '', expiresAt: session?.expiry.at ?? now }
+  const lifetime = session === undefined ? { expiresAt: now } : lifetimeOf(session)
+  const view = { ...claim, sessionLabel: session?.label ?? '', ...lifetime }
   return {
     revision,
     kind: CHANGE_KINDS[kind],
@@ -142,12 +144,12 @@ const LEAVE_REASONS = {
 } as const
 
 export function sessionState(view: SessionView, now: number, showsUser: boolean): SessionState {
-  const { session: id, label, user, ttlMs, openedAt, expiresAt, claimCount, heldCount } = view
+  const { session: id, label, user, ttlMs, openedAt, claimCount, heldCount } = view
   return {
     id,
     label,
     ttlMs,
-    ttlLeftMs: leftMs(expiresAt, now),
+    ttlLeftMs: ttlLeftMs(view, now) ?? 0,
     ageMs: Math.max(0, now - openedAt),
     heldCount,
     waitingCount: claimCount - heldCount,

@@ -10,10 +10,7 @@ import { CLUSTER_ID, type SimulatedTransport } from './simulated-transport.js'
 
 /** Settings of the nodes, the same for all of a cluster. */
 export interface NodeTuning
-  extends Pick<
-    NodeSettings,
-    'tickMs' | 'failoverAllowanceMs' | 'checkpointBytes' | 'applyBudget' | 'proposalLimits' | 'workMax'
-  > {
+  extends Pick<NodeSettings, 'tickMs' | 'checkpointBytes' | 'applyBudget' | 'proposalLimits' | 'workMax'> {
   readonly raft: Omit<RaftConfig, 'id'>
   /** Half of it is the reserve. */
   readonly heapBytes: number

@@ -6,6 +6,7 @@ import type { Process } from '../../../src/testing/simulated/process.js'
 import type { SimulatedWorld } from '../../../src/testing/simulated/world.js'
 import type { History } from './history.js'
 import { type LoggedClaim, type LogModel, nameState } from './log-model.js'
+import { RenewalChecks } from './renewal-checks.js'
 
 interface Handle {
   readonly lock: Lock
@@ -32,13 +33,13 @@ export class ClientChecks {
   readonly #hellos = new WeakMap<object, number>()
   readonly #renewals = new WeakMap<object, Map<number, number>>()
   readonly #sessionOf = new WeakMap<object, number>()
-  /** True time at which each session's newest acknowledged renewal was sent. */
-  readonly #renewalSentMs = new Map<number, number>()
+  readonly renewals: RenewalChecks
 
   constructor(world: SimulatedWorld, log: LogModel, history: History) {
     this.#world = world
     this.#log = log
     this.#history = history
+    this.renewals = new RenewalChecks(world, log, history)
   }
 
   /** The processes that assume to hold something. */
@@ -182,20 +183,11 @@ export class ClientChecks {
 
   renewedInBatch(session: number, sentMs: number): void {
     this.counts.renewedInBatch++
-    this.#renewed(session, sentMs)
-  }
-
-  renewalSentMs(session: number): number | undefined {
-    return this.#renewalSentMs.get(session)
+    this.renewals.acknowledged(session, sentMs)
   }
 
   #acknowledged(connection: object, sentMs: number | undefined): void {
     const session = this.#sessionOf.get(connection)
-    if (session !== undefined && sentMs !== undefined) this.#renewed(session, sentMs)
-  }
-
-  #renewed(session: number, sentMs: number): void {
-    const known = this.#renewalSentMs.get(session) ?? 0
-    this.#renewalSentMs.set(session, Math.max(known, sentMs))
+    if (session !== undefined && sentMs !== undefined) this.renewals.acknowledged(session, sentMs)
   }
 }

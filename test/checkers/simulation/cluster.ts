@@ -62,6 +62,7 @@ export interface ClusterParts {
   readonly createDisk: (options: MemoryDiskOptions) => MemoryDisk
   readonly machines: MachineChecks
   readonly onApplied: (index: number, entry: EntryCommands, applied: EntryResult) => void
+  readonly onHeard: (term: number, sessions: readonly number[]) => void
 }
 
 const ROWS_PER_CHUNK = 8

@@ -30,6 +30,7 @@ export interface FaultsParts {
   readonly onAwake: (process: Process) => void
   /** How long from one fault to the next, on average, in ms. */
   readonly pauseMs: number
+  readonly onlyStallsLeaders: boolean
 }
 
 const LEAST_MS = 20
@@ -87,6 +88,7 @@ export class Faults {
       this.#freezeNode,
       this.#splitPeers,
       this.#isolateLeader,
+      this.#deposeStalledLeader,
       this.#splitChange,
       this.#oneWay,
       this.#resetPeers,
@@ -101,6 +103,7 @@ export class Faults {
       .map((kind) => kind.bind(this))
     const some = random.some(all, random.pick([0.2, 0.5, 0.9]))
     this.#kinds = some.length === 0 ? [random.pick(all)] : some
+    if (parts.onlyStallsLeaders) this.#kinds = [() => this.#deposeStalledLeader()]
     this.#next()
   }
 
@@ -290,6 +293,32 @@ export class Faults {
     this.#cut(random.chance(0.5) ? pairs : pairs.filter(([from]) => from === hostOf(leader.id)))
   }
 
+  /**
+   * The leader stalls with a round of heartbeats in flight, and the network holds the responses back. Some of them arrive soon after it has
+   * continued, when another leader has been elected, and its own clients have sent it further renewals.
+   */
+  #deposeStalledLeader(): void {
+    const { cluster, random, world, clients } = this.#parts
+    cluster.checks.whenRenewing((leader) => {
+      if (this.#over || this.#awayUntilMs > world.nowMs) return
+      const stallMs = random.between(1_000, 2_500)
+      this.#awayUntilMs = world.nowMs + stallMs + 500
+      const [host, others] = [hostOf(leader), cluster.ids.filter((id) => id !== leader).map(hostOf)]
+      const toOthers = (name: string) => others.map((other) => [name, other] as const)
+      const late = random.pick(others)
+      for (const other of others) this.#cut([[other, host]], stallMs + (other === late ? 300 : 5))
+      this.#cut(
+        random.some(clients(), 0.7).flatMap(({ process }) => toOthers(process.name)),
+        stallMs + 300,
+      )
+      world.plan(0.5, () => {
+        const process = cluster.node(leader)?.process
+        if (!this.#over && process !== undefined) this.#freeze(process, 'stopped', stallMs)
+      })
+      world.plan(stallMs, () => this.#over || this.#cut(toOthers(host), 300))
+    })
+  }
+
   /** A leader that is cut off with a few nodes, or dies, changes the members. The other nodes continue, and undo the change. */
   #splitChange(): void {
     const { cluster, random } = this.#parts
@@ -417,7 +446,7 @@ export class Faults {
     this.#parts.replaceClient(this.#parts.random.pick(this.#parts.clients()))
   }
 
-  #freeze(process: Process, how: 'stopped' | 'blocked' = 'stopped'): void {
+  #freeze(process: Process, how: 'stopped' | 'blocked' = 'stopped', lastsMs?: number): void {
     if (!process.awake) return
     const { history, onAwake } = this.#parts
     history.note(process.name, how)
@@ -428,7 +457,7 @@ export class Faults {
       history.note(process.name, 'continues')
       onAwake(process)
       process.continue()
-    })
+    }, lastsMs)
   }
 }
 

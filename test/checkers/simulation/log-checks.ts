@@ -14,7 +14,7 @@ export function checkSame(log: LogModel, index: number, applied: EntryResult, hi
 }
 
 /** The cluster's clock counts whole milliseconds. */
-const ROUNDING_MS = 2
+export const ROUNDING_MS = 2
 
 /** In true time: `renewalSentMs` is when the client sent the newest renewal that was acknowledged to it. */
 export function checkNotEarlyInTrueTime(

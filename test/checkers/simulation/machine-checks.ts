@@ -7,7 +7,9 @@ import type { ReadonlyMachine } from '../../../src/machine/readonly-machine.js'
 import { changeOf } from '../../../src/machine/records/records.js'
 import { MachineRestorer } from '../../../src/replica/record-codec.js'
 import { type MemoryCheckpoint, recordsOf } from '../../../src/testing/simulated/memory-records.js'
+import { wholeMachine } from '../../support/suites/whole-machine.js'
 import type { History } from './history.js'
+import type { SimulatedNode } from './node.js'
 
 /** Compares the machines of all nodes. After the same entry they must be equal. */
 export class MachineChecks {
@@ -113,4 +115,9 @@ function idsOf(line: LinkedClaims): Claim['id'][] {
   const ids: Claim['id'][] = []
   for (let place = line.first; place !== undefined; place = place.next) ids.push(place.claim.id)
   return ids
+}
+
+export function checkSameStates(nodes: readonly SimulatedNode[], history: History): void {
+  const states = nodes.map(({ replica }) => describeMachine(wholeMachine(replica.machine)))
+  if (new Set(states).size > 1) history.broken('state machine safety: final states differ', { states })
 }

@@ -31,6 +31,7 @@ export interface NodeChecksParts {
   readonly clients: ClientNetwork
   readonly machines: MachineChecks
   readonly onApplied: (index: number, entry: EntryCommands, applied: EntryResult) => void
+  readonly onHeard: (term: number, sessions: readonly number[]) => void
   readonly onFatal: (node: NodeId, error: unknown) => void
 }
 
@@ -46,6 +47,7 @@ export class NodeChecks implements NodeObserver {
   /** The newest term in which a leader has served. */
   #termServed = 0
   readonly #awaitingChange: ((leader: NodeId) => void)[] = []
+  readonly #awaitingRenewal: ((leader: NodeId) => void)[] = []
   readonly counts = {
     elections: 0,
     /** Snapshots that replaced a log. */
@@ -83,6 +85,16 @@ export class NodeChecks implements NodeObserver {
   /** Calls back once, when a leader has added a change of the members to its log, and has not sent it to anybody yet. */
   whenChanging(action: (leader: NodeId) => void): void {
     this.#awaitingChange.push(action)
+  }
+
+  /** Calls back once, when a leader has got a renewal, and is about to begin a round for it. */
+  whenRenewing(action: (leader: NodeId) => void): void {
+    this.#awaitingRenewal.push(action)
+  }
+
+  heard(leader: NodeId, term: number, sessions: readonly number[]): void {
+    this.#parts.onHeard(term, sessions)
+    this.#awaitingRenewal.shift()?.(leader)
   }
 
   /** For a committed entry: the state of its leader when the entry was written. */

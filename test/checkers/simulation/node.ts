@@ -29,6 +29,8 @@ export interface NodeObserver {
   /** This machine is built from a checkpoint of `index`: of the node's own, or of a peer's, after all parts have been notified. */
   restored(node: NodeId, index: LogIndex, machine: ReadonlyMachine): void
   leads(node: NodeId, term: number, leader: NodeId): void
+  /** A leader has got these renewals, which need no entry. */
+  heard(leader: NodeId, term: number, sessions: readonly number[]): void
   /** A stopping leader has transferred its leadership, and these clients have moved to other nodes by themselves. */
   drained(node: NodeId, clients: number): void
   /** The node has logged an error for its operator. */
@@ -147,6 +149,7 @@ export async function startNode(parts: SimulatedNodeParts): Promise<SimulatedNod
   }))
   observer.restored(self, replica.appliedIndex, replica.machine)
   observeDrain(node, parts)
+  observeRenewals(node, parts)
   await node.start()
   return new SimulatedNode(self, process, node)
 }
@@ -166,6 +169,17 @@ function observeRaft(raft: RaftNode, observer: NodeObserver): void {
     const output = step(inputs)
     observer.stepped(raft.view(), output)
     return output
+  }
+}
+
+function observeRenewals(
+  { parts: { steadySessions, replica } }: Node,
+  { self, observer }: SimulatedNodeParts,
+): void {
+  const renew = steadySessions.renew.bind(steadySessions)
+  steadySessions.renew = (sessions, answer) => {
+    if (replica.status.serving) observer.heard(self, replica.status.term, sessions)
+    renew(sessions, answer)
   }
 }
 

@@ -13,6 +13,8 @@ export interface Seams {
   readonly clientClockRate: (random: Random) => number
   /** Between the core and the adapter for etcd. */
   readonly shownKeys: (snapshot: KeysSnapshot) => KeysSnapshot
+  /** A rare fault is then the only one. */
+  readonly onlyStallsLeaders: boolean
 }
 
 export interface SimulationOptions {
@@ -37,4 +39,5 @@ export const INTEGRITY: Seams = {
   tamper: (item) => item,
   clientClockRate: (random) => 1 + random.between(-DRIFT_MAX, DRIFT_MAX),
   shownKeys: (snapshot) => snapshot,
+  onlyStallsLeaders: false,
 }

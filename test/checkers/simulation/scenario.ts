@@ -139,7 +139,6 @@ function drawTuning(random: Random): Omit<NodeTuning, 'proposalLimits' | 'heapBy
   const disconnectTicks = random.pick([1, RAFT_DEFAULTS.disconnectTicks])
   return {
     tickMs,
-    failoverAllowanceMs: 250,
     raft: {
       heartbeatTicks,
       electionTicks,

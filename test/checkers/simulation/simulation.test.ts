@@ -63,6 +63,8 @@ const WAYS_TO_COORDINATE = [
   'etcd: waited for the gate',
   'etcd: a waiter has lost its key',
   'keepAliveSessions: renewedEach',
+  'a renewal was not logged',
+  'a session was overdue',
   'run succeeded',
   'run interrupted lost',
   'run skipped missed',

@@ -29,7 +29,7 @@ import {
   type Stamped,
 } from './log-checks.js'
 import { describeApplied, LogModel } from './log-model.js'
-import { describeMachine, MachineChecks } from './machine-checks.js'
+import { checkSameStates, describeMachine, MachineChecks } from './machine-checks.js'
 import { Maintenance } from './maintenance.js'
 import { NameReader } from './name-reader.js'
 import type { SimulatedNode } from './node.js'
@@ -47,6 +47,7 @@ import {
   CLIENTS_DONE_WITHIN_MS,
   CLOSED_WITHIN_MS,
   EXPIRED_WITHIN_MS,
+  INVARIANTS_EVERY_MS,
   LEADER_WITHIN_MS,
   OPERATORS_DONE_WITHIN_MS,
   REPAIRED_WITHIN_MS,
@@ -62,8 +63,6 @@ const PARTICIPANT_HOLD_MS = 30
 /** The part of the runs in which clients have roles, and an access policy that changes. */
 const WITH_ACCESS_CONTROL = 0.3
 const FAIR: Weather = { latencyMs: 1, slowShare: 0 }
-/** How often everything on every node is checked. */
-const INVARIANTS_EVERY_MS = 500
 
 /** One cluster with its clients, from one seed: first faults, then a time without them, in which all promises are checked. */
 export class Simulation {
@@ -152,8 +151,8 @@ export class Simulation {
       createDisk: this.#seams.createDisk,
       machines: new MachineChecks(this.#history, scenario.firstAt),
       onApplied: (index, entry, applied) => this.#applied(index, entry, applied),
+      onHeard: (term, ids) => this.#checks.renewals.heard(term, ids),
     })
-    this.#history.note('seed', `${options.seed}: ${JSON.stringify(scenario)}`)
     this.#administrator = this.#startAdministrator(new Random(options.seed, 2))
     this.#startNodesAndClients()
     const [surroundings, partsOf] = [{ world, history, cluster: this.#cluster }, this.#partsOf.bind(this)]
@@ -187,6 +186,7 @@ export class Simulation {
   }
 
   #startNodesAndClients(): void {
+    this.#history.note('seed', `${this.#options.seed}: ${JSON.stringify(this.#scenario)}`)
     for (const id of this.#cluster.ids) this.#cluster.start(id)
     for (let k = 0; k < this.#scenario.clients; k++) this.#startClient()
     for (let k = 0; k < this.#scenario.callers; k++) this.#startCaller()
@@ -208,6 +208,7 @@ export class Simulation {
       replaceClient: (client) => this.#replaceClient(client),
       onAwake: (process) => this.#checks.awoke(process),
       pauseMs: this.#random.pick([300, 1_000, 3_000]),
+      onlyStallsLeaders: this.#seams.onlyStallsLeaders,
     })
   }
 
@@ -337,8 +338,9 @@ export class Simulation {
 
   /** Programs that are started after the faults get the addresses of members: a removed node may not know that it was removed. */
   get #addresses(): readonly string[] {
-    const isCalm = Number.isFinite(this.#calm.sinceMs)
-    return isCalm ? this.#members.map(({ id }) => addressOf(id)) : this.#cluster.addresses
+    return this.#calm.sinceMs < Infinity
+      ? this.#members.map(({ id }) => addressOf(id))
+      : this.#cluster.addresses
   }
 
   get #members(): SimulatedNode[] {
@@ -351,9 +353,7 @@ export class Simulation {
 
   #checkAtRest(elections: number): void {
     this.#cluster.checks.checkInvariants()
-    const states = this.#members.map(({ replica }) => describeMachine(wholeMachine(replica.machine)))
-    if (new Set(states).size > 1)
-      this.#history.broken('state machine safety: final states differ', { states })
+    checkSameStates(this.#members, this.#history)
     this.#schedules.compare(this.#cluster.leader!.replica.machine)
     if (this.#cluster.checks.counts.elections > elections)
       this.#history.broken('P10 availability: an election without faults', { elections })
@@ -361,13 +361,13 @@ export class Simulation {
   }
 
   #applied(index: number, entry: EntryCommands, applied: EntryResult): void {
-    const log = this.#log
-    const { nowMs } = this.#world
+    const [log, { nowMs }] = [this.#log, this.#world]
     if (log.applied.has(index)) return checkSame(log, index, applied, this.#history)
     const times = log.write(index, nowMs, entry, applied)
     this.#history.note('log', `${index} at ${entry.at}: ${describeApplied(applied)}`)
     checkDueInTime(times, nowMs, this.#calm, this.#history)
-    checkNotEarlyInTrueTime(times, nowMs, (id) => this.#checks.renewalSentMs(id), this.#history)
+    checkNotEarlyInTrueTime(times, nowMs, (id) => this.#checks.renewals.sentMsOf(id), this.#history)
+    this.#checks.renewals.applied(entry)
     checkNotLate(times, this.#calm, this.#history)
     const stamped = { at: entry.at, stamp: this.#cluster.checks.stampOf(index) }
     const { tickMs, raft } = this.#scenario.tuning
@@ -473,7 +473,6 @@ export class Simulation {
   }
 
   #result(faults: Faults): SimulationResult {
-    const { breach } = this.#history
     const counts: Record<string, number> = {
       entries: this.#log.newestIndex,
       faults: faults.count,
@@ -492,7 +491,7 @@ export class Simulation {
     return {
       seed: this.#options.seed,
       hash: this.#history.digest(),
-      breach,
+      breach: this.#history.breach,
       simulatedMs: this.#world.nowMs,
       counts,
     }

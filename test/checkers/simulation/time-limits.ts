@@ -14,3 +14,5 @@ export const TIDY_WITHIN_MS = 5_000
 export const CLOSED_WITHIN_MS = 5_000
 /** A wild network may deliver a late renewal. How late a session expires after its last one is checked when it ends. */
 export const EXPIRED_WITHIN_MS = 30_000
+/** How often everything on every node is checked. */
+export const INVARIANTS_EVERY_MS = 500

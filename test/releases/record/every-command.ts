@@ -28,6 +28,7 @@ export function appendEveryCommand(log: LogWriter): void {
     { op: 'unknownRequest', ...one.next() },
     { op: 'keepAlive', session: one.session, key: one.key },
     { op: 'keepAliveSessions', sessions: [one, other].map(({ session, key }) => ({ session, key })) },
+    { op: 'setDeadlines', sessions: [{ session: other.session, heardAt: log.machine.at }] },
     { op: 'setResultQuota', quotaBytes: 32 * 1024 * 1024, by: ADMIN },
     { op: 'openOperator', key: 7, label: 'operator', principal: ADMIN },
     {

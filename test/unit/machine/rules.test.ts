@@ -24,7 +24,7 @@ describe('the rules of the machine', () => {
 
   it('lack each command below the level that introduced it', () => {
     const missingAt = (level: number) => [...rulesAt(level).missingCommands].sort()
-    const since8 = ['advanceSchedules', 'runSchedule', 'forgetSchedule', 'forgetResults']
+    const since8 = ['advanceSchedules', 'setDeadlines', 'runSchedule', 'forgetSchedule', 'forgetResults']
     const since7 = [...since8, 'finish', 'settle']
     const since5 = [...since7, 'openOperator', 'revokeCertificates']
     const since4 = [...since5, 'acquireAny', 'resize']

@@ -66,6 +66,16 @@ export function requestOf({ session, who, slot, turn }: Requester, twin: Twin): 
   return { session: id, key, slot: chosen, seq: Math.max(seq, 1) }
 }
 
+/** The leader has not heard from some sessions. It may name one that is not steady, or a time that is too early or too late. */
+const overdue = fc.record({ agoMs: fc.constantFrom(0, 50, 400, 5_000, -100), skipped: fc.nat(3) }).map(
+  ({ agoMs, skipped }): Wish =>
+    (twin) => {
+      const ids = [99, ...twin.sessions.slice(skipped).map(({ id }) => id)]
+      const heardAt = Math.max(0, twin.at - agoMs)
+      return { op: 'setDeadlines', sessions: ids.map((session) => ({ session, heardAt })) }
+    },
+)
+
 const speaks = fc
   .record({
     by: requester,
@@ -368,6 +378,7 @@ export const wish = fc.oneof(
   { weight: 2, arbitrary: nodes },
   { weight: 2, arbitrary: opens },
   { weight: 3, arbitrary: speaks },
+  { weight: 1, arbitrary: overdue },
   { weight: 18, arbitrary: acquires },
   { weight: 3, arbitrary: upgrades },
   { weight: 1, arbitrary: reenters },

@@ -6,6 +6,7 @@ import type {
   OpenAdapter,
   OpenOperator,
   Principal,
+  SetDeadlines,
   Swap,
 } from '../../../src/machine/commands/command.js'
 import { LIMITS } from '../../../src/machine/commands/limits.js'
@@ -21,10 +22,26 @@ export class TwinKeys extends TwinInterventions {
     const ttls = sessions.map(({ session: id, key }) => {
       const session = this.sessions.find((each) => each.id === id && each.key === key && each.use !== 'key')
       if (session === undefined || !this.mayRenew(session)) return 0
-      session.deadline = this.at + session.ttlMs
+      this.renew(session)
       return session.ttlMs
     })
     return `renewedEach ${ttls.join()}`
+  }
+
+  setDeadlines({ sessions }: SetDeadlines): string {
+    if (this.level < 8) return 'UNSUPPORTED'
+    for (const { session: id, heardAt } of sessions) {
+      const session = this.steadySessions.find((each) => each.id === id)
+      if (session === undefined) continue
+      this.saw(
+        heardAt < session.renewedAt ? 'a deadline counted from a logged renewal' : 'a session was overdue',
+      )
+      session.deadline = session.ttlMs + (heardAt > this.at ? this.at : Math.max(heardAt, session.renewedAt))
+      if (session.deadline > this.at) continue
+      this.endSession(session, 'expired')
+      this.removeSession(session)
+    }
+    return 'accepted'
   }
 
   mayRenew(session: TwinSession): boolean {

@@ -13,6 +13,8 @@ export interface TwinSession {
   ttlMs: number
   principal: Principal
   deadline: number
+  /** When the last renewal was logged. */
+  renewedAt: number
   losses: string[]
   ended: '' | 'expired' | 'closed'
 }
@@ -65,8 +67,26 @@ export class TwinSessions extends TwinNames {
     fields: Pick<TwinSession, 'use' | 'key' | 'ttlMs' | 'principal'> & { lease?: string },
   ): TwinSession {
     const deadline = this.at + fields.ttlMs
-    this.sessions.push({ id: ++this.sessionIds, lease: '', ...fields, deadline, losses: [], ended: '' })
+    this.sessions.push({
+      id: ++this.sessionIds,
+      lease: '',
+      ...fields,
+      deadline,
+      renewedAt: 0,
+      losses: [],
+      ended: '',
+    })
     return this.sessions.at(-1)!
+  }
+
+  renew(session: TwinSession): void {
+    const isSteady = this.level >= 8 && ['client', 'lease'].includes(session.use)
+    session.deadline = isSteady ? Infinity : this.at + session.ttlMs
+    session.renewedAt = this.at
+  }
+
+  get steadySessions(): TwinSession[] {
+    return this.sessions.filter(({ use, deadline }) => use !== 'key' && deadline === Infinity)
   }
 
   /** The session of a single key goes with it, unless it has ended before. */

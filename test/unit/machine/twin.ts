@@ -68,6 +68,8 @@ export class Twin extends TwinSchedules {
         return this.openReserved(command)
       case 'revokeCertificates':
         return this.revoke(command)
+      case 'setDeadlines':
+        return this.setDeadlines(command)
       case 'keepAliveSessions':
         return this.keepAliveSessions(command)
       case 'setMemberAddresses':
@@ -122,12 +124,12 @@ export class Twin extends TwinSchedules {
       const waiting = all.slice(0, 100).filter(({ token, offer }) => token === undefined && !offer)
       const hasRoom = this.budget > 0 && (this.level < 2 || this.fullGroups.length === 0)
       if (this.policy.isEnabled && hasRoom) for (const claim of waiting) this.addHead(claim)
+      this.renew(session)
     } else {
       if (this.hasNoRole(principal)) return 'PERMISSION_DENIED'
       session = this.addSession({ use: 'client', key, ttlMs, principal })
     }
     session.principal = principal
-    session.deadline = this.at + session.ttlMs
     return `opened ${session.id} ${session.ttlMs}`
   }
 
@@ -145,7 +147,7 @@ export class Twin extends TwinSchedules {
     if (this.isPast(session)) return 'SESSION_EXPIRED'
     if (command.op === 'keepAlive') {
       if (!this.mayRenew(session)) return 'SESSION_EXPIRED'
-      session.deadline = this.at + session.ttlMs
+      this.renew(session)
       return `renewed ${session.ttlMs}`
     }
     if (command.op === 'closeSession') {

@@ -130,7 +130,6 @@ describe('a valid configuration file', () => {
       tickMs: 10,
       heartbeatTicks,
       electionTicks,
-      failoverAllowanceMs: 250,
     })
   })
 

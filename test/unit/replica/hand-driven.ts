@@ -50,7 +50,6 @@ export interface Circumstances {
   /** Its disk is empty, and so are those of the others: the cluster begins with it. */
   readonly isFounder?: boolean
   readonly tickMs?: number
-  readonly failoverAllowanceMs?: number
   readonly checkpointBytes?: number
   readonly limits?: ProposalLimits
   readonly applyBudget?: Partial<ApplyBudget>
@@ -211,7 +210,6 @@ export class HandDrivenNode {
         clientAddress: `n${id}:1`,
         raft: { ...RAFT_DEFAULTS, ...settings.raft },
         tickMs: settings.tickMs ?? 10,
-        failoverAllowanceMs: settings.failoverAllowanceMs ?? 250,
         checkpointBytes: settings.checkpointBytes ?? CHECKPOINT_BYTES,
         applyBudget: { ...APPLY_BUDGET, ...settings.applyBudget },
         proposalLimits: settings.limits ?? PROPOSAL_LIMITS,
@@ -264,6 +262,8 @@ export class HandDrivenNode {
     this.isAlive = false
     this.reserves.stop()
     this.proposals.stop()
+    this.#node.parts.steadySessions.stop()
+    this.#node.parts.unloggedRenewals.stop()
     void this.replica.stop()
     this.#synced = []
     this.disk.crash()

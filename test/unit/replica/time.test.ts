@@ -144,38 +144,11 @@ describe('the time of the cluster (P7, faults 33, 34, 36, 39)', () => {
     assert(afterMs <= 60_000 + lateMsMax(60_000) + withoutLeaderMs, `late: after ${afterMs} ms`)
   })
 
-  it('is logged rarely with a large allowance for a failover, and a session still ends as exactly', async () => {
-    const run = async (failoverAllowanceMs: number) => {
-      const node = await HandDrivenNode.leading({ failoverAllowanceMs })
-      const before = node.disk.entries.length
-      node.submit(open(7, 10_000))
-      const afterMs = await endsAfter(node, 1, node.clock.nowMs(), 11_000)
-      return { afterMs, entries: node.disk.entries.length - before }
-    }
-    const usual = await run(250)
-    assert(usual.entries > 30)
-    assert.deepEqual(await run(5_000), { afterMs: usual.afterMs, entries: 3 })
-  })
-
-  it('delays an expiry by no more than that allowance, whenever the leader changes', async () => {
-    for (const stopMs of [100, 4_900, 5_140, 5_300, 10_200, 19_900]) {
-      const node = await HandDrivenNode.leading({ failoverAllowanceMs: 5_000 })
-      const openedMs = node.clock.nowMs()
-      node.submit(open(7, 20_000))
-      await node.clock.pass(stopMs)
-      await node.restart()
-      while (!node.replica.status.serving) await node.clock.pass(10)
-      const withoutLeaderMs = node.clock.nowMs() - openedMs - stopMs
-      const lateMs = (await endsAfter(node, 1, openedMs, 30_000)) - 20_000 - withoutLeaderMs
-      assert(lateMs >= -10 && lateMs <= 5_000 + 200, `${lateMs} ms late after a change at ${stopMs} ms`)
-    }
-  })
-
   it('is shown as the new leader counts it, although the old one had not logged it for seconds', async () => {
-    const cluster = await HandDrivenCluster.start(3, { failoverAllowanceMs: 60_000 })
+    const cluster = await HandDrivenCluster.start(3)
     const old = await cluster.leader()
-    old.submit(open(7, 10_000))
-    await cluster.clock.pass(8_000)
+    old.submit(open(7, 10_000), keepAlive(1, 7))
+    await cluster.clock.pass(4_000)
     old.crash()
     await cluster.clock.pass(2_000)
     const leader = await cluster.leader()

@@ -8,7 +8,7 @@ import {
   type SessionCredentials,
 } from '../../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import { grpcStatus } from '../../../src/protocol/refusal.js'
-import { Proposals } from '../../../src/replica/proposals/proposals.js'
+import { UnloggedRenewals } from '../../../src/replica/renewals/unlogged-renewals.js'
 import { REQUESTS_PER_CLAIM_MAX } from '../../../src/service/requests/proposal.js'
 import { type CallTypes, type Ending, OneNode, refusalOf, until } from './one-node.js'
 import { PLAIN_CLAIM, PLAIN_RELEASE, waiting as waitLimit } from './plain.js'
@@ -161,7 +161,7 @@ describe('unary calls', () => {
     const stream = await RawStream.attach(node.client)
     t.mock.method(Machine.prototype, 'name', fail)
     await refused('INTERNAL', 'getName', { name: 'a' })
-    t.mock.method(Proposals.prototype, 'submit', fail)
+    t.mock.method(UnloggedRenewals.prototype, 'submit', fail)
     await refused('INTERNAL', 'keepAlive', { session: mine })
     stream.ask(0, 1, KEEP_ALIVE)
     const { status, code } = await stream.end()

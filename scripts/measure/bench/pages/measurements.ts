@@ -30,8 +30,7 @@ const COMPARISONS = {
   distance: { services: WITH_ETCD, workloads: ['1-data-centres'] },
   failover: { services: [...WITH_ETCD, 'lockkeeper-etcd'], workloads: ['failover'], warmUpCycles: 1_000 },
   slowDisks: { services: WITH_ETCD, workloads: ['slower-disks'] },
-  idle: { services: WITH_ETCD, workloads: ['idle-independent', 'idle-independent-1000'] },
-  oneSession: { services: ['lockkeeper', 'lockkeeper-quiet'], workloads: ['idle-1'] },
+  idle: { services: WITH_ETCD, workloads: ['idle-1', 'idle-independent', 'idle-independent-1000'] },
 } satisfies Record<string, Partial<ComparisonOptions>>
 
 type ComparisonName = keyof typeof COMPARISONS

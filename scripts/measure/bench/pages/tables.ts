@@ -91,21 +91,16 @@ export const PAGE_TABLES: Readonly<Record<string, (figures: PageFigures) => stri
       ],
     ),
 
-  idle: ({ comparisons: { idle, oneSession } }) => {
-    const names: Record<string, string> = {
-      lockkeeper: 'Lockkeeper',
-      'lockkeeper-quiet': 'Lockkeeper, allowing 5 s',
-    }
-    return table(
+  idle: ({ comparisons: { idle } }) =>
+    table(
       ['sessions', 'service', 'GB a day for each node', '% of a core, leader / follower'],
-      [...oneSession, ...idle].map((row) => [
+      idle.map((row) => [
         count(row.workload.idleSessions!),
-        names[row.service] ?? row.service,
+        row.service === 'lockkeeper' ? 'Lockkeeper' : row.service,
         ...gigabytes([row]),
         ...medians([row], 'leaderCpu', 'followerCpu'),
       ]),
-    )
-  },
+    ),
 
   capacity: ({ reconnect: { opened, reconnected, reconnectedMs, locksLost } }) =>
     table(

@@ -7,7 +7,6 @@ import {
   lockkeeper,
   lockkeeperOf,
   lockkeeperQueued,
-  lockkeeperQuiet,
   lockkeeperRedis,
   lockkeeperTls,
 } from './systems/lockkeeper.js'
@@ -20,7 +19,6 @@ import { stepsOf, WORKLOADS, type Workload, type WorkloadSteps } from './workloa
 export const SERVICES: Readonly<Record<string, LockService>> = {
   lockkeeper,
   'lockkeeper-queued': lockkeeperQueued,
-  'lockkeeper-quiet': lockkeeperQuiet,
   'lockkeeper-tls': lockkeeperTls,
   'lockkeeper-redis': lockkeeperRedis,
   'lockkeeper-python': lockkeeperPython,

@@ -16,6 +16,8 @@ export interface SlowConditions {
   /** The holders must keep their locks with this TTL. */
   readonly ttlMs: number
   readonly newTermsMax: number
+  /** This is given if the disks are too slow for new sessions. */
+  readonly requestsWithinMs?: number
 }
 
 interface SlowMachine {

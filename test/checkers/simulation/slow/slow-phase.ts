@@ -31,7 +31,6 @@ import {
 
 const DEFAULT_TUNING: NodeTuning = {
   tickMs: 10,
-  failoverAllowanceMs: 250,
   raft: RAFT_DEFAULTS,
   checkpointBytes: 8 * 1024 * 1024,
   applyBudget: APPLY_BUDGET,
@@ -90,6 +89,7 @@ export class SlowPhase {
       createDisk: INTEGRITY.createDisk,
       machines: new MachineChecks(history),
       onApplied: (index, { commands }) => history.note('log', `${index}: ${commands.map(({ op }) => op)}`),
+      onHeard: () => undefined,
     })
   }
 
@@ -103,6 +103,8 @@ export class SlowPhase {
     this.#startPrograms()
     // The slowness may begin at any point of the cycles of the programs.
     await this.#until(WARM_UP_MS + REST_MS + this.#random.between(0, 4 * REST_MS))
+    // A session is steady from its first renewal on.
+    if (this.#conditions.requestsWithinMs !== undefined) await this.#until(ttlMs / 2)
     const termBefore = this.#term
     this.#slowDown()
     if (leaderFate !== undefined)
@@ -202,7 +204,8 @@ export class SlowPhase {
     for (let k = 1; k <= HOLDERS; k++) void this.#hold(`holder${k}`)
     void this.#work()
     // The timeouts of these callers are shorter than an election on slow disks.
-    if ((this.#conditions.leaderFate ?? this.#conditions.followerFate) !== undefined) return
+    const { leaderFate, followerFate, requestsWithinMs } = this.#conditions
+    if ((leaderFate ?? followerFate ?? requestsWithinMs) !== undefined) return
     void this.#visit()
     for (const { id } of this.#cluster.running) void this.#read(id)
   }
@@ -255,7 +258,9 @@ export class SlowPhase {
   /** A request that fails or takes too long ends the phase, so the promise never rejects. */
   #demand<T>(what: string, request: Promise<T>): Promise<T> {
     const onFailed = (error: unknown): void => this.#broken(`${what} completes`, { error: String(error) })
-    const limit = this.#world.plan(REQUEST_WITHIN_MS, () => onFailed('no reply'))
+    const limit = this.#world.plan(this.#conditions.requestsWithinMs ?? REQUEST_WITHIN_MS, () =>
+      onFailed('no reply'),
+    )
     return new Promise((resolve) => {
       request.then((result) => {
         limit.cancel()

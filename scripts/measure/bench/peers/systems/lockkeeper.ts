@@ -34,12 +34,6 @@ export const lockkeeperQueued: LockService = {
   }),
 }
 
-/** The nodes have the allowance for a failover that the manual suggests for disks that wear out. */
-export const lockkeeperQuiet: LockService = {
-  ...lockkeeper,
-  start: (route) => startNodes(LocalCluster, route, { timing: { failoverAllowanceMs: 5_000 } }),
-}
-
 /** With TLS and certificates of clients, also between the nodes. The other services run without. */
 export const lockkeeperTls: LockService = {
   ...lockkeeper,
