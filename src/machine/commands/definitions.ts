@@ -7,7 +7,6 @@
  * get another variant then, since nothing would refuse that below its level: add a field instead.
  */
 import {
-  choice,
   data,
   flag,
   inline,
