@@ -66,7 +66,7 @@ export type { LeadOptions } from './primitives/elections/lead.js'
 export type { Candidate, Leadership } from './primitives/elections/leadership.js'
 export type { ArrivalOptions } from './primitives/groups/arrivals.js'
 export type { Barrier, EnterOptions } from './primitives/groups/barrier.js'
-export type { CountDown } from './primitives/groups/count-down.js'
+export type { ArriveOptions, CountDown } from './primitives/groups/count-down.js'
 export type {
   Group,
   GroupEvent,
@@ -75,6 +75,7 @@ export type {
   MemberEvent,
   MembersEvent,
   Membership,
+  StayOptions,
 } from './primitives/groups/group.js'
 export type { HolderOptions, InterventionOptions, SuspendOptions } from './primitives/locks/interventions.js'
 export type { Lock, LockOptions, UpgradeOptions, WaitingLockOptions } from './primitives/locks/lock.js'

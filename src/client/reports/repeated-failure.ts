@@ -9,7 +9,11 @@ interface ReportingKeeper {
   report(report: TroubleReport): void
 }
 
-const SUBJECTS = { failingCampaign: 'the campaign for', failingWatch: 'the watch of' } as const
+const SUBJECTS = {
+  failingCampaign: 'the campaign for',
+  failingMembership: 'the membership of',
+  failingWatch: 'the watch of',
+} as const
 
 /** Reports, at growing intervals, that a call which outlasts outages keeps failing. */
 export class RepeatedFailure {

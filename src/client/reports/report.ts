@@ -11,6 +11,7 @@ export interface TroubleReport {
     | 'unreleased'
     | 'maxHold'
     | 'failingCampaign'
+    | 'failingMembership'
     | 'failingWatch'
     | 'skippedRun'
     | 'noThread'

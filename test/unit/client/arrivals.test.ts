@@ -98,10 +98,41 @@ describe('a barrier and a count-down', () => {
     await parts.ann.wait()
   })
 
+  it('count the arrivals of one participant once, until the last of them has left', async () => {
+    const [participant, barrier] = ['b" \\]', ann.barrier('restart', 3)]
+    const crashed = await bob.countDown('restart', 3).arrive('', { participant, label: 'old' })
+    let passed = 0
+    const enter = (name: string) => barrier.enter('', { participant: name }).finally(() => passed++)
+    const entering = [enter('a'), enter(participant)]
+    await joined(ann, 'restart', 3)
+    await assert.rejects(bob.countDown('restart', 3).wait({ waitMs: 50 }), { code: 'TIMEOUT' })
+    await crashed.leave()
+    assert.equal(passed, 0)
+    entering.push(enter('c'))
+    for (const place of await Promise.all(entering)) await place.leave()
+  })
+
+  it('count participants beyond the first hundred members, and take no label for a participant', async () => {
+    const parts = ann.countDown('many', 103)
+    const arrivals = await Promise.all([
+      ...Array.from({ length: 100 }, () => parts.arrive('', { label: '[participant "a"]' })),
+      ...['a', 'a', 'b'].map((participant) => parts.arrive('', { participant })),
+    ])
+    await assert.rejects(parts.wait({ waitMs: 200 }), { code: 'TIMEOUT' })
+    const waiting = parts.wait()
+    arrivals.push(await parts.arrive('', { participant: 'c' }))
+    await waiting
+    await Promise.all(arrivals.map((arrival) => arrival.leave()))
+  })
+
   it('refuse invalid options', async () => {
     for (const size of [0, -1, 1.5, Number.NaN]) {
       assert.throws(() => ann.barrier('x', size), { name: 'RefusedError', code: 'INVALID' })
       assert.throws(() => ann.countDown('x', size), { name: 'RefusedError', code: 'INVALID' })
+    }
+    for (const participant of ['', 7 as never, 'x'.repeat(256)]) {
+      await assert.rejects(ann.barrier('x', 1).enter('', { participant }), { code: /INVALID|LIMIT/ })
+      await assert.rejects(ann.countDown('x', 1).arrive('', { participant }), { code: /INVALID|LIMIT/ })
     }
     await assert.rejects(ann.countDown('x', 1).wait({ waitMs: -1 }), { code: 'INVALID' })
   })

@@ -22,6 +22,7 @@ const PROGRAMS: Readonly<Record<string, { prints: RegExp; isService?: true }>> =
   'charge.mjs': { prints: /^r-17$/ },
   'render.mjs': { prints: /^working with permit 0$/ },
   'leader.mjs': { prints: /^relaying with token \d+$/, isService: true },
+  'worker.mjs': { prints: /^(members|joined) 10\.0\.0\.7:9000$/, isService: true },
   'payout.mjs': { prints: /^waiting for 02:00$/, isService: true },
 }
 

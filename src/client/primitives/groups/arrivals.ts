@@ -1,16 +1,17 @@
 import { LockTimeoutError, quote, RefusedError } from '../../errors.js'
 import type { WaitOptions } from '../../handles/wait-options.js'
 import { toWholeMs } from '../../options.js'
-import type { WatchEvent } from '../../reading/watch.js'
 import { roughly, troubleReport } from '../../reports/report.js'
 import { AnySignal } from '../../time/any-signal.js'
 import { atGrowingIntervals } from '../../time/cadence.js'
 import type { ClientContext } from '../context.js'
+import { allMembers, Group } from './group.js'
+import { ParticipantCount } from './participants.js'
 
 export type ArrivalOptions = Pick<WaitOptions, 'waitMs' | 'signal'>
 
 /**
- * Resolves at a moment at which the group has `count` members. `onWatching` is called, and waited for, once nobody can join or leave
+ * Resolves at a moment at which the group has `count` participants. `onWatching` is called, and waited for, once nobody can join or leave
  * unnoticed. Rejects with a `LockTimeoutError` after `waitMs`; with the reason of `signal`; with a `RefusedError` `CONFLICT` if changes
  * were missed, among which that moment may have been; with what `onWatching` rejects with.
  */
@@ -25,12 +26,12 @@ export async function untilArrived(
   const limitMs = waitMs === undefined ? undefined : toWholeMs('waitMs', waitMs)
   const timer = limitMs === undefined ? undefined : context.clock.after(limitMs, () => late.abort())
   using over = new AnySignal(late.signal, signal)
-  let memberCount: number | undefined
+  let arrived: ParticipantCount | undefined
   let outage: Error | undefined
   using _reports = atGrowingIntervals(context.clock, context.ttlMs, (waitedMs) => {
     const cause =
-      outage === undefined && memberCount !== undefined
-        ? `${memberCount} of ${count} members have arrived`
+      outage === undefined && arrived !== undefined
+        ? `${arrived.count} of ${count} members have arrived`
         : `the cluster does not reply: ${outage?.message ?? 'the watch has not begun'}`
     outage = undefined
     context.report(
@@ -47,10 +48,18 @@ export async function untilArrived(
   try {
     for await (const event of context.watch(name, { signal: over.signal, onOutage })) {
       outage = undefined
-      const isFirst = memberCount === undefined
-      memberCount = event.kind === 'state' ? event.state.memberCount : memberCount! + difference(event)
+      const isFirst = arrived === undefined
+      if (event.kind === 'state') {
+        const { members, memberCount } = event.state
+        const isWhole = members.length === memberCount
+        const all = isWhole ? members : await allMembers(new Group(context, name), over.signal, onOutage)
+        arrived = new ParticipantCount(all, memberCount)
+      } else if (event.claim.mode === 'member') {
+        if (event.kind === 'granted') arrived!.add(event.claim)
+        if (event.kind === 'left') arrived!.remove(event.claim)
+      }
       if (isFirst) await onWatching()
-      if (memberCount >= count) return
+      if (arrived!.count >= count) return
       if (event.kind === 'state' && event.gap) throw new RefusedError('CONFLICT', missed(name))
     }
   } catch (error) {
@@ -64,12 +73,6 @@ export async function untilArrived(
 export function assertSize(what: string, size: number): void {
   if (Number.isSafeInteger(size) && size > 0) return
   throw new RefusedError('INVALID', `${what} is ${size}; give a whole number, 1 or more`)
-}
-
-/** How the change alters the number of members. */
-function difference({ kind, claim }: Exclude<WatchEvent, { kind: 'state' }>): number {
-  if (claim.mode !== 'member') return 0
-  return kind === 'granted' ? 1 : kind === 'left' ? -1 : 0
 }
 
 function missed(name: string): string {

@@ -4,15 +4,17 @@ import { AnySignal } from '../../time/any-signal.js'
 import type { ClientContext } from '../context.js'
 import { type ArrivalOptions, assertSize, untilArrived } from './arrivals.js'
 import { Group, type Membership } from './group.js'
+import { labelOfArrival, type ParticipantOption } from './participants.js'
 
-export interface EnterOptions extends ArrivalOptions {
+export interface EnterOptions extends ArrivalOptions, ParticipantOption {
   /** Shown to operators: which client this is. */
   readonly label?: string
 }
 
 /**
- * Nobody passes until `size` participants are there. A participant that crashes while it waits no longer counts, so the others wait for
- * another one. A participant that has passed still counts until it leaves or is lost: participants that arrive until then pass at once.
+ * Nobody passes until `size` participants are there. A participant that crashes while it waits counts until its session expires, and
+ * the others then wait for another one. A participant that has passed still counts until it leaves or is lost: participants that arrive until
+ * then pass at once. So put the round into the name.
  */
 export class Barrier {
   readonly name: string
@@ -32,8 +34,9 @@ export class Barrier {
    * `LockLostError` if the membership is lost meanwhile. After a rejection this program is not among the participants.
    */
   async enter(data = '', options: EnterOptions = {}): Promise<Membership> {
-    assertKnown(options, { label: true, waitMs: true, signal: true })
-    const { label = '', signal } = options
+    assertKnown(options, { label: true, participant: true, waitMs: true, signal: true })
+    const { signal } = options
+    const label = labelOfArrival(options)
     const lost = new AbortController()
     using any = new AnySignal(lost.signal, signal)
     const over = any.signal

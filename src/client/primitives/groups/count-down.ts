@@ -2,6 +2,9 @@ import { assertKnown } from '../../known-options.js'
 import type { ClientContext } from '../context.js'
 import { type ArrivalOptions, assertSize, untilArrived } from './arrivals.js'
 import { Group, type JoinOptions, type Membership } from './group.js'
+import { labelOfArrival, type ParticipantOption } from './participants.js'
+
+export interface ArriveOptions extends JoinOptions, ParticipantOption {}
 
 /**
  * Waits until `count` have arrived. An arrival counts until it is released or its session ends: if a program crashes before the count is
@@ -22,8 +25,11 @@ export class CountDown {
   }
 
   /** Counts from now on, until it is released or lost. */
-  arrive(data = '', options: JoinOptions = {}): Promise<Membership> {
-    return new Group(this.#context, this.name).join(data, options)
+  async arrive(data = '', options: ArriveOptions = {}): Promise<Membership> {
+    assertKnown(options, { label: true, participant: true, signal: true })
+    const { signal } = options
+    const label = labelOfArrival(options)
+    return await new Group(this.#context, this.name).join(data, { label, ...(signal && { signal }) })
   }
 
   /**

@@ -11,8 +11,23 @@ import type { ChangeEvent, WatchOptions } from '../../reading/watch.js'
 import { RepeatedFailure } from '../../reports/repeated-failure.js'
 import { heldOf } from '../acquire.js'
 import type { ClientContext } from '../context.js'
+import { holdInTerms } from '../elections/terms.js'
 
 export type JoinOptions = Pick<ClaimOptions, 'label' | 'signal'>
+
+export interface StayOptions extends Pick<ClaimOptions, 'label'> {
+  /** Ends the membership. */
+  readonly signal?: AbortSignal
+  /** Gets losses, outages and refusals, after which this program joins again. Without it, a refusal ends the call. */
+  readonly onError?: (error: unknown) => void
+}
+
+/** An option of `stay()` that only the command line gives. It gets each membership. */
+export const ON_JOINED: unique symbol = Symbol('onJoined')
+
+export interface FollowedStay extends StayOptions {
+  readonly [ON_JOINED]?: (membership: Held) => void
+}
 
 export interface GroupMember {
   /** Its sequence number, which is also its fencing token: greater than that of every member that joined before it. */
@@ -72,6 +87,17 @@ export class Group {
     )!
   }
 
+  /**
+   * Joins, and joins again after each loss, through outages of any length. Each time it is the last in the order. Leaves and resolves when
+   * `signal` is aborted or the keeper is closed. Rejects as `Election.lead()` does.
+   */
+  async stay(data = '', options: StayOptions = {}): Promise<void> {
+    assertKnown(options, { label: true, signal: true, onError: true })
+    const { label = '', [ON_JOINED]: onJoined = () => undefined } = options as FollowedStay
+    const request = toAcquireRequest(this.name, { label, data }, { mode: ClaimMode.MEMBER })
+    await holdInTerms(this.#context, request, 'failingMembership', onJoined, options)
+  }
+
   /** All members, in order. Read in pages: members that join or leave meanwhile may be included or not. */
   async members(): Promise<GroupMember[]> {
     const members: GroupMember[] = []
@@ -101,7 +127,7 @@ export class Group {
         const { state, gap, revision } = event
         const members =
           state.members.length < state.memberCount
-            ? await this.#allMembers(options)
+            ? await allMembers(this, options.signal, this.#onOutage(options))
             : state.members.map(toMember)
         known = new Set(members.map(({ token }) => token))
         yield { kind: 'members', members, gap, revision }
@@ -117,23 +143,25 @@ export class Group {
     return subscribe((signal) => this.watch({ ...options, signal }), subscriber, this.#onOutage(options))
   }
 
-  /** An outage in the middle of the list does not end the watch. */
-  async #allMembers(options: WatchOptions): Promise<GroupMember[]> {
-    const { signal } = options
-    const onOutage = this.#onOutage(options)
-    for (;;) {
-      try {
-        return await this.members()
-      } catch (error) {
-        signal?.throwIfAborted()
-        if (!(error instanceof ConnectError)) throw error
-        callSafely(() => onOutage(error))
-      }
-    }
-  }
-
   #onOutage({ onOutage }: WatchOptions): (error: ConnectError) => void {
     return onOutage ?? new RepeatedFailure(this.#context, 'failingWatch', this.name).report
+  }
+}
+
+/** Lists the members for a watch, which an outage in the middle of the list must not end. */
+export async function allMembers(
+  group: Group,
+  signal: AbortSignal | undefined,
+  onOutage: (error: ConnectError) => void,
+): Promise<GroupMember[]> {
+  for (;;) {
+    try {
+      return await group.members()
+    } catch (error) {
+      signal?.throwIfAborted()
+      if (!(error instanceof ConnectError)) throw error
+      callSafely(() => onOutage(error))
+    }
   }
 }
 

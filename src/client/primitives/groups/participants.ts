@@ -1,0 +1,64 @@
+/** An arrival names its participant at the beginning of its label, so operators see it too, and the cluster needs no rule for it. */
+import { RefusedError } from '../../errors.js'
+import { assertText } from '../../handles/claim-options.js'
+import type { GroupMember } from './group.js'
+
+export interface ParticipantOption {
+  /**
+   * Arrivals with the same participant count once, so a worker that is restarted does not count twice. Give a name that survives the
+   * restart. It shares the 256 bytes of the label. Without it, each arrival counts.
+   */
+  readonly participant?: string
+}
+
+const PARTICIPANT = /^\[participant "(?:[^"\\]|\\.)+"\]/
+
+/** @throws RefusedError `INVALID` */
+export function labelOfArrival({
+  participant,
+  label = '',
+}: ParticipantOption & { readonly label?: string }): string {
+  assertText('a label', label)
+  // The space keeps a label from being taken for a participant.
+  if (participant === undefined) return PARTICIPANT.test(label) ? ` ${label}` : label
+  assertText('a participant', participant)
+  if (participant === '')
+    throw new RefusedError('INVALID', 'the participant is empty; give the name of this worker')
+  return `[participant ${JSON.stringify(participant)}] ${label}`.trimEnd()
+}
+
+type ArrivedMember = Pick<GroupMember, 'token' | 'label'>
+
+/** Counts the participants among the members of a name. */
+export class ParticipantCount {
+  /** Has the tokens of each participant's arrivals. An arrival without a participant is under its token. */
+  readonly #tokens = new Map<string | number, Set<number>>()
+  #memberCount: number
+
+  /** `members` may be newer than `memberCount` and than the changes that follow. */
+  constructor(members: readonly ArrivedMember[], memberCount: number) {
+    for (const member of members) this.add(member)
+    this.#memberCount = memberCount
+  }
+
+  get count(): number {
+    return Math.min(this.#memberCount, this.#tokens.size)
+  }
+
+  add(member: ArrivedMember): void {
+    const key = keyOf(member)
+    this.#tokens.set(key, (this.#tokens.get(key) ?? new Set<number>()).add(member.token))
+    this.#memberCount++
+  }
+
+  remove(member: ArrivedMember): void {
+    const key = keyOf(member)
+    const tokens = this.#tokens.get(key)
+    if (tokens?.delete(member.token) && tokens.size === 0) this.#tokens.delete(key)
+    this.#memberCount--
+  }
+}
+
+function keyOf({ token, label }: ArrivedMember): string | number {
+  return PARTICIPANT.exec(label)?.[0] ?? token
+}
