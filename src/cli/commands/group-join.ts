@@ -5,6 +5,7 @@ import { validData, validName } from '../parsers.js'
 import { formatCount } from '../printing/count.js'
 import { exitCodesOfRunning } from '../printing/help.js'
 import { printEscaped } from '../printing/print.js'
+import { stayInGroup } from '../running/membership.js'
 import { withSession } from '../running/session.js'
 
 const HELP = `
@@ -12,9 +13,11 @@ Examples:
   lockkeeper group join workers --data "$(hostname)" -- ./work
   lockkeeper group join workers
 
-The environment of the command is the same as with "lockkeeper lock".
+If the membership is lost, as in an outage, the command goes on, and this joins
+again as the last in the order. The environment of the command is the same as
+with "lockkeeper lock". LOCKKEEPER_TOKEN is that of the first membership.
 
-${exitCodesOfRunning({ 74: 'the membership was lost, and the command was stopped' })}`
+${exitCodesOfRunning({ 74: undefined })}`
 
 interface JoinFlags extends HoldFlags {
   readonly data?: string
@@ -25,7 +28,7 @@ export function addGroupJoin(parent: Command): void {
     .command('join')
     .summary('join while a command runs')
     .description(
-      'Joins a group, runs a command, and leaves when the command exits. Without a command, it stays a member until it is interrupted.',
+      'Joins a group, runs a command, and leaves when the command exits. Without a command, it stays a member until it is interrupted. It joins again after each loss.',
     )
     .usage('[options] <name> [-- <command...>]')
     .argument('<name>', 'name of the group', validName)
@@ -38,10 +41,10 @@ export function addGroupJoin(parent: Command): void {
       const { data = '', label = command[0] ?? '' } = options
       const request = { ...options, addresses: addressesOf(self), command, target: `"${name}"` }
       process.exitCode = await withSession(request, async (session) => {
-        const group = session.keeper.group(name)
-        const membership = await group.join(data, { label, signal: session.waiting.signal })
+        const membership = await stayInGroup(session, name, data, label)
         if (command.length === 0) {
-          const ahead = await group.ahead(membership)
+          const ahead = await session.keeper.group(name).ahead(membership)
+          session.signals.interrupted.throwIfAborted()
           const members = formatCount(ahead.length, 'member')
           printEscaped(`joined "${name}" with token ${membership.token}, behind ${members}`)
         }

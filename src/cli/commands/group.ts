@@ -9,8 +9,9 @@ Examples:
   lockkeeper group list workers
   lockkeeper group watch workers --json | jq -r .kind
 
-Members do not block each other. A member leaves when its command exits or its
-session expires. The fencing token of a member shows its place in the order.
+Members do not block each other. A member leaves when its command exits. If its
+session expires, it is missing until it has joined again. The fencing token of a
+member shows its place in the order.
 
 Each command has its own help, for example: lockkeeper help group join`
 

@@ -13,12 +13,15 @@ const RUNNING = {
   other: 'exit code of the command; 128 + n if signal n ended it',
 } as const
 
-type ExitCodes = Readonly<Record<number, string>>
+/** A code whose meaning is undefined is left out. */
+type ExitCodes = Readonly<Record<number, string | undefined>>
 
 /** The section of a command's help on its exit codes. */
 export function exitCodes(own: ExitCodes): string {
   // Object keys that are numbers come in ascending order.
-  const all = Object.entries({ 64: 'the command line is invalid', 70: 'unexpected error', ...own })
+  const all = Object.entries({ 64: 'the command line is invalid', 70: 'unexpected error', ...own }).filter(
+    ([, meaning]) => meaning !== undefined,
+  )
   return ['Exit codes:', ...all.map(([code, meaning]) => `${code.padStart(7)}  ${meaning}`)].join('\n')
 }
 

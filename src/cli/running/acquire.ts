@@ -1,22 +1,40 @@
+import { setTimeout } from 'node:timers/promises'
 import { quote } from '../../client/errors.js'
-import { type Keeper, LockkeeperError, LockTimeoutError, type NameInfo } from '../../client/index.js'
+import {
+  type Keeper,
+  LockkeeperError,
+  LockTimeoutError,
+  type NameInfo,
+  outcomeOf,
+} from '../../client/index.js'
+import { isOutage } from '../../client/primitives/repeat.js'
+import { Cadence } from '../../client/time/cadence.js'
+import { systemClock } from '../../platform/clock.js'
 import { CliError, EXIT, SkippedError } from '../exit-codes.js'
+import { printInBackground } from '../printing/background.js'
 import { formatDuration } from '../printing/durations.js'
 import { blockingReason } from '../printing/name.js'
 import type { CliSession } from './session.js'
 
-/** Waits for what `request` acquires. After a timeout, the error says what blocks the names. */
+/** A failed connection has taken its time, and the command should be back in the queue as soon as the cluster is. */
+const OUTAGE_PAUSE_MS = 250
+const REPORT_BASE_MS = 5_000
+
+type Waiter = Pick<CliSession, 'keeper' | 'waiting' | 'skipsQuietly' | 'waitsQuietly'>
+
+/** Waits for what `request` acquires, also through lost sessions. After a timeout, the error says what blocks the names. */
 export async function acquire<T>(
-  { keeper, waiting, skipsQuietly }: Pick<CliSession, 'keeper' | 'waiting' | 'skipsQuietly'>,
+  waiter: Waiter,
   names: readonly string[],
   request: (waiting: CliSession['waiting']) => Promise<T>,
 ): Promise<T> {
+  const { keeper, waiting, skipsQuietly } = waiter
   let lastReport = ''
   const unsubscribe = keeper.onReport(({ topic, message }) => {
     if (topic === 'longWait') lastReport = `It was ${message}`
   })
   try {
-    return await request(waiting)
+    return await throughOutages(waiter, names, request)
   } catch (error) {
     if (!(error instanceof LockTimeoutError)) throw error
     const states = await statesOf(keeper, names)
@@ -27,6 +45,29 @@ export async function acquire<T>(
     throw new CliError(EXIT.tempFail, message.join('. '))
   } finally {
     unsubscribe()
+  }
+}
+
+/** Queues again for what is left of the wait. It never repeats a request whose work may have begun. */
+async function throughOutages<T>(
+  { waiting, waitsQuietly }: Waiter,
+  names: readonly string[],
+  request: (waiting: CliSession['waiting']) => Promise<T>,
+): Promise<T> {
+  const { signal, waitMs } = waiting
+  const endMs = systemClock.nowMs() + (waitMs ?? Number.POSITIVE_INFINITY)
+  const reports = new Cadence(REPORT_BASE_MS)
+  for (let rest = waiting; ;) {
+    try {
+      return await request(rest)
+    } catch (error) {
+      const leftMs = Math.floor(endMs - systemClock.nowMs()) - OUTAGE_PAUSE_MS
+      if (leftMs <= 0 || !isOutage(error) || outcomeOf(error) !== 'notDone') throw error
+      if (!waitsQuietly && reports.isDue(systemClock.nowMs()))
+        printInBackground(`queueing again for ${quote(names)} after this error: ${(error as Error).message}`)
+      await setTimeout(OUTAGE_PAUSE_MS, undefined, { signal }).catch(() => signal.throwIfAborted())
+      if (waitMs !== undefined) rest = { signal, waitMs: leftMs }
+    }
   }
 }
 

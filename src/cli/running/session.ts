@@ -30,6 +30,8 @@ export interface CliSession {
   readonly waiting: { readonly waitMs?: number; readonly signal: AbortSignal }
   /** A name that is taken needs no message. */
   readonly skipsQuietly: boolean
+  /** Nor does a long wait. */
+  readonly waitsQuietly: boolean
 }
 
 /** Without a wait limit, or with one of 0, which only concerns the queue. */
@@ -56,8 +58,7 @@ export async function withSession<T>(
     const tookMs = Math.round(systemClock.nowMs() - beganMs)
     const leftMs = waitMs === undefined || tookMs < CONNECT_MS_USUAL ? waitMs : Math.max(0, waitMs - tookMs)
     const waiting = leftMs === undefined ? { signal } : { signal, waitMs: leftMs }
-    const skipsQuietly = isQuietTry(request)
-    return await use({ keeper, ttlMs, supervisors, signals, waiting, skipsQuietly })
+    return await use({ keeper, ttlMs, supervisors, signals, waiting, ...quietnessOf(request) })
   } catch (error) {
     signal.throwIfAborted()
     throw error
@@ -71,25 +72,27 @@ export async function withSession<T>(
   }
 }
 
-export function isQuietTry({ quiet = false, waitMs }: SessionRequest): boolean {
-  return quiet && waitMs === 0
+export function quietnessOf({
+  quiet = false,
+  waitMs,
+}: SessionRequest): Pick<CliSession, 'skipsQuietly' | 'waitsQuietly'> {
+  // The user expects a wait within the limit, and cron sends a mail for any output.
+  const waitsQuietly = quiet || (waitMs !== undefined && !isatty(process.stderr.fd))
+  return { skipsQuietly: quiet && waitMs === 0, waitsQuietly }
 }
 
 /** Rejects as `connect` does. */
-export async function openKeeper(
-  { addresses, ttl: ttlMs, waitMs, quiet, lazy = false }: SessionRequest,
-  signal: AbortSignal,
-): Promise<Keeper> {
+export async function openKeeper(request: SessionRequest, signal: AbortSignal): Promise<Keeper> {
+  const { addresses, ttl: ttlMs, waitMs, lazy = false } = request
   const connectTimeoutMs = Math.max(CONNECT_MS_MIN, waitMs || CONNECT_MS)
   const label = sessionLabel()
   // A wrapper that is blocked cannot stop its job, so no thread may keep its locks.
   const times = { ttlMs, maxStallMs: ttlMs, lostMarginMs: lostMarginMs(ttlMs), connectTimeoutMs }
   const options = { ...times, label, signal, lazy }
   const keeper = await connect(addresses, options)
-  // The user expects a wait within the limit, and cron sends a mail for any output.
-  const isSilent = quiet || (waitMs !== undefined && !isatty(process.stderr.fd))
+  const { waitsQuietly } = quietnessOf(request)
   keeper.onReport(({ topic, message }) => {
-    if (topic === 'longWait' && !isSilent) printInBackground(message)
+    if (topic === 'longWait' && !waitsQuietly) printInBackground(message)
   })
   return keeper
 }

@@ -8,7 +8,7 @@ import { messageOf } from '../../platform/error-message.js'
 import { unconfirmedText } from '../jobs/wrapper/held-command.js'
 import { printInBackground } from '../printing/background.js'
 import { acquire } from '../running/acquire.js'
-import { isQuietTry, openKeeper, type SessionRequest } from '../running/session.js'
+import { type CliSession, openKeeper, quietnessOf, type SessionRequest } from '../running/session.js'
 import type { ElectFlags } from './options.js'
 
 /** A failed connection has taken its time, and the sidecar should be back as soon as the cluster is. */
@@ -122,9 +122,10 @@ export class Campaigner {
       this.#hasStood = true
       if (leadership !== null) return leadership
     }
-    return await acquire({ keeper, waiting, skipsQuietly: isQuietTry(this.#request) }, [name], () =>
-      election.campaign(value, { ...options, ifAvailable: false }),
-    )
+    const campaign = (rest: CliSession['waiting']): Promise<Leadership> =>
+      election.campaign(value, { ...options, ...rest, ifAvailable: false })
+    if (this.#request.forever) return await campaign(waiting)
+    return await acquire({ keeper, waiting, ...quietnessOf(this.#request) }, [name], campaign)
   }
 
   #survives(error: unknown): boolean {

@@ -116,7 +116,7 @@ function reportRenewals(held: JobLocks, supervisor: RemoteJob): Timer {
   let timer: Timer | undefined
   const poll = (): void => {
     const [nowMs, leftMs] = [hostMs(systemClock), held.remainingMs]
-    if (leftMs === 0) return
+    if (leftMs === 0 || leftMs === Number.POSITIVE_INFINITY) return
     if (Math.abs(nowMs + leftMs - reportedMs) > 1) {
       reportedMs = nowMs + leftMs
       supervisor.notify({ type: 'renewed', lostAtMs: reportedMs })
