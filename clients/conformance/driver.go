@@ -169,6 +169,27 @@ func (c command) perform(ctx context.Context) (_ any, err error) {
 			}
 			emit("leader " + valueOf(leader))
 		}
+	case "get":
+		state, err := keeper.Get(ctx, c.Name)
+		if err != nil {
+			return nil, err
+		}
+		return stateText(state), nil
+	case "list":
+		states := []string{}
+		for state, err := range keeper.List(ctx, c.Name) {
+			if err != nil {
+				return nil, err
+			}
+			states = append(states, stateText(state))
+		}
+		return states, nil
+	case "watch":
+		err = c.watch(ctx)
+	case "update":
+		err = c.lock().Update(ctx, c.Value)
+	case "stay":
+		err = keeper.Group(c.Name).Stay(ctx, c.Value)
 	case "lead":
 		err = keeper.Election(c.Name).Lead(ctx, c.Value, func(term context.Context, _ *lockkeeper.Lock) error {
 			emit("term begins")
@@ -292,6 +313,32 @@ func (c command) takeLock() *lockkeeper.Lock {
 	handles := locks[c.Token]
 	locks[c.Token] = handles[:max(1, len(handles)-1)]
 	return handles[len(handles)-1]
+}
+
+func (c command) watch(ctx context.Context) error {
+	for event, err := range keeper.Watch(ctx, c.Name) {
+		switch {
+		case err != nil:
+			return err
+		case event.State != nil:
+			emit(event.Kind + " " + stateText(event.State))
+		default:
+			emit(event.Kind + " " + claimsText(event.Claim))
+		}
+	}
+	return nil
+}
+
+func stateText(s *lockkeeper.NameInfo) string {
+	return fmt.Sprintf("%s %d/%d/%d %s;%s;%s", s.Name, s.HolderCount, s.WaiterCount, s.MemberCount, claimsText(s.Holders...), claimsText(s.Waiters...), claimsText(s.Members...))
+}
+
+func claimsText(claims ...lockkeeper.ClaimInfo) string {
+	var texts []string
+	for _, c := range claims {
+		texts = append(texts, fmt.Sprintf("%d:%d:%s:%s:%s:%s", c.ID, c.Token, c.Mode, c.Value, c.Label, c.Owner))
+	}
+	return strings.Join(texts, ",")
 }
 
 func valueOf(leader *lockkeeper.Holder) string {

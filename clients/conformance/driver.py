@@ -44,6 +44,15 @@ def value_of(leader):
     return leader.value if leader else "none"
 
 
+def claims_text(claims: list[lockkeeper.ClaimInfo]) -> str:
+    return ",".join(f"{c.id}:{c.token}:{c.mode}:{c.value}:{c.label}:{c.owner}" for c in claims)
+
+
+def state_text(s: lockkeeper.NameInfo) -> str:
+    claims = ";".join(map(claims_text, (s.holders, s.waiters, s.members)))
+    return f"{s.name} {s.holder_count}/{s.waiter_count}/{s.member_count} {claims}"
+
+
 class Driver:
     def __init__(self):
         self.locks, self.tasks, self.proceed = {}, {}, asyncio.Event()
@@ -123,6 +132,17 @@ class Driver:
             case "observe":
                 async for leader in self.keeper.election(name).observe():
                     send(event=f"leader {value_of(leader)}")
+            case "get":
+                return state_text(await self.keeper.get(name))
+            case "list":
+                return [state_text(state) async for state in self.keeper.list(name)]
+            case "watch":
+                async for each in self.keeper.watch(name):
+                    send(event=f"{each.kind} {state_text(each.state) if each.state else claims_text([each.claim])}")
+            case "update":
+                await lock.update(c["value"])
+            case "stay":
+                await self.keeper.group(name).stay(c["value"])
             case "lead":
                 await self.keeper.election(name).lead(lambda term: self.serve(c, term), c["value"], **limits(c))
             case "once":

@@ -95,6 +95,21 @@ func (k *Keeper) perform(ctx context.Context, message *wire.NumberedRequest, t t
 	return got
 }
 
+// change performs a request that grants nothing.
+func (k *Keeper) change(ctx context.Context, message *wire.NumberedRequest) error {
+	if ctx.Err() != nil {
+		return ended(ctx)
+	}
+	ctx, cancel := k.limit(ctx)
+	defer cancel()
+	err := k.perform(ctx, message, terms{}).err
+	// Only a refusal proves that the cluster has not performed it.
+	if err == nil || (codeOf(err) != "" && !errors.Is(err, ctx.Err())) {
+		return err
+	}
+	return &Error{Outcome: Unknown, Err: err}
+}
+
 // limit bounds a call that waits in no queue.
 func (k *Keeper) limit(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeoutCause(ctx, k.config.ConnectTimeout, errNoReply)

@@ -31,23 +31,29 @@ func (e *Election) Campaign(ctx context.Context, value string, options ...Option
 // If the work returns while this program leads, Lead resigns and returns the work's error. It also returns
 // when ctx ends, the keeper is closed, or the cluster refuses the campaign.
 func (e *Election) Lead(ctx context.Context, value string, work func(context.Context, *Lock) error, options ...Option) error {
-	var failing *cadence // It is set after a campaign that has failed.
+	campaign := func() (*Lock, error) { return e.Campaign(ctx, value, options...) }
+	return e.keeper.serveTerms(ctx, "the campaign for", e.name, campaign, work)
+}
+
+// serveTerms acquires again after each loss. It is the loop of [Election.Lead] and [Group.Stay].
+func (k *Keeper) serveTerms(ctx context.Context, subject, name string, acquire func() (*Lock, error), work func(context.Context, *Lock) error) error {
+	var failing *cadence // It is set after an attempt that has failed.
 	for failures := 0; ; failures++ {
-		leadership, err := e.Campaign(ctx, value, options...)
+		lock, err := acquire()
 		if err == nil {
-			if err = serve(ctx, leadership, work); leadership.State() != Lost {
+			if err = serve(ctx, lock, work); lock.State() != Lost {
 				return err
 			}
-			err = errors.Join(leadership.Err(), err)
+			err = errors.Join(lock.Err(), err)
 		} else if ctx.Err() != nil || !(errors.Is(err, ErrUnavailable) || errors.Is(err, ErrLost)) {
 			return err
 		}
-		if reports := &e.keeper.reports; leadership != nil || failing == nil {
-			reports.add(slog.LevelWarn, "campaigning again", "election", e.name, "error", err)
-		} else if failing.isDue(e.keeper.config.TTL) {
-			reports.add(slog.LevelWarn, fmt.Sprintf("the campaign for %q keeps failing: %v", e.name, err))
+		if reports := &k.reports; lock != nil || failing == nil {
+			reports.add(slog.LevelWarn, fmt.Sprintf("%s %q begins again", subject, name), "error", err)
+		} else if failing.isDue(k.config.TTL) {
+			reports.add(slog.LevelWarn, fmt.Sprintf("%s %q keeps failing: %v", subject, name, err))
 		}
-		if leadership != nil {
+		if lock != nil {
 			failing = nil
 		} else if failing == nil {
 			failing = &cadence{}
@@ -72,37 +78,26 @@ func (e *Election) Leader(ctx context.Context) (*Holder, error) {
 func (e *Election) Observe(ctx context.Context) iter.Seq2[*Holder, error] {
 	return func(yield func(*Holder, error) bool) {
 		var leader *Holder
-		err := e.keeper.watch(ctx, e.name, func(response *wire.WatchResponse) bool {
-			for _, leader = range leadersIn(response, leader) {
-				if !yield(leader, nil) {
-					return false
+		for event, err := range e.keeper.Watch(ctx, e.name) {
+			switch claim := event.Claim; {
+			case err != nil:
+				leader = nil
+			case event.State != nil:
+				if leader = nil; len(event.State.Holders) > 0 {
+					leader = &event.State.Holders[0].Holder
 				}
+			case claim.Token == 0 || claim.Mode == "member":
+				continue
+			case event.Kind != "left":
+				leader = &claim.Holder
+			case leader != nil && leader.Token == claim.Token:
+				leader = nil
+			default:
+				continue
 			}
-			return true
-		})
-		if err != nil {
-			yield(nil, err)
+			if !yield(leader, err) {
+				return
+			}
 		}
 	}
-}
-
-func leadersIn(response *wire.WatchResponse, leader *Holder) (leaders []*Holder) {
-	if state := response.State; state != nil {
-		if leader = nil; len(state.Holders) > 0 {
-			leader = holderOf(state.Holders[0])
-		}
-		leaders = append(leaders, leader)
-	}
-	for _, change := range response.Changes {
-		switch claim := change.Claim; {
-		case claim.GetToken() == 0 || claim.Mode == wire.ClaimMode_CLAIM_MODE_MEMBER:
-		case change.Kind != wire.ChangeKind_CHANGE_KIND_LEFT:
-			leader = holderOf(claim)
-			leaders = append(leaders, leader)
-		case leader != nil && leader.Token == claim.Token:
-			leader = nil
-			leaders = append(leaders, nil)
-		}
-	}
-	return leaders
 }

@@ -24,6 +24,20 @@ func (g *Group) Join(ctx context.Context, value string, options ...Option) (*Loc
 	return g.keeper.hold(ctx, claim, terms{}, options)
 }
 
+// Stay joins, and joins again after each loss, through outages of any length. It leaves and returns an error
+// when ctx ends, the keeper is closed, or the cluster refuses the member.
+func (g *Group) Stay(ctx context.Context, value string, options ...Option) error {
+	join := func() (*Lock, error) { return g.Join(ctx, value, options...) }
+	err := g.keeper.serveTerms(ctx, "the membership of", g.name, join, func(term context.Context, _ *Lock) error {
+		<-term.Done()
+		return nil
+	})
+	if err == nil && ctx.Err() != nil {
+		return ended(ctx)
+	}
+	return cmp.Or(err, notDone(ErrClosed))
+}
+
 // Members returns the members in the order in which they joined.
 func (g *Group) Members(ctx context.Context) ([]Holder, error) {
 	return g.keeper.holders(ctx, g.name, wire.ClaimRole_CLAIM_ROLE_MEMBER)

@@ -85,6 +85,15 @@ func (l *Lock) Err() error {
 	return l.cause
 }
 
+// Update replaces the value that others can read. If the lock is lost or released, it returns [Lock.Err].
+func (l *Lock) Update(ctx context.Context, value string) error {
+	if err := l.Err(); err != nil {
+		return err
+	}
+	update := &wire.UpdateRequest{Token: l.token, Data: value}
+	return l.session.keeper.change(ctx, &wire.NumberedRequest{Operation: &wire.NumberedRequest_Update{Update: update}})
+}
+
 // Release cancels the lock's context and releases it. It waits for the cluster for at most ConnectTimeout;
 // the keeper goes on trying after that. It may be called more than once.
 //

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	"lockkeeper/internal/wire"
 )
 
@@ -64,6 +66,12 @@ func (k *Keeper) read(ctx context.Context, outage *watchOutage, attempt func(con
 	}
 }
 
+func (k *Keeper) unary(ctx context.Context, name, method string, request, response proto.Message) error {
+	return k.read(ctx, &watchOutage{name: name}, func(ctx context.Context, c *connection) error {
+		return c.unary(ctx, method, request, response)
+	})
+}
+
 func (k *Keeper) holders(ctx context.Context, name string, role wire.ClaimRole) ([]Holder, error) {
 	ctx, cancel := k.limit(ctx)
 	defer cancel()
@@ -75,9 +83,7 @@ func (k *Keeper) list(ctx context.Context, name string, role wire.ClaimRole) ([]
 	request := &wire.ListClaimsRequest{Name: name, Role: role, PageSize: 1000}
 	for restarts := 0; ; {
 		var page wire.ListClaimsResponse
-		err := k.read(ctx, &watchOutage{name: name}, func(ctx context.Context, c *connection) error {
-			return c.unary(ctx, "ListClaims", request, &page)
-		})
+		err := k.unary(ctx, name, "ListClaims", request, &page)
 		if codeOf(err) == "NOT_HELD" { // The last claim of the page before has left.
 			holders, request.After = nil, 0
 			if restarts++; !sleep(ctx, backoff(restarts)) {

@@ -2,7 +2,6 @@ package lockkeeper
 
 import (
 	"context"
-	"errors"
 
 	"lockkeeper/internal/wire"
 )
@@ -34,17 +33,7 @@ func (k *Keeper) UnsetCapacity(ctx context.Context, name string) error {
 }
 
 func (k *Keeper) resize(ctx context.Context, resize *wire.ResizeRequest) error {
-	if ctx.Err() != nil {
-		return ended(ctx)
-	}
-	ctx, cancel := k.limit(ctx)
-	defer cancel()
-	err := k.perform(ctx, &wire.NumberedRequest{Operation: &wire.NumberedRequest_Resize{Resize: resize}}, terms{}).err
-	// Only a refusal proves that the cluster has not performed it.
-	if err == nil || (codeOf(err) != "" && !errors.Is(err, ctx.Err())) {
-		return err
-	}
-	return &Error{Outcome: Unknown, Err: err}
+	return k.change(ctx, &wire.NumberedRequest{Operation: &wire.NumberedRequest_Resize{Resize: resize}})
 }
 
 // Acquire waits for n permits, as [Keeper.Lock] waits for a lock.

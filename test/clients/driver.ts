@@ -110,6 +110,15 @@ export interface DriverCommands {
   observe(c: { name: string }): unknown
   /** Prints `term begins` and `term ends`. With `pauses`, the work ignores the end of its term until `proceed`. */
   lead(c: { name: string; value: string; maxHoldMs?: number; pauses?: boolean }): unknown
+  /** Stays in the group until it is cancelled or the keeper is closed, and then fails. */
+  stay(c: { name: string; value: string }): unknown
+  update(c: { token: number; value: string }): unknown
+  /** Returns the state as `stateText` writes it. */
+  get(c: { name: string }): string
+  /** The name is the prefix. */
+  list(c: { name: string }): string[]
+  /** Prints the kind of each event, and its state or its claim. */
+  watch(c: { name: string }): unknown
   once(c: DriverOnce): unknown
   /** Prints `NAME: run TOKEN for DUE_MS` and `NAME: error KIND, OUTCOME: MESSAGE`. It fails once it has ended. */
   schedule(c: DriverSchedule): unknown

@@ -7,6 +7,7 @@ import {
   type Keeper,
   KeeperClosedError,
   LockTimeoutError,
+  type Membership,
   NoResultError,
   NotDoneError,
   outcomeOf,
@@ -17,6 +18,7 @@ import {
 import { postgresGuard } from 'lockkeeper/guards'
 import type { Pool } from 'pg'
 import type { DriverCommands, DriverOnce, DriverSchedule, DriverWork } from './driver.js'
+import { claimText, stateText } from './state-text.js'
 
 const KINDS: Record<string, string> = {
   AbortError: 'cancelled',
@@ -178,6 +180,17 @@ const commands: {
   },
   lead: ({ name, pauses = false, ...options }, signal) =>
     keeper.election(name).lead((term) => serve(term, pauses), { ...options, signal }),
+  async stay({ name, value }, signal) {
+    await keeper.group(name).stay(value, { signal })
+    AbortSignal.any([signal, closing.signal]).throwIfAborted()
+  },
+  update: ({ token, value }) => (locks.get(token) as Membership).update(value),
+  get: async ({ name }) => stateText(await keeper.get(name)),
+  list: ({ name }) => Array.fromAsync(keeper.list(name), stateText),
+  async watch({ name }, signal) {
+    for await (const each of keeper.watch(name, { signal }))
+      send({ event: `${each.kind} ${each.kind === 'state' ? stateText(each.state) : claimText(each.claim)}` })
+  },
   once({ result, fingerprint = '', strict, lockDelayMs, maxHoldMs, ...c }, signal) {
     const run = async (held: Held) => {
       keep(held)

@@ -2,6 +2,7 @@ import os
 import queue
 import signal
 import socket
+import subprocess
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -164,6 +165,30 @@ def test_a_block_may_end_its_own_lock_but_a_signal_handler_is_not_the_block(keep
         first.release()
         keeper.close()
     assert first.state == second.state == "released"
+
+
+def test_stays_in_a_group_until_the_keeper_is_closed(keeper, name) -> None:
+    with lockkeeper.connect(ttl=60) as own, ThreadPoolExecutor(1) as pool:
+        events = keeper.watch(name)
+        assert next(events).state.member_count == 0
+        staying = pool.submit(own.group(name).stay, "host-a")
+        first = next(events).claim
+        assert (first.mode, first.value) == ("member", "host-a")
+        subprocess.run(["lockkeeper", "force-release", name, "--token", str(first.token)], check=True, timeout=60)
+        assert next(events).kind == "left"
+        assert next(events).claim.token > first.token
+        own.close()
+        assert isinstance(staying.exception(), lockkeeper.ClosedError)
+
+
+def test_reads_a_queue_and_changes_a_value(keeper, name) -> None:
+    with keeper.lock(name, label="first") as lock:
+        lock.update("busy")
+        [holder] = keeper.get(name).holders
+        assert (holder.token, holder.value, holder.label) == (lock.token, "busy", "first")
+        assert list(keeper.list(name)) == [keeper.get(name)]
+    with pytest.raises(lockkeeper.LockLostError):
+        lock.update("late")
 
 
 def test_lead_returns_the_result_of_work_that_ends_because_the_keeper_is_closed(keeper, name):

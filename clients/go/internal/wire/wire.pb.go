@@ -341,6 +341,55 @@ func (RefusalCode) EnumDescriptor() ([]byte, []int) {
 	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{4}
 }
 
+type HiddenNames int32
+
+const (
+	HiddenNames_HIDDEN_NAMES_UNSPECIFIED HiddenNames = 0
+	HiddenNames_HIDDEN_NAMES_SOME        HiddenNames = 1
+	HiddenNames_HIDDEN_NAMES_ALL         HiddenNames = 2
+)
+
+// Enum value maps for HiddenNames.
+var (
+	HiddenNames_name = map[int32]string{
+		0: "HIDDEN_NAMES_UNSPECIFIED",
+		1: "HIDDEN_NAMES_SOME",
+		2: "HIDDEN_NAMES_ALL",
+	}
+	HiddenNames_value = map[string]int32{
+		"HIDDEN_NAMES_UNSPECIFIED": 0,
+		"HIDDEN_NAMES_SOME":        1,
+		"HIDDEN_NAMES_ALL":         2,
+	}
+)
+
+func (x HiddenNames) Enum() *HiddenNames {
+	p := new(HiddenNames)
+	*p = x
+	return p
+}
+
+func (x HiddenNames) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (HiddenNames) Descriptor() protoreflect.EnumDescriptor {
+	return file_lockkeeper__wire_proto_enumTypes[5].Descriptor()
+}
+
+func (HiddenNames) Type() protoreflect.EnumType {
+	return &file_lockkeeper__wire_proto_enumTypes[5]
+}
+
+func (x HiddenNames) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use HiddenNames.Descriptor instead.
+func (HiddenNames) EnumDescriptor() ([]byte, []int) {
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{5}
+}
+
 type ClaimRole int32
 
 const (
@@ -377,11 +426,11 @@ func (x ClaimRole) String() string {
 }
 
 func (ClaimRole) Descriptor() protoreflect.EnumDescriptor {
-	return file_lockkeeper__wire_proto_enumTypes[5].Descriptor()
+	return file_lockkeeper__wire_proto_enumTypes[6].Descriptor()
 }
 
 func (ClaimRole) Type() protoreflect.EnumType {
-	return &file_lockkeeper__wire_proto_enumTypes[5]
+	return &file_lockkeeper__wire_proto_enumTypes[6]
 }
 
 func (x ClaimRole) Number() protoreflect.EnumNumber {
@@ -390,7 +439,7 @@ func (x ClaimRole) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use ClaimRole.Descriptor instead.
 func (ClaimRole) EnumDescriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{5}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{6}
 }
 
 type RunOutcome int32
@@ -432,11 +481,11 @@ func (x RunOutcome) String() string {
 }
 
 func (RunOutcome) Descriptor() protoreflect.EnumDescriptor {
-	return file_lockkeeper__wire_proto_enumTypes[6].Descriptor()
+	return file_lockkeeper__wire_proto_enumTypes[7].Descriptor()
 }
 
 func (RunOutcome) Type() protoreflect.EnumType {
-	return &file_lockkeeper__wire_proto_enumTypes[6]
+	return &file_lockkeeper__wire_proto_enumTypes[7]
 }
 
 func (x RunOutcome) Number() protoreflect.EnumNumber {
@@ -445,7 +494,7 @@ func (x RunOutcome) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use RunOutcome.Descriptor instead.
 func (RunOutcome) EnumDescriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{6}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{7}
 }
 
 type InterventionKind int32
@@ -490,11 +539,11 @@ func (x InterventionKind) String() string {
 }
 
 func (InterventionKind) Descriptor() protoreflect.EnumDescriptor {
-	return file_lockkeeper__wire_proto_enumTypes[7].Descriptor()
+	return file_lockkeeper__wire_proto_enumTypes[8].Descriptor()
 }
 
 func (InterventionKind) Type() protoreflect.EnumType {
-	return &file_lockkeeper__wire_proto_enumTypes[7]
+	return &file_lockkeeper__wire_proto_enumTypes[8]
 }
 
 func (x InterventionKind) Number() protoreflect.EnumNumber {
@@ -503,7 +552,7 @@ func (x InterventionKind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use InterventionKind.Descriptor instead.
 func (InterventionKind) EnumDescriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{7}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{8}
 }
 
 type ChangeKind int32
@@ -545,11 +594,11 @@ func (x ChangeKind) String() string {
 }
 
 func (ChangeKind) Descriptor() protoreflect.EnumDescriptor {
-	return file_lockkeeper__wire_proto_enumTypes[8].Descriptor()
+	return file_lockkeeper__wire_proto_enumTypes[9].Descriptor()
 }
 
 func (ChangeKind) Type() protoreflect.EnumType {
-	return &file_lockkeeper__wire_proto_enumTypes[8]
+	return &file_lockkeeper__wire_proto_enumTypes[9]
 }
 
 func (x ChangeKind) Number() protoreflect.EnumNumber {
@@ -558,7 +607,7 @@ func (x ChangeKind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use ChangeKind.Descriptor instead.
 func (ChangeKind) EnumDescriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{8}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{9}
 }
 
 type LeaveReason int32
@@ -612,11 +661,11 @@ func (x LeaveReason) String() string {
 }
 
 func (LeaveReason) Descriptor() protoreflect.EnumDescriptor {
-	return file_lockkeeper__wire_proto_enumTypes[9].Descriptor()
+	return file_lockkeeper__wire_proto_enumTypes[10].Descriptor()
 }
 
 func (LeaveReason) Type() protoreflect.EnumType {
-	return &file_lockkeeper__wire_proto_enumTypes[9]
+	return &file_lockkeeper__wire_proto_enumTypes[10]
 }
 
 func (x LeaveReason) Number() protoreflect.EnumNumber {
@@ -625,7 +674,7 @@ func (x LeaveReason) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use LeaveReason.Descriptor instead.
 func (LeaveReason) EnumDescriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{9}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{10}
 }
 
 type NodeRole int32
@@ -667,11 +716,11 @@ func (x NodeRole) String() string {
 }
 
 func (NodeRole) Descriptor() protoreflect.EnumDescriptor {
-	return file_lockkeeper__wire_proto_enumTypes[10].Descriptor()
+	return file_lockkeeper__wire_proto_enumTypes[11].Descriptor()
 }
 
 func (NodeRole) Type() protoreflect.EnumType {
-	return &file_lockkeeper__wire_proto_enumTypes[10]
+	return &file_lockkeeper__wire_proto_enumTypes[11]
 }
 
 func (x NodeRole) Number() protoreflect.EnumNumber {
@@ -680,7 +729,7 @@ func (x NodeRole) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use NodeRole.Descriptor instead.
 func (NodeRole) EnumDescriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{10}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{11}
 }
 
 type ResourceKind int32
@@ -716,11 +765,11 @@ func (x ResourceKind) String() string {
 }
 
 func (ResourceKind) Descriptor() protoreflect.EnumDescriptor {
-	return file_lockkeeper__wire_proto_enumTypes[11].Descriptor()
+	return file_lockkeeper__wire_proto_enumTypes[12].Descriptor()
 }
 
 func (ResourceKind) Type() protoreflect.EnumType {
-	return &file_lockkeeper__wire_proto_enumTypes[11]
+	return &file_lockkeeper__wire_proto_enumTypes[12]
 }
 
 func (x ResourceKind) Number() protoreflect.EnumNumber {
@@ -729,7 +778,7 @@ func (x ResourceKind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use ResourceKind.Descriptor instead.
 func (ResourceKind) EnumDescriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{11}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{12}
 }
 
 type SessionCredentials struct {
@@ -4544,6 +4593,126 @@ func (x *GetNameResponse) GetSchedule() *ScheduleState {
 	return nil
 }
 
+type ListNamesRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Prefix        string                 `protobuf:"bytes,1,opt,name=prefix,proto3" json:"prefix,omitempty"`
+	After         string                 `protobuf:"bytes,2,opt,name=after,proto3" json:"after,omitempty"`
+	PageSize      uint32                 `protobuf:"varint,3,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListNamesRequest) Reset() {
+	*x = ListNamesRequest{}
+	mi := &file_lockkeeper__wire_proto_msgTypes[50]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListNamesRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListNamesRequest) ProtoMessage() {}
+
+func (x *ListNamesRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_lockkeeper__wire_proto_msgTypes[50]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListNamesRequest.ProtoReflect.Descriptor instead.
+func (*ListNamesRequest) Descriptor() ([]byte, []int) {
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{50}
+}
+
+func (x *ListNamesRequest) GetPrefix() string {
+	if x != nil {
+		return x.Prefix
+	}
+	return ""
+}
+
+func (x *ListNamesRequest) GetAfter() string {
+	if x != nil {
+		return x.After
+	}
+	return ""
+}
+
+func (x *ListNamesRequest) GetPageSize() uint32 {
+	if x != nil {
+		return x.PageSize
+	}
+	return 0
+}
+
+type ListNamesResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Names         []*NameState           `protobuf:"bytes,1,rep,name=names,proto3" json:"names,omitempty"`
+	HasMore       bool                   `protobuf:"varint,2,opt,name=has_more,json=hasMore,proto3" json:"has_more,omitempty"`
+	Hidden        HiddenNames            `protobuf:"varint,3,opt,name=hidden,proto3,enum=lockkeeper.wire.HiddenNames" json:"hidden,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListNamesResponse) Reset() {
+	*x = ListNamesResponse{}
+	mi := &file_lockkeeper__wire_proto_msgTypes[51]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListNamesResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListNamesResponse) ProtoMessage() {}
+
+func (x *ListNamesResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_lockkeeper__wire_proto_msgTypes[51]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListNamesResponse.ProtoReflect.Descriptor instead.
+func (*ListNamesResponse) Descriptor() ([]byte, []int) {
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{51}
+}
+
+func (x *ListNamesResponse) GetNames() []*NameState {
+	if x != nil {
+		return x.Names
+	}
+	return nil
+}
+
+func (x *ListNamesResponse) GetHasMore() bool {
+	if x != nil {
+		return x.HasMore
+	}
+	return false
+}
+
+func (x *ListNamesResponse) GetHidden() HiddenNames {
+	if x != nil {
+		return x.Hidden
+	}
+	return HiddenNames_HIDDEN_NAMES_UNSPECIFIED
+}
+
 type ListClaimsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -4556,7 +4725,7 @@ type ListClaimsRequest struct {
 
 func (x *ListClaimsRequest) Reset() {
 	*x = ListClaimsRequest{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[50]
+	mi := &file_lockkeeper__wire_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4568,7 +4737,7 @@ func (x *ListClaimsRequest) String() string {
 func (*ListClaimsRequest) ProtoMessage() {}
 
 func (x *ListClaimsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[50]
+	mi := &file_lockkeeper__wire_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4581,7 +4750,7 @@ func (x *ListClaimsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListClaimsRequest.ProtoReflect.Descriptor instead.
 func (*ListClaimsRequest) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{50}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *ListClaimsRequest) GetName() string {
@@ -4622,7 +4791,7 @@ type ListClaimsResponse struct {
 
 func (x *ListClaimsResponse) Reset() {
 	*x = ListClaimsResponse{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[51]
+	mi := &file_lockkeeper__wire_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4634,7 +4803,7 @@ func (x *ListClaimsResponse) String() string {
 func (*ListClaimsResponse) ProtoMessage() {}
 
 func (x *ListClaimsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[51]
+	mi := &file_lockkeeper__wire_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4647,7 +4816,7 @@ func (x *ListClaimsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListClaimsResponse.ProtoReflect.Descriptor instead.
 func (*ListClaimsResponse) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{51}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *ListClaimsResponse) GetClaims() []*ClaimState {
@@ -4688,7 +4857,7 @@ type ScheduleState struct {
 
 func (x *ScheduleState) Reset() {
 	*x = ScheduleState{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[52]
+	mi := &file_lockkeeper__wire_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4700,7 +4869,7 @@ func (x *ScheduleState) String() string {
 func (*ScheduleState) ProtoMessage() {}
 
 func (x *ScheduleState) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[52]
+	mi := &file_lockkeeper__wire_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4713,7 +4882,7 @@ func (x *ScheduleState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleState.ProtoReflect.Descriptor instead.
 func (*ScheduleState) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{52}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *ScheduleState) GetName() string {
@@ -4840,7 +5009,7 @@ type ScheduleTime struct {
 
 func (x *ScheduleTime) Reset() {
 	*x = ScheduleTime{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[53]
+	mi := &file_lockkeeper__wire_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4852,7 +5021,7 @@ func (x *ScheduleTime) String() string {
 func (*ScheduleTime) ProtoMessage() {}
 
 func (x *ScheduleTime) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[53]
+	mi := &file_lockkeeper__wire_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4865,7 +5034,7 @@ func (x *ScheduleTime) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleTime.ProtoReflect.Descriptor instead.
 func (*ScheduleTime) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{53}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *ScheduleTime) GetCron() string {
@@ -4915,7 +5084,7 @@ type ScheduleRun struct {
 
 func (x *ScheduleRun) Reset() {
 	*x = ScheduleRun{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[54]
+	mi := &file_lockkeeper__wire_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4927,7 +5096,7 @@ func (x *ScheduleRun) String() string {
 func (*ScheduleRun) ProtoMessage() {}
 
 func (x *ScheduleRun) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[54]
+	mi := &file_lockkeeper__wire_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4940,7 +5109,7 @@ func (x *ScheduleRun) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleRun.ProtoReflect.Descriptor instead.
 func (*ScheduleRun) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{54}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *ScheduleRun) GetOutcome() RunOutcome {
@@ -5031,7 +5200,7 @@ type ResultUsage struct {
 
 func (x *ResultUsage) Reset() {
 	*x = ResultUsage{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[55]
+	mi := &file_lockkeeper__wire_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5043,7 +5212,7 @@ func (x *ResultUsage) String() string {
 func (*ResultUsage) ProtoMessage() {}
 
 func (x *ResultUsage) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[55]
+	mi := &file_lockkeeper__wire_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5056,7 +5225,7 @@ func (x *ResultUsage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResultUsage.ProtoReflect.Descriptor instead.
 func (*ResultUsage) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{55}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *ResultUsage) GetCount() uint32 {
@@ -5104,7 +5273,7 @@ type NameState struct {
 
 func (x *NameState) Reset() {
 	*x = NameState{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[56]
+	mi := &file_lockkeeper__wire_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5116,7 +5285,7 @@ func (x *NameState) String() string {
 func (*NameState) ProtoMessage() {}
 
 func (x *NameState) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[56]
+	mi := &file_lockkeeper__wire_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5129,7 +5298,7 @@ func (x *NameState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NameState.ProtoReflect.Descriptor instead.
 func (*NameState) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{56}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *NameState) GetName() string {
@@ -5270,7 +5439,7 @@ type ClaimState struct {
 
 func (x *ClaimState) Reset() {
 	*x = ClaimState{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[57]
+	mi := &file_lockkeeper__wire_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5282,7 +5451,7 @@ func (x *ClaimState) String() string {
 func (*ClaimState) ProtoMessage() {}
 
 func (x *ClaimState) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[57]
+	mi := &file_lockkeeper__wire_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5295,7 +5464,7 @@ func (x *ClaimState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClaimState.ProtoReflect.Descriptor instead.
 func (*ClaimState) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{57}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *ClaimState) GetId() uint64 {
@@ -5434,7 +5603,7 @@ type NameSuspension struct {
 
 func (x *NameSuspension) Reset() {
 	*x = NameSuspension{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[58]
+	mi := &file_lockkeeper__wire_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5446,7 +5615,7 @@ func (x *NameSuspension) String() string {
 func (*NameSuspension) ProtoMessage() {}
 
 func (x *NameSuspension) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[58]
+	mi := &file_lockkeeper__wire_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5459,7 +5628,7 @@ func (x *NameSuspension) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NameSuspension.ProtoReflect.Descriptor instead.
 func (*NameSuspension) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{58}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *NameSuspension) GetLeftMs() uint64 {
@@ -5489,7 +5658,7 @@ type NameIntervention struct {
 
 func (x *NameIntervention) Reset() {
 	*x = NameIntervention{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[59]
+	mi := &file_lockkeeper__wire_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5501,7 +5670,7 @@ func (x *NameIntervention) String() string {
 func (*NameIntervention) ProtoMessage() {}
 
 func (x *NameIntervention) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[59]
+	mi := &file_lockkeeper__wire_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5514,7 +5683,7 @@ func (x *NameIntervention) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NameIntervention.ProtoReflect.Descriptor instead.
 func (*NameIntervention) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{59}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *NameIntervention) GetKind() InterventionKind {
@@ -5567,7 +5736,7 @@ type NameUsage struct {
 
 func (x *NameUsage) Reset() {
 	*x = NameUsage{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[60]
+	mi := &file_lockkeeper__wire_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5579,7 +5748,7 @@ func (x *NameUsage) String() string {
 func (*NameUsage) ProtoMessage() {}
 
 func (x *NameUsage) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[60]
+	mi := &file_lockkeeper__wire_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5592,7 +5761,7 @@ func (x *NameUsage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NameUsage.ProtoReflect.Descriptor instead.
 func (*NameUsage) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{60}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *NameUsage) GetGrants() uint64 {
@@ -5654,7 +5823,7 @@ type WatchRequest struct {
 
 func (x *WatchRequest) Reset() {
 	*x = WatchRequest{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[61]
+	mi := &file_lockkeeper__wire_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5666,7 +5835,7 @@ func (x *WatchRequest) String() string {
 func (*WatchRequest) ProtoMessage() {}
 
 func (x *WatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[61]
+	mi := &file_lockkeeper__wire_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5679,7 +5848,7 @@ func (x *WatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
 func (*WatchRequest) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{61}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *WatchRequest) GetName() string {
@@ -5707,7 +5876,7 @@ type WatchResponse struct {
 
 func (x *WatchResponse) Reset() {
 	*x = WatchResponse{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[62]
+	mi := &file_lockkeeper__wire_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5719,7 +5888,7 @@ func (x *WatchResponse) String() string {
 func (*WatchResponse) ProtoMessage() {}
 
 func (x *WatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[62]
+	mi := &file_lockkeeper__wire_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5732,7 +5901,7 @@ func (x *WatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchResponse.ProtoReflect.Descriptor instead.
 func (*WatchResponse) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{62}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *WatchResponse) GetState() *NameState {
@@ -5768,7 +5937,7 @@ type ClaimChange struct {
 
 func (x *ClaimChange) Reset() {
 	*x = ClaimChange{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[63]
+	mi := &file_lockkeeper__wire_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5780,7 +5949,7 @@ func (x *ClaimChange) String() string {
 func (*ClaimChange) ProtoMessage() {}
 
 func (x *ClaimChange) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[63]
+	mi := &file_lockkeeper__wire_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5793,7 +5962,7 @@ func (x *ClaimChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClaimChange.ProtoReflect.Descriptor instead.
 func (*ClaimChange) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{63}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *ClaimChange) GetRevision() uint64 {
@@ -5835,7 +6004,7 @@ type Topology struct {
 
 func (x *Topology) Reset() {
 	*x = Topology{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[64]
+	mi := &file_lockkeeper__wire_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5847,7 +6016,7 @@ func (x *Topology) String() string {
 func (*Topology) ProtoMessage() {}
 
 func (x *Topology) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[64]
+	mi := &file_lockkeeper__wire_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5860,7 +6029,7 @@ func (x *Topology) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Topology.ProtoReflect.Descriptor instead.
 func (*Topology) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{64}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *Topology) GetLeaderId() uint32 {
@@ -5896,7 +6065,7 @@ type TopologyMember struct {
 
 func (x *TopologyMember) Reset() {
 	*x = TopologyMember{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[65]
+	mi := &file_lockkeeper__wire_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5908,7 +6077,7 @@ func (x *TopologyMember) String() string {
 func (*TopologyMember) ProtoMessage() {}
 
 func (x *TopologyMember) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[65]
+	mi := &file_lockkeeper__wire_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5921,7 +6090,7 @@ func (x *TopologyMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TopologyMember.ProtoReflect.Descriptor instead.
 func (*TopologyMember) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{65}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *TopologyMember) GetId() uint32 {
@@ -5960,7 +6129,7 @@ type GetStatusRequest struct {
 
 func (x *GetStatusRequest) Reset() {
 	*x = GetStatusRequest{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[66]
+	mi := &file_lockkeeper__wire_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5972,7 +6141,7 @@ func (x *GetStatusRequest) String() string {
 func (*GetStatusRequest) ProtoMessage() {}
 
 func (x *GetStatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[66]
+	mi := &file_lockkeeper__wire_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5985,7 +6154,7 @@ func (x *GetStatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetStatusRequest.ProtoReflect.Descriptor instead.
 func (*GetStatusRequest) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{66}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{68}
 }
 
 type GetStatusResponse struct {
@@ -6018,7 +6187,7 @@ type GetStatusResponse struct {
 
 func (x *GetStatusResponse) Reset() {
 	*x = GetStatusResponse{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[67]
+	mi := &file_lockkeeper__wire_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6030,7 +6199,7 @@ func (x *GetStatusResponse) String() string {
 func (*GetStatusResponse) ProtoMessage() {}
 
 func (x *GetStatusResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[67]
+	mi := &file_lockkeeper__wire_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6043,7 +6212,7 @@ func (x *GetStatusResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetStatusResponse.ProtoReflect.Descriptor instead.
 func (*GetStatusResponse) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{67}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *GetStatusResponse) GetClusterId() string {
@@ -6211,7 +6380,7 @@ type ResourceReserve struct {
 
 func (x *ResourceReserve) Reset() {
 	*x = ResourceReserve{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[68]
+	mi := &file_lockkeeper__wire_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6223,7 +6392,7 @@ func (x *ResourceReserve) String() string {
 func (*ResourceReserve) ProtoMessage() {}
 
 func (x *ResourceReserve) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[68]
+	mi := &file_lockkeeper__wire_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6236,7 +6405,7 @@ func (x *ResourceReserve) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceReserve.ProtoReflect.Descriptor instead.
 func (*ResourceReserve) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{68}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *ResourceReserve) GetResource() ResourceKind {
@@ -6280,7 +6449,7 @@ type PortStatus struct {
 
 func (x *PortStatus) Reset() {
 	*x = PortStatus{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[69]
+	mi := &file_lockkeeper__wire_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6292,7 +6461,7 @@ func (x *PortStatus) String() string {
 func (*PortStatus) ProtoMessage() {}
 
 func (x *PortStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[69]
+	mi := &file_lockkeeper__wire_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6305,7 +6474,7 @@ func (x *PortStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PortStatus.ProtoReflect.Descriptor instead.
 func (*PortStatus) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{69}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *PortStatus) GetConnections() uint32 {
@@ -6404,7 +6573,7 @@ type CallStart struct {
 
 func (x *CallStart) Reset() {
 	*x = CallStart{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[70]
+	mi := &file_lockkeeper__wire_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6416,7 +6585,7 @@ func (x *CallStart) String() string {
 func (*CallStart) ProtoMessage() {}
 
 func (x *CallStart) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[70]
+	mi := &file_lockkeeper__wire_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6429,7 +6598,7 @@ func (x *CallStart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CallStart.ProtoReflect.Descriptor instead.
 func (*CallStart) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{70}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *CallStart) GetMethod() string {
@@ -6764,7 +6933,15 @@ const file_lockkeeper__wire_proto_rawDesc = "" +
 	"\x0fGetNameResponse\x12.\n" +
 	"\x04name\x18\x01 \x01(\v2\x1a.lockkeeper.wire.NameStateR\x04name\x12?\n" +
 	"\bschedule\x18\x02 \x01(\v2\x1e.lockkeeper.wire.ScheduleStateH\x00R\bschedule\x88\x01\x01B\v\n" +
-	"\t_schedule\"\x8a\x01\n" +
+	"\t_schedule\"]\n" +
+	"\x10ListNamesRequest\x12\x16\n" +
+	"\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x14\n" +
+	"\x05after\x18\x02 \x01(\tR\x05after\x12\x1b\n" +
+	"\tpage_size\x18\x03 \x01(\rR\bpageSize\"\x96\x01\n" +
+	"\x11ListNamesResponse\x120\n" +
+	"\x05names\x18\x01 \x03(\v2\x1a.lockkeeper.wire.NameStateR\x05names\x12\x19\n" +
+	"\bhas_more\x18\x02 \x01(\bR\ahasMore\x124\n" +
+	"\x06hidden\x18\x03 \x01(\x0e2\x1c.lockkeeper.wire.HiddenNamesR\x06hidden\"\x8a\x01\n" +
 	"\x11ListClaimsRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12.\n" +
 	"\x04role\x18\x02 \x01(\x0e2\x1a.lockkeeper.wire.ClaimRoleR\x04role\x12\x14\n" +
@@ -7014,7 +7191,11 @@ const file_lockkeeper__wire_proto_rawDesc = "" +
 	"\x15REFUSAL_CODE_CONFLICT\x10\x12\x12\x19\n" +
 	"\x15REFUSAL_CODE_DEADLOCK\x10\x13\x12 \n" +
 	"\x1cREFUSAL_CODE_UNAUTHENTICATED\x10\x14\x12\"\n" +
-	"\x1eREFUSAL_CODE_PERMISSION_DENIED\x10\x15*l\n" +
+	"\x1eREFUSAL_CODE_PERMISSION_DENIED\x10\x15*X\n" +
+	"\vHiddenNames\x12\x1c\n" +
+	"\x18HIDDEN_NAMES_UNSPECIFIED\x10\x00\x12\x15\n" +
+	"\x11HIDDEN_NAMES_SOME\x10\x01\x12\x14\n" +
+	"\x10HIDDEN_NAMES_ALL\x10\x02*l\n" +
 	"\tClaimRole\x12\x1a\n" +
 	"\x16CLAIM_ROLE_UNSPECIFIED\x10\x00\x12\x15\n" +
 	"\x11CLAIM_ROLE_HOLDER\x10\x01\x12\x15\n" +
@@ -7074,201 +7255,206 @@ func file_lockkeeper__wire_proto_rawDescGZIP() []byte {
 	return file_lockkeeper__wire_proto_rawDescData
 }
 
-var file_lockkeeper__wire_proto_enumTypes = make([]protoimpl.EnumInfo, 12)
-var file_lockkeeper__wire_proto_msgTypes = make([]protoimpl.MessageInfo, 71)
+var file_lockkeeper__wire_proto_enumTypes = make([]protoimpl.EnumInfo, 13)
+var file_lockkeeper__wire_proto_msgTypes = make([]protoimpl.MessageInfo, 73)
 var file_lockkeeper__wire_proto_goTypes = []any{
 	(NoticeKind)(0),                // 0: lockkeeper.wire.NoticeKind
 	(ClaimMode)(0),                 // 1: lockkeeper.wire.ClaimMode
 	(ScheduleReportKind)(0),        // 2: lockkeeper.wire.ScheduleReportKind
 	(SessionEndReason)(0),          // 3: lockkeeper.wire.SessionEndReason
 	(RefusalCode)(0),               // 4: lockkeeper.wire.RefusalCode
-	(ClaimRole)(0),                 // 5: lockkeeper.wire.ClaimRole
-	(RunOutcome)(0),                // 6: lockkeeper.wire.RunOutcome
-	(InterventionKind)(0),          // 7: lockkeeper.wire.InterventionKind
-	(ChangeKind)(0),                // 8: lockkeeper.wire.ChangeKind
-	(LeaveReason)(0),               // 9: lockkeeper.wire.LeaveReason
-	(NodeRole)(0),                  // 10: lockkeeper.wire.NodeRole
-	(ResourceKind)(0),              // 11: lockkeeper.wire.ResourceKind
-	(*SessionCredentials)(nil),     // 12: lockkeeper.wire.SessionCredentials
-	(*KeepAliveRequest)(nil),       // 13: lockkeeper.wire.KeepAliveRequest
-	(*KeepAliveResponse)(nil),      // 14: lockkeeper.wire.KeepAliveResponse
-	(*CloseSessionRequest)(nil),    // 15: lockkeeper.wire.CloseSessionRequest
-	(*CloseSessionResponse)(nil),   // 16: lockkeeper.wire.CloseSessionResponse
-	(*ClaimNotice)(nil),            // 17: lockkeeper.wire.ClaimNotice
-	(*AcquireRequest)(nil),         // 18: lockkeeper.wire.AcquireRequest
-	(*ScheduleOffer)(nil),          // 19: lockkeeper.wire.ScheduleOffer
-	(*AcquireResponse)(nil),        // 20: lockkeeper.wire.AcquireResponse
-	(*ScheduleReport)(nil),         // 21: lockkeeper.wire.ScheduleReport
-	(*AcquireAnyRequest)(nil),      // 22: lockkeeper.wire.AcquireAnyRequest
-	(*AcquireAnyResponse)(nil),     // 23: lockkeeper.wire.AcquireAnyResponse
-	(*NameGrant)(nil),              // 24: lockkeeper.wire.NameGrant
-	(*StoredResult)(nil),           // 25: lockkeeper.wire.StoredResult
-	(*ReleaseRequest)(nil),         // 26: lockkeeper.wire.ReleaseRequest
-	(*ReleaseResponse)(nil),        // 27: lockkeeper.wire.ReleaseResponse
-	(*CancelRequest)(nil),          // 28: lockkeeper.wire.CancelRequest
-	(*CancelResponse)(nil),         // 29: lockkeeper.wire.CancelResponse
-	(*UpdateRequest)(nil),          // 30: lockkeeper.wire.UpdateRequest
-	(*UpdateResponse)(nil),         // 31: lockkeeper.wire.UpdateResponse
-	(*DowngradeRequest)(nil),       // 32: lockkeeper.wire.DowngradeRequest
-	(*DowngradeResponse)(nil),      // 33: lockkeeper.wire.DowngradeResponse
-	(*FinishRequest)(nil),          // 34: lockkeeper.wire.FinishRequest
-	(*FinishResponse)(nil),         // 35: lockkeeper.wire.FinishResponse
-	(*ForceReleaseRequest)(nil),    // 36: lockkeeper.wire.ForceReleaseRequest
-	(*ForceReleaseResponse)(nil),   // 37: lockkeeper.wire.ForceReleaseResponse
-	(*RequestReleaseRequest)(nil),  // 38: lockkeeper.wire.RequestReleaseRequest
-	(*RequestReleaseResponse)(nil), // 39: lockkeeper.wire.RequestReleaseResponse
-	(*SuspendRequest)(nil),         // 40: lockkeeper.wire.SuspendRequest
-	(*SuspendResponse)(nil),        // 41: lockkeeper.wire.SuspendResponse
-	(*ResumeRequest)(nil),          // 42: lockkeeper.wire.ResumeRequest
-	(*ResumeResponse)(nil),         // 43: lockkeeper.wire.ResumeResponse
-	(*ResizeRequest)(nil),          // 44: lockkeeper.wire.ResizeRequest
-	(*ResizeResponse)(nil),         // 45: lockkeeper.wire.ResizeResponse
-	(*SettleRequest)(nil),          // 46: lockkeeper.wire.SettleRequest
-	(*SettleResponse)(nil),         // 47: lockkeeper.wire.SettleResponse
-	(*RunScheduleRequest)(nil),     // 48: lockkeeper.wire.RunScheduleRequest
-	(*RunScheduleResponse)(nil),    // 49: lockkeeper.wire.RunScheduleResponse
-	(*ForgetScheduleRequest)(nil),  // 50: lockkeeper.wire.ForgetScheduleRequest
-	(*ForgetScheduleResponse)(nil), // 51: lockkeeper.wire.ForgetScheduleResponse
-	(*AttachRequest)(nil),          // 52: lockkeeper.wire.AttachRequest
-	(*ClientHello)(nil),            // 53: lockkeeper.wire.ClientHello
-	(*NumberedRequest)(nil),        // 54: lockkeeper.wire.NumberedRequest
-	(*AttachResponse)(nil),         // 55: lockkeeper.wire.AttachResponse
-	(*Welcome)(nil),                // 56: lockkeeper.wire.Welcome
-	(*NumberedReply)(nil),          // 57: lockkeeper.wire.NumberedReply
-	(*SessionEnded)(nil),           // 58: lockkeeper.wire.SessionEnded
-	(*Refusal)(nil),                // 59: lockkeeper.wire.Refusal
-	(*GetNameRequest)(nil),         // 60: lockkeeper.wire.GetNameRequest
-	(*GetNameResponse)(nil),        // 61: lockkeeper.wire.GetNameResponse
-	(*ListClaimsRequest)(nil),      // 62: lockkeeper.wire.ListClaimsRequest
-	(*ListClaimsResponse)(nil),     // 63: lockkeeper.wire.ListClaimsResponse
-	(*ScheduleState)(nil),          // 64: lockkeeper.wire.ScheduleState
-	(*ScheduleTime)(nil),           // 65: lockkeeper.wire.ScheduleTime
-	(*ScheduleRun)(nil),            // 66: lockkeeper.wire.ScheduleRun
-	(*ResultUsage)(nil),            // 67: lockkeeper.wire.ResultUsage
-	(*NameState)(nil),              // 68: lockkeeper.wire.NameState
-	(*ClaimState)(nil),             // 69: lockkeeper.wire.ClaimState
-	(*NameSuspension)(nil),         // 70: lockkeeper.wire.NameSuspension
-	(*NameIntervention)(nil),       // 71: lockkeeper.wire.NameIntervention
-	(*NameUsage)(nil),              // 72: lockkeeper.wire.NameUsage
-	(*WatchRequest)(nil),           // 73: lockkeeper.wire.WatchRequest
-	(*WatchResponse)(nil),          // 74: lockkeeper.wire.WatchResponse
-	(*ClaimChange)(nil),            // 75: lockkeeper.wire.ClaimChange
-	(*Topology)(nil),               // 76: lockkeeper.wire.Topology
-	(*TopologyMember)(nil),         // 77: lockkeeper.wire.TopologyMember
-	(*GetStatusRequest)(nil),       // 78: lockkeeper.wire.GetStatusRequest
-	(*GetStatusResponse)(nil),      // 79: lockkeeper.wire.GetStatusResponse
-	(*ResourceReserve)(nil),        // 80: lockkeeper.wire.ResourceReserve
-	(*PortStatus)(nil),             // 81: lockkeeper.wire.PortStatus
-	(*CallStart)(nil),              // 82: lockkeeper.wire.CallStart
+	(HiddenNames)(0),               // 5: lockkeeper.wire.HiddenNames
+	(ClaimRole)(0),                 // 6: lockkeeper.wire.ClaimRole
+	(RunOutcome)(0),                // 7: lockkeeper.wire.RunOutcome
+	(InterventionKind)(0),          // 8: lockkeeper.wire.InterventionKind
+	(ChangeKind)(0),                // 9: lockkeeper.wire.ChangeKind
+	(LeaveReason)(0),               // 10: lockkeeper.wire.LeaveReason
+	(NodeRole)(0),                  // 11: lockkeeper.wire.NodeRole
+	(ResourceKind)(0),              // 12: lockkeeper.wire.ResourceKind
+	(*SessionCredentials)(nil),     // 13: lockkeeper.wire.SessionCredentials
+	(*KeepAliveRequest)(nil),       // 14: lockkeeper.wire.KeepAliveRequest
+	(*KeepAliveResponse)(nil),      // 15: lockkeeper.wire.KeepAliveResponse
+	(*CloseSessionRequest)(nil),    // 16: lockkeeper.wire.CloseSessionRequest
+	(*CloseSessionResponse)(nil),   // 17: lockkeeper.wire.CloseSessionResponse
+	(*ClaimNotice)(nil),            // 18: lockkeeper.wire.ClaimNotice
+	(*AcquireRequest)(nil),         // 19: lockkeeper.wire.AcquireRequest
+	(*ScheduleOffer)(nil),          // 20: lockkeeper.wire.ScheduleOffer
+	(*AcquireResponse)(nil),        // 21: lockkeeper.wire.AcquireResponse
+	(*ScheduleReport)(nil),         // 22: lockkeeper.wire.ScheduleReport
+	(*AcquireAnyRequest)(nil),      // 23: lockkeeper.wire.AcquireAnyRequest
+	(*AcquireAnyResponse)(nil),     // 24: lockkeeper.wire.AcquireAnyResponse
+	(*NameGrant)(nil),              // 25: lockkeeper.wire.NameGrant
+	(*StoredResult)(nil),           // 26: lockkeeper.wire.StoredResult
+	(*ReleaseRequest)(nil),         // 27: lockkeeper.wire.ReleaseRequest
+	(*ReleaseResponse)(nil),        // 28: lockkeeper.wire.ReleaseResponse
+	(*CancelRequest)(nil),          // 29: lockkeeper.wire.CancelRequest
+	(*CancelResponse)(nil),         // 30: lockkeeper.wire.CancelResponse
+	(*UpdateRequest)(nil),          // 31: lockkeeper.wire.UpdateRequest
+	(*UpdateResponse)(nil),         // 32: lockkeeper.wire.UpdateResponse
+	(*DowngradeRequest)(nil),       // 33: lockkeeper.wire.DowngradeRequest
+	(*DowngradeResponse)(nil),      // 34: lockkeeper.wire.DowngradeResponse
+	(*FinishRequest)(nil),          // 35: lockkeeper.wire.FinishRequest
+	(*FinishResponse)(nil),         // 36: lockkeeper.wire.FinishResponse
+	(*ForceReleaseRequest)(nil),    // 37: lockkeeper.wire.ForceReleaseRequest
+	(*ForceReleaseResponse)(nil),   // 38: lockkeeper.wire.ForceReleaseResponse
+	(*RequestReleaseRequest)(nil),  // 39: lockkeeper.wire.RequestReleaseRequest
+	(*RequestReleaseResponse)(nil), // 40: lockkeeper.wire.RequestReleaseResponse
+	(*SuspendRequest)(nil),         // 41: lockkeeper.wire.SuspendRequest
+	(*SuspendResponse)(nil),        // 42: lockkeeper.wire.SuspendResponse
+	(*ResumeRequest)(nil),          // 43: lockkeeper.wire.ResumeRequest
+	(*ResumeResponse)(nil),         // 44: lockkeeper.wire.ResumeResponse
+	(*ResizeRequest)(nil),          // 45: lockkeeper.wire.ResizeRequest
+	(*ResizeResponse)(nil),         // 46: lockkeeper.wire.ResizeResponse
+	(*SettleRequest)(nil),          // 47: lockkeeper.wire.SettleRequest
+	(*SettleResponse)(nil),         // 48: lockkeeper.wire.SettleResponse
+	(*RunScheduleRequest)(nil),     // 49: lockkeeper.wire.RunScheduleRequest
+	(*RunScheduleResponse)(nil),    // 50: lockkeeper.wire.RunScheduleResponse
+	(*ForgetScheduleRequest)(nil),  // 51: lockkeeper.wire.ForgetScheduleRequest
+	(*ForgetScheduleResponse)(nil), // 52: lockkeeper.wire.ForgetScheduleResponse
+	(*AttachRequest)(nil),          // 53: lockkeeper.wire.AttachRequest
+	(*ClientHello)(nil),            // 54: lockkeeper.wire.ClientHello
+	(*NumberedRequest)(nil),        // 55: lockkeeper.wire.NumberedRequest
+	(*AttachResponse)(nil),         // 56: lockkeeper.wire.AttachResponse
+	(*Welcome)(nil),                // 57: lockkeeper.wire.Welcome
+	(*NumberedReply)(nil),          // 58: lockkeeper.wire.NumberedReply
+	(*SessionEnded)(nil),           // 59: lockkeeper.wire.SessionEnded
+	(*Refusal)(nil),                // 60: lockkeeper.wire.Refusal
+	(*GetNameRequest)(nil),         // 61: lockkeeper.wire.GetNameRequest
+	(*GetNameResponse)(nil),        // 62: lockkeeper.wire.GetNameResponse
+	(*ListNamesRequest)(nil),       // 63: lockkeeper.wire.ListNamesRequest
+	(*ListNamesResponse)(nil),      // 64: lockkeeper.wire.ListNamesResponse
+	(*ListClaimsRequest)(nil),      // 65: lockkeeper.wire.ListClaimsRequest
+	(*ListClaimsResponse)(nil),     // 66: lockkeeper.wire.ListClaimsResponse
+	(*ScheduleState)(nil),          // 67: lockkeeper.wire.ScheduleState
+	(*ScheduleTime)(nil),           // 68: lockkeeper.wire.ScheduleTime
+	(*ScheduleRun)(nil),            // 69: lockkeeper.wire.ScheduleRun
+	(*ResultUsage)(nil),            // 70: lockkeeper.wire.ResultUsage
+	(*NameState)(nil),              // 71: lockkeeper.wire.NameState
+	(*ClaimState)(nil),             // 72: lockkeeper.wire.ClaimState
+	(*NameSuspension)(nil),         // 73: lockkeeper.wire.NameSuspension
+	(*NameIntervention)(nil),       // 74: lockkeeper.wire.NameIntervention
+	(*NameUsage)(nil),              // 75: lockkeeper.wire.NameUsage
+	(*WatchRequest)(nil),           // 76: lockkeeper.wire.WatchRequest
+	(*WatchResponse)(nil),          // 77: lockkeeper.wire.WatchResponse
+	(*ClaimChange)(nil),            // 78: lockkeeper.wire.ClaimChange
+	(*Topology)(nil),               // 79: lockkeeper.wire.Topology
+	(*TopologyMember)(nil),         // 80: lockkeeper.wire.TopologyMember
+	(*GetStatusRequest)(nil),       // 81: lockkeeper.wire.GetStatusRequest
+	(*GetStatusResponse)(nil),      // 82: lockkeeper.wire.GetStatusResponse
+	(*ResourceReserve)(nil),        // 83: lockkeeper.wire.ResourceReserve
+	(*PortStatus)(nil),             // 84: lockkeeper.wire.PortStatus
+	(*CallStart)(nil),              // 85: lockkeeper.wire.CallStart
 }
 var file_lockkeeper__wire_proto_depIdxs = []int32{
-	12,  // 0: lockkeeper.wire.KeepAliveRequest.session:type_name -> lockkeeper.wire.SessionCredentials
-	17,  // 1: lockkeeper.wire.KeepAliveResponse.notices:type_name -> lockkeeper.wire.ClaimNotice
-	12,  // 2: lockkeeper.wire.CloseSessionRequest.session:type_name -> lockkeeper.wire.SessionCredentials
+	13,  // 0: lockkeeper.wire.KeepAliveRequest.session:type_name -> lockkeeper.wire.SessionCredentials
+	18,  // 1: lockkeeper.wire.KeepAliveResponse.notices:type_name -> lockkeeper.wire.ClaimNotice
+	13,  // 2: lockkeeper.wire.CloseSessionRequest.session:type_name -> lockkeeper.wire.SessionCredentials
 	0,   // 3: lockkeeper.wire.ClaimNotice.kind:type_name -> lockkeeper.wire.NoticeKind
-	12,  // 4: lockkeeper.wire.AcquireRequest.session:type_name -> lockkeeper.wire.SessionCredentials
+	13,  // 4: lockkeeper.wire.AcquireRequest.session:type_name -> lockkeeper.wire.SessionCredentials
 	1,   // 5: lockkeeper.wire.AcquireRequest.mode:type_name -> lockkeeper.wire.ClaimMode
-	19,  // 6: lockkeeper.wire.AcquireRequest.schedule:type_name -> lockkeeper.wire.ScheduleOffer
-	25,  // 7: lockkeeper.wire.AcquireResponse.stored_result:type_name -> lockkeeper.wire.StoredResult
-	21,  // 8: lockkeeper.wire.AcquireResponse.report:type_name -> lockkeeper.wire.ScheduleReport
+	20,  // 6: lockkeeper.wire.AcquireRequest.schedule:type_name -> lockkeeper.wire.ScheduleOffer
+	26,  // 7: lockkeeper.wire.AcquireResponse.stored_result:type_name -> lockkeeper.wire.StoredResult
+	22,  // 8: lockkeeper.wire.AcquireResponse.report:type_name -> lockkeeper.wire.ScheduleReport
 	2,   // 9: lockkeeper.wire.ScheduleReport.kind:type_name -> lockkeeper.wire.ScheduleReportKind
-	12,  // 10: lockkeeper.wire.AcquireAnyRequest.session:type_name -> lockkeeper.wire.SessionCredentials
-	24,  // 11: lockkeeper.wire.AcquireAnyResponse.grants:type_name -> lockkeeper.wire.NameGrant
-	12,  // 12: lockkeeper.wire.ReleaseRequest.session:type_name -> lockkeeper.wire.SessionCredentials
-	12,  // 13: lockkeeper.wire.CancelRequest.session:type_name -> lockkeeper.wire.SessionCredentials
-	12,  // 14: lockkeeper.wire.UpdateRequest.session:type_name -> lockkeeper.wire.SessionCredentials
-	12,  // 15: lockkeeper.wire.DowngradeRequest.session:type_name -> lockkeeper.wire.SessionCredentials
-	12,  // 16: lockkeeper.wire.FinishRequest.session:type_name -> lockkeeper.wire.SessionCredentials
-	12,  // 17: lockkeeper.wire.ForceReleaseRequest.session:type_name -> lockkeeper.wire.SessionCredentials
-	12,  // 18: lockkeeper.wire.RequestReleaseRequest.session:type_name -> lockkeeper.wire.SessionCredentials
-	12,  // 19: lockkeeper.wire.SuspendRequest.session:type_name -> lockkeeper.wire.SessionCredentials
-	12,  // 20: lockkeeper.wire.ResumeRequest.session:type_name -> lockkeeper.wire.SessionCredentials
-	12,  // 21: lockkeeper.wire.ResizeRequest.session:type_name -> lockkeeper.wire.SessionCredentials
-	12,  // 22: lockkeeper.wire.SettleRequest.session:type_name -> lockkeeper.wire.SessionCredentials
-	12,  // 23: lockkeeper.wire.RunScheduleRequest.session:type_name -> lockkeeper.wire.SessionCredentials
-	12,  // 24: lockkeeper.wire.ForgetScheduleRequest.session:type_name -> lockkeeper.wire.SessionCredentials
-	53,  // 25: lockkeeper.wire.AttachRequest.hello:type_name -> lockkeeper.wire.ClientHello
-	54,  // 26: lockkeeper.wire.AttachRequest.requests:type_name -> lockkeeper.wire.NumberedRequest
-	12,  // 27: lockkeeper.wire.ClientHello.session:type_name -> lockkeeper.wire.SessionCredentials
-	18,  // 28: lockkeeper.wire.NumberedRequest.acquire:type_name -> lockkeeper.wire.AcquireRequest
-	26,  // 29: lockkeeper.wire.NumberedRequest.release:type_name -> lockkeeper.wire.ReleaseRequest
-	28,  // 30: lockkeeper.wire.NumberedRequest.cancel:type_name -> lockkeeper.wire.CancelRequest
-	13,  // 31: lockkeeper.wire.NumberedRequest.keep_alive:type_name -> lockkeeper.wire.KeepAliveRequest
-	15,  // 32: lockkeeper.wire.NumberedRequest.close_session:type_name -> lockkeeper.wire.CloseSessionRequest
-	30,  // 33: lockkeeper.wire.NumberedRequest.update:type_name -> lockkeeper.wire.UpdateRequest
-	32,  // 34: lockkeeper.wire.NumberedRequest.downgrade:type_name -> lockkeeper.wire.DowngradeRequest
-	36,  // 35: lockkeeper.wire.NumberedRequest.force_release:type_name -> lockkeeper.wire.ForceReleaseRequest
-	38,  // 36: lockkeeper.wire.NumberedRequest.request_release:type_name -> lockkeeper.wire.RequestReleaseRequest
-	40,  // 37: lockkeeper.wire.NumberedRequest.suspend:type_name -> lockkeeper.wire.SuspendRequest
-	42,  // 38: lockkeeper.wire.NumberedRequest.resume:type_name -> lockkeeper.wire.ResumeRequest
-	22,  // 39: lockkeeper.wire.NumberedRequest.acquire_any:type_name -> lockkeeper.wire.AcquireAnyRequest
-	44,  // 40: lockkeeper.wire.NumberedRequest.resize:type_name -> lockkeeper.wire.ResizeRequest
-	34,  // 41: lockkeeper.wire.NumberedRequest.finish:type_name -> lockkeeper.wire.FinishRequest
-	46,  // 42: lockkeeper.wire.NumberedRequest.settle:type_name -> lockkeeper.wire.SettleRequest
-	48,  // 43: lockkeeper.wire.NumberedRequest.run_schedule:type_name -> lockkeeper.wire.RunScheduleRequest
-	50,  // 44: lockkeeper.wire.NumberedRequest.forget_schedule:type_name -> lockkeeper.wire.ForgetScheduleRequest
-	56,  // 45: lockkeeper.wire.AttachResponse.welcome:type_name -> lockkeeper.wire.Welcome
-	57,  // 46: lockkeeper.wire.AttachResponse.replies:type_name -> lockkeeper.wire.NumberedReply
-	76,  // 47: lockkeeper.wire.AttachResponse.topology:type_name -> lockkeeper.wire.Topology
-	58,  // 48: lockkeeper.wire.AttachResponse.session_ended:type_name -> lockkeeper.wire.SessionEnded
-	17,  // 49: lockkeeper.wire.AttachResponse.notices:type_name -> lockkeeper.wire.ClaimNotice
-	12,  // 50: lockkeeper.wire.Welcome.session:type_name -> lockkeeper.wire.SessionCredentials
-	76,  // 51: lockkeeper.wire.Welcome.topology:type_name -> lockkeeper.wire.Topology
-	59,  // 52: lockkeeper.wire.NumberedReply.refusal:type_name -> lockkeeper.wire.Refusal
-	20,  // 53: lockkeeper.wire.NumberedReply.acquire:type_name -> lockkeeper.wire.AcquireResponse
-	27,  // 54: lockkeeper.wire.NumberedReply.release:type_name -> lockkeeper.wire.ReleaseResponse
-	29,  // 55: lockkeeper.wire.NumberedReply.cancel:type_name -> lockkeeper.wire.CancelResponse
-	14,  // 56: lockkeeper.wire.NumberedReply.keep_alive:type_name -> lockkeeper.wire.KeepAliveResponse
-	16,  // 57: lockkeeper.wire.NumberedReply.close_session:type_name -> lockkeeper.wire.CloseSessionResponse
-	31,  // 58: lockkeeper.wire.NumberedReply.update:type_name -> lockkeeper.wire.UpdateResponse
-	33,  // 59: lockkeeper.wire.NumberedReply.downgrade:type_name -> lockkeeper.wire.DowngradeResponse
-	37,  // 60: lockkeeper.wire.NumberedReply.force_release:type_name -> lockkeeper.wire.ForceReleaseResponse
-	39,  // 61: lockkeeper.wire.NumberedReply.request_release:type_name -> lockkeeper.wire.RequestReleaseResponse
-	41,  // 62: lockkeeper.wire.NumberedReply.suspend:type_name -> lockkeeper.wire.SuspendResponse
-	43,  // 63: lockkeeper.wire.NumberedReply.resume:type_name -> lockkeeper.wire.ResumeResponse
-	23,  // 64: lockkeeper.wire.NumberedReply.acquire_any:type_name -> lockkeeper.wire.AcquireAnyResponse
-	45,  // 65: lockkeeper.wire.NumberedReply.resize:type_name -> lockkeeper.wire.ResizeResponse
-	35,  // 66: lockkeeper.wire.NumberedReply.finish:type_name -> lockkeeper.wire.FinishResponse
-	47,  // 67: lockkeeper.wire.NumberedReply.settle:type_name -> lockkeeper.wire.SettleResponse
-	49,  // 68: lockkeeper.wire.NumberedReply.run_schedule:type_name -> lockkeeper.wire.RunScheduleResponse
-	51,  // 69: lockkeeper.wire.NumberedReply.forget_schedule:type_name -> lockkeeper.wire.ForgetScheduleResponse
+	13,  // 10: lockkeeper.wire.AcquireAnyRequest.session:type_name -> lockkeeper.wire.SessionCredentials
+	25,  // 11: lockkeeper.wire.AcquireAnyResponse.grants:type_name -> lockkeeper.wire.NameGrant
+	13,  // 12: lockkeeper.wire.ReleaseRequest.session:type_name -> lockkeeper.wire.SessionCredentials
+	13,  // 13: lockkeeper.wire.CancelRequest.session:type_name -> lockkeeper.wire.SessionCredentials
+	13,  // 14: lockkeeper.wire.UpdateRequest.session:type_name -> lockkeeper.wire.SessionCredentials
+	13,  // 15: lockkeeper.wire.DowngradeRequest.session:type_name -> lockkeeper.wire.SessionCredentials
+	13,  // 16: lockkeeper.wire.FinishRequest.session:type_name -> lockkeeper.wire.SessionCredentials
+	13,  // 17: lockkeeper.wire.ForceReleaseRequest.session:type_name -> lockkeeper.wire.SessionCredentials
+	13,  // 18: lockkeeper.wire.RequestReleaseRequest.session:type_name -> lockkeeper.wire.SessionCredentials
+	13,  // 19: lockkeeper.wire.SuspendRequest.session:type_name -> lockkeeper.wire.SessionCredentials
+	13,  // 20: lockkeeper.wire.ResumeRequest.session:type_name -> lockkeeper.wire.SessionCredentials
+	13,  // 21: lockkeeper.wire.ResizeRequest.session:type_name -> lockkeeper.wire.SessionCredentials
+	13,  // 22: lockkeeper.wire.SettleRequest.session:type_name -> lockkeeper.wire.SessionCredentials
+	13,  // 23: lockkeeper.wire.RunScheduleRequest.session:type_name -> lockkeeper.wire.SessionCredentials
+	13,  // 24: lockkeeper.wire.ForgetScheduleRequest.session:type_name -> lockkeeper.wire.SessionCredentials
+	54,  // 25: lockkeeper.wire.AttachRequest.hello:type_name -> lockkeeper.wire.ClientHello
+	55,  // 26: lockkeeper.wire.AttachRequest.requests:type_name -> lockkeeper.wire.NumberedRequest
+	13,  // 27: lockkeeper.wire.ClientHello.session:type_name -> lockkeeper.wire.SessionCredentials
+	19,  // 28: lockkeeper.wire.NumberedRequest.acquire:type_name -> lockkeeper.wire.AcquireRequest
+	27,  // 29: lockkeeper.wire.NumberedRequest.release:type_name -> lockkeeper.wire.ReleaseRequest
+	29,  // 30: lockkeeper.wire.NumberedRequest.cancel:type_name -> lockkeeper.wire.CancelRequest
+	14,  // 31: lockkeeper.wire.NumberedRequest.keep_alive:type_name -> lockkeeper.wire.KeepAliveRequest
+	16,  // 32: lockkeeper.wire.NumberedRequest.close_session:type_name -> lockkeeper.wire.CloseSessionRequest
+	31,  // 33: lockkeeper.wire.NumberedRequest.update:type_name -> lockkeeper.wire.UpdateRequest
+	33,  // 34: lockkeeper.wire.NumberedRequest.downgrade:type_name -> lockkeeper.wire.DowngradeRequest
+	37,  // 35: lockkeeper.wire.NumberedRequest.force_release:type_name -> lockkeeper.wire.ForceReleaseRequest
+	39,  // 36: lockkeeper.wire.NumberedRequest.request_release:type_name -> lockkeeper.wire.RequestReleaseRequest
+	41,  // 37: lockkeeper.wire.NumberedRequest.suspend:type_name -> lockkeeper.wire.SuspendRequest
+	43,  // 38: lockkeeper.wire.NumberedRequest.resume:type_name -> lockkeeper.wire.ResumeRequest
+	23,  // 39: lockkeeper.wire.NumberedRequest.acquire_any:type_name -> lockkeeper.wire.AcquireAnyRequest
+	45,  // 40: lockkeeper.wire.NumberedRequest.resize:type_name -> lockkeeper.wire.ResizeRequest
+	35,  // 41: lockkeeper.wire.NumberedRequest.finish:type_name -> lockkeeper.wire.FinishRequest
+	47,  // 42: lockkeeper.wire.NumberedRequest.settle:type_name -> lockkeeper.wire.SettleRequest
+	49,  // 43: lockkeeper.wire.NumberedRequest.run_schedule:type_name -> lockkeeper.wire.RunScheduleRequest
+	51,  // 44: lockkeeper.wire.NumberedRequest.forget_schedule:type_name -> lockkeeper.wire.ForgetScheduleRequest
+	57,  // 45: lockkeeper.wire.AttachResponse.welcome:type_name -> lockkeeper.wire.Welcome
+	58,  // 46: lockkeeper.wire.AttachResponse.replies:type_name -> lockkeeper.wire.NumberedReply
+	79,  // 47: lockkeeper.wire.AttachResponse.topology:type_name -> lockkeeper.wire.Topology
+	59,  // 48: lockkeeper.wire.AttachResponse.session_ended:type_name -> lockkeeper.wire.SessionEnded
+	18,  // 49: lockkeeper.wire.AttachResponse.notices:type_name -> lockkeeper.wire.ClaimNotice
+	13,  // 50: lockkeeper.wire.Welcome.session:type_name -> lockkeeper.wire.SessionCredentials
+	79,  // 51: lockkeeper.wire.Welcome.topology:type_name -> lockkeeper.wire.Topology
+	60,  // 52: lockkeeper.wire.NumberedReply.refusal:type_name -> lockkeeper.wire.Refusal
+	21,  // 53: lockkeeper.wire.NumberedReply.acquire:type_name -> lockkeeper.wire.AcquireResponse
+	28,  // 54: lockkeeper.wire.NumberedReply.release:type_name -> lockkeeper.wire.ReleaseResponse
+	30,  // 55: lockkeeper.wire.NumberedReply.cancel:type_name -> lockkeeper.wire.CancelResponse
+	15,  // 56: lockkeeper.wire.NumberedReply.keep_alive:type_name -> lockkeeper.wire.KeepAliveResponse
+	17,  // 57: lockkeeper.wire.NumberedReply.close_session:type_name -> lockkeeper.wire.CloseSessionResponse
+	32,  // 58: lockkeeper.wire.NumberedReply.update:type_name -> lockkeeper.wire.UpdateResponse
+	34,  // 59: lockkeeper.wire.NumberedReply.downgrade:type_name -> lockkeeper.wire.DowngradeResponse
+	38,  // 60: lockkeeper.wire.NumberedReply.force_release:type_name -> lockkeeper.wire.ForceReleaseResponse
+	40,  // 61: lockkeeper.wire.NumberedReply.request_release:type_name -> lockkeeper.wire.RequestReleaseResponse
+	42,  // 62: lockkeeper.wire.NumberedReply.suspend:type_name -> lockkeeper.wire.SuspendResponse
+	44,  // 63: lockkeeper.wire.NumberedReply.resume:type_name -> lockkeeper.wire.ResumeResponse
+	24,  // 64: lockkeeper.wire.NumberedReply.acquire_any:type_name -> lockkeeper.wire.AcquireAnyResponse
+	46,  // 65: lockkeeper.wire.NumberedReply.resize:type_name -> lockkeeper.wire.ResizeResponse
+	36,  // 66: lockkeeper.wire.NumberedReply.finish:type_name -> lockkeeper.wire.FinishResponse
+	48,  // 67: lockkeeper.wire.NumberedReply.settle:type_name -> lockkeeper.wire.SettleResponse
+	50,  // 68: lockkeeper.wire.NumberedReply.run_schedule:type_name -> lockkeeper.wire.RunScheduleResponse
+	52,  // 69: lockkeeper.wire.NumberedReply.forget_schedule:type_name -> lockkeeper.wire.ForgetScheduleResponse
 	3,   // 70: lockkeeper.wire.SessionEnded.reason:type_name -> lockkeeper.wire.SessionEndReason
 	4,   // 71: lockkeeper.wire.Refusal.code:type_name -> lockkeeper.wire.RefusalCode
-	68,  // 72: lockkeeper.wire.GetNameResponse.name:type_name -> lockkeeper.wire.NameState
-	64,  // 73: lockkeeper.wire.GetNameResponse.schedule:type_name -> lockkeeper.wire.ScheduleState
-	5,   // 74: lockkeeper.wire.ListClaimsRequest.role:type_name -> lockkeeper.wire.ClaimRole
-	69,  // 75: lockkeeper.wire.ListClaimsResponse.claims:type_name -> lockkeeper.wire.ClaimState
-	65,  // 76: lockkeeper.wire.ScheduleState.times:type_name -> lockkeeper.wire.ScheduleTime
-	66,  // 77: lockkeeper.wire.ScheduleState.runs:type_name -> lockkeeper.wire.ScheduleRun
-	66,  // 78: lockkeeper.wire.ScheduleState.running:type_name -> lockkeeper.wire.ScheduleRun
-	6,   // 79: lockkeeper.wire.ScheduleRun.outcome:type_name -> lockkeeper.wire.RunOutcome
-	69,  // 80: lockkeeper.wire.NameState.holders:type_name -> lockkeeper.wire.ClaimState
-	69,  // 81: lockkeeper.wire.NameState.waiters:type_name -> lockkeeper.wire.ClaimState
-	69,  // 82: lockkeeper.wire.NameState.members:type_name -> lockkeeper.wire.ClaimState
-	70,  // 83: lockkeeper.wire.NameState.suspension:type_name -> lockkeeper.wire.NameSuspension
-	25,  // 84: lockkeeper.wire.NameState.stored_result:type_name -> lockkeeper.wire.StoredResult
-	71,  // 85: lockkeeper.wire.NameState.interventions:type_name -> lockkeeper.wire.NameIntervention
-	72,  // 86: lockkeeper.wire.NameState.usage:type_name -> lockkeeper.wire.NameUsage
-	1,   // 87: lockkeeper.wire.ClaimState.mode:type_name -> lockkeeper.wire.ClaimMode
-	7,   // 88: lockkeeper.wire.NameIntervention.kind:type_name -> lockkeeper.wire.InterventionKind
-	68,  // 89: lockkeeper.wire.WatchResponse.state:type_name -> lockkeeper.wire.NameState
-	75,  // 90: lockkeeper.wire.WatchResponse.changes:type_name -> lockkeeper.wire.ClaimChange
-	8,   // 91: lockkeeper.wire.ClaimChange.kind:type_name -> lockkeeper.wire.ChangeKind
-	69,  // 92: lockkeeper.wire.ClaimChange.claim:type_name -> lockkeeper.wire.ClaimState
-	9,   // 93: lockkeeper.wire.ClaimChange.reason:type_name -> lockkeeper.wire.LeaveReason
-	77,  // 94: lockkeeper.wire.Topology.members:type_name -> lockkeeper.wire.TopologyMember
-	10,  // 95: lockkeeper.wire.GetStatusResponse.role:type_name -> lockkeeper.wire.NodeRole
-	76,  // 96: lockkeeper.wire.GetStatusResponse.topology:type_name -> lockkeeper.wire.Topology
-	80,  // 97: lockkeeper.wire.GetStatusResponse.reserves:type_name -> lockkeeper.wire.ResourceReserve
-	81,  // 98: lockkeeper.wire.GetStatusResponse.client_port:type_name -> lockkeeper.wire.PortStatus
-	81,  // 99: lockkeeper.wire.GetStatusResponse.peer_port:type_name -> lockkeeper.wire.PortStatus
-	67,  // 100: lockkeeper.wire.GetStatusResponse.results:type_name -> lockkeeper.wire.ResultUsage
-	11,  // 101: lockkeeper.wire.ResourceReserve.resource:type_name -> lockkeeper.wire.ResourceKind
-	102, // [102:102] is the sub-list for method output_type
-	102, // [102:102] is the sub-list for method input_type
-	102, // [102:102] is the sub-list for extension type_name
-	102, // [102:102] is the sub-list for extension extendee
-	0,   // [0:102] is the sub-list for field type_name
+	71,  // 72: lockkeeper.wire.GetNameResponse.name:type_name -> lockkeeper.wire.NameState
+	67,  // 73: lockkeeper.wire.GetNameResponse.schedule:type_name -> lockkeeper.wire.ScheduleState
+	71,  // 74: lockkeeper.wire.ListNamesResponse.names:type_name -> lockkeeper.wire.NameState
+	5,   // 75: lockkeeper.wire.ListNamesResponse.hidden:type_name -> lockkeeper.wire.HiddenNames
+	6,   // 76: lockkeeper.wire.ListClaimsRequest.role:type_name -> lockkeeper.wire.ClaimRole
+	72,  // 77: lockkeeper.wire.ListClaimsResponse.claims:type_name -> lockkeeper.wire.ClaimState
+	68,  // 78: lockkeeper.wire.ScheduleState.times:type_name -> lockkeeper.wire.ScheduleTime
+	69,  // 79: lockkeeper.wire.ScheduleState.runs:type_name -> lockkeeper.wire.ScheduleRun
+	69,  // 80: lockkeeper.wire.ScheduleState.running:type_name -> lockkeeper.wire.ScheduleRun
+	7,   // 81: lockkeeper.wire.ScheduleRun.outcome:type_name -> lockkeeper.wire.RunOutcome
+	72,  // 82: lockkeeper.wire.NameState.holders:type_name -> lockkeeper.wire.ClaimState
+	72,  // 83: lockkeeper.wire.NameState.waiters:type_name -> lockkeeper.wire.ClaimState
+	72,  // 84: lockkeeper.wire.NameState.members:type_name -> lockkeeper.wire.ClaimState
+	73,  // 85: lockkeeper.wire.NameState.suspension:type_name -> lockkeeper.wire.NameSuspension
+	26,  // 86: lockkeeper.wire.NameState.stored_result:type_name -> lockkeeper.wire.StoredResult
+	74,  // 87: lockkeeper.wire.NameState.interventions:type_name -> lockkeeper.wire.NameIntervention
+	75,  // 88: lockkeeper.wire.NameState.usage:type_name -> lockkeeper.wire.NameUsage
+	1,   // 89: lockkeeper.wire.ClaimState.mode:type_name -> lockkeeper.wire.ClaimMode
+	8,   // 90: lockkeeper.wire.NameIntervention.kind:type_name -> lockkeeper.wire.InterventionKind
+	71,  // 91: lockkeeper.wire.WatchResponse.state:type_name -> lockkeeper.wire.NameState
+	78,  // 92: lockkeeper.wire.WatchResponse.changes:type_name -> lockkeeper.wire.ClaimChange
+	9,   // 93: lockkeeper.wire.ClaimChange.kind:type_name -> lockkeeper.wire.ChangeKind
+	72,  // 94: lockkeeper.wire.ClaimChange.claim:type_name -> lockkeeper.wire.ClaimState
+	10,  // 95: lockkeeper.wire.ClaimChange.reason:type_name -> lockkeeper.wire.LeaveReason
+	80,  // 96: lockkeeper.wire.Topology.members:type_name -> lockkeeper.wire.TopologyMember
+	11,  // 97: lockkeeper.wire.GetStatusResponse.role:type_name -> lockkeeper.wire.NodeRole
+	79,  // 98: lockkeeper.wire.GetStatusResponse.topology:type_name -> lockkeeper.wire.Topology
+	83,  // 99: lockkeeper.wire.GetStatusResponse.reserves:type_name -> lockkeeper.wire.ResourceReserve
+	84,  // 100: lockkeeper.wire.GetStatusResponse.client_port:type_name -> lockkeeper.wire.PortStatus
+	84,  // 101: lockkeeper.wire.GetStatusResponse.peer_port:type_name -> lockkeeper.wire.PortStatus
+	70,  // 102: lockkeeper.wire.GetStatusResponse.results:type_name -> lockkeeper.wire.ResultUsage
+	12,  // 103: lockkeeper.wire.ResourceReserve.resource:type_name -> lockkeeper.wire.ResourceKind
+	104, // [104:104] is the sub-list for method output_type
+	104, // [104:104] is the sub-list for method input_type
+	104, // [104:104] is the sub-list for extension type_name
+	104, // [104:104] is the sub-list for extension extendee
+	0,   // [0:104] is the sub-list for field type_name
 }
 
 func init() { file_lockkeeper__wire_proto_init() }
@@ -7322,20 +7508,20 @@ func file_lockkeeper__wire_proto_init() {
 	}
 	file_lockkeeper__wire_proto_msgTypes[47].OneofWrappers = []any{}
 	file_lockkeeper__wire_proto_msgTypes[49].OneofWrappers = []any{}
-	file_lockkeeper__wire_proto_msgTypes[52].OneofWrappers = []any{}
 	file_lockkeeper__wire_proto_msgTypes[54].OneofWrappers = []any{}
 	file_lockkeeper__wire_proto_msgTypes[56].OneofWrappers = []any{}
-	file_lockkeeper__wire_proto_msgTypes[57].OneofWrappers = []any{}
-	file_lockkeeper__wire_proto_msgTypes[61].OneofWrappers = []any{}
-	file_lockkeeper__wire_proto_msgTypes[64].OneofWrappers = []any{}
-	file_lockkeeper__wire_proto_msgTypes[67].OneofWrappers = []any{}
+	file_lockkeeper__wire_proto_msgTypes[58].OneofWrappers = []any{}
+	file_lockkeeper__wire_proto_msgTypes[59].OneofWrappers = []any{}
+	file_lockkeeper__wire_proto_msgTypes[63].OneofWrappers = []any{}
+	file_lockkeeper__wire_proto_msgTypes[66].OneofWrappers = []any{}
+	file_lockkeeper__wire_proto_msgTypes[69].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_lockkeeper__wire_proto_rawDesc), len(file_lockkeeper__wire_proto_rawDesc)),
-			NumEnums:      12,
-			NumMessages:   71,
+			NumEnums:      13,
+			NumMessages:   73,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

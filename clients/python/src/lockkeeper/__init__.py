@@ -6,7 +6,7 @@ with lockkeeper.connect() as keeper, keeper.lock("orders/42", timeout=5) as lock
 ```
 """
 
-from ._blocking import Election, Group, Keeper, Lock, Run, Semaphore, connect
+from ._blocking import Keeper, connect
 from ._errors import (
     ClosedError,
     InvalidError,
@@ -24,10 +24,12 @@ from ._errors import (
     outcome_of,
 )
 from ._lease import State
-from ._reads import Holder
+from ._primitives import Election, Group, Lock, Run, Semaphore
+from ._reads import ClaimInfo, Holder, NameInfo, WatchEvent
 from ._results import Codec
 
 __all__ = [
+    "ClaimInfo",
     "ClosedError",
     "Codec",
     "Election",
@@ -40,6 +42,7 @@ __all__ = [
     "LockTimeoutError",
     "LockkeeperError",
     "MaxHoldError",
+    "NameInfo",
     "NoResultError",
     "NotDoneError",
     "Outcome",
@@ -50,6 +53,7 @@ __all__ = [
     "StaleTokenError",
     "State",
     "UnavailableError",
+    "WatchEvent",
     "connect",
     "outcome_of",
 ]

@@ -235,3 +235,12 @@ class Job[T]:
         task = self._task
         if task and not task.cancel() and not task.cancelled() and task.exception() is None and self._undo:
             self._undo(task.result())
+
+
+def change(start: Callable[[], Coroutine[Any, Any, None]]) -> Job[None]:
+    """Returns a job whose request cannot be undone, so that its outcome is unknown if this thread stalls."""
+
+    def unknown(error: UnavailableError) -> NoReturn:
+        raise UnavailableError(str(error), outcome="unknown")
+
+    return Job(start, fallback=unknown)

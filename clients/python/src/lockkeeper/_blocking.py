@@ -1,15 +1,13 @@
+import builtins
 import os
 import sys
-import time
 from collections.abc import Callable, Generator, Iterable
 from contextlib import closing
-from datetime import datetime
 from typing import Any, Literal, NoReturn
 
 from . import _atomic
 from . import _wire_pb2 as wire
-from ._background import Job, StalledError, ignore
-from ._campaign import Campaign
+from ._background import Job, ignore
 from ._claim import Claim
 from ._core import Core
 from ._errors import ClosedError, InvalidError, LockkeeperError, LockTimeoutError
@@ -21,18 +19,15 @@ from ._input import (
     checked_name,
     claim_request,
     offer_request,
-    permits_request,
     resize_request,
 )
-from ._lazy import assert_blocking_function, eager, finished
-from ._listeners import Listener, listen_in_thread
-from ._lock import BaseLock
+from ._lazy import assert_blocking_function
 from ._once import Turn
-from ._reads import Holder, LeaderWatch, MemberWatch, holders
+from ._primitives import Election, Group, Lock, Run, Semaphore, run_work
+from ._reads import NameInfo, NameWatch, WatchEvent, name_info, pages
 from ._results import Codec
-from ._schedule import Host, Offer, due_of
+from ._schedule import Host, Offer
 from ._settings import Settings, Token
-from ._threads import Wakeup
 from ._writes import Writes
 
 
@@ -77,59 +72,6 @@ def _is_uwsgi_master() -> bool:
     """It forks without taking the GIL, so a worker would hang if our thread held the GIL at that moment."""
     worker_id = getattr(sys.modules.get("uwsgi"), "worker_id", None)
     return worker_id is not None and worker_id() == 0
-
-
-class Lock(BaseLock):
-    """Something that was granted: a lock, permits, a leadership or a membership.
-
-    It becomes lost before anybody else is granted it, unless this process was stopped or an operator took it by
-    force. The end of a `with` block releases it, and raises `LockLostError` if anything but the block has ended it.
-    """
-
-    def __init__(
-        self, claim: Claim, wait_for_release: bool = True, names: tuple[str, ...] = (), core: Core | None = None
-    ) -> None:
-        """Give `core` if a transaction may keep the claim."""
-        super().__init__(claim, wait_for_release, names)
-        self._core = core
-
-    def wait_ended(self, timeout: Duration | None = None) -> bool:
-        """Returns True as soon as the lock is lost or released, or False after `timeout`."""
-        wakeup = Wakeup()
-        for seconds in self._waits(timeout, wakeup.notify):
-            wakeup.wait(seconds)
-        return self._claim.has_ended
-
-    def release(self) -> None:
-        """Never fails. It waits for at most `connect_timeout`, and the keeper goes on trying after that."""
-        self._release().block()
-
-    def __enter__(self) -> Lock:
-        self._begin_block()
-        return self
-
-    def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
-        if release := self._end_block():
-            release.block()
-        self._check_block(error)
-
-    def _release(self) -> Job[None]:
-        claim = self._claim
-        if self._core and not claim.is_released and (transaction := _atomic.current()) and claim.has_name:
-            transaction.keep(self._core, claim)
-        return super()._release()
-
-    def _listen(self, listener: Listener) -> None:
-        listen_in_thread(listener)
-
-
-class Run(Lock):
-    """The lock under which a scheduled job runs."""
-
-    @property
-    def due(self) -> datetime | None:
-        """The time of `cron` that this run is for, in UTC, also if it is late or repeated. None with `every`."""
-        return due_of(self._claim.due_ms)
 
 
 class Keeper:
@@ -226,7 +168,7 @@ class Keeper:
         wait_for_release: bool = True,
         max_hold: Duration | None = None,
         owner: str = "",
-    ) -> list[Lock]:
+    ) -> builtins.list[Lock]:
         """Locks the first `count` of up to 128 names that are free now, each with a `Lock` of its own.
 
         It returns fewer, or none, if fewer are free. It never waits in a queue, and passes no waiter.
@@ -252,6 +194,21 @@ class Keeper:
     def unset_capacity(self, name: str) -> None:
         """Undoes `resize`. It is refused while the resized semaphore has holders or waiters."""
         self._core.resize(wire.ResizeRequest(name=checked_name(name), unset=True)).block()
+
+    def get(self, name: str) -> NameInfo:
+        """Returns the holders, waiters and members of a name. The read is linearizable."""
+        return name_info(self._core, checked_name(name)).block()
+
+    def list(self, prefix: str = "") -> Generator[NameInfo]:
+        """Yields the names in use that begin with `prefix`, in order. It reads them in pages."""
+        for page in pages(self._core, checked_name(prefix)):
+            yield from page.block()
+
+    def watch(self, name: str) -> Generator[WatchEvent]:
+        """Yields the state of a name, and then each change. If an outage may hide some, the state comes again."""
+        with closing(NameWatch(self._core, checked_name(name))) as watch:
+            while True:
+                yield from watch.next().block()
 
     def election(self, name: str) -> Election:
         return Election(self._core, checked_name(name))
@@ -301,7 +258,7 @@ class Keeper:
         turn.begin(claim)
         try:
             with writes.noticing():
-                result = turn.result_of(claim, _run(work, Lock(claim)))
+                result = turn.result_of(claim, run_work(work, Lock(claim)))
             transaction = _atomic.current()  # Without autocommit, the work may have begun or ended one.
             is_pending = transaction is not None and transaction.keep_result(turn, claim, result, writes)
         except BaseException as error:
@@ -358,7 +315,7 @@ class Keeper:
                 continue
             failure = None
             try:
-                _run(work, Run(claim))
+                run_work(work, Run(claim))
             except Exception as error:
                 failure = error
             except BaseException as stop:
@@ -382,118 +339,3 @@ class Keeper:
 
     def __exit__(self, *_: object) -> None:
         self.close()
-
-
-class Semaphore:
-    """Has as many holders as it has permits, in order of arrival."""
-
-    def __init__(self, core: Core, name: str, capacity: int) -> None:
-        self._core, self.name, self.capacity = core, name, capacity
-
-    def acquire(
-        self,
-        permits: int = 1,
-        *,
-        timeout: Duration | None = None,
-        wait_for_release: bool = True,
-        lock_delay: Duration = 0,
-        max_hold: Duration | None = None,
-        owner: str = "",
-        priority: int = 0,
-    ) -> Lock:
-        """Waits for permits, as `Keeper.lock` waits for a lock."""
-        request = permits_request(self.name, self.capacity, permits, timeout, lock_delay, owner, priority)
-        claim = _atomic.limited(request, self._core.hold(request, checked_max_hold(max_hold)).block)
-        return Lock(claim, wait_for_release)
-
-
-class Election:
-    """A lock whose holder, the leader, has a value that everybody can read."""
-
-    def __init__(self, core: Core, name: str) -> None:
-        self._core, self.name = core, name
-
-    def campaign(
-        self,
-        value: str = "",
-        *,
-        timeout: Duration | None = None,
-        lock_delay: Duration = 0,
-        max_hold: Duration | None = None,
-        owner: str = "",
-        priority: int = 0,
-    ) -> Lock:
-        """Waits until this program leads. Release the leadership to resign."""
-        request = claim_request(
-            self.name, wire.CLAIM_MODE_EXCLUSIVE, timeout, lock_delay, value=value, owner=owner, priority=priority
-        )
-        return Lock(self._core.hold(request, checked_max_hold(max_hold), is_candidate=True).block())
-
-    def lead[T](
-        self,
-        work: Callable[[Lock], T],
-        value: str = "",
-        *,
-        lock_delay: Duration = 0,
-        max_hold: Duration | None = None,
-        priority: int = 0,
-    ) -> T:
-        """Calls `work` each time this program becomes the leader. The work must end when its leadership does.
-
-        After a loss, this campaigns again, through outages of any length. If the work returns or raises while this
-        program leads, this resigns and does the same.
-        """
-        assert_blocking_function(work)
-        request = claim_request(self.name, wire.CLAIM_MODE_EXCLUSIVE, None, lock_delay, value=value, priority=priority)
-        campaign = Campaign(self._core, request, checked_max_hold(max_hold))
-        while True:
-            try:
-                leadership = Lock(campaign.win().block())
-            except StalledError as stall:
-                campaign.stalled(stall)
-                continue
-            results: list[T] = []
-            try:
-                with leadership:
-                    results.append(_run(work, leadership))
-            except Exception as error:
-                if leadership.state == "lost":
-                    time.sleep(campaign.lost(leadership._claim, error))
-                    continue
-                if not results:  # To close the keeper is an orderly way to make the work return.
-                    raise
-            return results[0]
-
-    def leader(self) -> Holder | None:
-        return next(iter(holders(self._core, self.name, wire.CLAIM_ROLE_HOLDER).block()), None)
-
-    def observe(self) -> Generator[Holder | None]:
-        """Yields the leader and each later one; None while there is none. A long outage may hide some."""
-        with closing(LeaderWatch(self._core, self.name)) as watch:
-            while True:
-                yield from watch.next().block()
-
-
-class Group:
-    """Shows who has joined. A member whose session ends has left."""
-
-    def __init__(self, core: Core, name: str) -> None:
-        self._core, self.name = core, name
-
-    def join(self, value: str = "") -> Lock:
-        """Joins at once, with a value that others can read. Release the membership to leave."""
-        return Lock(self._core.hold(claim_request(self.name, wire.CLAIM_MODE_MEMBER, value=value)).block())
-
-    def members(self) -> list[Holder]:
-        """Returns the members in the order in which they joined."""
-        return holders(self._core, self.name, wire.CLAIM_ROLE_MEMBER).block()
-
-    def observe(self) -> Generator[list[Holder]]:
-        """Yields the members now, and whenever they have changed. Changes in quick succession may come as one."""
-        with closing(MemberWatch(self._core, self.name)) as watch:
-            while True:
-                yield from watch.next().block()
-
-
-def _run[T, L: Lock](work: Callable[[L], T], lock: L) -> T:
-    return finished(eager(work(lock)), "use lockkeeper.aio")

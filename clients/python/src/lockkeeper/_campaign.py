@@ -12,11 +12,14 @@ from ._waiting import backoff
 
 
 class Campaign:
-    """What `lead` does between its terms."""
+    """What `lead` and `stay` do between their terms."""
 
     def __init__(self, core: Core, request: wire.AcquireRequest, max_hold: float) -> None:
         self._core, self._request, self._max_hold = core, request, max_hold
         self._name = request.names[0]
+        is_member = request.mode == wire.CLAIM_MODE_MEMBER
+        self._subject = "the membership of" if is_member else "the campaign for"
+        self._again = "rejoining" if is_member else "campaigning again for"
         self._stalls = Cadence(core.settings.ttl)
         self._losses = itertools.count()
 
@@ -31,9 +34,9 @@ class Campaign:
     def lost(self, term: Claim, error: BaseException | None) -> float:
         """Gets what the work has raised, and returns how long to pause."""
         if error is None or isinstance(error, LockLostError):
-            log.warning("campaigning again for %r: %r", self._name, error or term.loss())
+            log.warning("%s %r: %r", self._again, self._name, error or term.loss())
         else:
-            log.warning("campaigning again for %r: %r, after %r", self._name, error, term.loss())
+            log.warning("%s %r: %r, after %r", self._again, self._name, error, term.loss())
         return backoff(next(self._losses))
 
     async def _win(self) -> Claim:
@@ -43,11 +46,11 @@ class Campaign:
                 return await self._core.acquire(self._request, self._max_hold, is_candidate=True)
             except (UnavailableError, LockLostError) as error:
                 if failures == 0:
-                    log_soon(logging.WARNING, "campaigning again for %r: %s", self._name, error)
+                    log_soon(logging.WARNING, "%s %r: %s", self._again, self._name, error)
                 elif cadence.is_due():
                     report_always(self._keeps_failing(error))
             await asyncio.sleep(backoff(failures))
             failures += 1
 
     def _keeps_failing(self, error: Exception) -> str:
-        return f"the campaign for {quoted(self._name)} keeps failing: {error}"
+        return f"{self._subject} {quoted(self._name)} keeps failing: {error}"

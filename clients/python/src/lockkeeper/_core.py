@@ -1,13 +1,13 @@
 import asyncio
 import os
 from collections.abc import Coroutine
-from typing import Any, NoReturn
+from typing import Any
 
 from . import _wire_pb2 as wire
-from ._background import Job, ignore
+from ._background import Job, change, ignore
 from ._caller import caller, is_in_signal_handler
 from ._claim import Claim
-from ._errors import ClosedError, UnavailableError
+from ._errors import ClosedError
 from ._exit import unclosed
 from ._route import Route
 from ._scopes import scopes
@@ -64,13 +64,7 @@ class Core:
         return Job(share, Claim.release_soon)
 
     def resize(self, request: wire.ResizeRequest) -> Job[None]:
-        async def resize() -> None:
-            await self.session().resize(request)
-
-        def unknown(error: UnavailableError) -> NoReturn:
-            raise UnavailableError(str(error), outcome="unknown")
-
-        return Job(resize, fallback=unknown)
+        return change(lambda: self.session().change(wire.NumberedRequest(resize=request)))
 
     def holds(self, owner: str, names: list[str]) -> bool:
         return any(claim.owner == owner and set(names) <= set(claim.names) for claim in self._claims())

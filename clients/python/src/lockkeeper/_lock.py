@@ -3,12 +3,13 @@ import weakref
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterator
 
-from ._background import Job, ignore
+from . import _wire_pb2 as wire
+from ._background import Job, change, ignore
 from ._caller import caller
 from ._claim import Claim
 from ._errors import InvalidError, LockLostError
 from ._failures import raised_by_work
-from ._input import Duration, to_seconds
+from ._input import Duration, checked_text, to_seconds
 from ._lease import State, now
 from ._listeners import Listener
 
@@ -92,6 +93,11 @@ class BaseLock(ABC):
                     return
         finally:
             self._claim.wakeups.discard(notify)
+
+    def _update(self, value: str) -> Job[None]:
+        update = wire.UpdateRequest(token=self._claim.token, data=checked_text("the value", value, 16_384))
+        self.assert_held()
+        return change(lambda: self._claim.session.change(wire.NumberedRequest(update=update)))
 
     def _release(self) -> Job[None]:
         claim, is_kept = self._claim, self._claim.is_kept

@@ -24,8 +24,56 @@ class Holder:
     label: str
 
 
+@dataclass(frozen=True)
+class ClaimInfo(Holder):
+    """A claim that holds a name, waits for it, or is a member of it. Its token is 0 while it waits."""
+
+    id: int
+    """Orders claims by their arrival."""
+    mode: str
+    """Is "exclusive", "shared", "permits", "member" or "once"."""
+    owner: str
+
+
+@dataclass(frozen=True)
+class NameInfo:
+    """The state of a name. Each list has the first 100 claims, and the next waiter comes first."""
+
+    name: str
+    holders: list[ClaimInfo]
+    waiters: list[ClaimInfo]
+    members: list[ClaimInfo]
+    holder_count: int
+    waiter_count: int
+    member_count: int
+
+
+@dataclass(frozen=True)
+class WatchEvent:
+    """Has the `state` of a name, or else one `claim` as it is after its change."""
+
+    kind: str
+    """Is "state", "queued", "granted", "updated" or "left"."""
+    state: NameInfo | None = None
+    claim: ClaimInfo | None = None
+
+
+# The keys are the numbers of the contract.
+_MODES = {1: "exclusive", 2: "shared", 3: "permits", 4: "member", 5: "once", 6: "once", 7: "exclusive"}
+_CHANGES = {1: "queued", 2: "granted", 3: "updated", 4: "left"}
+
+
 def _holder_of(claim: wire.ClaimState) -> Holder:
     return Holder(claim.data, claim.token, claim.label or claim.session_label)
+
+
+def _claim_of(claim: wire.ClaimState) -> ClaimInfo:
+    return ClaimInfo(**vars(_holder_of(claim)), id=claim.id, mode=_MODES.get(claim.mode, "unknown"), owner=claim.owner)
+
+
+def _name_of(state: wire.NameState) -> NameInfo:
+    holders, waiters, members = (list(map(_claim_of, each)) for each in (state.holders, state.waiters, state.members))
+    return NameInfo(state.name, holders, waiters, members, state.holder_count, state.waiter_count, state.member_count)
 
 
 async def _read[T](
@@ -61,16 +109,40 @@ async def _list(connection: Connection, name: str, role: wire.ClaimRole) -> list
             return [_holder_of(claim) for claim in claims]
 
 
-def holders(core: Core, name: str, role: wire.ClaimRole) -> Job[list[Holder]]:
-    async def read() -> list[Holder]:
+def _limited[T](core: Core, attempt: Callable[[Connection], Awaitable[T]]) -> Job[T]:
+    async def read() -> T:
         try:
-            return await within(
-                core.settings.connect_timeout, _read(core, lambda connection: _list(connection, name, role))
-            )
+            return await within(core.settings.connect_timeout, _read(core, attempt))
         except UnavailableError:
             raise core.route.outage() from None
 
     return Job(read)
+
+
+def holders(core: Core, name: str, role: wire.ClaimRole) -> Job[list[Holder]]:
+    return _limited(core, lambda connection: _list(connection, name, role))
+
+
+def name_info(core: Core, name: str) -> Job[NameInfo]:
+    async def get(connection: Connection) -> NameInfo:
+        return _name_of((await connection.unary("GetName", wire.GetNameRequest(name=name), wire.GetNameResponse)).name)
+
+    return _limited(core, get)
+
+
+def pages(core: Core, prefix: str) -> Iterator[Job[list[NameInfo]]]:
+    """Run each job before you take the next one."""
+    page = wire.ListNamesResponse()
+
+    async def read(connection: Connection) -> list[NameInfo]:
+        nonlocal page
+        request = wire.ListNamesRequest(prefix=prefix, after=page.names[-1].name if page.names else "")
+        page = await connection.unary("ListNames", request, wire.ListNamesResponse)
+        return list(map(_name_of, page.names))
+
+    yield _limited(core, read)
+    while page.has_more and page.names:
+        yield _limited(core, read)
 
 
 class _Watch[T](ABC):
@@ -122,6 +194,13 @@ class _Watch[T](ABC):
 
     @abstractmethod
     async def _news_in(self, response: wire.WatchResponse, connection: Connection) -> list[T]: ...
+
+
+class NameWatch(_Watch[WatchEvent]):
+    async def _news_in(self, response: wire.WatchResponse, connection: Connection) -> list[WatchEvent]:
+        first = [WatchEvent("state", _name_of(response.state))] if response.HasField("state") else []
+        known = (change for change in response.changes if change.kind in _CHANGES)
+        return first + [WatchEvent(_CHANGES[change.kind], claim=_claim_of(change.claim)) for change in known]
 
 
 class MemberWatch(_Watch[list[Holder]]):

@@ -99,9 +99,10 @@ class Session:
         ]
         return [claim for claim in claims if not claim.has_ended]
 
-    async def resize(self, wanted: wire.ResizeRequest) -> None:
+    async def change(self, message: wire.NumberedRequest) -> None:
+        """Performs a request that grants nothing."""
         try:
-            await self._perform(wire.NumberedRequest(resize=wanted), self.settings.connect_timeout)
+            await self._perform(message, self.settings.connect_timeout)
         except (UnavailableError, ClosedError) as error:
             raise type(error)(str(error), outcome="unknown") from None
 

@@ -62,6 +62,12 @@ class RefusalCode(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     REFUSAL_CODE_UNAUTHENTICATED: _ClassVar[RefusalCode]
     REFUSAL_CODE_PERMISSION_DENIED: _ClassVar[RefusalCode]
 
+class HiddenNames(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
+    __slots__ = ()
+    HIDDEN_NAMES_UNSPECIFIED: _ClassVar[HiddenNames]
+    HIDDEN_NAMES_SOME: _ClassVar[HiddenNames]
+    HIDDEN_NAMES_ALL: _ClassVar[HiddenNames]
+
 class ClaimRole(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     __slots__ = ()
     CLAIM_ROLE_UNSPECIFIED: _ClassVar[ClaimRole]
@@ -159,6 +165,9 @@ REFUSAL_CODE_CONFLICT: RefusalCode
 REFUSAL_CODE_DEADLOCK: RefusalCode
 REFUSAL_CODE_UNAUTHENTICATED: RefusalCode
 REFUSAL_CODE_PERMISSION_DENIED: RefusalCode
+HIDDEN_NAMES_UNSPECIFIED: HiddenNames
+HIDDEN_NAMES_SOME: HiddenNames
+HIDDEN_NAMES_ALL: HiddenNames
 CLAIM_ROLE_UNSPECIFIED: ClaimRole
 CLAIM_ROLE_HOLDER: ClaimRole
 CLAIM_ROLE_WAITER: ClaimRole
@@ -822,6 +831,26 @@ class GetNameResponse(_message.Message):
     name: NameState
     schedule: ScheduleState
     def __init__(self, name: _Optional[_Union[NameState, _Mapping]] = ..., schedule: _Optional[_Union[ScheduleState, _Mapping]] = ...) -> None: ...
+
+class ListNamesRequest(_message.Message):
+    __slots__ = ("prefix", "after", "page_size")
+    PREFIX_FIELD_NUMBER: _ClassVar[int]
+    AFTER_FIELD_NUMBER: _ClassVar[int]
+    PAGE_SIZE_FIELD_NUMBER: _ClassVar[int]
+    prefix: str
+    after: str
+    page_size: int
+    def __init__(self, prefix: _Optional[str] = ..., after: _Optional[str] = ..., page_size: _Optional[int] = ...) -> None: ...
+
+class ListNamesResponse(_message.Message):
+    __slots__ = ("names", "has_more", "hidden")
+    NAMES_FIELD_NUMBER: _ClassVar[int]
+    HAS_MORE_FIELD_NUMBER: _ClassVar[int]
+    HIDDEN_FIELD_NUMBER: _ClassVar[int]
+    names: _containers.RepeatedCompositeFieldContainer[NameState]
+    has_more: bool
+    hidden: HiddenNames
+    def __init__(self, names: _Optional[_Iterable[_Union[NameState, _Mapping]]] = ..., has_more: _Optional[bool] = ..., hidden: _Optional[_Union[HiddenNames, str]] = ...) -> None: ...
 
 class ListClaimsRequest(_message.Message):
     __slots__ = ("name", "role", "after", "page_size")

@@ -5,6 +5,7 @@ async with aio.connect() as keeper, keeper.lock("orders/42", timeout=5) as lock:
 """
 
 import asyncio
+import builtins
 import inspect
 import os
 from collections.abc import AsyncGenerator, Awaitable, Callable, Iterable
@@ -35,7 +36,7 @@ from ._lazy import assert_eager_function, eager, finished
 from ._listeners import InLoop, Listener
 from ._lock import BaseLock
 from ._once import Turn
-from ._reads import Holder, LeaderWatch, MemberWatch, holders
+from ._reads import Holder, LeaderWatch, MemberWatch, NameInfo, NameWatch, WatchEvent, holders, name_info, pages
 from ._results import Codec
 from ._schedule import Host, Offer, due_of
 from ._settings import Settings, Token
@@ -86,6 +87,9 @@ class Lock(BaseLock):
         for seconds in self._waits(timeout, wakeup.notify):
             await wakeup.wait(seconds)
         return self._claim.has_ended
+
+    async def update(self, value: str) -> None:
+        await self._update(value).wait()
 
     async def release(self) -> None:
         """Never fails, and goes on if the task is cancelled."""
@@ -202,7 +206,7 @@ class Keeper:
         wait_for_release: bool = True,
         max_hold: Duration | None = None,
         owner: str = "",
-    ) -> list[Lock]:
+    ) -> builtins.list[Lock]:
         """Locks the first `count` names that are free now. After an exception or a cancellation, none is held."""
         claims = await self._core.hold_any(
             any_request(names, count, lock_delay, label, owner), checked_max_hold(max_hold)
@@ -223,6 +227,20 @@ class Keeper:
 
     async def unset_capacity(self, name: str) -> None:
         await self._core.resize(wire.ResizeRequest(name=checked_name(name), unset=True)).wait()
+
+    async def get(self, name: str) -> NameInfo:
+        return await name_info(self._core, checked_name(name)).wait()
+
+    async def list(self, prefix: str = "") -> AsyncGenerator[NameInfo]:
+        for page in pages(self._core, checked_name(prefix)):
+            for state in await page.wait():
+                yield state
+
+    async def watch(self, name: str) -> AsyncGenerator[WatchEvent]:
+        with closing(NameWatch(self._core, checked_name(name))) as watch:
+            while True:
+                for event in await watch.next().wait():
+                    yield event
 
     def election(self, name: str) -> Election:
         return Election(self._core, checked_name(name))
@@ -392,17 +410,7 @@ class Election:
     ) -> T:
         """Calls `work` each time this program becomes the leader, and cancels it when the leadership is lost."""
         request = claim_request(self.name, wire.CLAIM_MODE_EXCLUSIVE, None, lock_delay, value=value, priority=priority)
-        campaign = Campaign(self._core, request, checked_max_hold(max_hold))
-        while True:
-            try:
-                leadership = Lock(await campaign.win().wait())
-            except StalledError as stall:
-                campaign.stalled(stall)
-                continue
-            term = await _serve(leadership, work)
-            if leadership.state != "lost":
-                return term.result()
-            await asyncio.sleep(campaign.lost(leadership._claim, None if term.cancelled() else term.exception()))
+        return await _serve_terms(Campaign(self._core, request, checked_max_hold(max_hold)), work)
 
     async def leader(self) -> Holder | None:
         return next(iter(await holders(self._core, self.name, wire.CLAIM_ROLE_HOLDER).wait()), None)
@@ -412,6 +420,19 @@ class Election:
             while True:
                 for leader in await watch.next().wait():
                     yield leader
+
+
+async def _serve_terms[T](campaign: Campaign, work: Callable[[Lock], Awaitable[T]]) -> T:
+    while True:
+        try:
+            held = Lock(await campaign.win().wait())
+        except StalledError as stall:
+            campaign.stalled(stall)
+            continue
+        term = await _serve(held, work)
+        if held.state != "lost":
+            return term.result()
+        await asyncio.sleep(campaign.lost(held._claim, None if term.cancelled() else term.exception()))
 
 
 async def _serve[T](leadership: Lock, work: Callable[[Lock], Awaitable[T]]) -> asyncio.Task[T]:
@@ -442,6 +463,13 @@ class Group:
 
     def join(self, value: str = "") -> Entering[Lock]:
         return _hold(self._core.hold(claim_request(self.name, wire.CLAIM_MODE_MEMBER, value=value)))
+
+    async def stay(self, value: str = "") -> NoReturn:
+        """Joins again after each loss, and leaves when it is cancelled."""
+        request = claim_request(self.name, wire.CLAIM_MODE_MEMBER, value=value)
+        with suppress(LockLostError):  # A close ends the block of the membership.
+            await _serve_terms(Campaign(self._core, request, 0), Lock.wait_ended)
+        raise ClosedError("the keeper is closed")
 
     async def members(self) -> list[Holder]:
         return await holders(self._core, self.name, wire.CLAIM_ROLE_MEMBER).wait()

@@ -26,11 +26,13 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeoutException;
 import java.util.stream.Stream;
 import lockkeeper.Claim;
+import lockkeeper.ClaimInfo;
 import lockkeeper.Election;
 import lockkeeper.ErrorCode;
 import lockkeeper.Held;
 import lockkeeper.Keeper;
 import lockkeeper.LockkeeperException;
+import lockkeeper.NameInfo;
 import lockkeeper.NotDoneException;
 import lockkeeper.Outcome;
 import lockkeeper.Participant;
@@ -107,6 +109,8 @@ public final class Driver {
       case "permitNumbers" -> held.permitNumbers();
       case "members" -> values(keeper.group(c.name()).members());
       case "leader" -> valueOf(keeper.election(c.name()).leader());
+      case "get" -> textOf(keeper.get(c.name()));
+      case "list" -> keeper.list(c.name()).stream().map(Driver::textOf).toList();
       case "once" -> once(c);
       default -> {
         act(c, held);
@@ -132,6 +136,15 @@ public final class Driver {
           keeper
               .group(c.name())
               .observe(members -> event("members " + String.join(",", values(members))));
+      case "watch" ->
+          keeper.watch(
+              c.name(),
+              each -> {
+                each.state().ifPresent(state -> event(each.kind() + " " + textOf(state)));
+                each.claim().ifPresent(claim -> event(each.kind() + " " + textOf(claim)));
+              });
+      case "update" -> held.update(c.value());
+      case "stay" -> keeper.group(c.name()).stay(c.value());
       case "lead" -> election(c).lead(c.value(), leadership -> serve(c));
       case "schedule" -> schedule(c);
       case "increment" -> increment(c, held);
@@ -318,6 +331,20 @@ public final class Driver {
 
   private static String words(Enum<?> value) {
     return value.name().toLowerCase(Locale.ROOT).replace('_', ' ');
+  }
+
+  private static String textOf(NameInfo state) {
+    var claims =
+        Stream.of(state.holders(), state.waiters(), state.members())
+            .map(list -> String.join(",", list.stream().map(Driver::textOf).toList()))
+            .toList();
+    var counts = state.holderCount() + "/" + state.waiterCount() + "/" + state.memberCount();
+    return state.name() + " " + counts + " " + String.join(";", claims);
+  }
+
+  private static String textOf(ClaimInfo c) {
+    return "%d:%d:%s:%s:%s:%s"
+        .formatted(c.id(), c.token(), c.mode(), c.value(), c.label(), c.owner());
   }
 
   private static String valueOf(Optional<Participant> leader) {

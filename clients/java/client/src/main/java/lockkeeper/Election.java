@@ -2,11 +2,8 @@ package lockkeeper;
 
 import java.time.Duration;
 import java.util.Optional;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
-import lockkeeper.internal.Reports;
 import lockkeeper.v1.ChangeKind;
 import lockkeeper.v1.ClaimMode;
 import lockkeeper.v1.ClaimRole;
@@ -61,14 +58,7 @@ public final class Election {
    */
   public void lead(String value, Term term) throws InterruptedException {
     Arguments.present("the term", term);
-    while (true) {
-      var leadership = campaignThroughOutages(value);
-      try {
-        if (serve(leadership, term)) return;
-      } finally {
-        leadership.release();
-      }
-    }
+    new Terms(keeper, claim.withValue(value), "the campaign for").serve(term);
   }
 
   /** Returns the present leader. */
@@ -102,66 +92,5 @@ public final class Election {
                     : Optional.of(Participant.of(claim)));
           }
         });
-  }
-
-  private Held campaignThroughOutages(String value) throws InterruptedException {
-    var failures = new Failures("the campaign for", reads.name(), keeper.settings.ttlMs());
-    while (true) {
-      long beganMs = BootClock.nowMs();
-      try {
-        return campaign(value);
-      } catch (LockkeeperException error) {
-        if (error.code() != ErrorCode.UNAVAILABLE && error.code() != ErrorCode.LOCK_LOST)
-          throw error;
-        // An attempt that has lasted this long has had a healthy session.
-        long failingMs = keeper.settings.connectTimeoutMs() + 2 * keeper.settings.ttlMs();
-        if (BootClock.nowMs() - beganMs > failingMs) failures.reset();
-        failures.pauseAfter(error);
-      }
-    }
-  }
-
-  /**
-   * Returns false if the leadership has ended first. With a thread for the term, a loss is never
-   * taken for the caller's interrupt. Stopping the term needs no memory.
-   */
-  @SuppressWarnings("Interruption") // The contract of a term includes it.
-  private boolean serve(Held leadership, Term term) throws InterruptedException {
-    var grant = leadership.grant;
-    var failure = new AtomicReference<Throwable>();
-    grant.supervisor = Thread.currentThread();
-    var isServing = new AtomicBoolean(true);
-    var thread =
-        keeper.threads.start(
-            "term",
-            () -> {
-              try {
-                if (leadership.beginWork(Thread.currentThread())) term.serve(leadership);
-              } catch (Throwable error) {
-                failure.set(error);
-              } finally {
-                isServing.set(false);
-                LockSupport.unpark(grant.supervisor);
-              }
-            });
-    try {
-      while (isServing.get() && !grant.isRevoked()) {
-        LockSupport.parkNanos(Waits.POLL_MS * 1_000_000);
-        if (Thread.interrupted()) throw new InterruptedException();
-      }
-    } finally {
-      thread.interrupt();
-      Threads.join(thread, Waits.FOREVER_MS);
-      grant.supervisor = null;
-    }
-    var error = failure.get();
-    if (grant.isRevoked()) {
-      if (error != null && !(error instanceof InterruptedException))
-        Reports.inform("the lost term for " + grant.quotedNames() + " has ended with " + error);
-      return false;
-    }
-    if (error == null) return true;
-    throw new LockkeeperException(
-        ErrorCode.WORK_FAILED, Outcome.UNKNOWN, "the term has failed: " + error, error);
   }
 }

@@ -22,6 +22,15 @@ public final class Group {
     return keeper.acquire(Claim.member(reads.name()).withValue(value));
   }
 
+  /**
+   * Joins, and joins again after each loss, through outages of any length. It leaves and throws when
+   * this thread is interrupted, the keeper is closed, or the cluster refuses the member.
+   */
+  public void stay(String value) throws InterruptedException {
+    new Terms(keeper, Claim.member(reads.name()).withValue(value), "the membership of")
+        .serve(membership -> Thread.sleep(Long.MAX_VALUE));
+  }
+
   /** Returns the members in the order of their arrival. */
   public List<Participant> members() throws InterruptedException {
     return reads.list(ClaimRole.CLAIM_ROLE_MEMBER);

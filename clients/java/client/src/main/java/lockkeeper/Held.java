@@ -12,7 +12,9 @@ import java.util.function.Function;
 import lockkeeper.v1.AcquireRequest;
 import lockkeeper.v1.ClaimMode;
 import lockkeeper.v1.NumberedReply;
+import lockkeeper.v1.NumberedRequest;
 import lockkeeper.v1.ReleaseRequest;
+import lockkeeper.v1.UpdateRequest;
 
 /**
  * A lock, some permits, a leadership or a membership. The handle owns it, and not a thread: any
@@ -117,6 +119,32 @@ public final class Held implements AutoCloseable {
       assertHeld();
       grants.forEach(session.maxHolds::onProgress);
     }
+  }
+
+  /**
+   * Replaces the value that others can read. It throws like {@link #assertHeld} if it is too late.
+   * Without a reply in time, or after an interrupt, the outcome of the error is unknown.
+   */
+  public void update(String value) {
+    var data = Arguments.text("the value", value, Arguments.DATA_BYTES_MAX);
+    assertHeld();
+    for (var each : grants) {
+      var update = UpdateRequest.newBuilder().setToken(each.token()).setData(data);
+      var reply = session.submit(NumberedRequest.newBuilder().setUpdate(update));
+      try {
+        Waits.result(reply, session.settings.connectTimeoutMs());
+      } catch (InterruptedException interrupt) {
+        Thread.currentThread().interrupt();
+        throw unconfirmed(ErrorCode.UNAVAILABLE, interrupt);
+      } catch (LockkeeperException error) {
+        throw error.isRefusal() ? error : unconfirmed(error.code(), error);
+      }
+    }
+  }
+
+  private LockkeeperException unconfirmed(ErrorCode code, Exception cause) {
+    var message = "the value of " + this + " may have changed: " + cause;
+    return new LockkeeperException(code, Outcome.UNKNOWN, message, cause);
   }
 
   /**

@@ -2,11 +2,13 @@ package lockkeeper;
 
 import java.time.Duration;
 import java.util.Collections;
+import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.WeakHashMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import lockkeeper.internal.Holds;
 import lockkeeper.v1.AcquireRequest;
@@ -246,6 +248,25 @@ public final class Keeper implements AutoCloseable {
     if (!isConnected || current.isUnsure())
       throw LockkeeperException.unavailable(
           "no node has replied in time" + route.describeFailures());
+  }
+
+  /** Returns the holders, waiters and members of a name. The read is linearizable. */
+  public NameInfo get(String name) throws InterruptedException {
+    return new Reads(this, Arguments.name(name)).get();
+  }
+
+  /** Returns the names in use that begin with the prefix, in order. It reads them in pages. */
+  public List<NameInfo> list(String prefix) throws InterruptedException {
+    return new Reads(this, Arguments.text("the prefix", prefix, 512)).names();
+  }
+
+  /**
+   * Calls the observer in this thread with the state of a name, and then with each change, until the
+   * thread is interrupted. If an outage may have hidden some changes, the state comes again.
+   */
+  public void watch(String name, Consumer<WatchEvent> observer) throws InterruptedException {
+    Arguments.present("the observer", observer);
+    new Reads(this, Arguments.name(name)).watch(each -> WatchEvent.forEachIn(each, observer));
   }
 
   /** Returns the election of this name. */

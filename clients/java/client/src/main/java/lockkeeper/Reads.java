@@ -5,16 +5,40 @@ import com.google.protobuf.Parser;
 import java.util.ArrayList;
 import java.util.List;
 import lockkeeper.v1.ClaimRole;
+import lockkeeper.v1.GetNameRequest;
+import lockkeeper.v1.GetNameResponse;
 import lockkeeper.v1.ListClaimsRequest;
 import lockkeeper.v1.ListClaimsResponse;
+import lockkeeper.v1.ListNamesRequest;
+import lockkeeper.v1.ListNamesResponse;
 import lockkeeper.v1.RefusalCode;
 import lockkeeper.v1.WatchRequest;
 import lockkeeper.v1.WatchResponse;
 
-/** Lists and watches one name, on the connection of the keeper's session. */
+/** Reads and watches one name or prefix, on the connection of the keeper's session. */
 record Reads(Keeper keeper, String name) {
   interface Watcher {
     void onResponse(WatchResponse response) throws InterruptedException;
+  }
+
+  private interface Read<T> {
+    T until(long endMs) throws InterruptedException;
+  }
+
+  NameInfo get() throws InterruptedException {
+    var request = GetNameRequest.newBuilder().setName(name).build();
+    return NameInfo.of(read("GetName", request, GetNameResponse.parser()).getName());
+  }
+
+  List<NameInfo> names() throws InterruptedException {
+    List<NameInfo> all = new ArrayList<>();
+    var request = ListNamesRequest.newBuilder().setPrefix(name);
+    while (true) {
+      var page = read("ListNames", request.build(), ListNamesResponse.parser());
+      page.getNamesList().forEach(state -> all.add(NameInfo.of(state)));
+      if (!page.getHasMore() || page.getNamesCount() == 0) return List.copyOf(all);
+      request.setAfter(all.getLast().name());
+    }
   }
 
   List<Participant> list(ClaimRole role) throws InterruptedException {
@@ -22,11 +46,21 @@ record Reads(Keeper keeper, String name) {
   }
 
   List<Participant> list(ClaimRole role, long limitMs) throws InterruptedException {
+    return repeat(limitMs, endMs -> readPages(role, endMs));
+  }
+
+  private <T> T read(String method, MessageLite request, Parser<T> parser)
+      throws InterruptedException {
+    return repeat(
+        keeper.settings.connectTimeoutMs(), endMs -> call(method, request, parser, endMs));
+  }
+
+  private <T> T repeat(long limitMs, Read<T> read) throws InterruptedException {
     long endMs = BootClock.nowMs() + limitMs;
     var outage = new WatchOutage(keeper, name);
     for (int failures = 0; ; failures++) {
       try {
-        return readPages(role, endMs);
+        return read.until(endMs);
       } catch (LockkeeperException error) {
         // A token may have just expired. NOT_HELD means that the last claim of a page has left.
         boolean mayPass =
@@ -82,15 +116,19 @@ record Reads(Keeper keeper, String name) {
     List<Participant> all = new ArrayList<>();
     var request = ListClaimsRequest.newBuilder().setName(name).setRole(role).setPageSize(1_000);
     while (true) {
-      try (var call =
-          start(connection(endMs), "ListClaims", request.build(), ListClaimsResponse.parser())) {
-        var page = call.next(endMs - BootClock.nowMs());
-        for (var claim : page.getClaimsList()) {
-          all.add(Participant.of(claim));
-          request.setAfter(claim.getId());
-        }
-        if (!page.getHasMore()) return List.copyOf(all);
+      var page = call("ListClaims", request.build(), ListClaimsResponse.parser(), endMs);
+      for (var claim : page.getClaimsList()) {
+        all.add(Participant.of(claim));
+        request.setAfter(claim.getId());
       }
+      if (!page.getHasMore()) return List.copyOf(all);
+    }
+  }
+
+  private <T> T call(String method, MessageLite request, Parser<T> parser, long endMs)
+      throws InterruptedException {
+    try (var call = start(connection(endMs), method, request, parser)) {
+      return call.next(endMs - BootClock.nowMs());
     }
   }
 

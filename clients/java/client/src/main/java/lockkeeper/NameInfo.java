@@ -1,0 +1,25 @@
+package lockkeeper;
+
+import java.util.List;
+import lockkeeper.v1.NameState;
+
+/** The state of a name. Each list has the first 100 claims, and the next waiter comes first. */
+public record NameInfo(
+    String name,
+    List<ClaimInfo> holders,
+    List<ClaimInfo> waiters,
+    List<ClaimInfo> members,
+    int holderCount,
+    int waiterCount,
+    int memberCount) {
+  static NameInfo of(NameState state) {
+    return new NameInfo(
+        state.getName(),
+        ClaimInfo.of(state.getHoldersList()),
+        ClaimInfo.of(state.getWaitersList()),
+        ClaimInfo.of(state.getMembersList()),
+        state.getHolderCount(),
+        state.getWaiterCount(),
+        state.getMemberCount());
+  }
+}
