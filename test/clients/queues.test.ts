@@ -5,7 +5,7 @@ import { connect } from '../../src/client/index.js'
 import { fullTest } from '../support/full-run.js'
 import { ChangingCluster } from '../support/harness/changing-cluster.js'
 import { eventually } from '../support/harness/eventually.js'
-import { ClientDriver, connectAll, fullScenario, LANGUAGES, STEP_MS_MAX, scenario } from './driver.js'
+import { ClientDriver, connectAll, fullScenario, STEP_MS_MAX, scenario } from './driver.js'
 import { ProxiedNode } from './proxied-node.js'
 import { stateText } from './state-text.js'
 import { NO_TOOLS } from './tools.js'
@@ -109,9 +109,7 @@ describe('every client', { skip: NO_TOOLS }, () => {
     'that only watches and observes follows the cluster while all its members are replaced',
     async () => {
       await using cluster = await ChangingCluster.start()
-      await using all = await connectAll(cluster.addresses, { lazy: true })
-      // These observe on the connection of a session, which the first call opens.
-      const clients = all.filter((_, k) => LANGUAGES[k] !== 'TypeScript')
+      await using clients = await connectAll(cluster.addresses, { lazy: true })
       for (const client of clients)
         for (const op of ['observe', 'observeGroup', 'watch'] as const) void client.call(op, { name: op })
       for (const client of clients)
