@@ -66,7 +66,15 @@ function records(): string {
   const elsewhere = {
     declared: { '../commands/command.js': ['CommandReply', 'Notice'] },
     generated: {
-      '../commands/generated.js': ['AcquireOptions', 'Mode', 'Offer', 'Policy', 'Principal', 'WorkRun'],
+      '../commands/generated.js': [
+        'AcquireOptions',
+        'Mode',
+        'Offer',
+        'Policy',
+        'Principal',
+        'ResultLimit',
+        'WorkRun',
+      ],
     },
   }
   const code = `${codeOf([RECORD], 'not checked', elsewhere)}\n\n${textSizesOf(typesIn([RECORD], elsewhere))}`

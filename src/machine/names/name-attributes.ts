@@ -6,7 +6,7 @@ import type { Deadline, Deadlines } from '../deadlines.js'
 import { heapBytesOf, nameAttributeBytes, quotaBytesOf } from '../held-bytes.js'
 import type { ChangeTracker } from '../records/dirty-records.js'
 import type { NameAttribute, NameAttributeRecord, Queue, Queues } from './queues.js'
-import { StoredResult } from './stored-result.js'
+import { ResultAttribute } from './result-attribute.js'
 
 export class NameAttributes {
   readonly counts = { cooldown: 0, suspension: 0, storedResult: 0, capacity: 0 }
@@ -106,7 +106,7 @@ export class NameAttributes {
   #withDeadline({ name }: Queue, record: NameAttributeRecord): NameAttribute {
     if (record.kind === 'storedResult') {
       const { user } = this.#usages.get(record.user) ?? record
-      const result = new StoredResult(record, name, user, heapBytesOf(record.data))
+      const result = new ResultAttribute(record, name, user, heapBytesOf(record.data))
       this.#deadlines.put(result)
       return result
     }

@@ -19,7 +19,7 @@ import type {
   StoredResultRecord,
   SuspensionRecord,
 } from '../records/generated.js'
-import type { StoredResult } from './stored-result.js'
+import type { ResultAttribute } from './result-attribute.js'
 
 export interface Claim extends Bookkeeping {
   readonly kind: 'claim'
@@ -88,7 +88,7 @@ export type NameAttributeRecord = CooldownRecord | SuspensionRecord | StoredResu
 
 /** What a name can have without any claim on it. */
 export type NameAttribute =
-  ((CooldownRecord | SuspensionRecord) & TimedRecord) | StoredResult | CapacityAttribute
+  ((CooldownRecord | SuspensionRecord) & TimedRecord) | ResultAttribute | CapacityAttribute
 
 type CapacityAttribute = CapacityRecord & TimedRecord & { readonly untilAt?: never }
 
@@ -216,7 +216,7 @@ export class Queue implements HashEntry<Queue> {
   granted = NO_CLAIMS
   /** By rank, then in the order of arrival, which is that of claim ids. */
   waiting = NO_CLAIMS
-  storedResult: StoredResult | undefined
+  storedResult: ResultAttribute | undefined
   next: Queue | undefined
   #extras: QueueExtras | undefined
 

@@ -7,6 +7,7 @@ import {
   type Offer,
   type Policy,
   type Principal,
+  type ResultLimit,
   type WorkRun,
   DEFAULT_ACQUIRE_OPTIONS,
   DEFAULT_MODE,
@@ -19,6 +20,9 @@ import {
   writePolicy,
   textSizeOfPolicy,
   DEFAULT_PRINCIPAL,
+  readResultLimit,
+  writeResultLimit,
+  textSizeOfResultLimit,
   readWorkRun,
   writeWorkRun,
   textSizeOfWorkRun,
@@ -90,12 +94,6 @@ export interface Intervention {
   readonly note: string
   /** Cluster clock. */
   readonly at: number
-}
-
-/** How many bytes of the quota of results each user with this role may use. */
-export interface ResultLimit {
-  readonly role: string
-  readonly bytes: number
 }
 
 /** See `Revocation` in the contract. */
@@ -559,10 +557,6 @@ export function writeRegisteredDisk(value: RegisteredDisk): unknown[] {
 
 export function writeIntervention(value: Intervention): unknown[] {
   return [value.kind, value.name, value.token, value.session, value.note, value.at]
-}
-
-export function writeResultLimit(value: ResultLimit): unknown[] {
-  return [value.role, value.bytes]
 }
 
 export function writeRevokedCertificates(value: RevokedCertificates): unknown[] {
@@ -1417,14 +1411,6 @@ export function readIntervention(tuple: unknown): Intervention | undefined {
   )
     return undefined
   return { kind, name, token, session, note, at }
-}
-
-export function readResultLimit(tuple: unknown): ResultLimit | undefined {
-  if (!Array.isArray(tuple)) return undefined
-  const role = tuple[0]
-  const bytes = tuple[1]
-  if (tuple.length !== 2 || typeof role !== 'string' || typeof bytes !== 'number') return undefined
-  return { role, bytes }
 }
 
 export function readRevokedCertificates(tuple: unknown): RevokedCertificates | undefined {
@@ -2510,13 +2496,6 @@ export function textSizeOfIntervention(
   sizeOf: (text: string) => number,
 ): number {
   return sizeOf(value.name) + sizeOf(value.note)
-}
-
-export function textSizeOfResultLimit(
-  value: Pick<ResultLimit, 'role'>,
-  sizeOf: (text: string) => number,
-): number {
-  return sizeOf(value.role)
 }
 
 export function textSizeOfRevokedCertificates(

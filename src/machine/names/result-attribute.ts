@@ -3,7 +3,7 @@ import type { Bookkeeping, DirtyLink } from '../records/dirty-records.js'
 import type { StoredResultRecord } from '../records/generated.js'
 
 /** There may be millions of these, and each field takes 8 bytes, or 24 with a large number. So a result is its own deadline. */
-export class StoredResult implements StoredResultRecord, Deadline, Bookkeeping {
+export class ResultAttribute implements StoredResultRecord, Deadline, Bookkeeping {
   readonly id: number
   readonly token: number
   readonly fingerprint: string
