@@ -358,7 +358,7 @@ describe('the etcd adapter', () => {
 
 it('the etcd adapter applies roles and quotas, and keeps each lease for its user', async () => {
   await using cluster = await LocalCluster.start({ nodes: 1 })
-  const quota = { sessions: 2, names: 0, waiters: 0, requestsPerSecond: 0, watches: 0 }
+  const quota = { sessions: 2, names: 0, waiters: 0, requestsPerSecond: 0, watches: 0, resultBytes: 0 }
   const role = (name: string, ...verbs: AccessVerb[]) => ({
     name,
     quota,
