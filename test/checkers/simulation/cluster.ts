@@ -7,6 +7,7 @@ import type { EntryCommands } from '../../../src/machine/commands/command.js'
 import type { EntryResult } from '../../../src/machine/machine.js'
 import { incarnationOf, numberOf } from '../../../src/platform/member-id.js'
 import type { PeerItem } from '../../../src/replica/ports/transport.js'
+import type { RenewalAnswer } from '../../../src/replica/renewals/steady-sessions.js'
 import { addressOf, type ClientNetwork } from '../../../src/testing/simulated/client-network.js'
 import type { NodeTuning } from '../../../src/testing/simulated/create-node.js'
 import {
@@ -62,7 +63,7 @@ export interface ClusterParts {
   readonly createDisk: (options: MemoryDiskOptions) => MemoryDisk
   readonly machines: MachineChecks
   readonly onApplied: (index: number, entry: EntryCommands, applied: EntryResult) => void
-  readonly onHeard: (term: number, sessions: readonly number[]) => void
+  readonly onHeard: (term: number, sessions: readonly number[]) => RenewalAnswer
 }
 
 const ROWS_PER_CHUNK = 8

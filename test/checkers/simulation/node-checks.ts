@@ -13,6 +13,7 @@ import type { EntryCommands } from '../../../src/machine/commands/command.js'
 import { checkMachine } from '../../../src/machine/inspection/invariants.js'
 import type { EntryResult } from '../../../src/machine/machine.js'
 import type { ReadonlyMachine } from '../../../src/machine/readonly-machine.js'
+import type { RenewalAnswer } from '../../../src/replica/renewals/steady-sessions.js'
 import { checkConsistency } from '../../../src/storage/node-disk/consistency-check.js'
 import type { ClientNetwork } from '../../../src/testing/simulated/client-network.js'
 import { hostOf } from '../../../src/testing/simulated/peer-link.js'
@@ -31,7 +32,7 @@ export interface NodeChecksParts {
   readonly clients: ClientNetwork
   readonly machines: MachineChecks
   readonly onApplied: (index: number, entry: EntryCommands, applied: EntryResult) => void
-  readonly onHeard: (term: number, sessions: readonly number[]) => void
+  readonly onHeard: (term: number, sessions: readonly number[]) => RenewalAnswer
   readonly onFatal: (node: NodeId, error: unknown) => void
 }
 
@@ -92,9 +93,9 @@ export class NodeChecks implements NodeObserver {
     this.#awaitingRenewal.push(action)
   }
 
-  heard(leader: NodeId, term: number, sessions: readonly number[]): void {
-    this.#parts.onHeard(term, sessions)
+  heard(leader: NodeId, term: number, sessions: readonly number[]): RenewalAnswer {
     this.#awaitingRenewal.shift()?.(leader)
+    return this.#parts.onHeard(term, sessions)
   }
 
   /** For a committed entry: the state of its leader when the entry was written. */

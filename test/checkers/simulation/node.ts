@@ -7,6 +7,7 @@ import type { ReadonlyMachine } from '../../../src/machine/readonly-machine.js'
 import type { Logger } from '../../../src/platform/log/logger.js'
 import type { AppliedEntry } from '../../../src/replica/applier.js'
 import { decodeCommands } from '../../../src/replica/payload.js'
+import type { RenewalAnswer } from '../../../src/replica/renewals/steady-sessions.js'
 import type { Replica } from '../../../src/replica/replica.js'
 import type { Node } from '../../../src/server/node.js'
 import { createSimulatedNode, type NodeEnvironment } from '../../../src/testing/simulated/create-node.js'
@@ -30,7 +31,7 @@ export interface NodeObserver {
   restored(node: NodeId, index: LogIndex, machine: ReadonlyMachine): void
   leads(node: NodeId, term: number, leader: NodeId): void
   /** A leader has got these renewals, which need no entry. */
-  heard(leader: NodeId, term: number, sessions: readonly number[]): void
+  heard(leader: NodeId, term: number, sessions: readonly number[]): RenewalAnswer
   /** A stopping leader has transferred its leadership, and these clients have moved to other nodes by themselves. */
   drained(node: NodeId, clients: number): void
   /** The node has logged an error for its operator. */
@@ -178,8 +179,11 @@ function observeRenewals(
 ): void {
   const renew = steadySessions.renew.bind(steadySessions)
   steadySessions.renew = (sessions, answer) => {
-    if (replica.status.serving) observer.heard(self, replica.status.term, sessions)
-    renew(sessions, answer)
+    const observe = replica.status.serving ? observer.heard(self, replica.status.term, sessions) : undefined
+    renew(sessions, (index, refused) => {
+      observe?.(index, refused)
+      answer(index, refused)
+    })
   }
 }
 

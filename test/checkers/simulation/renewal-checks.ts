@@ -1,4 +1,5 @@
 import type { EntryCommands } from '../../../src/machine/commands/command.js'
+import type { RenewalAnswer } from '../../../src/replica/renewals/steady-sessions.js'
 import { DRIFT_MAX } from '../../../src/testing/simulated/process.js'
 import type { SimulatedWorld } from '../../../src/testing/simulated/world.js'
 import type { History } from './history.js'
@@ -41,14 +42,19 @@ export class RenewalChecks {
       })
   }
 
-  /** A node that serves as the leader of this term has got these renewals. */
-  heard(term: number, ids: readonly number[]): void {
+  /** A node that serves as the leader of this term has got these renewals. They may have been sent just now, so its answer must hold for that. */
+  heard(term: number, ids: readonly number[]): RenewalAnswer {
+    const { nowMs } = this.#world
     for (const id of ids) {
       this.#heardInTerm.set(id, Math.max(term, this.#heardInTerm.get(id) ?? 0))
       const logged = this.#log.everySession.get(id)
-      if (logged !== undefined) logged.renewedAtMs = this.#world.nowMs
+      if (logged !== undefined) logged.renewedAtMs = nowMs
     }
-    this.#log.saw('a renewal was not logged')
+    return (index, refused) => {
+      if (index === 0) return
+      this.#log.saw('a renewal was not logged')
+      for (const id of ids) if (!refused.includes(id)) this.acknowledged(id, nowMs)
+    }
   }
 
   /** The first node has applied this entry. */

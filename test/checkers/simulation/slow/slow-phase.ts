@@ -89,7 +89,7 @@ export class SlowPhase {
       createDisk: INTEGRITY.createDisk,
       machines: new MachineChecks(history),
       onApplied: (index, { commands }) => history.note('log', `${index}: ${commands.map(({ op }) => op)}`),
-      onHeard: () => undefined,
+      onHeard: () => () => undefined,
     })
   }
 
