@@ -71,7 +71,10 @@ describe('a keeper without a session', () => {
     it(`follows the members while it watches a ${name} name`, async () => {
       const cluster = new ChangingCluster(everyMs)
       const keeper = await connectWith(cluster.world.ports, 'n3:1', { lazy: true })
-      const watching = keeper.watch('e').next().catch(() => undefined)
+      const watching = keeper
+        .watch('e')
+        .next()
+        .catch(() => undefined)
       await cluster.replaceAll()
       assert.match(cluster.served, /^n[456]:1$/)
       await keeper.close()
