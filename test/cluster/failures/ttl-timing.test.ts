@@ -33,7 +33,9 @@ test('a session never expires early, and hardly late', { timeout: 60_000 }, asyn
   assertHonest(t, expiries, 0)
 })
 
-test('a change of leader neither shortens a TTL nor restarts it', { timeout: 60_000 }, async (t) => {
+test('a change of leader does not shorten a TTL, and adds at most half of it', {
+  timeout: 60_000,
+}, async (t) => {
   await using cluster = await LocalCluster.start()
   await using waiter = await connect(cluster.addresses, { label: 'waiter' })
   const leader = await cluster.leader()
@@ -107,7 +109,8 @@ function assertHonest(t: TestContext, expiries: readonly MeasuredExpiry[], leade
   t.diagnostic(`late by ${median} ms (median), ${most} ms (most)`)
   const early = expiries.filter(({ ttlMs, afterSentMs }) => afterSentMs < ttlMs)
   assert.deepEqual(early, [], 'expired early')
-  const boundMs = (ttlMs: number) => ttlMs * (1 + LATE_SHARE_MAX) + LATE_MS_MAX + leaderlessMs + NOISE_MS
+  const boundMs = (ttlMs: number) =>
+    ttlMs * (1 + LATE_SHARE_MAX) + LATE_MS_MAX + leaderlessMs + NOISE_MS + (leaderlessMs > 0 ? ttlMs / 2 : 0)
   const late = expiries.filter(({ ttlMs, afterAnsweredMs }) => afterAnsweredMs > boundMs(ttlMs))
   assert.deepEqual(late, [], 'expired late')
 }

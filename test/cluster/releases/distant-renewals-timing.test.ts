@@ -59,7 +59,7 @@ async function startDistant(released: ReleasedBuild) {
   }
 }
 
-test(`clients of ${PREVIOUS.version} and of etcd stay at a distant follower while their renewals share writes`, {
+test(`clients of ${PREVIOUS.version} and of etcd stay at a distant follower while they wait and renew`, {
   skip: needsCommit(PREVIOUS.commit) || NO_TOOLS || NO_CURRENT_CLIENTS,
   timeout: 900_000,
 }, async (t) => {

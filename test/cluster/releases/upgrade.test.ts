@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { test } from 'node:test'
+import { type TestContext, test } from 'node:test'
 import { EXIT } from '../../../src/cli/exit-codes.js'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { FEATURE_LEVEL } from '../../../src/machine/cluster/feature-level.js'
@@ -12,14 +12,15 @@ import { Program } from '../../support/harness/program.js'
 import { needsCommit, PREVIOUS, ReleasedBuild } from '../../support/harness/released-build.js'
 
 const WITHIN_MS = 60_000
+const IDLE_TTL_MS = 10_000
 
 test(
   `a cluster of ${PREVIOUS.version} is upgraded node by node, and its clients notice nothing`,
   { skip: needsCommit(PREVIOUS.commit), timeout: 600_000 },
-  () => upgrade(PREVIOUS),
+  (t) => upgrade(t, PREVIOUS),
 )
 
-async function upgrade(from: typeof PREVIOUS): Promise<void> {
+async function upgrade(t: TestContext, from: typeof PREVIOUS): Promise<void> {
   await using old = await ReleasedBuild.of(from.commit)
   await using cluster = await LocalCluster.create({ hasRedis: true })
   await Promise.all(cluster.nodes.map((node) => node.start({}, old.main)))
@@ -43,6 +44,13 @@ async function upgrade(from: typeof PREVIOUS): Promise<void> {
   const untilStopped = 'trap "exit 0" TERM; echo "$LOCKKEEPER_TOKEN"; while :; do sleep 1; done'
   await using holder = oldCli('lock', 'held-by-cli', '--ttl', '30s', '--', 'sh', '-c', untilStopped)
   const cliToken = Number((await holder.line(/^\d+$/)).text)
+  const idle = await Promise.all(
+    cluster.clientAddresses.map(async (address, k) => {
+      const keeper = await connect(address, { ttlMs: IDLE_TTL_MS })
+      t.after(() => keeper.close())
+      return await keeper.lock(`idle/${k}`)
+    }),
+  )
   await using load = new MixedVersionLoad(cluster, [first, second])
 
   const statusOf = (id: number) => eventually(`node ${id} replies`, WITHIN_MS, () => cluster.status(id))
@@ -90,6 +98,15 @@ async function upgrade(from: typeof PREVIOUS): Promise<void> {
   await cluster.settled()
   await load.continues()
 
+  const isSteady = async (name: string) => (await second.get(name)).holders[0]?.ttlLeftMs === IDLE_TTL_MS
+  for (const { name, signal } of idle) {
+    await eventually(
+      `"${name}" is renewed without the log`,
+      WITHIN_MS,
+      async () => (await isSteady(name)) || undefined,
+    )
+    assert.equal(signal.aborted, false)
+  }
   assert.equal(await second.once('charge', () => 'charged again', { ttl: '1h' }), 'charged')
   assert.equal(JSON.parse(await run('show', 'held-by-cli', '--json')).holders[0].token, cliToken)
   holder.signal('SIGTERM')

@@ -61,6 +61,24 @@ it('keeps its leader and its locks, and serves on each node, while all syncs tak
   assert.equal(await holdOnSlowDisks([2_000, 2_000, 2_000], assertServes), 0)
 })
 
+it('keeps the locks of punctual holders while all syncs take 6 s', OPTIONS, async () => {
+  await using cluster = await LocalCluster.start()
+  await cluster.settled()
+  await using holder = await connect(cluster.addresses, { logger: SILENT })
+  await using lock = await holder.lock('held')
+  await eventually('its session is steady', 30_000, async () => {
+    const { holders } = await holder.get('held')
+    return (holders[0]!.elapsedMs > 1_000 && holders[0]!.ttlLeftMs === 10_000) || undefined
+  })
+  const disks = await Promise.all(cluster.nodes.map(({ pid }) => Disk.slow(pid!, 6_000)))
+  try {
+    await (await holder.lock('job')).release()
+    assert.equal(lock.state, 'held')
+  } finally {
+    for (const disk of disks) await disk.recover()
+  }
+})
+
 it('renews the lease of an etcd client while all syncs take 2 s', OPTIONS, async (t) => {
   await using cluster = await LocalCluster.start()
   const leader = await cluster.settled()

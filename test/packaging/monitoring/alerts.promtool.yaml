@@ -231,3 +231,20 @@ tests:
       - expr: 'count by (alertname, cluster) (ALERTS{alertstate="firing"})'
         eval_time: 5m
         exp_samples: [{ labels: '{alertname="LockkeeperNoTargets",cluster="c"}', value: 1 }]
+
+  - name: two idle nodes write once a minute, and one write of the first is slow, and all of the second
+    interval: 1m
+    input_series:
+      - { series: 'up{job="lockkeeper",instance="a"}', values: "1x20" }
+      - { series: 'lockkeeper_log_write_seconds_bucket{node="1",le="0.25"}', values: "0+1x7 7+1x12" }
+      - { series: 'lockkeeper_log_write_seconds_bucket{node="1",le="1"}', values: "0+1x20" }
+      - { series: 'lockkeeper_log_write_seconds_bucket{node="1",le="+Inf"}', values: "0+1x20" }
+      - { series: 'lockkeeper_log_write_seconds_count{node="1"}', values: "0+1x20" }
+      - { series: 'lockkeeper_log_write_seconds_bucket{node="2",le="0.25"}', values: "0x20" }
+      - { series: 'lockkeeper_log_write_seconds_bucket{node="2",le="1"}', values: "0+1x20" }
+      - { series: 'lockkeeper_log_write_seconds_bucket{node="2",le="+Inf"}', values: "0+1x20" }
+      - { series: 'lockkeeper_log_write_seconds_count{node="2"}', values: "0+1x20" }
+    promql_expr_test:
+      - expr: 'count by (alertname, node) (ALERTS{alertstate="firing"})'
+        eval_time: 11m
+        exp_samples: [{ labels: '{alertname="LockkeeperDiskStalls",node="2"}', value: 1 }]

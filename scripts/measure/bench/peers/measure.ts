@@ -2,6 +2,7 @@ import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { createInterface } from 'node:readline'
 import { text } from 'node:stream/consumers'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { reaper } from '../../../../src/cli/local-cluster/reaper.js'
 import { Disk } from '../../../cluster/traced-disk.js'
 import type { LoadOptions } from '../load.js'
@@ -79,6 +80,8 @@ export class RunningDriver implements AsyncDisposable {
     await this.#nextLine()
     if (workload.killsLeader) process.kill(servers[0]!.pid, 'SIGKILL')
     const { syncMs } = workload
+    // The disks become slow when every holder has renewed its session.
+    if (syncMs) await sleep(2 * workload.spreadMs!)
     const slowDisks = syncMs ? await Promise.all(servers.map(({ pid }) => Disk.slow(pid, syncMs))) : []
     const logs = workers === 0 ? servers.flatMap(({ logDirectory }) => logDirectory ?? []) : []
     const [segments, before, writtenBefore] = [readSegments(logs), usageOf(pids), writtenBytes()]

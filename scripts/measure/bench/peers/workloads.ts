@@ -141,6 +141,7 @@ export const WORKLOADS: Readonly<Record<string, Workload>> = {
   sessions: { title: 'sessions', ...FIXED_RATE, steps: 'sessions' },
   'slow-disks': { title: 'syncs of 0.8 s, 10 holders', ...SLOW_DISKS, syncMs: 800 },
   'slower-disks': { title: 'syncs of 2 s, 10 holders', ...SLOW_DISKS, syncMs: 2_000 },
+  'slowest-disks': { title: 'syncs of 6 s, 10 holders', ...SLOW_DISKS, syncMs: 6_000 },
   failover: { title: 'leader killed', ...FAILOVER },
   'failover-data-centres': {
     title: 'leader killed, 50 ms between nodes',
