@@ -124,8 +124,10 @@ func (s *session) handlesOn(names map[string]*longWait) map[string][]*handle {
 
 func (s *session) readName(name string) (*wire.NameState, error) {
 	var c *connection
+	var session uint64
 	var err error
 	s.locked(func() {
+		session = s.id
 		if s.link != nil {
 			c = s.link.connection
 		} else {
@@ -139,7 +141,7 @@ func (s *session) readName(name string) (*wire.NameState, error) {
 	ctx, cancel := context.WithTimeoutCause(s.ctx, timeout, fmt.Errorf("no reply within %v", rounded(timeout)))
 	defer cancel()
 	var response wire.GetNameResponse
-	err = c.unary(ctx, "GetName", &wire.GetNameRequest{Name: name}, &response)
+	err = c.unary(ctx, "GetName", &wire.GetNameRequest{Name: name, SessionId: &session}, &response)
 	return response.Name, err
 }
 
@@ -149,10 +151,16 @@ func (s *session) reportWait(name string, wait *longWait, older []*handle, state
 	head := fmt.Sprintf("still waiting for %q after %v: ", name, rounded(now()-r.since))
 	older = slices.DeleteFunc(older, func(l *handle) bool { return s.locks[l.token] == nil })
 	isStandby := r.isCandidate && len(state.GetHolders()) > 0 && state.Holders[0].SessionId != s.id
-	switch self := waitForOneself(r.claim, older, state, s.id); {
+	reason := state.GetWaitReason()
+	// Tasks that share a semaphore take turns.
+	mayWaitForOwn := len(older) > 0 && r.claim.Mode != wire.ClaimMode_CLAIM_MODE_PERMITS
+	switch {
 	case s.isWaitingOffer(r):
-	case self != "":
-		reports.always(head + self)
+	case mayWaitForOwn && reason == nil:
+		oldest := slices.MinFunc(older, func(a, b *handle) int { return cmp.Compare(a.grantedAt, b.grantedAt) })
+		reports.always(fmt.Sprintf("%sheld by this same program for %v", head, rounded(now()-oldest.grantedAt)))
+	case mayWaitForOwn && reason.WaitsForOwnHold:
+		reports.always(head + reason.Text)
 	case isStandby:
 	case r.isCandidate && s.id == 0: // Lead opens one session after another, and spaces its own reports.
 	case s.isRefused(r):
@@ -163,9 +171,9 @@ func (s *session) reportWait(name string, wait *longWait, older []*handle, state
 		reports.add(slog.LevelWarn, head+"this client may not read the name")
 	case state == nil:
 		reports.add(slog.LevelWarn, fmt.Sprintf("%sthe cluster does not reply: %v", head, outage))
-	default:
-		if cause := obstacle(r.claim, state, s.id); cause != "" {
-			reports.add(slog.LevelWarn, head+cause)
-		}
+	case reason == nil:
+		reports.add(slog.LevelWarn, head+"the node gives no reason")
+	case reason.Name == name: // Another name of the claim has its own report.
+		reports.add(slog.LevelWarn, head+reason.Text)
 	}
 }

@@ -1,12 +1,9 @@
 import { createConnector } from '../client/connection/connector.js'
 import { Route } from '../client/connection/route.js'
-import { RefusedError } from '../client/errors.js'
-import type { NameInfo } from '../client/reading/info.js'
 import { Reader } from '../client/reading/reads.js'
 import { Watcher } from '../client/reading/watcher.js'
 import { systemClock } from '../platform/clock.js'
 import { random } from '../platform/random.js'
-import { type ExaminedName, examined } from './printing/unknown-keys.js'
 
 const TIMEOUT_MS = 5_000
 
@@ -16,24 +13,10 @@ export interface Readers {
   readonly route: Route
 }
 
-/** A name that this client may not read counts as absent, so a key that it cannot check is shown as unknown. */
-export function examine(reader: Reader, state: NameInfo, how = examined): Promise<ExaminedName> {
-  return how(
-    state,
-    (name) => reader.get(name).catch(unlessUnreadable),
-    (prefix) => collect(reader.list(prefix, 0)).catch(unlessUnreadable),
-  )
-}
-
 export async function collect<Item>(items: AsyncIterable<Item>): Promise<Item[]> {
   const all: Item[] = []
   for await (const item of items) all.push(item)
   return all
-}
-
-function unlessUnreadable(error: unknown): undefined {
-  if (!(error instanceof RefusedError && ['PERMISSION_DENIED', 'INVALID', 'LIMIT'].includes(error.code)))
-    throw error
 }
 
 /** Reads without a session, which writes nothing to the log. Rejects as the client does. */

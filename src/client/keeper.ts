@@ -446,7 +446,7 @@ export class Keeper implements AsyncDisposable {
     return new ClientSession(this.#ports, this.#route, this.#settings, {
       shutdown: this.#shutdown,
       emit: (event) => this.#emit(event),
-      get: (name) => this.#reader.get(name),
+      get: (name, sessionId) => this.#reader.get(name, sessionId),
       report: (report) => this.#report(report),
       export: (held, request, options) => exportLock(this.#context, held, request, options),
     })

@@ -44,6 +44,7 @@ import { checkKeyTtls } from './commands/validate-swap.js'
 import { Deadlines } from './deadlines.js'
 import { Digest } from './digest.js'
 import { EntryEvents, type Expiry } from './entry-events.js'
+import { Reasons } from './inspection/reasons.js'
 import * as views from './inspection/views.js'
 import { AdapterRequests } from './keys/adapter-requests.js'
 import { KeyViews } from './keys/key-views.js'
@@ -103,6 +104,7 @@ export class Machine {
   readonly schedules: Schedules
   readonly interventions: InterventionLog
   readonly keys: KeyViews
+  readonly reasons: Reasons
   readonly founding = new Founding()
   readonly access = new AccessControl(this.dirtyRecords)
   readonly revocations = new Revocations(this.dirtyRecords)
@@ -153,6 +155,7 @@ export class Machine {
     const interventionHandler = new InterventionHandler(this.#lifecycle)
     this.keys = new KeyViews(this.#lifecycle)
     const adapterRequests = new AdapterRequests(this.#lifecycle, this.keys)
+    this.reasons = new Reasons(this.#lifecycle)
     this.#requests = new Requests(this.#lifecycle, interventionHandler, adapterRequests)
     this.#backlogs = {
       smallestFirst: new Backlog(this.#lifecycle, interventionHandler, workMax),
@@ -320,8 +323,7 @@ export class Machine {
 
   /** Whether changes will report claims of this name as leaving that its view no longer has. */
   hasLeftovers(name: string): boolean {
-    const queue = this.claims.queues.get(name)
-    return queue !== undefined && views.hasLeftovers(queue, this.#lifecycle)
+    return views.hasLeftovers(this.claims.queues.get(name), this.#lifecycle)
   }
 
   /** Ordered by code units. */
@@ -336,10 +338,9 @@ export class Machine {
     after: number,
     limit: number,
   ): views.ViewPage<views.ClaimView> | undefined {
-    const { queues } = this.claims
     const last = after === 0 ? undefined : this.claims.get(after)
     if (after !== 0 && last === undefined) return undefined
-    return views.viewClaims(queues.get(name), list, this.#lifecycle, last, limit)
+    return views.viewClaims(this.claims.queues.get(name), list, this.#lifecycle, last, limit)
   }
 
   doneKeys(query: DoneKeysQuery): DoneKeysPage {
@@ -348,9 +349,8 @@ export class Machine {
 
   session(id: SessionId): views.SessionView | undefined {
     const session = this.sessions.get(id)
-    return session === undefined || isOver(session, this.at)
-      ? undefined
-      : views.viewSession(session, this.#lifecycle)
+    if (session === undefined || isOver(session, this.at)) return undefined
+    return views.viewSession(session, this.#lifecycle)
   }
 
   /** Sessions after `after`, ordered by id. Undefined while too many that are over come first. */

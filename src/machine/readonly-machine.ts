@@ -32,6 +32,7 @@ export interface ReadonlyMachine
     | 'listSessions'
     | 'name'
     | 'names'
+    | 'reasons'
     | 'session'
   > {
   readonly sessions: ReadonlySessions

@@ -12,8 +12,7 @@ import { noLocksText } from '../printing/no-locks.js'
 import { printError } from '../printing/print.js'
 import { type Column, renderTable } from '../printing/table.js'
 import { TOP } from '../printing/top.js'
-import { type ExaminedName, isShown } from '../printing/unknown-keys.js'
-import { examine, withReaders } from '../reader.js'
+import { withReaders } from '../reader.js'
 
 const HELP = `
 Examples:
@@ -44,7 +43,7 @@ export function addLocks(program: Command): void {
       ) => {
         await withReaders(addressesOf(self), async ({ reader }) => {
           const isPartial = await isPartlyHidden(reader, prefix)
-          const toTable = (names: readonly ExaminedName[]): string =>
+          const toTable = (names: readonly NameInfo[]): string =>
             unknown ? unknownTable(names) : locksTable(names, prefix, isPartial)
           await printList(listed(reader, prefix, unknown), json, toTable)
           if (isPartial) printError('names that this client may not read are left out')
@@ -53,14 +52,12 @@ export function addLocks(program: Command): void {
     )
 }
 
-async function* listed(reader: Reader, prefix: string, isOnlyUnknown: boolean): AsyncGenerator<ExaminedName> {
-  for await (const found of reader.list(prefix, 0)) {
-    const state = await examine(reader, found)
+async function* listed(reader: Reader, prefix: string, isOnlyUnknown: boolean): AsyncGenerator<NameInfo> {
+  for await (const state of reader.list(prefix, 0))
     if (!isOnlyUnknown || state.unknownKey !== undefined) yield state
-  }
 }
 
-const UNKNOWN_COLUMNS: readonly Column<ExaminedName>[] = [
+const UNKNOWN_COLUMNS: readonly Column<NameInfo>[] = [
   { title: 'KEY', cell: ({ unknownKey }) => unknownKey! },
   {
     title: 'UNKNOWN FOR ANOTHER',
@@ -69,19 +66,19 @@ const UNKNOWN_COLUMNS: readonly Column<ExaminedName>[] = [
   },
 ]
 
-const DESCRIPTION: Column<ExaminedName> = {
+const DESCRIPTION: Column<NameInfo> = {
   title: 'DESCRIPTION',
   cell: ({ description = '-' }) => description,
 }
 
-function unknownTable(names: readonly ExaminedName[]): string {
+function unknownTable(names: readonly NameInfo[]): string {
   if (names.length === 0) return 'No key needs settling.'
   const isDescribed = names.some(({ description }) => description !== undefined)
   return renderTable(isDescribed ? [...UNKNOWN_COLUMNS, DESCRIPTION] : UNKNOWN_COLUMNS, names)
 }
 
 interface LockRow {
-  readonly state: ExaminedName
+  readonly state: NameInfo
   readonly holder: ClaimInfo | undefined
 }
 
@@ -109,17 +106,15 @@ const COLUMNS: readonly Column<LockRow>[] = [
 /** With a row for each holder. */
 export function locksTable(names: readonly NameInfo[], prefix = '', isPartial = false): string {
   if (names.length === 0) return noLocksText(prefix, isPartial)
-  const rows = names
-    .filter(isShown)
-    .flatMap((state): LockRow[] =>
-      state.holders.length === 0
-        ? [{ state, holder: undefined }]
-        : state.holders.map((holder) => ({ state, holder })),
-    )
+  const rows = names.flatMap((state): LockRow[] =>
+    state.holders.length === 0
+      ? [{ state, holder: undefined }]
+      : state.holders.map((holder) => ({ state, holder })),
+  )
   return renderTable(COLUMNS, rows)
 }
 
-function withoutHolder(state: ExaminedName): string {
+function withoutHolder(state: NameInfo): string {
   if (state.unknownKey !== undefined) return '(outcome unknown)'
   const reason =
     unavailability(state) ?? (state.storedResult === undefined ? undefined : TOP.state.cell(state))

@@ -9,7 +9,7 @@ import { formatCount } from '../printing/count.js'
 import { exitCodesOfConnecting } from '../printing/help.js'
 import { print, printError, printEscaped } from '../printing/print.js'
 import { scheduleForJson, schedulesText, scheduleText } from '../printing/schedules.js'
-import { shellWord } from '../printing/shell-word.js'
+import { commandFor } from '../printing/shell-word.js'
 import { collect, withReaders } from '../reader.js'
 import { Interventions } from '../running/interventions.js'
 
@@ -95,8 +95,7 @@ async function runNow(name: string, _: unknown, self: Command): Promise<void> {
   await using interventions = new Interventions(addressesOf(self))
   await interventions.perform('runSchedule', { name }).catch(rejectAsConflict)
   if (self.optsWithGlobals<JsonFlag>().json) print(JSON.stringify({ name }))
-  else
-    printEscaped(`A run of "${name}" is due now. Follow it with (lockkeeper schedules ${shellWord(name)}).`)
+  else printEscaped(`A run of "${name}" is due now. Follow it with (${commandFor('schedules', name)}).`)
 }
 
 async function forget(name: string, _: unknown, self: Command): Promise<void> {

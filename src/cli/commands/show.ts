@@ -7,8 +7,7 @@ import { exitCodesOfConnecting } from '../printing/help.js'
 import { nameText } from '../printing/name.js'
 import { print } from '../printing/print.js'
 import { scheduleForJson, scheduleText } from '../printing/schedules.js'
-import { examinedKey } from '../printing/unknown-keys.js'
-import { collect, examine, withReaders } from '../reader.js'
+import { collect, withReaders } from '../reader.js'
 
 const HELP = `
 Examples:
@@ -30,7 +29,7 @@ export function addShow(program: Command): void {
     .addHelpText('after', HELP)
     .action(async (name: string, { json = false }: JsonFlag, self: Command) => {
       await withReaders(addressesOf(self), async ({ reader }) => {
-        const state = await examine(reader, await withAllClaims(reader, await reader.get(name)), examinedKey)
+        const state = await withAllClaims(reader, await reader.get(name))
         const schedule = await reader.schedule(name)
         if (json) print(JSON.stringify({ ...state, schedule: schedule && scheduleForJson(schedule) }))
         else print(nameText(state) + (schedule ? `\n\n${scheduleText(schedule)}` : ''))

@@ -6,7 +6,7 @@ import { validName } from '../parsers.js'
 import { exitCodesOfConnecting } from '../printing/help.js'
 import { print, printError } from '../printing/print.js'
 import { scheduleLines } from '../printing/schedules.js'
-import { mayExplain, whyText } from '../printing/why.js'
+import { whyText } from '../printing/why.js'
 import { withReaders } from '../reader.js'
 import { withAllClaims } from './show.js'
 
@@ -33,9 +33,10 @@ export function addWhy(program: Command): void {
         const own = await reader.get(name)
         const names: NameInfo[] = []
         for await (const state of reader.list('', 0))
-          if (mayExplain(name, state)) names.push(await withAllClaims(reader, state))
-        // A name that is free again still has its interventions.
-        if (own.interventions.length > 0 && !names.some((state) => state.name === name)) names.push(own)
+          if (state.name === name || state.waiterCount > 0) names.push(await withAllClaims(reader, state))
+        // A name that is free again still has its interventions, and a key may have nothing but its unknown outcome.
+        const isTelling = own.interventions.length > 0 || own.unknownKey !== undefined
+        if (isTelling && !names.some((state) => state.name === name)) names.push(own)
         const schedule = await reader.schedule(name)
         if (schedule !== undefined) print(scheduleLines(schedule).join('\n'))
         if (schedule === undefined || names.some((state) => state.name === name)) print(whyText(name, names))

@@ -1,6 +1,5 @@
 import { type NameInfo, toNameInfo } from '../../client/reading/info.js'
 import { HiddenNames } from '../../protocol/lockkeeper/v1/lockkeeper.js'
-import { withUnknownKeys } from '../printing/unknown-keys.js'
 import { CALLS } from './calls.js'
 import { claimHistory } from './claim-history.js'
 import type { Nodes } from './nodes.js'
@@ -19,7 +18,7 @@ export async function namesIn(nodes: Nodes, prefix: string): Promise<readonly Na
     hasMore = page.hasMore
   }
   claimHistory.record(names, Date.now())
-  return withUnknownKeys(names)
+  return names
 }
 
 /** Whether a listing leaves out names that the user may not read. */

@@ -1,6 +1,5 @@
 import type { ClaimInfo, NameInfo } from '../../client/index.js'
 import type { Tone } from './table.js'
-import { type ExaminedName, hasUnknownMarker } from './unknown-keys.js'
 
 /** What a name is used for. It is `unused` if no claim and no result says so. */
 export type NameKind = 'lock' | 'shared lock' | 'semaphore' | 'election' | 'group' | 'once' | 'unused'
@@ -23,7 +22,7 @@ export function kindOf({
   storedResult,
   capacity,
   unknownKey,
-}: ExaminedName): NameKind {
+}: NameInfo): NameKind {
   const claims = [...holders, ...waiters]
   const mode = claims[0]?.mode ?? (capacity === undefined ? undefined : 'permits')
   if (mode === 'once' || (storedResult ?? unknownKey) !== undefined) return 'once'
@@ -45,11 +44,10 @@ function isCampaign({ mode, data, owner, names, sessionLabel }: ClaimInfo): bool
 }
 
 /** What matters most about a name now. */
-export function conditionOf(state: ExaminedName): Condition {
+export function conditionOf(state: NameInfo): Condition {
   if (state.unknownKey !== undefined) return { text: 'unknown', tone: 'bad' }
   if (state.suspension !== undefined) return { text: 'suspended', tone: 'paused' }
   if (state.cooldownLeftMs > 0) return { text: 'cooldown', tone: 'paused' }
-  if (hasUnknownMarker(state)) return { text: 'settled', tone: 'quiet' }
   if (state.storedResult !== undefined) return { text: 'result stored', tone: 'quiet' }
   const kind = kindOf(state)
   if (kind === 'election' && state.holderCount > 0) return { text: 'elected', tone: 'good' }

@@ -1,11 +1,9 @@
 import type { ClaimInfo, InterventionInfo, NameInfo } from '../../client/index.js'
-import { KEY_SUFFIXES } from '../../protocol/schema/work-keys.js'
 import { interventionText, modeText, ownerText } from './claims.js'
 import { formatCount } from './count.js'
 import { formatDuration } from './durations.js'
-import { shellWord } from './shell-word.js'
+import { commandFor } from './shell-word.js'
 import { type Column, printable, renderTable } from './table.js'
-import { type ExaminedName, hasUnknownMarker, unknownText } from './unknown-keys.js'
 
 /** Everything about a name that `state` has, for people. */
 export function nameText(state: NameInfo): string {
@@ -33,14 +31,11 @@ export function unavailability({ suspension, cooldownLeftMs }: NameInfo): string
 }
 
 /** A cooldown outlasts a release by force, because work that has lost the lock may still run. */
-export function cooldownRemedy(state: NameInfo): string {
-  const { name } = state
-  if (hasUnknownMarker(state))
-    return 'Its host may still record the outcome of its work. If it does not, run "lockkeeper settle"'
+export function cooldownRemedy({ name, unknownKey }: NameInfo): string {
   // To end this cooldown would let the next caller repeat the work.
-  if (name.endsWith(KEY_SUFFIXES.running))
-    return 'It marks work of "once" that has begun: find out whether that took effect, and run "lockkeeper settle" for its key'
-  const steal = `lockkeeper lock --steal ${shellWord(name)} -- true`
+  if (unknownKey !== undefined)
+    return 'Its host may still record the outcome of its work. If it does not, run "lockkeeper settle"'
+  const steal = commandFor('lock --steal', name, { program: 'true' })
   return `The cooldown ends by itself. If the earlier work has stopped and the next may begin, end it with (${steal}), which also evicts a new holder. If this is the name of a schedule with a period, that runs its job again at once`
 }
 
@@ -56,7 +51,16 @@ export function blockingReason(state: NameInfo): string | undefined {
   return `has been held by ${ownerText(holder)}${others} for ${formatDuration(holder.elapsedMs)}${queue}`
 }
 
-function headingText(state: ExaminedName): string {
+export function unknownText(key: string, description?: string): string {
+  const settle = commandFor('settle', key, { flags: '--done' })
+  return `${unknownOutcome(key, description)} Find out whether its work took effect, and run (${settle}), or the same with --not-done.`
+}
+
+export function unknownOutcome(key: string, description?: string): string {
+  return `The outcome of "${key}"${description === undefined ? '' : ` (${description})`} is unknown.`
+}
+
+function headingText(state: NameInfo): string {
   const { name, holderCount, waiterCount, memberCount, storedResult, storedResultLeftMs } = state
   const reason = unavailability(state)
   const counts = [
@@ -68,7 +72,6 @@ function headingText(state: ExaminedName): string {
   if (state.capacity !== undefined) lines.push(`Resized to ${formatCount(state.capacity, 'permit')}.`)
   if (reason !== undefined) lines.push(`Not granted: ${reason}.`)
   if (state.unknownKey !== undefined) lines.push(unknownText(state.unknownKey, state.description))
-  else if (hasUnknownMarker(state)) lines.push('Its outcome was unknown, and has been settled.')
   else if (storedResult !== undefined)
     lines.push(
       `Done with token ${storedResult.token}; result stored for ${formatDuration(storedResultLeftMs)}: ${storedResult.data}`,

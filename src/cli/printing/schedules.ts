@@ -7,7 +7,7 @@ import {
 } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import { formatDuration } from './durations.js'
 import type { Condition } from './kinds.js'
-import { shellWord } from './shell-word.js'
+import { commandFor } from './shell-word.js'
 import { type Column, printable, renderTable } from './table.js'
 
 const HOSTS_IN_A_ROW_MAX = 2
@@ -133,7 +133,7 @@ export function troubleLines(schedule: ScheduleState): string[] {
     failed && `Its last run ${result}${last && runMessage(last) ? `: ${runMessage(last)}` : ''}.`,
     obstacle !== '' && `${since}: ${obstacle}.`,
     overdue && obstacle === '' && `No run has begun since one was due.${skipped}`,
-    paused && obstacle === '' && `It is paused; end that with (lockkeeper resume ${shellWord(name)}).`,
+    paused && obstacle === '' && `It is paused; end that with (${commandFor('resume', name)}).`,
   ].filter((line) => typeof line === 'string')
 }
 

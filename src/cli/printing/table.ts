@@ -63,7 +63,17 @@ export function painted(text: string, tone: Tone): string {
   return `\u001b[${ANSI[tone]}m${text}\u001b[0m`
 }
 
-/** Names, labels and data come from clients: a control character in them must not act on the terminal, or reorder text. */
+const UNPRINTABLE = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/u
+const EMOJI_OR_UNPRINTABLE = new RegExp(`(\\p{RGI_Emoji})|${UNPRINTABLE.source}`, 'gv')
+
+/**
+ * Names, labels and data come from clients: a control character in them must not act on the terminal, or reorder text. The joiners within
+ * an emoji do neither.
+ */
 export function printable(text: string): string {
-  return text.replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu, (char) => `\\u{${char.codePointAt(0)!.toString(16)}}`)
+  if (!UNPRINTABLE.test(text)) return text
+  return text.replace(
+    EMOJI_OR_UNPRINTABLE,
+    (char, emoji?: string) => emoji ?? `\\u{${char.codePointAt(0)!.toString(16)}}`,
+  )
 }

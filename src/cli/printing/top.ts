@@ -8,7 +8,6 @@ import { healthOf } from './health.js'
 import { averageWaitMs, conditionOf, kindOf, longestHoldMs, longestWaitMs, waitToneOf } from './kinds.js'
 import { noLocksText } from './no-locks.js'
 import { type Column, painted, printable, renderTable } from './table.js'
-import { type ExaminedName, isShown, withUnknownKeys } from './unknown-keys.js'
 
 /** Where `top` is shown. */
 export interface TopScreen {
@@ -30,10 +29,7 @@ export function topText(
   if (names === undefined) return status
   if (names.length === 0) return `${status}\n\n${noLocksText('', isPartial)}`
   const linesMax = Math.max(2, screen.rows - status.split('\n').length - 1)
-  const rows = withUnknownKeys(names)
-    .filter(isShown)
-    .sort(byUrgency)
-    .slice(0, linesMax - 1)
+  const rows = names.toSorted(byUrgency).slice(0, linesMax - 1)
   // In a narrow terminal, a row takes more than one line.
   while (rows.length > 1 && tableOf(rows, screen).split('\n').length > linesMax) rows.pop()
   return `${status}\n\n${tableOf(rows, screen)}`
@@ -42,7 +38,7 @@ export function topText(
 /** The longest waits come first, then unknown keys, suspensions and cooldowns, then the longest holds. */
 export function byUrgency(one: NameInfo, other: NameInfo): number {
   const waitMs = (state: NameInfo): number => (waitToneOf(state) === 'quiet' ? 0 : longestWaitMs(state))
-  const paused = (state: ExaminedName): number =>
+  const paused = (state: NameInfo): number =>
     state.unknownKey === undefined ? Number(conditionOf(state).tone === 'paused') : 2
   return (
     waitMs(other) - waitMs(one) || paused(other) - paused(one) || longestHoldMs(other) - longestHoldMs(one)

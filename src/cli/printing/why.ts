@@ -1,37 +1,24 @@
 import type { NameInfo } from '../../client/index.js'
-import { descriptionIn, onceKeysOf } from '../../protocol/once-keys.js'
 import { ownerText } from './claims.js'
 import { formatCount } from './count.js'
 import { formatDuration } from './durations.js'
 import { conditionOf } from './kinds.js'
-import { blockingReason, cooldownRemedy, unavailability } from './name.js'
+import { cooldownRemedy, unavailability, unknownText } from './name.js'
 import { printable } from './table.js'
-import { hasUnknownMarker, unknownText, withUnknownKeys } from './unknown-keys.js'
 import { type WaitingHolder, waitChain } from './wait-chain.js'
 
-/** Returns true for the name itself, for the names of the same key of `once`, and for those that somebody waits for. */
-export function mayExplain(name: string, other: NameInfo): boolean {
-  const keys = onceKeysOf(name)
-  const belonging = descriptionIn(other.name)?.key ?? other.name
-  return other.waiterCount > 0 || onceKeysOf(belonging).some((key) => keys.includes(key))
-}
-
-/** The holders of a name, what they wait for themselves, and so on. `names`: at least all that `mayExplain` it, with all waiters. */
+/** The holders of a name, what they wait for themselves, and so on. `names`: at least the name and all that somebody waits for, with all waiters. */
 export function whyText(name: string, names: readonly NameInfo[]): string {
   const state = names.find((each) => each.name === name)
-  const unknown = withUnknownKeys(names).flatMap(({ unknownKey, description }) =>
-    unknownKey !== undefined && onceKeysOf(name).includes(unknownKey)
-      ? unknownText(unknownKey, description)
-      : [],
-  )
-  if (state === undefined) return printable(unknown[0] ?? `"${name}" is not in use.`)
+  if (state === undefined) return printable(`"${name}" is not in use.`)
+  const unknown = state.unknownKey === undefined ? [] : [unknownText(state.unknownKey, state.description)]
   const lines = [
     ...unknown,
     ...queueLines(state),
     ...(unknown.length > 0 ? [] : useLines(state)),
     ...forcedLines(state),
     ...linesOf(name, waitChain(state, names), 0),
-    ...obstacleLines(state, names),
+    ...obstacleLines(state),
   ]
   return lines.map(printable).join('\n')
 }
@@ -44,8 +31,7 @@ function useLines(state: NameInfo): string[] {
     conditionOf(state).text === 'elected' &&
       state.waiterCount > 0 &&
       'It looks like an election, whose candidates stand by.',
-    storedResult &&
-      `Its work is ${hasUnknownMarker(state) ? 'settled' : 'done'}, which is stored for ${formatDuration(storedResultLeftMs)}.`,
+    storedResult && `Its work is done, which is stored for ${formatDuration(storedResultLeftMs)}.`,
     memberCount > 0 &&
       `It has ${formatCount(memberCount, 'member')}. Only its clients know how many a barrier needs.`,
   ].filter((line) => typeof line === 'string')
@@ -62,20 +48,21 @@ function forcedLines({ interventions }: NameInfo): string[] {
 }
 
 /** What keeps the first waiter out, other than the holders of this name. */
-function obstacleLines({ name, waiters, holders }: NameInfo, names: readonly NameInfo[]): string[] {
+function obstacleLines({ name, waiters, holders, waitReason }: NameInfo): string[] {
   const holding = new Set(holders.map(({ sessionId }) => sessionId))
   const own = waiters.find(({ sessionId, mode }) => mode !== 'permits' && holding.has(sessionId))
-  const [first] = waiters
-  const others = names.filter((other) => other.name !== name && first?.names.includes(other.name))
   return [
     ...(own === undefined
       ? []
       : [`${ownerText(own)} holds "${name}" and also waits for it, perhaps for itself.`]),
-    ...others.flatMap((other) => {
-      const reason = blockingReason(other)
-      return reason === undefined ? [] : `The first waiter also needs "${other.name}", which ${reason}.`
-    }),
+    ...(waitReason === undefined || waitReason.name === name ? [] : [otherNameText(waitReason)]),
   ]
+}
+
+/** Says why the first waiter is not granted a name that would admit it. */
+export function otherNameText({ name, text }: NonNullable<NameInfo['waitReason']>): string {
+  const other = name === '' ? 'a name that you may not read' : `"${name}", which is ${text}`
+  return `The first waiter also needs ${other}.`
 }
 
 /** How many wait, for how long, and whether the name is granted at all. */

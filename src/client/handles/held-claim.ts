@@ -50,7 +50,7 @@ export interface SessionKeeper {
   /** The listeners are called later, so they can't interfere with what the session does next. */
   emit(event: KeeperEvent): void
   report(report: TroubleReport): void
-  get(name: string): Promise<NameInfo>
+  get(name: string, sessionId?: number): Promise<NameInfo>
   export(held: HeldClaim, request: AcquireRequest, options: ExportOptions): Promise<ExportedLock>
 }
 

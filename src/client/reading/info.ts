@@ -11,6 +11,7 @@ import {
   ResourceKind,
   type ResourceReserve,
 } from '../../protocol/lockkeeper/v1/lockkeeper.js'
+import { MARKERS } from '../../protocol/schema/work-keys.js'
 
 const MODES = {
   [ClaimMode.UNSPECIFIED]: 'unknown',
@@ -83,6 +84,8 @@ export function toClaimInfo(claim: ClaimState): ClaimInfo {
 export function toNameInfo(state: NameState): NameInfo {
   return {
     ...state,
+    // A node of 0.10.0 shows only the marker, and an unknown outcome must never pass for a known one.
+    ...(state.storedResult?.data === MARKERS.unknown && { unknownKey: state.name }),
     holders: state.holders.map(toClaimInfo),
     waiters: state.waiters.map(toClaimInfo),
     members: state.members.map(toClaimInfo),

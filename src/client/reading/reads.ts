@@ -45,8 +45,9 @@ export class Reader {
     this.#closed = true
   }
 
-  async get(name: string): Promise<NameInfo> {
-    const { name: state } = await this.#call('getName', { name })
+  /** With a session, `waitReason` is that of its claim. */
+  async get(name: string, sessionId?: number): Promise<NameInfo> {
+    const { name: state } = await this.#call('getName', { name, sessionId })
     return toNameInfo(state!)
   }
 

@@ -7,10 +7,10 @@ import type { NameInfo } from '../reading/info.js'
 import { roughly, troubleReport } from '../reports/report.js'
 import { Cadence } from '../time/cadence.js'
 import type { Handles } from './handles.js'
-import { obstacleOf } from './obstacle.js'
 import type { QueuedClaim } from './requests.js'
 
 const UNREADABLE = 'this client may not read the name'
+const NO_REASON = 'the node gives no reason'
 
 /** The reports on one name, for as long as a claim has waited for it for more than a TTL. */
 interface ReportedName {
@@ -79,7 +79,7 @@ export class LongWaits {
   async #read(name: string): Promise<NameInfo | string> {
     const reported = this.#names.get(name)!
     try {
-      return reported.mayRead ? await this.#session.keeper.get(name) : UNREADABLE
+      return reported.mayRead ? await this.#session.keeper.get(name, this.#session.id) : UNREADABLE
     } catch (error) {
       reported.mayRead = !(error instanceof RefusedError && error.code === 'PERMISSION_DENIED')
       return reported.mayRead ? noReply(error) : UNREADABLE
@@ -96,16 +96,18 @@ export class LongWaits {
     const { clock, id, keeper } = this.#session
     const claim: ScopedRequest = wait.claim
     const reported = this.#names.get(name)!
-    const obstacle = typeof state === 'string' ? { text: state } : obstacleOf(state, claim, id)
-    if (obstacle === undefined || (claim.isStandby && state === UNREADABLE)) return
+    const info = typeof state === 'string' ? undefined : state
+    const reason = info?.waitReason
+    // The other name of the claim has its own report.
+    if (reason !== undefined && reason.name !== name) return
+    const leader = info?.holders[0]?.sessionId ?? id
+    if (claim.isStandby && (state === UNREADABLE || (leader !== id && info?.suspension === undefined))) return
     // Tasks that share a semaphore take turns, and an upgrade does not wait for its own hold.
     const mayWaitForOwn = claim.mode !== ClaimMode.PERMITS && claim.upgradeToken === 0
-    const isSelfWait = mayWaitForOwn && ownGrantMs <= wait.sinceMs
+    const isSelfWait = mayWaitForOwn && ownGrantMs <= wait.sinceMs && (reason?.waitsForOwnHold ?? true)
     const nowMs = clock.nowMs()
-    const cause =
-      isSelfWait && !obstacle.isOwnHold
-        ? `held by this same program for ${roughly(nowMs - ownGrantMs)}, and ${obstacle.text}`
-        : obstacle.text
+    const own = isSelfWait ? `held by this same program for ${roughly(nowMs - ownGrantMs)}, and ` : ''
+    const cause = reason?.text ?? own + (typeof state === 'string' ? state : NO_REASON)
     const topic = isSelfWait && !reported.hasWarned ? 'selfWait' : 'longWait'
     reported.hasWarned ||= isSelfWait
     keeper.report(

@@ -22,7 +22,7 @@ export function isGrantable(claim: Claim): boolean {
 }
 
 /** Holders are compatible with each other, so it is enough to compare with the first. */
-function isCompatible({ mode, options }: Claim, queue: Queue): boolean {
+export function isCompatible({ mode, options }: Claim, queue: Queue): boolean {
   const holder = queue.granted.first?.claim
   switch (mode.kind) {
     case 'exclusive':

@@ -99,8 +99,8 @@ export function viewName(queue: Queue, state: State): NameView {
   }
 }
 
-export function hasLeftovers(queue: Queue, state: State): boolean {
-  return state.mayHaveLeftovers && someClaim(queue, (claim) => state.hasEnded(claim))
+export function hasLeftovers(queue: Queue | undefined, state: State): boolean {
+  return queue !== undefined && state.mayHaveLeftovers && someClaim(queue, (claim) => state.hasEnded(claim))
 }
 
 function isInUse(queue: Queue, state: State): boolean {

@@ -1,7 +1,6 @@
 import { isCampaign } from '../../machine/claims/campaign.js'
 import { type Deadline, Deadlines } from '../../machine/deadlines.js'
 import type { ReadonlyMachine } from '../../machine/readonly-machine.js'
-import { type KeyFacts, onceKeysOf, unsettledNameOf } from '../../protocol/once-keys.js'
 import { KEY_SUFFIXES } from '../../protocol/schema/work-keys.js'
 import type { AppliedEntry } from '../../replica/applier.js'
 
@@ -117,14 +116,12 @@ export class StuckNames {
     }
   }
 
+  /** The name may be a key, or one that a client of 0.9.0 has stored next to a key, whose suffix has a single `#`. */
   #examineKey(name: string): void {
-    for (const key of onceKeysOf(name))
-      include(this.unknown, key, unsettledNameOf(key, this.#factsOf) !== undefined)
-  }
-
-  readonly #factsOf = (name: string): KeyFacts | undefined => {
-    const queue = this.#replica.machine.claims.queues.get(name)
-    return queue && { storedResult: queue.storedResult, isInCooldown: queue.cooldown !== undefined }
+    const { reasons } = this.#replica.machine
+    const end = name.lastIndexOf('#')
+    for (const key of end < 0 ? [name] : [name, name.slice(0, end)])
+      include(this.unknown, key, reasons.isUnknown(key))
   }
 }
 

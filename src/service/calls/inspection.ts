@@ -28,6 +28,7 @@ import { RefusalError } from '../../protocol/refusal.js'
 import type { Caller } from '../access/caller.js'
 import { scheduleState } from '../messages/schedule-state.js'
 import { claimState, nameState, sessionState } from '../messages/state-messages.js'
+import { waitReason } from '../messages/wait-reason.js'
 import { encodedInStep } from '../requests/call-step.js'
 import type { StateReads } from '../requests/state-reads.js'
 import type { ServedClients } from '../served-clients.js'
@@ -65,11 +66,11 @@ export class Inspection {
     this.#portsStatus = portsStatus
   }
 
-  readonly getName = ({ name }: GetNameRequest, caller: Caller): Promise<Buffer> =>
+  readonly getName = ({ name, sessionId }: GetNameRequest, caller: Caller): Promise<Buffer> =>
     this.#reads.read(caller, () => {
       const { replica } = this.#servedClients.context
       const { machine } = replica
-      const state = this.#nameState(machine.name(name) ?? emptyView(name), caller)
+      const state = this.#nameState(machine.name(name) ?? emptyView(name), caller, sessionId)
       const record = machine.schedules.get(name)
       const schedule = record && scheduleState(record, machine, replica.clusterNow())
       return LockkeeperService.getName.responseSerialize({ name: state, schedule })
@@ -218,10 +219,15 @@ export class Inspection {
     )
   }
 
-  #nameState(view: NameView, caller: Caller): NameState {
+  #nameState(view: NameView, caller: Caller, sessionId?: number): NameState {
     const { replica, attachments } = this.#servedClients.context
     const isShown = this.#namesShownTo(caller)
-    return nameState(view, replica.machine, attachments.usage, replica.clusterNow(), isShown)
+    const { machine } = replica
+    const now = replica.clusterNow()
+    const state = nameState(view, machine, attachments.usage, now, isShown)
+    const wait = machine.reasons.waitIn(view.name, sessionId)
+    state.waitReason = wait && waitReason(wait, machine, now, isShown)
+    return state
   }
 
   #namesShownTo({ principal }: Caller): (name: string) => boolean {

@@ -15,6 +15,7 @@ import {
   type SessionState,
 } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import { NODE_LIMITS } from '../../protocol/node-limits.js'
+import { MARKERS } from '../../protocol/schema/work-keys.js'
 import type { UsageStatistics } from '../attachments/usage.js'
 
 /** For the holders, the waiters and the members each: room for the largest claim. Everything else in a name is small. */
@@ -32,7 +33,13 @@ export function nameState(
   now: number,
   isShown: (name: string) => boolean,
 ): NameState {
-  const { name, suspension, storedResult } = view
+  const { name, suspension } = view
+  const { reasons } = machine
+  const key = reasons.unknownKeyIn(name)
+  const unknownKey = key === name || (key !== undefined && isShown(key)) ? key : undefined
+  // A settlement of 0.9.0 has left the marker in place, and is stored next to it.
+  const storedResult =
+    view.storedResult?.data === MARKERS.unknown ? reasons.recordOf(name) : view.storedResult
   return {
     name,
     holders: firstClaims(view.holders, now, isShown),
@@ -48,7 +55,7 @@ export function nameState(
       note: suspension.note,
     },
     storedResult: storedResult && { token: storedResult.token, data: storedResult.data },
-    storedResultLeftMs: leftMs(storedResult?.until, now),
+    storedResultLeftMs: leftMs(storedResult && view.storedResult?.until, now),
     interventions: machine.interventions.of(name).map(({ kind, token, session, note, at }) => ({
       kind: INTERVENTION_KINDS[kind],
       token,
@@ -59,7 +66,8 @@ export function nameState(
     usage: usage.of(name),
     revision: machine.revision,
     capacity: view.capacity,
-    description: view.description,
+    description: view.description ?? (unknownKey && reasons.releasedDescriptionOf(unknownKey, isShown)),
+    unknownKey,
   }
 }
 

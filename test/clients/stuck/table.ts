@@ -138,7 +138,7 @@ export const ROWS: readonly StuckRow[] = [
       void client.call('lock', { name })
     },
     report: /queued behind other \(session \d+\)/,
-    why: /The first waiter also needs .*taken", which has been held by other/,
+    why: /The first waiter also needs .*taken", which is held by other/,
     ...BLOCKED,
   },
   {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { randomUUID } from 'node:crypto'
 import { beforeEach, describe, it } from 'node:test'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
-import { examine, withReaders } from '../../../src/cli/reader.js'
+import { withReaders } from '../../../src/cli/reader.js'
 import {
   type IdempotencyOptions,
   idempotencyMiddleware,
@@ -60,7 +60,7 @@ describe('the description of a request', { timeout: 120_000 }, () => {
   const listed = () =>
     withReaders([served.address], async ({ reader }) => {
       const names = []
-      for await (const state of reader.list(scope, 0)) names.push(await examine(reader, state))
+      for await (const state of reader.list(scope, 0)) names.push(state)
       return names
     })
   const unknown = async () => (await listed()).filter(({ unknownKey }) => unknownKey !== undefined)

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { mayExplain, whyText } from '../../../src/cli/printing/why.js'
+import { whyText } from '../../../src/cli/printing/why.js'
 import { type NameInfo, toNameInfo } from '../../../src/client/reading/info.js'
 import { ClaimMode, type ClaimState } from '../../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import { PLAIN_CLAIM_STATE, PLAIN_NAME_STATE } from '../service/plain.js'
@@ -40,13 +40,14 @@ describe('lockkeeper why', () => {
     )
   })
 
-  it('needs only the name, the names of its key, and names with waiters', () => {
-    const needed = [name('a', 1), name('a#running', 1), name('a#not-done-7', 1), name('b', 2, 1)]
-    const all = [...needed, name('ab', 1), name('c#running', 1)]
-    for (const asked of ['a', 'a#running']) {
-      const kept = all.filter((other) => mayExplain(asked, other))
-      assert.deepEqual(kept, needed)
-    }
+  it('names the other name that the node gives as the reason, unless that is hidden', () => {
+    const waiting = (other: string): NameInfo => ({
+      ...name('a', 1, 2),
+      waitReason: { name: other, text: 'suspended', waitsForOwnHold: false },
+    })
+    assert.match(whyText('a', [waiting('b')]), /also needs "b", which is suspended\.$/)
+    assert.match(whyText('a', [waiting('')]), /also needs a name that you may not read\.$/)
+    assert.doesNotMatch(whyText('a', [waiting('a')]), /also needs/)
   })
 
   it('ends when two sessions wait for each other', () => {

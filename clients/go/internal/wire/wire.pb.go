@@ -4500,6 +4500,7 @@ func (x *Refusal) GetOnEveryNode() bool {
 type GetNameRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	SessionId     *uint64                `protobuf:"varint,2,opt,name=session_id,json=sessionId,proto3,oneof" json:"session_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4539,6 +4540,13 @@ func (x *GetNameRequest) GetName() string {
 		return x.Name
 	}
 	return ""
+}
+
+func (x *GetNameRequest) GetSessionId() uint64 {
+	if x != nil && x.SessionId != nil {
+		return *x.SessionId
+	}
+	return 0
 }
 
 type GetNameResponse struct {
@@ -5267,6 +5275,8 @@ type NameState struct {
 	Revision           uint64                 `protobuf:"varint,14,opt,name=revision,proto3" json:"revision,omitempty"`
 	Capacity           *uint32                `protobuf:"varint,15,opt,name=capacity,proto3,oneof" json:"capacity,omitempty"`
 	Description        *string                `protobuf:"bytes,16,opt,name=description,proto3,oneof" json:"description,omitempty"`
+	UnknownKey         *string                `protobuf:"bytes,17,opt,name=unknown_key,json=unknownKey,proto3,oneof" json:"unknown_key,omitempty"`
+	WaitReason         *WaitReason            `protobuf:"bytes,18,opt,name=wait_reason,json=waitReason,proto3,oneof" json:"wait_reason,omitempty"`
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
 }
@@ -5413,6 +5423,80 @@ func (x *NameState) GetDescription() string {
 	return ""
 }
 
+func (x *NameState) GetUnknownKey() string {
+	if x != nil && x.UnknownKey != nil {
+		return *x.UnknownKey
+	}
+	return ""
+}
+
+func (x *NameState) GetWaitReason() *WaitReason {
+	if x != nil {
+		return x.WaitReason
+	}
+	return nil
+}
+
+type WaitReason struct {
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	Name            string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Text            string                 `protobuf:"bytes,2,opt,name=text,proto3" json:"text,omitempty"`
+	WaitsForOwnHold bool                   `protobuf:"varint,3,opt,name=waits_for_own_hold,json=waitsForOwnHold,proto3" json:"waits_for_own_hold,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
+}
+
+func (x *WaitReason) Reset() {
+	*x = WaitReason{}
+	mi := &file_lockkeeper__wire_proto_msgTypes[59]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WaitReason) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WaitReason) ProtoMessage() {}
+
+func (x *WaitReason) ProtoReflect() protoreflect.Message {
+	mi := &file_lockkeeper__wire_proto_msgTypes[59]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WaitReason.ProtoReflect.Descriptor instead.
+func (*WaitReason) Descriptor() ([]byte, []int) {
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{59}
+}
+
+func (x *WaitReason) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *WaitReason) GetText() string {
+	if x != nil {
+		return x.Text
+	}
+	return ""
+}
+
+func (x *WaitReason) GetWaitsForOwnHold() bool {
+	if x != nil {
+		return x.WaitsForOwnHold
+	}
+	return false
+}
+
 type ClaimState struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
@@ -5439,7 +5523,7 @@ type ClaimState struct {
 
 func (x *ClaimState) Reset() {
 	*x = ClaimState{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[59]
+	mi := &file_lockkeeper__wire_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5451,7 +5535,7 @@ func (x *ClaimState) String() string {
 func (*ClaimState) ProtoMessage() {}
 
 func (x *ClaimState) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[59]
+	mi := &file_lockkeeper__wire_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5464,7 +5548,7 @@ func (x *ClaimState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClaimState.ProtoReflect.Descriptor instead.
 func (*ClaimState) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{59}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *ClaimState) GetId() uint64 {
@@ -5603,7 +5687,7 @@ type NameSuspension struct {
 
 func (x *NameSuspension) Reset() {
 	*x = NameSuspension{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[60]
+	mi := &file_lockkeeper__wire_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5615,7 +5699,7 @@ func (x *NameSuspension) String() string {
 func (*NameSuspension) ProtoMessage() {}
 
 func (x *NameSuspension) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[60]
+	mi := &file_lockkeeper__wire_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5628,7 +5712,7 @@ func (x *NameSuspension) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NameSuspension.ProtoReflect.Descriptor instead.
 func (*NameSuspension) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{60}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *NameSuspension) GetLeftMs() uint64 {
@@ -5658,7 +5742,7 @@ type NameIntervention struct {
 
 func (x *NameIntervention) Reset() {
 	*x = NameIntervention{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[61]
+	mi := &file_lockkeeper__wire_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5670,7 +5754,7 @@ func (x *NameIntervention) String() string {
 func (*NameIntervention) ProtoMessage() {}
 
 func (x *NameIntervention) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[61]
+	mi := &file_lockkeeper__wire_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5683,7 +5767,7 @@ func (x *NameIntervention) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NameIntervention.ProtoReflect.Descriptor instead.
 func (*NameIntervention) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{61}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *NameIntervention) GetKind() InterventionKind {
@@ -5736,7 +5820,7 @@ type NameUsage struct {
 
 func (x *NameUsage) Reset() {
 	*x = NameUsage{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[62]
+	mi := &file_lockkeeper__wire_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5748,7 +5832,7 @@ func (x *NameUsage) String() string {
 func (*NameUsage) ProtoMessage() {}
 
 func (x *NameUsage) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[62]
+	mi := &file_lockkeeper__wire_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5761,7 +5845,7 @@ func (x *NameUsage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NameUsage.ProtoReflect.Descriptor instead.
 func (*NameUsage) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{62}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *NameUsage) GetGrants() uint64 {
@@ -5823,7 +5907,7 @@ type WatchRequest struct {
 
 func (x *WatchRequest) Reset() {
 	*x = WatchRequest{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[63]
+	mi := &file_lockkeeper__wire_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5835,7 +5919,7 @@ func (x *WatchRequest) String() string {
 func (*WatchRequest) ProtoMessage() {}
 
 func (x *WatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[63]
+	mi := &file_lockkeeper__wire_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5848,7 +5932,7 @@ func (x *WatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
 func (*WatchRequest) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{63}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *WatchRequest) GetName() string {
@@ -5876,7 +5960,7 @@ type WatchResponse struct {
 
 func (x *WatchResponse) Reset() {
 	*x = WatchResponse{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[64]
+	mi := &file_lockkeeper__wire_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5888,7 +5972,7 @@ func (x *WatchResponse) String() string {
 func (*WatchResponse) ProtoMessage() {}
 
 func (x *WatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[64]
+	mi := &file_lockkeeper__wire_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5901,7 +5985,7 @@ func (x *WatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchResponse.ProtoReflect.Descriptor instead.
 func (*WatchResponse) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{64}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *WatchResponse) GetState() *NameState {
@@ -5937,7 +6021,7 @@ type ClaimChange struct {
 
 func (x *ClaimChange) Reset() {
 	*x = ClaimChange{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[65]
+	mi := &file_lockkeeper__wire_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5949,7 +6033,7 @@ func (x *ClaimChange) String() string {
 func (*ClaimChange) ProtoMessage() {}
 
 func (x *ClaimChange) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[65]
+	mi := &file_lockkeeper__wire_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5962,7 +6046,7 @@ func (x *ClaimChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClaimChange.ProtoReflect.Descriptor instead.
 func (*ClaimChange) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{65}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *ClaimChange) GetRevision() uint64 {
@@ -6004,7 +6088,7 @@ type Topology struct {
 
 func (x *Topology) Reset() {
 	*x = Topology{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[66]
+	mi := &file_lockkeeper__wire_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6016,7 +6100,7 @@ func (x *Topology) String() string {
 func (*Topology) ProtoMessage() {}
 
 func (x *Topology) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[66]
+	mi := &file_lockkeeper__wire_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6029,7 +6113,7 @@ func (x *Topology) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Topology.ProtoReflect.Descriptor instead.
 func (*Topology) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{66}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *Topology) GetLeaderId() uint32 {
@@ -6065,7 +6149,7 @@ type TopologyMember struct {
 
 func (x *TopologyMember) Reset() {
 	*x = TopologyMember{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[67]
+	mi := &file_lockkeeper__wire_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6077,7 +6161,7 @@ func (x *TopologyMember) String() string {
 func (*TopologyMember) ProtoMessage() {}
 
 func (x *TopologyMember) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[67]
+	mi := &file_lockkeeper__wire_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6090,7 +6174,7 @@ func (x *TopologyMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TopologyMember.ProtoReflect.Descriptor instead.
 func (*TopologyMember) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{67}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *TopologyMember) GetId() uint32 {
@@ -6129,7 +6213,7 @@ type GetStatusRequest struct {
 
 func (x *GetStatusRequest) Reset() {
 	*x = GetStatusRequest{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[68]
+	mi := &file_lockkeeper__wire_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6141,7 +6225,7 @@ func (x *GetStatusRequest) String() string {
 func (*GetStatusRequest) ProtoMessage() {}
 
 func (x *GetStatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[68]
+	mi := &file_lockkeeper__wire_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6154,7 +6238,7 @@ func (x *GetStatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetStatusRequest.ProtoReflect.Descriptor instead.
 func (*GetStatusRequest) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{68}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{69}
 }
 
 type GetStatusResponse struct {
@@ -6187,7 +6271,7 @@ type GetStatusResponse struct {
 
 func (x *GetStatusResponse) Reset() {
 	*x = GetStatusResponse{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[69]
+	mi := &file_lockkeeper__wire_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6199,7 +6283,7 @@ func (x *GetStatusResponse) String() string {
 func (*GetStatusResponse) ProtoMessage() {}
 
 func (x *GetStatusResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[69]
+	mi := &file_lockkeeper__wire_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6212,7 +6296,7 @@ func (x *GetStatusResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetStatusResponse.ProtoReflect.Descriptor instead.
 func (*GetStatusResponse) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{69}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *GetStatusResponse) GetClusterId() string {
@@ -6380,7 +6464,7 @@ type ResourceReserve struct {
 
 func (x *ResourceReserve) Reset() {
 	*x = ResourceReserve{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[70]
+	mi := &file_lockkeeper__wire_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6392,7 +6476,7 @@ func (x *ResourceReserve) String() string {
 func (*ResourceReserve) ProtoMessage() {}
 
 func (x *ResourceReserve) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[70]
+	mi := &file_lockkeeper__wire_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6405,7 +6489,7 @@ func (x *ResourceReserve) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceReserve.ProtoReflect.Descriptor instead.
 func (*ResourceReserve) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{70}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *ResourceReserve) GetResource() ResourceKind {
@@ -6449,7 +6533,7 @@ type PortStatus struct {
 
 func (x *PortStatus) Reset() {
 	*x = PortStatus{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[71]
+	mi := &file_lockkeeper__wire_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6461,7 +6545,7 @@ func (x *PortStatus) String() string {
 func (*PortStatus) ProtoMessage() {}
 
 func (x *PortStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[71]
+	mi := &file_lockkeeper__wire_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6474,7 +6558,7 @@ func (x *PortStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PortStatus.ProtoReflect.Descriptor instead.
 func (*PortStatus) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{71}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *PortStatus) GetConnections() uint32 {
@@ -6573,7 +6657,7 @@ type CallStart struct {
 
 func (x *CallStart) Reset() {
 	*x = CallStart{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[72]
+	mi := &file_lockkeeper__wire_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6585,7 +6669,7 @@ func (x *CallStart) String() string {
 func (*CallStart) ProtoMessage() {}
 
 func (x *CallStart) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[72]
+	mi := &file_lockkeeper__wire_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6598,7 +6682,7 @@ func (x *CallStart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CallStart.ProtoReflect.Descriptor instead.
 func (*CallStart) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{72}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *CallStart) GetMethod() string {
@@ -6927,9 +7011,12 @@ const file_lockkeeper__wire_proto_rawDesc = "" +
 	"\x05limit\x18\x04 \x01(\x04R\x05limit\x12$\n" +
 	"\x0eretry_after_ms\x18\x05 \x01(\x04R\fretryAfterMs\x12'\n" +
 	"\ron_every_node\x18\x06 \x01(\bH\x00R\vonEveryNode\x88\x01\x01B\x10\n" +
-	"\x0e_on_every_node\"$\n" +
+	"\x0e_on_every_node\"W\n" +
 	"\x0eGetNameRequest\x12\x12\n" +
-	"\x04name\x18\x01 \x01(\tR\x04name\"\x8f\x01\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\"\n" +
+	"\n" +
+	"session_id\x18\x02 \x01(\x04H\x00R\tsessionId\x88\x01\x01B\r\n" +
+	"\v_session_id\"\x8f\x01\n" +
 	"\x0fGetNameResponse\x12.\n" +
 	"\x04name\x18\x01 \x01(\v2\x1a.lockkeeper.wire.NameStateR\x04name\x12?\n" +
 	"\bschedule\x18\x02 \x01(\v2\x1e.lockkeeper.wire.ScheduleStateH\x00R\bschedule\x88\x01\x01B\v\n" +
@@ -6998,7 +7085,7 @@ const file_lockkeeper__wire_proto_rawDesc = "" +
 	"\n" +
 	"used_bytes\x18\x02 \x01(\x04R\tusedBytes\x12\x1f\n" +
 	"\vquota_bytes\x18\x03 \x01(\x04R\n" +
-	"quotaBytes\"\x8b\x06\n" +
+	"quotaBytes\"\x94\a\n" +
 	"\tNameState\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x125\n" +
 	"\aholders\x18\x02 \x03(\v2\x1b.lockkeeper.wire.ClaimStateR\aholders\x12!\n" +
@@ -7018,9 +7105,20 @@ const file_lockkeeper__wire_proto_rawDesc = "" +
 	"\x05usage\x18\r \x01(\v2\x1a.lockkeeper.wire.NameUsageR\x05usage\x12\x1a\n" +
 	"\brevision\x18\x0e \x01(\x04R\brevision\x12\x1f\n" +
 	"\bcapacity\x18\x0f \x01(\rH\x00R\bcapacity\x88\x01\x01\x12%\n" +
-	"\vdescription\x18\x10 \x01(\tH\x01R\vdescription\x88\x01\x01B\v\n" +
+	"\vdescription\x18\x10 \x01(\tH\x01R\vdescription\x88\x01\x01\x12$\n" +
+	"\vunknown_key\x18\x11 \x01(\tH\x02R\n" +
+	"unknownKey\x88\x01\x01\x12A\n" +
+	"\vwait_reason\x18\x12 \x01(\v2\x1b.lockkeeper.wire.WaitReasonH\x03R\n" +
+	"waitReason\x88\x01\x01B\v\n" +
 	"\t_capacityB\x0e\n" +
-	"\f_description\"\xb2\x04\n" +
+	"\f_descriptionB\x0e\n" +
+	"\f_unknown_keyB\x0e\n" +
+	"\f_wait_reason\"a\n" +
+	"\n" +
+	"WaitReason\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
+	"\x04text\x18\x02 \x01(\tR\x04text\x12+\n" +
+	"\x12waits_for_own_hold\x18\x03 \x01(\bR\x0fwaitsForOwnHold\"\xb2\x04\n" +
 	"\n" +
 	"ClaimState\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x1d\n" +
@@ -7256,7 +7354,7 @@ func file_lockkeeper__wire_proto_rawDescGZIP() []byte {
 }
 
 var file_lockkeeper__wire_proto_enumTypes = make([]protoimpl.EnumInfo, 13)
-var file_lockkeeper__wire_proto_msgTypes = make([]protoimpl.MessageInfo, 73)
+var file_lockkeeper__wire_proto_msgTypes = make([]protoimpl.MessageInfo, 74)
 var file_lockkeeper__wire_proto_goTypes = []any{
 	(NoticeKind)(0),                // 0: lockkeeper.wire.NoticeKind
 	(ClaimMode)(0),                 // 1: lockkeeper.wire.ClaimMode
@@ -7330,20 +7428,21 @@ var file_lockkeeper__wire_proto_goTypes = []any{
 	(*ScheduleRun)(nil),            // 69: lockkeeper.wire.ScheduleRun
 	(*ResultUsage)(nil),            // 70: lockkeeper.wire.ResultUsage
 	(*NameState)(nil),              // 71: lockkeeper.wire.NameState
-	(*ClaimState)(nil),             // 72: lockkeeper.wire.ClaimState
-	(*NameSuspension)(nil),         // 73: lockkeeper.wire.NameSuspension
-	(*NameIntervention)(nil),       // 74: lockkeeper.wire.NameIntervention
-	(*NameUsage)(nil),              // 75: lockkeeper.wire.NameUsage
-	(*WatchRequest)(nil),           // 76: lockkeeper.wire.WatchRequest
-	(*WatchResponse)(nil),          // 77: lockkeeper.wire.WatchResponse
-	(*ClaimChange)(nil),            // 78: lockkeeper.wire.ClaimChange
-	(*Topology)(nil),               // 79: lockkeeper.wire.Topology
-	(*TopologyMember)(nil),         // 80: lockkeeper.wire.TopologyMember
-	(*GetStatusRequest)(nil),       // 81: lockkeeper.wire.GetStatusRequest
-	(*GetStatusResponse)(nil),      // 82: lockkeeper.wire.GetStatusResponse
-	(*ResourceReserve)(nil),        // 83: lockkeeper.wire.ResourceReserve
-	(*PortStatus)(nil),             // 84: lockkeeper.wire.PortStatus
-	(*CallStart)(nil),              // 85: lockkeeper.wire.CallStart
+	(*WaitReason)(nil),             // 72: lockkeeper.wire.WaitReason
+	(*ClaimState)(nil),             // 73: lockkeeper.wire.ClaimState
+	(*NameSuspension)(nil),         // 74: lockkeeper.wire.NameSuspension
+	(*NameIntervention)(nil),       // 75: lockkeeper.wire.NameIntervention
+	(*NameUsage)(nil),              // 76: lockkeeper.wire.NameUsage
+	(*WatchRequest)(nil),           // 77: lockkeeper.wire.WatchRequest
+	(*WatchResponse)(nil),          // 78: lockkeeper.wire.WatchResponse
+	(*ClaimChange)(nil),            // 79: lockkeeper.wire.ClaimChange
+	(*Topology)(nil),               // 80: lockkeeper.wire.Topology
+	(*TopologyMember)(nil),         // 81: lockkeeper.wire.TopologyMember
+	(*GetStatusRequest)(nil),       // 82: lockkeeper.wire.GetStatusRequest
+	(*GetStatusResponse)(nil),      // 83: lockkeeper.wire.GetStatusResponse
+	(*ResourceReserve)(nil),        // 84: lockkeeper.wire.ResourceReserve
+	(*PortStatus)(nil),             // 85: lockkeeper.wire.PortStatus
+	(*CallStart)(nil),              // 86: lockkeeper.wire.CallStart
 }
 var file_lockkeeper__wire_proto_depIdxs = []int32{
 	13,  // 0: lockkeeper.wire.KeepAliveRequest.session:type_name -> lockkeeper.wire.SessionCredentials
@@ -7393,11 +7492,11 @@ var file_lockkeeper__wire_proto_depIdxs = []int32{
 	51,  // 44: lockkeeper.wire.NumberedRequest.forget_schedule:type_name -> lockkeeper.wire.ForgetScheduleRequest
 	57,  // 45: lockkeeper.wire.AttachResponse.welcome:type_name -> lockkeeper.wire.Welcome
 	58,  // 46: lockkeeper.wire.AttachResponse.replies:type_name -> lockkeeper.wire.NumberedReply
-	79,  // 47: lockkeeper.wire.AttachResponse.topology:type_name -> lockkeeper.wire.Topology
+	80,  // 47: lockkeeper.wire.AttachResponse.topology:type_name -> lockkeeper.wire.Topology
 	59,  // 48: lockkeeper.wire.AttachResponse.session_ended:type_name -> lockkeeper.wire.SessionEnded
 	18,  // 49: lockkeeper.wire.AttachResponse.notices:type_name -> lockkeeper.wire.ClaimNotice
 	13,  // 50: lockkeeper.wire.Welcome.session:type_name -> lockkeeper.wire.SessionCredentials
-	79,  // 51: lockkeeper.wire.Welcome.topology:type_name -> lockkeeper.wire.Topology
+	80,  // 51: lockkeeper.wire.Welcome.topology:type_name -> lockkeeper.wire.Topology
 	60,  // 52: lockkeeper.wire.NumberedReply.refusal:type_name -> lockkeeper.wire.Refusal
 	21,  // 53: lockkeeper.wire.NumberedReply.acquire:type_name -> lockkeeper.wire.AcquireResponse
 	28,  // 54: lockkeeper.wire.NumberedReply.release:type_name -> lockkeeper.wire.ReleaseResponse
@@ -7423,38 +7522,39 @@ var file_lockkeeper__wire_proto_depIdxs = []int32{
 	71,  // 74: lockkeeper.wire.ListNamesResponse.names:type_name -> lockkeeper.wire.NameState
 	5,   // 75: lockkeeper.wire.ListNamesResponse.hidden:type_name -> lockkeeper.wire.HiddenNames
 	6,   // 76: lockkeeper.wire.ListClaimsRequest.role:type_name -> lockkeeper.wire.ClaimRole
-	72,  // 77: lockkeeper.wire.ListClaimsResponse.claims:type_name -> lockkeeper.wire.ClaimState
+	73,  // 77: lockkeeper.wire.ListClaimsResponse.claims:type_name -> lockkeeper.wire.ClaimState
 	68,  // 78: lockkeeper.wire.ScheduleState.times:type_name -> lockkeeper.wire.ScheduleTime
 	69,  // 79: lockkeeper.wire.ScheduleState.runs:type_name -> lockkeeper.wire.ScheduleRun
 	69,  // 80: lockkeeper.wire.ScheduleState.running:type_name -> lockkeeper.wire.ScheduleRun
 	7,   // 81: lockkeeper.wire.ScheduleRun.outcome:type_name -> lockkeeper.wire.RunOutcome
-	72,  // 82: lockkeeper.wire.NameState.holders:type_name -> lockkeeper.wire.ClaimState
-	72,  // 83: lockkeeper.wire.NameState.waiters:type_name -> lockkeeper.wire.ClaimState
-	72,  // 84: lockkeeper.wire.NameState.members:type_name -> lockkeeper.wire.ClaimState
-	73,  // 85: lockkeeper.wire.NameState.suspension:type_name -> lockkeeper.wire.NameSuspension
+	73,  // 82: lockkeeper.wire.NameState.holders:type_name -> lockkeeper.wire.ClaimState
+	73,  // 83: lockkeeper.wire.NameState.waiters:type_name -> lockkeeper.wire.ClaimState
+	73,  // 84: lockkeeper.wire.NameState.members:type_name -> lockkeeper.wire.ClaimState
+	74,  // 85: lockkeeper.wire.NameState.suspension:type_name -> lockkeeper.wire.NameSuspension
 	26,  // 86: lockkeeper.wire.NameState.stored_result:type_name -> lockkeeper.wire.StoredResult
-	74,  // 87: lockkeeper.wire.NameState.interventions:type_name -> lockkeeper.wire.NameIntervention
-	75,  // 88: lockkeeper.wire.NameState.usage:type_name -> lockkeeper.wire.NameUsage
-	1,   // 89: lockkeeper.wire.ClaimState.mode:type_name -> lockkeeper.wire.ClaimMode
-	8,   // 90: lockkeeper.wire.NameIntervention.kind:type_name -> lockkeeper.wire.InterventionKind
-	71,  // 91: lockkeeper.wire.WatchResponse.state:type_name -> lockkeeper.wire.NameState
-	78,  // 92: lockkeeper.wire.WatchResponse.changes:type_name -> lockkeeper.wire.ClaimChange
-	9,   // 93: lockkeeper.wire.ClaimChange.kind:type_name -> lockkeeper.wire.ChangeKind
-	72,  // 94: lockkeeper.wire.ClaimChange.claim:type_name -> lockkeeper.wire.ClaimState
-	10,  // 95: lockkeeper.wire.ClaimChange.reason:type_name -> lockkeeper.wire.LeaveReason
-	80,  // 96: lockkeeper.wire.Topology.members:type_name -> lockkeeper.wire.TopologyMember
-	11,  // 97: lockkeeper.wire.GetStatusResponse.role:type_name -> lockkeeper.wire.NodeRole
-	79,  // 98: lockkeeper.wire.GetStatusResponse.topology:type_name -> lockkeeper.wire.Topology
-	83,  // 99: lockkeeper.wire.GetStatusResponse.reserves:type_name -> lockkeeper.wire.ResourceReserve
-	84,  // 100: lockkeeper.wire.GetStatusResponse.client_port:type_name -> lockkeeper.wire.PortStatus
-	84,  // 101: lockkeeper.wire.GetStatusResponse.peer_port:type_name -> lockkeeper.wire.PortStatus
-	70,  // 102: lockkeeper.wire.GetStatusResponse.results:type_name -> lockkeeper.wire.ResultUsage
-	12,  // 103: lockkeeper.wire.ResourceReserve.resource:type_name -> lockkeeper.wire.ResourceKind
-	104, // [104:104] is the sub-list for method output_type
-	104, // [104:104] is the sub-list for method input_type
-	104, // [104:104] is the sub-list for extension type_name
-	104, // [104:104] is the sub-list for extension extendee
-	0,   // [0:104] is the sub-list for field type_name
+	75,  // 87: lockkeeper.wire.NameState.interventions:type_name -> lockkeeper.wire.NameIntervention
+	76,  // 88: lockkeeper.wire.NameState.usage:type_name -> lockkeeper.wire.NameUsage
+	72,  // 89: lockkeeper.wire.NameState.wait_reason:type_name -> lockkeeper.wire.WaitReason
+	1,   // 90: lockkeeper.wire.ClaimState.mode:type_name -> lockkeeper.wire.ClaimMode
+	8,   // 91: lockkeeper.wire.NameIntervention.kind:type_name -> lockkeeper.wire.InterventionKind
+	71,  // 92: lockkeeper.wire.WatchResponse.state:type_name -> lockkeeper.wire.NameState
+	79,  // 93: lockkeeper.wire.WatchResponse.changes:type_name -> lockkeeper.wire.ClaimChange
+	9,   // 94: lockkeeper.wire.ClaimChange.kind:type_name -> lockkeeper.wire.ChangeKind
+	73,  // 95: lockkeeper.wire.ClaimChange.claim:type_name -> lockkeeper.wire.ClaimState
+	10,  // 96: lockkeeper.wire.ClaimChange.reason:type_name -> lockkeeper.wire.LeaveReason
+	81,  // 97: lockkeeper.wire.Topology.members:type_name -> lockkeeper.wire.TopologyMember
+	11,  // 98: lockkeeper.wire.GetStatusResponse.role:type_name -> lockkeeper.wire.NodeRole
+	80,  // 99: lockkeeper.wire.GetStatusResponse.topology:type_name -> lockkeeper.wire.Topology
+	84,  // 100: lockkeeper.wire.GetStatusResponse.reserves:type_name -> lockkeeper.wire.ResourceReserve
+	85,  // 101: lockkeeper.wire.GetStatusResponse.client_port:type_name -> lockkeeper.wire.PortStatus
+	85,  // 102: lockkeeper.wire.GetStatusResponse.peer_port:type_name -> lockkeeper.wire.PortStatus
+	70,  // 103: lockkeeper.wire.GetStatusResponse.results:type_name -> lockkeeper.wire.ResultUsage
+	12,  // 104: lockkeeper.wire.ResourceReserve.resource:type_name -> lockkeeper.wire.ResourceKind
+	105, // [105:105] is the sub-list for method output_type
+	105, // [105:105] is the sub-list for method input_type
+	105, // [105:105] is the sub-list for extension type_name
+	105, // [105:105] is the sub-list for extension extendee
+	0,   // [0:105] is the sub-list for field type_name
 }
 
 func init() { file_lockkeeper__wire_proto_init() }
@@ -7507,21 +7607,22 @@ func file_lockkeeper__wire_proto_init() {
 		(*NumberedReply_ForgetSchedule)(nil),
 	}
 	file_lockkeeper__wire_proto_msgTypes[47].OneofWrappers = []any{}
+	file_lockkeeper__wire_proto_msgTypes[48].OneofWrappers = []any{}
 	file_lockkeeper__wire_proto_msgTypes[49].OneofWrappers = []any{}
 	file_lockkeeper__wire_proto_msgTypes[54].OneofWrappers = []any{}
 	file_lockkeeper__wire_proto_msgTypes[56].OneofWrappers = []any{}
 	file_lockkeeper__wire_proto_msgTypes[58].OneofWrappers = []any{}
-	file_lockkeeper__wire_proto_msgTypes[59].OneofWrappers = []any{}
-	file_lockkeeper__wire_proto_msgTypes[63].OneofWrappers = []any{}
-	file_lockkeeper__wire_proto_msgTypes[66].OneofWrappers = []any{}
-	file_lockkeeper__wire_proto_msgTypes[69].OneofWrappers = []any{}
+	file_lockkeeper__wire_proto_msgTypes[60].OneofWrappers = []any{}
+	file_lockkeeper__wire_proto_msgTypes[64].OneofWrappers = []any{}
+	file_lockkeeper__wire_proto_msgTypes[67].OneofWrappers = []any{}
+	file_lockkeeper__wire_proto_msgTypes[70].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_lockkeeper__wire_proto_rawDesc), len(file_lockkeeper__wire_proto_rawDesc)),
 			NumEnums:      13,
-			NumMessages:   73,
+			NumMessages:   74,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -9,7 +9,6 @@ from ._claim import Claim
 from ._errors import LockkeeperError, UnavailableError
 from ._hold import Claims
 from ._lease import now
-from ._obstacles import obstacle, wait_for_oneself
 from ._reports import Cadence, duration, is_heard, quoted, report, report_always
 from ._requests import Request
 from ._session_view import SessionView
@@ -87,17 +86,23 @@ class LongWaits:
         link, settings = self._session.link, self._session.settings
         if link is None:
             raise UnavailableError(self._session.route.describe())
-        reading = link.call.connection.unary("GetName", wire.GetNameRequest(name=name), wire.GetNameResponse)
+        request = wire.GetNameRequest(name=name, session_id=self._session.id)
+        reading = link.call.connection.unary("GetName", request, wire.GetNameResponse)
         return (await within(min(settings.ttl / 3, settings.connect_timeout), reading)).name
 
     def _report(self, name: str, request: Request, own: list[Claim], state: wire.NameState, outage: str) -> None:
         assert request.wanted
         session = self._session.id
         head = f"still waiting for {quoted(name)} after {duration(now() - request.since)}: "
+        reason, has_reason = state.wait_reason, state.HasField("wait_reason")
+        may_wait_for_own = own and request.wanted.mode != wire.CLAIM_MODE_PERMITS  # Tasks take turns at a semaphore.
         if _is_offer(request) and not _is_refused(request):
             pass
-        elif cause := wait_for_oneself(request.wanted, own, state, session):
-            report_always(head + cause)
+        elif may_wait_for_own and not has_reason:
+            held = duration(now() - min(claim.granted_at for claim in own))
+            report_always(f"{head}held by this same program for {held}")
+        elif may_wait_for_own and reason.waits_for_own_hold:
+            report_always(head + reason.text)
         elif request.is_candidate and state.holders and state.holders[0].session_id != session:
             pass  # It is a healthy standby.
         elif request.is_candidate and not self._session.is_open:
@@ -109,5 +114,7 @@ class LongWaits:
             report(f"{head}this client may not read the name", level)
         elif outage:
             report(f"{head}the cluster does not reply: {outage}")
-        elif cause := obstacle(request.wanted, state, session):
-            report(head + cause)
+        elif not has_reason:
+            report(f"{head}the node gives no reason")
+        elif reason.name == name:  # Another name of the claim has its own report.
+            report(head + reason.text)

@@ -819,10 +819,12 @@ class Refusal(_message.Message):
     def __init__(self, code: _Optional[_Union[RefusalCode, str]] = ..., message: _Optional[str] = ..., leader_address: _Optional[str] = ..., limit: _Optional[int] = ..., retry_after_ms: _Optional[int] = ..., on_every_node: _Optional[bool] = ...) -> None: ...
 
 class GetNameRequest(_message.Message):
-    __slots__ = ("name",)
+    __slots__ = ("name", "session_id")
     NAME_FIELD_NUMBER: _ClassVar[int]
+    SESSION_ID_FIELD_NUMBER: _ClassVar[int]
     name: str
-    def __init__(self, name: _Optional[str] = ...) -> None: ...
+    session_id: int
+    def __init__(self, name: _Optional[str] = ..., session_id: _Optional[int] = ...) -> None: ...
 
 class GetNameResponse(_message.Message):
     __slots__ = ("name", "schedule")
@@ -957,7 +959,7 @@ class ResultUsage(_message.Message):
     def __init__(self, count: _Optional[int] = ..., used_bytes: _Optional[int] = ..., quota_bytes: _Optional[int] = ...) -> None: ...
 
 class NameState(_message.Message):
-    __slots__ = ("name", "holders", "holder_count", "waiters", "waiter_count", "members", "member_count", "cooldown_left_ms", "suspension", "stored_result", "stored_result_left_ms", "interventions", "usage", "revision", "capacity", "description")
+    __slots__ = ("name", "holders", "holder_count", "waiters", "waiter_count", "members", "member_count", "cooldown_left_ms", "suspension", "stored_result", "stored_result_left_ms", "interventions", "usage", "revision", "capacity", "description", "unknown_key", "wait_reason")
     NAME_FIELD_NUMBER: _ClassVar[int]
     HOLDERS_FIELD_NUMBER: _ClassVar[int]
     HOLDER_COUNT_FIELD_NUMBER: _ClassVar[int]
@@ -974,6 +976,8 @@ class NameState(_message.Message):
     REVISION_FIELD_NUMBER: _ClassVar[int]
     CAPACITY_FIELD_NUMBER: _ClassVar[int]
     DESCRIPTION_FIELD_NUMBER: _ClassVar[int]
+    UNKNOWN_KEY_FIELD_NUMBER: _ClassVar[int]
+    WAIT_REASON_FIELD_NUMBER: _ClassVar[int]
     name: str
     holders: _containers.RepeatedCompositeFieldContainer[ClaimState]
     holder_count: int
@@ -990,7 +994,19 @@ class NameState(_message.Message):
     revision: int
     capacity: int
     description: str
-    def __init__(self, name: _Optional[str] = ..., holders: _Optional[_Iterable[_Union[ClaimState, _Mapping]]] = ..., holder_count: _Optional[int] = ..., waiters: _Optional[_Iterable[_Union[ClaimState, _Mapping]]] = ..., waiter_count: _Optional[int] = ..., members: _Optional[_Iterable[_Union[ClaimState, _Mapping]]] = ..., member_count: _Optional[int] = ..., cooldown_left_ms: _Optional[int] = ..., suspension: _Optional[_Union[NameSuspension, _Mapping]] = ..., stored_result: _Optional[_Union[StoredResult, _Mapping]] = ..., stored_result_left_ms: _Optional[int] = ..., interventions: _Optional[_Iterable[_Union[NameIntervention, _Mapping]]] = ..., usage: _Optional[_Union[NameUsage, _Mapping]] = ..., revision: _Optional[int] = ..., capacity: _Optional[int] = ..., description: _Optional[str] = ...) -> None: ...
+    unknown_key: str
+    wait_reason: WaitReason
+    def __init__(self, name: _Optional[str] = ..., holders: _Optional[_Iterable[_Union[ClaimState, _Mapping]]] = ..., holder_count: _Optional[int] = ..., waiters: _Optional[_Iterable[_Union[ClaimState, _Mapping]]] = ..., waiter_count: _Optional[int] = ..., members: _Optional[_Iterable[_Union[ClaimState, _Mapping]]] = ..., member_count: _Optional[int] = ..., cooldown_left_ms: _Optional[int] = ..., suspension: _Optional[_Union[NameSuspension, _Mapping]] = ..., stored_result: _Optional[_Union[StoredResult, _Mapping]] = ..., stored_result_left_ms: _Optional[int] = ..., interventions: _Optional[_Iterable[_Union[NameIntervention, _Mapping]]] = ..., usage: _Optional[_Union[NameUsage, _Mapping]] = ..., revision: _Optional[int] = ..., capacity: _Optional[int] = ..., description: _Optional[str] = ..., unknown_key: _Optional[str] = ..., wait_reason: _Optional[_Union[WaitReason, _Mapping]] = ...) -> None: ...
+
+class WaitReason(_message.Message):
+    __slots__ = ("name", "text", "waits_for_own_hold")
+    NAME_FIELD_NUMBER: _ClassVar[int]
+    TEXT_FIELD_NUMBER: _ClassVar[int]
+    WAITS_FOR_OWN_HOLD_FIELD_NUMBER: _ClassVar[int]
+    name: str
+    text: str
+    waits_for_own_hold: bool
+    def __init__(self, name: _Optional[str] = ..., text: _Optional[str] = ..., waits_for_own_hold: _Optional[bool] = ...) -> None: ...
 
 class ClaimState(_message.Message):
     __slots__ = ("id", "session_id", "session_label", "ttl_left_ms", "names", "mode", "token", "elapsed_ms", "label", "data", "owner", "priority", "permits", "capacity", "permit_numbers", "hold_count", "trace_parent", "never_expires")

@@ -4,8 +4,6 @@ import { formatDuration } from '../../printing/durations.js'
 import { conditionOf, kindOf, longestWaitMs, waitToneOf } from '../../printing/kinds.js'
 import { unavailability } from '../../printing/name.js'
 import { TOP } from '../../printing/top.js'
-import { type ExaminedName, hasUnknownMarker } from '../../printing/unknown-keys.js'
-import type { NameRow } from '../key-rows.js'
 import {
   Badge,
   ClientLink,
@@ -47,12 +45,12 @@ export function kindText(state: NameInfo): string {
   return `Semaphore, ${used}${holders.length < holderCount ? '+' : ''} of ${capacity}`
 }
 
-function NameCell({ state }: { readonly state: NameRow }) {
+function NameCell({ state }: { readonly state: NameInfo }) {
   return (
     <span class="with-tile">
       <KindIcon kind={kindOf(state)} />
       <span class="lines">
-        <NameLink name={state.name} text={state.key ?? state.name} />{' '}
+        <NameLink name={state.name} text={state.unknownKey ?? state.name} />{' '}
         <small>
           {kindText(state)}
           {state.description !== undefined && <Escaped text={`: ${shortened(state.description)}`} />}
@@ -85,10 +83,9 @@ function HolderCell({ state }: { readonly state: NameInfo }) {
 }
 
 /** Why the name is not granted. */
-function remarkOf(state: ExaminedName): { title: string; detail: string } | undefined {
+function remarkOf(state: NameInfo): { title: string; detail: string } | undefined {
   if (state.unknownKey !== undefined)
     return { title: 'The outcome is unknown', detail: 'It needs "lockkeeper settle".' }
-  if (hasUnknownMarker(state)) return { title: 'Settled by an operator', detail: '' }
   const { suspension, storedResult, storedResultLeftMs } = state
   const reason = unavailability({ ...state, suspension: suspension && { ...suspension, note: '' } })
   if (reason !== undefined) return { title: sentenceCase(reason), detail: suspension?.note ?? '' }

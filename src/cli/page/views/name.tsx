@@ -1,9 +1,16 @@
 import { type ClaimInfo, type NameInfo, toNameInfo } from '../../../client/reading/info.js'
 import { formatDuration } from '../../printing/durations.js'
 import { conditionOf, conditionOfWait, kindOf, waitToneOf } from '../../printing/kinds.js'
-import { HOLDERS, INTERVENTIONS, MEMBERS, numbered, unavailability, WAITERS } from '../../printing/name.js'
+import {
+  HOLDERS,
+  INTERVENTIONS,
+  MEMBERS,
+  numbered,
+  unavailability,
+  unknownText,
+  WAITERS,
+} from '../../printing/name.js'
 import { printable } from '../../printing/table.js'
-import { type ExaminedName, examinedKey, hasUnknownMarker, unknownText } from '../../printing/unknown-keys.js'
 import { queueLines } from '../../printing/why.js'
 import { CALLS } from '../calls.js'
 import { claimHistory } from '../claim-history.js'
@@ -31,13 +38,8 @@ export function Name({ nodes, name }: NameProps) {
   const live = useLive(async () => {
     const names = await namesIn(nodes, '')
     // This is read last, so that the history has nothing newer.
-    const read = async (name: string) => toNameInfo((await nodes.call(CALLS.getName, { name })).name!)
     const { name: own, schedule } = await nodes.call(CALLS.getName, { name })
-    const state = await examinedKey(
-      toNameInfo(own!),
-      (other) => read(other).catch(unlessUnreadable),
-      (prefix) => namesIn(nodes, prefix).catch(unlessUnreadable),
-    )
+    const state = toNameInfo(own!)
     const nowMs = Date.now()
     claimHistory.record([state], nowMs)
     return { state, schedule, names, nowMs, spans: claimHistory.of(name) }
@@ -105,12 +107,7 @@ function Why({ state, names }: { readonly state: NameInfo; readonly names: reado
   )
 }
 
-/** A name that the user may not read counts as absent, so a key that the page cannot check is shown as unknown. */
-function unlessUnreadable(error: unknown): undefined {
-  if (!/^(permission_denied|invalid_argument)$/.test(String(Object(error).code))) throw error
-}
-
-function Details({ state }: { readonly state: ExaminedName }) {
+function Details({ state }: { readonly state: NameInfo }) {
   const { holders, waiters, members, interventions, storedResult } = state
   const isExpected = waitToneOf(state) === 'quiet'
   const queue = withViews(WAITERS, {
@@ -125,7 +122,7 @@ function Details({ state }: { readonly state: ExaminedName }) {
           <p class="note">{printable(unknownText(state.unknownKey, state.description))}</p>
         </Panel>
       )}
-      {storedResult && !hasUnknownMarker(state) && (
+      {storedResult && state.unknownKey === undefined && (
         <Panel
           title="Stored result"
           aside={

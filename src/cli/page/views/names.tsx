@@ -3,7 +3,6 @@ import type { NameInfo } from '../../../client/reading/info.js'
 import { averageWaitMs, conditionOf, kindOf, longestHoldMs, waitToneOf } from '../../printing/kinds.js'
 import { noLocksText } from '../../printing/no-locks.js'
 import { byUrgency } from '../../printing/top.js'
-import { oneRowPerKey } from '../key-rows.js'
 import { useLive } from '../live.js'
 import { isPartlyHidden, NAMES_MAX, namesIn } from '../names.js'
 import type { Nodes } from '../nodes.js'
@@ -58,7 +57,7 @@ export function Names({ nodes }: { readonly nodes: Nodes }) {
   // Until the reply to a new search arrives, the last one is narrowed down.
   const last = useRef<readonly NameInfo[]>([])
   last.current = live.value?.names ?? last.current
-  const names = oneRowPerKey(last.current.filter(({ name }) => name.startsWith(prefix)))
+  const names = last.current.filter(({ name }) => name.startsWith(prefix))
   const filter = FILTERS.find(({ title }) => title === show) ?? FILTERS[0]!
   const order = ORDERS.find(({ title }) => title === sort) ?? ORDERS[0]!
   const matches = names.filter(filter.has).sort(order.compare)

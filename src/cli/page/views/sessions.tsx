@@ -3,7 +3,6 @@ import type { SessionState } from '../../../protocol/lockkeeper/v1/lockkeeper.js
 import { formatDuration } from '../../printing/durations.js'
 import { SESSIONS } from '../../printing/sessions.js'
 import { CALLS } from '../calls.js'
-import { oneRowPerKey } from '../key-rows.js'
 import { useLive } from '../live.js'
 import { namesIn } from '../names.js'
 import type { Nodes } from '../nodes.js'
@@ -82,9 +81,7 @@ export function Session({ nodes, id }: SessionProps) {
   }, `session ${id}`)
   const { session, names = [] } = live.value ?? {}
   const isOwn = ({ sessionId }: ClaimInfo): boolean => sessionId === id
-  const held = oneRowPerKey(
-    names.filter(({ holders, members }) => holders.some(isOwn) || members.some(isOwn)),
-  )
+  const held = names.filter(({ holders, members }) => holders.some(isOwn) || members.some(isOwn))
   const awaited = names.filter(({ waiters }) => waiters.some(isOwn))
   const title = session?.label || `Session ${id}`
   const note =

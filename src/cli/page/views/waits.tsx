@@ -6,6 +6,7 @@ import { conditionOfWait, kindOf, waitToneOf } from '../../printing/kinds.js'
 import { unavailability } from '../../printing/name.js'
 import type { Tone } from '../../printing/table.js'
 import { type WaitingHolder, waitChain } from '../../printing/wait-chain.js'
+import { otherNameText } from '../../printing/why.js'
 import { useWidth } from '../width.js'
 import { Icon } from './icons.js'
 import { ClientLink, Escaped, KindIcon, NameLink, sentenceCase } from './marks.js'
@@ -137,9 +138,9 @@ function holderStep({ holder, waits, repeated }: WaitingHolder): ChainStep {
 function causeOf(state: NameInfo): ChainStep['cause'] {
   const reason = unavailability(state)
   if (reason !== undefined) return { text: `${sentenceCase(reason)}.`, tone: 'paused' }
-  const others = state.waiters[0]?.names.filter((name) => name !== state.name) ?? []
-  if (state.holderCount > 0 || others.length === 0) return undefined
-  return { text: `The next claim also needs ${others.join(', ')}.`, tone: 'busy' }
+  const { name, waitReason } = state
+  if (waitReason === undefined || waitReason.name === name) return undefined
+  return { text: otherNameText(waitReason), tone: 'busy' }
 }
 
 function ClientBox({ claim, detail }: { readonly claim: ClaimInfo; readonly detail: string }) {

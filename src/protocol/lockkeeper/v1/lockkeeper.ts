@@ -811,6 +811,8 @@ export interface Refusal {
 
 export interface GetNameRequest {
   name: string;
+  /** If set, `wait_reason` is that of this session's first claim in the queue, or else of a new exclusive claim of this session. */
+  sessionId?: number | undefined;
 }
 
 export interface GetNameResponse {
@@ -1053,7 +1055,31 @@ export interface NameState {
     | number
     | undefined;
   /** What the caller has said about work that runs, or whose outcome is unknown. */
-  description?: string | undefined;
+  description?:
+    | string
+    | undefined;
+  /**
+   * Set if callers of this key get the outcome `unknown` until it is settled. It is the name itself, unless that is only the mark which a
+   * client of 0.9.0 has left for the key.
+   */
+  unknownKey?:
+    | string
+    | undefined;
+  /** Why the first waiter is not granted. A watch does not have it, and neither has a node of 0.10.0. */
+  waitReason?: WaitReason | undefined;
+}
+
+/** What the grant rule has against a claim. */
+export interface WaitReason {
+  /**
+   * The name that keeps the claim out. It is another name of the claim only if this one would admit it, and it is empty if the caller may
+   * not read that one.
+   */
+  name: string;
+  /** Describes that name for people, in one line: `held by worker-1 (session 7) for 40s`. The wording may change. */
+  text: string;
+  /** The claim cannot be granted before its own session releases the name. The permits of a semaphore never count as that. */
+  waitsForOwnHold: boolean;
 }
 
 export interface ClaimState {
@@ -5865,13 +5891,16 @@ export const Refusal: MessageFns<Refusal> = {
 };
 
 function createBaseGetNameRequest(): GetNameRequest {
-  return { name: "" };
+  return { name: "", sessionId: undefined };
 }
 
 export const GetNameRequest: MessageFns<GetNameRequest> = {
   encode(message: GetNameRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.name !== "") {
       writer.uint32(10).string(message.name);
+    }
+    if (message.sessionId !== undefined) {
+      writer.uint32(16).uint64(message.sessionId);
     }
     return writer;
   },
@@ -5895,6 +5924,14 @@ export const GetNameRequest: MessageFns<GetNameRequest> = {
             }
 
             message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.sessionId = longToNumber(reader.uint64());
             continue;
           }
         }
@@ -7519,6 +7556,8 @@ function createBaseNameState(): NameState {
     revision: 0,
     capacity: undefined,
     description: undefined,
+    unknownKey: undefined,
+    waitReason: undefined,
   };
 }
 
@@ -7571,6 +7610,12 @@ export const NameState: MessageFns<NameState> = {
     }
     if (message.description !== undefined) {
       writer.uint32(130).string(message.description);
+    }
+    if (message.unknownKey !== undefined) {
+      writer.uint32(138).string(message.unknownKey);
+    }
+    if (message.waitReason !== undefined) {
+      WaitReason.encode(message.waitReason, writer.uint32(146).fork()).join();
     }
     return writer;
   },
@@ -7714,6 +7759,90 @@ export const NameState: MessageFns<NameState> = {
             }
 
             message.description = reader.string();
+            continue;
+          }
+          case 17: {
+            if (tag !== 138) {
+              break;
+            }
+
+            message.unknownKey = reader.string();
+            continue;
+          }
+          case 18: {
+            if (tag !== 146) {
+              break;
+            }
+
+            message.waitReason = WaitReason.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseWaitReason(): WaitReason {
+  return { name: "", text: "", waitsForOwnHold: false };
+}
+
+export const WaitReason: MessageFns<WaitReason> = {
+  encode(message: WaitReason, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.text !== "") {
+      writer.uint32(18).string(message.text);
+    }
+    if (message.waitsForOwnHold !== false) {
+      writer.uint32(24).bool(message.waitsForOwnHold);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): WaitReason {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseWaitReason();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.text = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.waitsForOwnHold = reader.bool();
             continue;
           }
         }

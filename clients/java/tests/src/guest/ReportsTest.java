@@ -46,7 +46,7 @@ class ReportsTest {
       assertFalse(keeper.tryAcquire(healthy).isPresent());
       keeper.lock(name).release(Duration.ofHours(12));
       assertFalse(keeper.tryAcquire(Claim.exclusive(name).withSkipReports()).isPresent());
-      assertTrue(lines.await(name).contains("was skipped: in cooldown for another 11 h"));
+      assertTrue(lines.await(name).contains("was skipped: in cooldown for another 12h"));
       assertEquals(1, lines.with("was skipped").size());
     }
   }

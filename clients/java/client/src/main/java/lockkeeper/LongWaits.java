@@ -6,8 +6,10 @@ import java.util.List;
 import java.util.Map;
 import lockkeeper.internal.Intervals;
 import lockkeeper.internal.Reports;
-import lockkeeper.v1.AcquireRequest;
 import lockkeeper.v1.ClaimMode;
+import lockkeeper.v1.GetNameRequest;
+import lockkeeper.v1.GetNameResponse;
+import lockkeeper.v1.NameState;
 
 /**
  * Reports why the claims of a session have waited for longer than its TTL, once for each name and
@@ -57,6 +59,8 @@ final class LongWaits {
       var throughout =
           own.getOrDefault(entry.getKey(), List.of()).stream()
               .filter(grant -> grant.grantedMs <= request.sinceMs)
+              // Tasks that share a semaphore take turns.
+              .filter(_ -> request.acquire.getMode() != ClaimMode.CLAIM_MODE_PERMITS)
               .toList();
       Runnable report = () -> report(entry.getKey(), name, request, throughout);
       name.isReading = true;
@@ -79,7 +83,6 @@ final class LongWaits {
     try {
       if (request.reply.isDone()) return;
       if (request.acquire.hasSchedule()) log(text, request, NO_REPLY + request.lastRefusal, false);
-      else if (keepOut(own, request.acquire)) log(text, request, describe(own), true);
       else if (!own.isEmpty() || Reports.isInforming()) inspect(text, name, request, own);
     } catch (InterruptedException interrupt) {
       Thread.currentThread().interrupt();
@@ -90,42 +93,47 @@ final class LongWaits {
 
   private void inspect(String text, Name name, Requests.Request request, List<Grant> own)
       throws InterruptedException {
+    var state = NameState.getDefaultInstance();
+    var cause =
+        request.lastRefusal == null ? "the node gives no reason" : NO_REPLY + request.lastRefusal;
     try {
-      if (!name.isDenied) {
-        var obstacles = Obstacles.read(session, text, request.acquire);
-        if (request.isCampaign && obstacles.isLedByAnother()) return;
-        var cause = obstacles.describe().orElse(null);
-        if (cause == null && request.lastRefusal != null) cause = NO_REPLY + request.lastRefusal;
-        boolean isOwn = !own.isEmpty() && obstacles.isBehindWriter();
-        if (isOwn) cause = describe(own) + ", for which an earlier claim waits; " + cause;
-        if (cause != null) log(text, request, cause, isOwn);
-        return;
-      }
+      if (!name.isDenied) state = read(session, text);
     } catch (RuntimeException error) {
-      if (!(error instanceof LockkeeperException refusal)
-          || refusal.code() != ErrorCode.PERMISSION_DENIED) {
-        log(text, request, NO_REPLY + error.getMessage() + session.route.describeFailures(), false);
-        return;
-      }
-      name.isDenied = true;
+      name.isDenied =
+          error instanceof LockkeeperException refusal
+              && refusal.code() == ErrorCode.PERMISSION_DENIED;
+      cause = NO_REPLY + error.getMessage() + session.route.describeFailures();
     }
-    // A candidate is most likely a healthy standby.
-    if (!request.isCampaign) log(text, request, "this client may not read the name", false);
+    if (name.isDenied) cause = "this client may not read the name";
+    boolean isLed =
+        state.getHoldersCount() > 0 && state.getHolders(0).getSessionId() != session.id();
+    var reason = state.getWaitReason();
+    if (!own.isEmpty() && !state.hasWaitReason()) log(text, request, describe(own), true);
+    // A candidate that may not read is most likely a healthy standby.
+    else if (request.isCampaign && (isLed || name.isDenied)) return;
+    else if (!state.hasWaitReason()) log(text, request, cause, false);
+    // Another name of the claim has its own report.
+    else if (reason.getName().equals(text))
+      log(text, request, reason.getText(), !own.isEmpty() && reason.getWaitsForOwnHold());
+  }
+
+  /** Returns the state of the name, with the reason why it keeps this session out. */
+  static NameState read(Session session, String name) throws InterruptedException {
+    long limitMs = Math.min(session.settings.connectTimeoutMs(), session.settings.ttlMs());
+    try (var call =
+        new Call<>(
+            Waits.result(session.connection(), limitMs),
+            "GetName",
+            GetNameRequest.newBuilder().setName(name).setSessionId(session.id()).build(),
+            session.settings.authorization().get(),
+            GetNameResponse.parser())) {
+      return call.next(limitMs).getName();
+    }
   }
 
   private static String describe(List<Grant> own) {
     long grantedMs = own.stream().mapToLong(grant -> grant.grantedMs).min().orElseThrow();
-    return Obstacles.ownHold(BootClock.nowMs() - grantedMs);
-  }
-
-  private static boolean keepOut(List<Grant> own, AcquireRequest wanted) {
-    return switch (wanted.getMode()) {
-      case CLAIM_MODE_SHARED ->
-          own.stream().anyMatch(grant -> grant.request.getMode() != ClaimMode.CLAIM_MODE_SHARED);
-      // Tasks that share a semaphore take turns.
-      case CLAIM_MODE_PERMITS -> false;
-      default -> !own.isEmpty();
-    };
+    return "held by this same program for " + Reports.duration(BootClock.nowMs() - grantedMs);
   }
 
   private static void log(String name, Requests.Request request, String cause, boolean isOwn) {

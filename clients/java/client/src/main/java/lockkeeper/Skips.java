@@ -32,15 +32,12 @@ final class Skips {
     if (name.intervals == null) name.intervals = new Intervals(ttlMs);
     if (name.isDenied || !name.intervals.takeIfDue(BootClock.nowMs())) return;
     try {
-      var obstacles = Obstacles.read(session, text, wanted);
+      var state = LongWaits.read(session, text);
       long turnMs = Math.max(ttlMs, wanted.getMinHoldMs());
-      if (obstacles.name().getCooldownLeftMs() > wanted.getMinHoldMs()
-          || obstacles.name().getHoldersList().stream()
-              .anyMatch(holder -> holder.getElapsedMs() > turnMs)) {
-        obstacles
-            .describe()
-            .ifPresent(
-                cause -> Reports.inform("a run of " + Json.quote(text) + " was skipped: " + cause));
+      if (state.getCooldownLeftMs() > wanted.getMinHoldMs()
+          || state.getHoldersList().stream().anyMatch(holder -> holder.getElapsedMs() > turnMs)) {
+        var cause = state.hasWaitReason() ? ": " + state.getWaitReason().getText() : "";
+        Reports.inform("a run of " + Json.quote(text) + " was skipped" + cause);
       } else {
         // The name is healthy, so the next look comes after the shortest interval.
         name.intervals = new Intervals(ttlMs);
