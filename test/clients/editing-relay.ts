@@ -4,6 +4,7 @@ import { parseAddress } from '../../src/platform/net/address.js'
 import {
   AttachResponse,
   CallStart,
+  GetNameResponse,
   GetStatusResponse,
   Refusal,
   type RefusalCode,
@@ -14,6 +15,8 @@ import { END, forEachFrame, HEADER_BYTES, MESSAGE, OPEN, withPayload } from './r
 export interface RelayEdits {
   /** The relay itself ends each call of these methods, with this code. */
   readonly refusals?: Readonly<Record<string, RefusalCode>>
+  /** The states of names say nothing about waits, like those of a node of 0.10.0. */
+  readonly dropsReasons?: boolean
   /** Changes each topology. `response` is undefined if it is in a status. */
   edit?(topology: Topology, response?: AttachResponse): void
 }
@@ -65,6 +68,11 @@ export class EditingRelay implements Disposable {
       const status = GetStatusResponse.decode(payload)
       this.#edits.edit?.(status.topology!)
       return GetStatusResponse.encode(status).finish()
+    }
+    if (method === 'GetName' && this.#edits.dropsReasons) {
+      const response = GetNameResponse.decode(payload)
+      response.name!.waitReason = undefined
+      return GetNameResponse.encode(response).finish()
     }
     if (method !== 'Attach') return payload
     const response = AttachResponse.decode(payload)
