@@ -1,5 +1,6 @@
 import { AccessVerb } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import { CALLS } from './calls.js'
+import { readAgain } from './live.js'
 import { mayHaveBeenDone, type Nodes } from './nodes.js'
 
 /** What a user can do about a name that others hold. */
@@ -91,12 +92,9 @@ export async function intervene(
 ): Promise<number> {
   if (call === 'forceRelease' && token === 0) throw new Error('nothing was done: choose a holder')
   const key = 1 + Math.floor(Math.random() * KEY_MAX)
-  const { session } = await nodes.call(CALLS.openSession, {
-    ttlMs: SESSION_TTL_MS,
-    label: 'web page',
-    key,
-    forInterventions: true,
-  })
+  const { session } = await nodes
+    .call(CALLS.openSession, { ttlMs: SESSION_TTL_MS, label: 'web page', key, forInterventions: true })
+    .catch((cause: Error) => Promise.reject(new Error(`nothing was done: ${cause.message}`, { cause })))
   const numbers = { session, slot: 0, seq: 1, name, note }
   let count: number | undefined
   try {
@@ -110,6 +108,7 @@ export async function intervene(
       call === 'runSchedule' ? 'look at the runs before you press again' : 'it is safe to press again'
     throw new Error(`this may or may not have been done (${(cause as Error).message}); ${advice}`, { cause })
   } finally {
+    readAgain()
     // If this fails, the session expires by itself, and the outcome is the same.
     await nodes.call(CALLS.closeSession, { session }).catch(() => undefined)
   }

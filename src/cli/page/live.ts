@@ -4,7 +4,7 @@ import { useEffect, useState } from 'preact/hooks'
 export interface Live<Value> {
   readonly value: Value | undefined
   readonly problem: unknown
-  /** When `value` was read. */
+  /** When the read of `value` began. */
   readonly readAt: Date | undefined
 }
 
@@ -13,6 +13,13 @@ const EVERY_MS = 1_000
 /** Of the time, the part in which the cluster is read: there may be thousands of locks. */
 const READING_SHARE = 1 / 5
 
+const changes = new EventTarget()
+
+/** Makes every view read at once, and drop the reads in progress, which may show the state before an intervention. */
+export function readAgain(): void {
+  changes.dispatchEvent(new Event('change'))
+}
+
 /** Reads every second while the page is visible, and at once when `key` changes. A hidden page reads every `hiddenEveryMs`. */
 export function useLive<Value>(
   read: () => Promise<Value>,
@@ -20,29 +27,39 @@ export function useLive<Value>(
   hiddenEveryMs = Number.POSITIVE_INFINITY,
 ): Live<Value> {
   const [live, setLive] = useState<Live<Value> & { readonly key: string }>()
+  const [round, setRound] = useState(0)
+  useEffect(() => {
+    const next = (): void => setRound((last) => last + 1)
+    changes.addEventListener('change', next)
+    return () => changes.removeEventListener('change', next)
+  }, [])
   useEffect(() => {
     let isOver = false
     let timer: ReturnType<typeof setTimeout> | undefined
     let lastBegan = 0
     const refresh = async (): Promise<void> => {
       const began = performance.now()
+      let pauseMs = EVERY_MS
       if (!document.hidden || began - lastBegan >= hiddenEveryMs) {
         lastBegan = began
+        const readAt = new Date()
         const next = await read().then(
-          (value) => ({ value, problem: undefined, readAt: new Date() }),
+          (value) => ({ value, problem: undefined, readAt }),
           (problem: unknown) => ({ problem }),
         )
         if (isOver) return
         // A problem hides nothing that was read before.
         setLive((last) => ({ ...(last?.key === key ? last : NOTHING), ...next, key }))
+        // A read that has failed took its time waiting, and has cost the cluster nothing.
+        if ('value' in next) pauseMs = Math.max(pauseMs, (performance.now() - began) / READING_SHARE)
       }
-      timer = setTimeout(refresh, Math.max(EVERY_MS, (performance.now() - began) / READING_SHARE))
+      timer = setTimeout(refresh, pauseMs)
     }
     void refresh()
     return () => {
       isOver = true
       clearTimeout(timer)
     }
-  }, [key])
+  }, [key, round])
   return live?.key === key ? live : NOTHING
 }

@@ -7,6 +7,7 @@ import { useFigures } from './figures.js'
 import { useLive } from './live.js'
 import { isUnauthenticated, Nodes } from './nodes.js'
 import { type PageRoute, useRoute } from './route.js'
+import { Age } from './views/age.js'
 import { Charts } from './views/chart.js'
 import { Advice, Health, HealthLink, NodeTable } from './views/cluster.js'
 import { Name } from './views/name.js'
@@ -61,6 +62,7 @@ function Page() {
         <Problem of={live} />
         {reports && <View route={route} reports={reports} figures={figures} />}
       </main>
+      <Age />
     </>
   )
 }

@@ -13,6 +13,11 @@ const TOKEN_KEY = `lockkeeper-token ${OWN_URL}`
 const PROXY_STATUSES = [502, 503, 504]
 const REASON_LENGTH_MAX = 300
 
+interface Reply {
+  readonly url: string
+  readonly body: Uint8Array
+}
+
 /** A node has refused a request. */
 class HttpRefusalError extends Error {
   override readonly name = 'HttpRefusalError'
@@ -55,19 +60,19 @@ export class Nodes {
     message: Request,
   ): Promise<Response> {
     const reply = await this.#ask(SERVICE_PATH + name, request.encode(message).finish())
-    return response.decode(new Uint8Array(await reply.arrayBuffer()))
+    return response.decode(reply.body)
   }
 
   /** The metrics of one node, and where they came from. */
   async metrics(): Promise<{ url: string; text: string }> {
     const reply = await this.#ask('/metrics')
-    return { url: reply.url, text: await reply.text() }
+    return { url: reply.url, text: textOf(reply) }
   }
 
   /** What each node says of itself. Rejects if the user has to sign in, or a node refuses this page. */
   async reports(): Promise<Report[]> {
     if (!this.#isListed) {
-      const others = (await (await this.#ask('/other-nodes')).json()) as AdminNode[]
+      const others = JSON.parse(textOf(await this.#ask('/other-nodes'))) as AdminNode[]
       this.#urls = [OWN_URL, ...others.map(({ url }) => url)]
       this.#isListed = true
     }
@@ -78,7 +83,7 @@ export class Nodes {
     const { name, request, response } = CALLS.getStatus
     try {
       const reply = await this.#fetch(url, SERVICE_PATH + name, request.encode({}).finish())
-      const status = toNodeInfo(response.decode(new Uint8Array(await reply.arrayBuffer())))
+      const status = toNodeInfo(response.decode(reply.body))
       const self = status.topology?.members.find(({ id }) => id === status.nodeId)
       return { address: self?.clientAddress ?? url, status }
     } catch (error) {
@@ -88,7 +93,7 @@ export class Nodes {
   }
 
   /** A refusal that another node might not repeat leads to the next node. */
-  async #ask(path: string, body?: Uint8Array): Promise<Response> {
+  async #ask(path: string, body?: Uint8Array): Promise<Reply> {
     const rest = this.#urls.filter((url) => url !== this.#current)
     let problem: unknown
     for (const url of [this.#current, ...rest])
@@ -104,8 +109,11 @@ export class Nodes {
     throw problem
   }
 
-  async #fetch(url: string, path: string, body?: Uint8Array): Promise<Response> {
+  async #fetch(url: string, path: string, body?: Uint8Array): Promise<Reply> {
     const token = sessionStorage.getItem(TOKEN_KEY)
+    const noAnswer = (): never => {
+      throw new Error(`${url} does not answer`)
+    }
     const reply = await fetch(url + path, {
       ...(body === undefined ? {} : { method: 'POST', body: body as BodyInit }),
       headers: {
@@ -115,12 +123,15 @@ export class Nodes {
       // Certificates of clients.
       credentials: 'include',
       signal: AbortSignal.timeout(REPLY_MS_MAX),
-    }).catch(() => {
-      throw new Error(`${url} does not answer`)
-    })
-    if (reply.ok) return reply
-    throw await refusalOf(url, reply)
+    }).catch(noAnswer)
+    if (!reply.ok) throw await refusalOf(url, reply)
+    // The time limit also covers the body.
+    return { url: reply.url, body: new Uint8Array(await reply.arrayBuffer().catch(noAnswer)) }
   }
+}
+
+function textOf({ body }: Reply): string {
+  return new TextDecoder().decode(body)
 }
 
 /** A node refuses a call in JSON, and a request that it does not take for a call in plain text. Anything else is from a proxy. */

@@ -53,7 +53,7 @@ const START_IT = 'start it with "lockkeeper schedules run" if it is still needed
 const REMEDIES: Readonly<Partial<Record<RunReason, string>>> = {
   suspended: 'end that with "lockkeeper resume"',
   running: 'make that end earlier, or let late runs queue',
-  held: '"lockkeeper why" shows who has it, and "lockkeeper lock --steal" ends a cooldown',
+  held: '"lockkeeper why" shows who has it, or when its cooldown ends',
   atLeast: 'make that distance shorter than the time between two runs',
   clockSetBack: 'wait until then, or run "lockkeeper schedules forget", after which times may repeat',
 }

@@ -244,11 +244,8 @@ describe('the web page', { skip: NO_BROWSER, timeout: 240_000 }, () => {
     await open('name/chosen')
     await page.getByRole('heading', { name: 'chosen' }).waitFor()
     await page.getByRole('button', { name: 'Force release…' }).click()
-    await page
-      .getByRole('dialog')
-      .getByText(/cooldown.*--steal.*unknown/)
-      .waitFor()
     await page.getByLabel('Which holder?').selectOption(`${stuck.token}`)
+    await page.getByRole('dialog').getByText('It loses 1 permit:').waitFor()
     await page.getByLabel('Who does this, and why?').fill('carla')
     t.after(() => page.unrouteAll())
     await page.route('**/ForceRelease', (route) => route.fetch().then(() => route.abort()))

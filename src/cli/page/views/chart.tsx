@@ -21,7 +21,10 @@ const STALE_S = 15
 
 const rounded = (value: number): string =>
   value.toLocaleString('en', { maximumSignificantDigits: value < 100 ? 2 : 3, notation: 'compact' })
-const duration = (ms: number): string => (ms < 1_000 ? `${rounded(ms)} ms` : `${rounded(ms / 1_000)} s`)
+const duration = (ms: number): string => {
+  if (ms >= 60_000) return formatDuration(ms)
+  return Math.round(ms) < 1_000 ? `${rounded(ms)} ms` : `${rounded(ms / 1_000)} s`
+}
 const percent = (value: number): string => `${rounded(value)}%`
 const rate = (value: number): string => `${rounded(value)}/s`
 

@@ -1,4 +1,4 @@
-import { isHealthy, type Report, rowsOf } from '../../printing/cluster.js'
+import { hasLeader, isHealthy, type Report, rowsOf } from '../../printing/cluster.js'
 import { NODES, summaryOf, warningsOf } from '../../printing/cluster-text.js'
 import { healthOf, type NodeHealth } from '../../printing/health.js'
 import { printable, type Tone } from '../../printing/table.js'
@@ -14,10 +14,6 @@ interface ClusterProps {
 
 const UNREACHABLE_REMEDY =
   'Check that the nodes are running, and that this browser can reach their admin ports.'
-
-const NODE_COLUMNS = withViews<NodeHealth>(NODES, {
-  ROLE: (node) => <Badge of={{ text: node.role, tone: toneOf(node) }} icon={iconOf(node)} />,
-})
 
 /** The cluster at a glance: one word, the reason for it, and each node. */
 export function Health({ reports }: ClusterProps) {
@@ -35,8 +31,8 @@ export function Health({ reports }: ClusterProps) {
       </div>
       <ul class="node-chips">
         {nodes.map((node) => (
-          <li key={node.address} class={toneOf(node)}>
-            <Icon name={iconOf(node)} />
+          <li key={node.address} class={toneOf(node, reports)}>
+            <Icon name={iconOf(node, reports)} />
             <strong>Node {NODES[0]!.cell(node)}</strong>
             <span>{sentenceCase(printable(node.role))}</span>
           </li>
@@ -77,12 +73,17 @@ function summaryParts(reports: readonly Report[]): { leader: string; advice: str
 }
 
 export function NodeTable({ reports }: ClusterProps) {
+  const columns = withViews<NodeHealth>(NODES, {
+    ROLE: (node) => (
+      <Badge of={{ text: node.role, tone: toneOf(node, reports) }} icon={iconOf(node, reports)} />
+    ),
+  })
   return (
     <Panel title="Nodes" aside={<p class="note">Free space is what is left above the reserve.</p>}>
       <Table
         caption="Nodes"
         class="nodes"
-        columns={NODE_COLUMNS}
+        columns={columns}
         rows={healthOf(reports).nodes}
         keyOf={({ id, address }) => `${id} ${address}`}
       />
@@ -90,13 +91,15 @@ export function NodeTable({ reports }: ClusterProps) {
   )
 }
 
-function toneOf({ role, isUp }: NodeHealth): Tone {
+function toneOf({ role, isUp }: NodeHealth, reports: readonly Report[]): Tone {
   if (!isUp) return 'bad'
   if (role === 'leader') return 'busy'
-  return role === 'follower' ? 'good' : 'quiet'
+  return role === 'follower' && hasLeader(reports) ? 'good' : 'quiet'
 }
 
-function iconOf({ role, isUp }: NodeHealth): IconName {
+/** Without a leader, as before `init`, a node that is up serves nobody, so it gets no tick. */
+function iconOf({ role, isUp }: NodeHealth, reports: readonly Report[]): IconName {
   if (role === 'leader') return 'election'
-  return isUp ? 'good' : 'bad'
+  if (!isUp) return 'bad'
+  return hasLeader(reports) ? 'good' : 'quiet'
 }

@@ -1,11 +1,11 @@
 import { useEffect, useRef, useState } from 'preact/hooks'
-import type { ClaimInfo, NameInfo } from '../../../client/reading/info.js'
-import { ownerText } from '../../printing/claims.js'
+import type { NameInfo } from '../../../client/reading/info.js'
 import { formatCount } from '../../printing/count.js'
-import { printable } from '../../printing/table.js'
 import { allowedInterventions, type InterventionChoice, intervene } from '../interventions.js'
 import { useLive } from '../live.js'
+import { isPartlyHidden } from '../names.js'
 import type { Nodes } from '../nodes.js'
+import { HolderChoice } from './holder-choice.js'
 import { Icon } from './icons.js'
 import { Escaped } from './marks.js'
 import { Callout, Problem } from './problem.js'
@@ -22,15 +22,24 @@ export function Intervene({
   choices,
 }: InterveneProps & { readonly choices: readonly InterventionChoice[] }) {
   // The check is repeated until it has succeeded once.
-  const known = useRef<readonly InterventionChoice[]>(undefined)
-  const { value: allowed = [], problem } = useLive(async () => {
-    known.current ??= await allowedInterventions(nodes, state.name, choices)
+  const known = useRef<[allowed: readonly InterventionChoice[], hasHiddenNames: boolean]>(undefined)
+  const { value: [allowed, hasHiddenNames] = [[], true], problem } = useLive(async () => {
+    known.current ??= await Promise.all([
+      allowedInterventions(nodes, state.name, choices),
+      isPartlyHidden(nodes, ''),
+    ])
     return known.current
   }, state.name)
+  const actions = useRef<HTMLDivElement>(null)
   const [chosen, setChosen] = useState<Pick<ConfirmProps, 'intervention' | 'state'>>()
   const possible = allowed.filter(({ call }) => call !== (state.suspension ? 'suspend' : 'resume'))
+  const onClose = (hasTried: boolean): void => {
+    setChosen(undefined)
+    // The dialog has returned the focus to its button, which the intervention may disable or remove.
+    if (hasTried || document.activeElement === document.body) actions.current?.focus()
+  }
   return (
-    <div class="actions">
+    <div ref={actions} class="actions" tabIndex={-1}>
       {possible.map((intervention) => (
         <button
           key={intervention.title}
@@ -44,19 +53,22 @@ export function Intervene({
         </button>
       ))}
       {problem !== undefined && <p class="note">Still checking what you may do…</p>}
-      {chosen && <Confirm {...chosen} nodes={nodes} onClose={() => setChosen(undefined)} />}
+      {chosen && <Confirm {...chosen} nodes={nodes} hasHiddenNames={hasHiddenNames} onClose={onClose} />}
     </div>
   )
 }
 
 interface ConfirmProps extends InterveneProps {
   readonly intervention: InterventionChoice
-  readonly onClose: () => void
+  /** The user may not read all names, so a claim may have more than it shows. */
+  readonly hasHiddenNames: boolean
+  readonly onClose: (hasTried: boolean) => void
 }
 
 /** `state` is what the user saw. Only a claim in it can be forced, and never its successor. */
-function Confirm({ nodes, intervention, state, onClose }: ConfirmProps) {
+function Confirm({ nodes, intervention, state, hasHiddenNames, onClose }: ConfirmProps) {
   const dialog = useRef<HTMLDialogElement>(null)
+  const hasTried = useRef(false)
   const [problem, setProblem] = useState<unknown>()
   const [isPending, setPending] = useState(false)
   const [askedCount, setAskedCount] = useState<number>()
@@ -67,6 +79,7 @@ function Confirm({ nodes, intervention, state, onClose }: ConfirmProps) {
     event.preventDefault()
     const form = new FormData(event.target as HTMLFormElement)
     const target = { name: state.name, token: Number(form.get('token')), note: String(form.get('note')) }
+    hasTried.current = true
     setPending(true)
     setProblem(undefined)
     intervene(nodes, intervention, target)
@@ -75,15 +88,18 @@ function Confirm({ nodes, intervention, state, onClose }: ConfirmProps) {
       .finally(() => setPending(false))
   }
   return (
-    <dialog ref={dialog} onClose={onClose} aria-labelledby="confirm-title">
+    <dialog ref={dialog} onClose={() => onClose(hasTried.current)} aria-labelledby="confirm-title">
       <form onSubmit={submit}>
         <h2 id="confirm-title">
           {title}: <Escaped text={state.name} />
         </h2>
         {isDestructive(intervention) ? <Callout tone="bad">{effect}</Callout> : <p>{effect}</p>}
-        {isDestructive(intervention) && <Consequences />}
         {endsClaims(intervention) && (
-          <HolderChoice state={state} mayChooseAll={!isDestructive(intervention)} />
+          <HolderChoice
+            state={state}
+            isForced={isDestructive(intervention)}
+            hasHiddenNames={hasHiddenNames}
+          />
         )}
         {call !== 'runSchedule' && (
           <label>
@@ -111,44 +127,6 @@ function Confirm({ nodes, intervention, state, onClose }: ConfirmProps) {
         </div>
       </form>
     </dialog>
-  )
-}
-
-function Consequences() {
-  return (
-    <p class="note">
-      If the holder has a lock delay or a minimum hold, a cooldown keeps the queue waiting. To end that early,
-      run <code>lockkeeper lock NAME --steal -- true</code>. If the holder runs strict work, its outcome
-      becomes unknown until you run <code>lockkeeper settle</code>.
-    </p>
-  )
-}
-
-/** Gives the form its field `token`. */
-function HolderChoice({ state, mayChooseAll }: { readonly state: NameInfo; readonly mayChooseAll: boolean }) {
-  const { holders, holderCount } = state
-  const textOf = (holder: ClaimInfo): string => `${ownerText(holder)}, token ${holder.token}`
-  if (holderCount === 1 && holders[0] !== undefined)
-    return (
-      <p>
-        <span class="note">Affects</span> <Escaped text={textOf(holders[0])} />
-        <input type="hidden" name="token" value={holders[0].token} />
-      </p>
-    )
-  return (
-    <label>
-      Which holder?
-      {holderCount > holders.length && ` These are the first ${holders.length} of ${holderCount}.`}
-      <select name="token" required>
-        <option value="">Choose one</option>
-        {mayChooseAll && <option value="0">All holders</option>}
-        {holders.map((holder) => (
-          <option key={holder.token} value={holder.token}>
-            {printable(textOf(holder))}
-          </option>
-        ))}
-      </select>
-    </label>
   )
 }
 

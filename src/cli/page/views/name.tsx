@@ -1,15 +1,7 @@
 import { type ClaimInfo, type NameInfo, toNameInfo } from '../../../client/reading/info.js'
 import { formatDuration } from '../../printing/durations.js'
 import { conditionOf, conditionOfWait, kindOf, waitToneOf } from '../../printing/kinds.js'
-import {
-  HOLDERS,
-  INTERVENTIONS,
-  MEMBERS,
-  numbered,
-  unavailability,
-  unknownText,
-  WAITERS,
-} from '../../printing/name.js'
+import { HOLDERS, INTERVENTIONS, MEMBERS, numbered, unavailability, WAITERS } from '../../printing/name.js'
 import { printable } from '../../printing/table.js'
 import { queueLines } from '../../printing/why.js'
 import { CALLS } from '../calls.js'
@@ -23,9 +15,10 @@ import { Intervene } from './intervene.js'
 import { Badge, ClientLink, Escaped, KindIcon, WaitMeter } from './marks.js'
 import { kindText } from './name-columns.js'
 import { Facts, Panel } from './panel.js'
-import { Problem } from './problem.js'
+import { Problem, unreadText } from './problem.js'
 import { type PageColumn, Table, withViews } from './table.js'
 import { Timeline } from './timeline.js'
+import { UnknownOutcome } from './unknown-outcome.js'
 import { Waits } from './waits.js'
 
 interface NameProps {
@@ -54,7 +47,7 @@ export function Name({ nodes, name }: NameProps) {
             <Escaped text={name} />
           </h1>
           <p class="note">
-            {state && <Badge of={conditionOf(state)} />} {state ? kindText(state) : 'Reading…'}{' '}
+            {state && <Badge of={conditionOf(state)} />} {state ? kindText(state) : unreadText(live)}{' '}
             {live.value?.schedule && <a href={linkToSchedule(name)}>See its schedule</a>}
           </p>
         </div>
@@ -118,9 +111,7 @@ function Details({ state }: { readonly state: NameInfo }) {
   return (
     <>
       {state.unknownKey !== undefined && (
-        <Panel title="Unknown outcome">
-          <p class="note">{printable(unknownText(state.unknownKey, state.description))}</p>
-        </Panel>
+        <UnknownOutcome name={state.unknownKey} description={state.description} />
       )}
       {storedResult && state.unknownKey === undefined && (
         <Panel

@@ -10,7 +10,7 @@ import { useParameter } from '../route.js'
 import { Icon } from './icons.js'
 import { NAME_COLUMNS } from './name-columns.js'
 import { Panel } from './panel.js'
-import { Problem } from './problem.js'
+import { Problem, unreadText } from './problem.js'
 import { Table } from './table.js'
 
 type NameOrder = (one: NameInfo, other: NameInfo) => number
@@ -62,7 +62,10 @@ export function Names({ nodes }: { readonly nodes: Nodes }) {
   const order = ORDERS.find(({ title }) => title === sort) ?? ORDERS[0]!
   const matches = names.filter(filter.has).sort(order.compare)
   const rows = useSteadyOrder(matches.slice(0, ROWS_MAX))
-  const remark = remarkOn(live.value, matches.length, prefix)
+  const remark =
+    live.value === undefined && matches.length === 0
+      ? unreadText(live)
+      : remarkOn(live.value, matches.length, prefix)
   const controls = (
     <div class="controls">
       <Search prefix={prefix} onInput={setPrefix} />
@@ -166,7 +169,7 @@ function remarkOn(
   matchCount: number,
   prefix: string,
 ): string {
-  if (listing === undefined) return matchCount === 0 ? 'Reading…' : ''
+  if (listing === undefined) return ''
   const { names, isPartial } = listing
   if (names.length === 0) return noLocksText(prefix, isPartial)
   const more = 'Type more of the name to see others.'

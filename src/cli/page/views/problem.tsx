@@ -1,25 +1,32 @@
 import type { ComponentChildren } from 'preact'
 import { printable, type Tone } from '../../printing/table.js'
 import type { Live } from '../live.js'
+import { useInAge } from './age.js'
 import { Icon } from './icons.js'
 import { sentenceCase } from './marks.js'
 
-/** Why something could not be read, and of when what is shown is. Shows nothing without a problem. */
+/** Says why something could not be read, and when the data that is shown was read. It shows nothing without a problem. */
 export function Problem({
   of: { problem, readAt },
 }: {
   readonly of: Pick<Live<unknown>, 'problem' | 'readAt'>
 }) {
+  useInAge(readAt)
   if (problem === undefined) return null
-  const message = printable((problem as Error).message).replace(/^(?!http)./, sentenceCase)
-  const age = readAt === undefined ? '' : ` What is shown is of ${readAt.toLocaleTimeString()}.`
+  const message = printable((problem as Error).message)
+    .replace(/^(?!http)./, sentenceCase)
+    .replace(/\.?$/, '.')
+  const age = readAt === undefined ? '' : ` What is shown was read at ${readAt.toLocaleTimeString()}.`
   return (
     <div role="alert">
-      <Callout tone="warning">
-        {message}.{age}
-      </Callout>
+      <Callout tone="warning">{message + age}</Callout>
     </div>
   )
+}
+
+/** Stands in for what has not been read. */
+export function unreadText({ problem }: Pick<Live<unknown>, 'problem'>): string {
+  return problem === undefined ? 'Reading…' : ''
 }
 
 export function Callout({ tone, children }: { readonly tone: Tone; readonly children: ComponentChildren }) {

@@ -23,7 +23,7 @@ import { linkToName, linkToSchedule } from '../route.js'
 import { Intervene } from './intervene.js'
 import { Badge, Escaped } from './marks.js'
 import { Facts, Heading, Panel } from './panel.js'
-import { Callout, Problem } from './problem.js'
+import { Callout, Problem, unreadText } from './problem.js'
 import { type PageColumn, Table, withViews } from './table.js'
 
 const PAGE_SIZE = 1_000
@@ -125,7 +125,7 @@ export function Schedule({ nodes, name }: { readonly nodes: Nodes; readonly name
       <a href={linkToName(name)}>See its lock</a>
     </>
   ) : (
-    ((live.value && 'There is no schedule with this name.') ?? 'Reading…')
+    ((live.value && 'There is no schedule with this name.') ?? unreadText(live))
   )
   return (
     <>
