@@ -35,7 +35,9 @@ export function cooldownRemedy({ name, unknownKey }: NameInfo): string {
   // To end this cooldown would let the next caller repeat the work.
   if (unknownKey !== undefined)
     return 'Its host may still record the outcome of its work. If it does not, run "lockkeeper settle"'
-  const steal = commandFor('lock --steal', name, { program: 'true' })
+  // `lock` would take such a name for an option, and its `--` belongs to the command that it runs.
+  if (name.startsWith('-')) return 'The cooldown ends by itself'
+  const steal = `${commandFor('lock --steal', name)} -- true`
   return `The cooldown ends by itself. If the earlier work has stopped and the next may begin, end it with (${steal}), which also evicts a new holder. If this is the name of a schedule with a period, that runs its job again at once`
 }
 
@@ -52,7 +54,7 @@ export function blockingReason(state: NameInfo): string | undefined {
 }
 
 export function unknownText(key: string, description?: string): string {
-  const settle = commandFor('settle', key, { flags: '--done' })
+  const settle = commandFor('settle', key, '--done')
   return `${unknownOutcome(key, description)} Find out whether its work took effect, and run (${settle}), or the same with --not-done.`
 }
 

@@ -16,11 +16,8 @@ function octal(char: string): string {
   )
 }
 
-/** A command for exactly this name, which the reader may paste into a shell. `program` is what the command runs. */
-export function commandFor(words: string, name: string, { flags = '', program = '' } = {}): string {
-  const word = shellWord(name)
-  const parts = name.startsWith('-')
-    ? [flags, '--', word, program]
-    : [word, flags, program && `-- ${program}`]
+/** A command for exactly this name, which the reader may paste into a shell. */
+export function commandFor(words: string, name: string, flags = ''): string {
+  const parts = name.startsWith('-') ? [flags, '--', shellWord(name)] : [shellWord(name), flags]
   return ['lockkeeper', words, ...parts].filter((part) => part !== '').join(' ')
 }

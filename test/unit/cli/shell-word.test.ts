@@ -1,8 +1,11 @@
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { describe, it } from 'node:test'
+import { cooldownRemedy } from '../../../src/cli/printing/name.js'
 import { commandFor } from '../../../src/cli/printing/shell-word.js'
 import { printable } from '../../../src/cli/printing/table.js'
+import { toNameInfo } from '../../../src/client/reading/info.js'
+import { PLAIN_NAME_STATE } from '../service/plain.js'
 
 const FAMILY = '👩\u200d👩\u200d👧'
 const INVISIBLE = [
@@ -30,7 +33,7 @@ describe('a printed command', () => {
   it('names exactly its key', () => {
     const odd = INVISIBLE.map((char) => `it's\\ $HOME!${char}7${FAMILY}${char}`)
     for (const key of ['a  b ', "it's `id` \\u{a}", FAMILY, ...odd])
-      assert.deepEqual(argumentsOf(commandFor('settle', key, { flags: '--done' })), ['settle', key, '--done'])
+      assert.deepEqual(argumentsOf(commandFor('settle', key, '--done')), ['settle', key, '--done'])
   })
 
   it('shows what is invisible, and leaves an emoji as it is', () => {
@@ -40,14 +43,9 @@ describe('a printed command', () => {
   })
 
   it('does not let a name with a leading dash pass for an option', () => {
-    assert.equal(
-      commandFor('settle', '--not-done', { flags: '--done' }),
-      "lockkeeper settle --done -- '--not-done'",
-    )
-    assert.equal(
-      commandFor('lock --steal', '-a', { program: 'true' }),
-      "lockkeeper lock --steal -- '-a' true",
-    )
-    assert.equal(commandFor('lock --steal', 'a', { program: 'true' }), "lockkeeper lock --steal 'a' -- true")
+    assert.equal(commandFor('settle', '--not-done', '--done'), "lockkeeper settle --done -- '--not-done'")
+    const cooling = (name: string) => cooldownRemedy(toNameInfo({ ...PLAIN_NAME_STATE, name }))
+    assert.match(cooling('a'), /\(lockkeeper lock --steal 'a' -- true\)/)
+    assert.equal(cooling('--and=a'), 'The cooldown ends by itself')
   })
 })

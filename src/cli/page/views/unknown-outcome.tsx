@@ -21,12 +21,12 @@ export function UnknownOutcome({ name, description }: UnknownOutcomeProps) {
         <Command
           title="It took effect. This cannot be undone."
           verdict="done"
-          command={commandFor('settle', name, { flags: '--done' })}
+          command={commandFor('settle', name, '--done')}
         />
         <Command
           title="It had no effect, so the next caller runs it."
           verdict="not done"
-          command={commandFor('settle', name, { flags: '--not-done' })}
+          command={commandFor('settle', name, '--not-done')}
         />
       </div>
     </Panel>
