@@ -18,11 +18,12 @@ export type Obstacle = { readonly name: string } & (
 export type Blocker = Readonly<Pick<Claim, 'session' | 'since'>>
 
 export interface Wait {
-  readonly session: SessionId
+  /** The session that has asked, if one has. */
+  readonly asker: SessionId | undefined
   /** This has the obstacle in the name that was asked for, or else those in the other names of the claim. It is never empty. */
   readonly obstacles: readonly Obstacle[]
-  /** Set if the claim cannot be granted before its own session releases the name, which it has held since then. */
-  readonly ownHoldSince: number | undefined
+  /** Set if the claim cannot be granted before its own session releases this hold of the name. */
+  readonly ownHold: Blocker | undefined
 }
 
 /** A key has one name with a description for each attempt of a client of 0.9.0. */
@@ -39,18 +40,16 @@ export class Reasons {
    * Explains the first waiter of the name, or that of the session. If the session has none, it explains a new exclusive claim. Returns
    * undefined if nothing but the backlog is in the way.
    */
-  waitIn(name: string, session?: SessionId): Wait | undefined {
+  waitIn(name: string, asker?: SessionId): Wait | undefined {
     const queue = this.#lifecycle.claims.queues.get(name)
     if (queue === undefined) return undefined
-    const claim =
-      session === undefined ? this.#firstLive(queue.waiting) : this.#firstOf(queue.waiting, session)
-    session ??= claim?.session
+    const claim = asker === undefined ? this.#firstLive(queue.waiting) : this.#firstOf(queue.waiting, asker)
+    const session = asker ?? claim?.session
     if (session === undefined) return undefined
     const here = this.#obstacleIn(queue, claim)
-    if (here !== undefined)
-      return { session, obstacles: [here], ownHoldSince: this.#ownHold(queue, claim, session)?.since }
+    if (here !== undefined) return { asker, obstacles: [here], ownHold: this.#ownHold(queue, claim, session) }
     const obstacles = claim?.places.flatMap((place) => this.#obstacleIn(place.queue, claim) ?? []) ?? []
-    return obstacles.length === 0 ? undefined : { session, obstacles, ownHoldSince: undefined }
+    return obstacles.length === 0 ? undefined : { asker, obstacles, ownHold: undefined }
   }
 
   /** Returns what a caller of the key gets in place of a grant. */

@@ -15,7 +15,7 @@ const UNITS = [
 
 /** Says nothing about a name that the caller may not read. `now` is the cluster's clock. */
 export function waitReason(
-  { session, obstacles, ownHoldSince }: Wait,
+  { asker, obstacles, ownHold }: Wait,
   machine: ReadonlyMachine,
   now: number,
   isShown: (name: string) => boolean,
@@ -23,15 +23,16 @@ export function waitReason(
   const obstacle = obstacles.find(({ name }) => isShown(name))
   if (obstacle === undefined) return HIDDEN
   const who = ({ session: id }: Blocker): string =>
-    id === session
+    id === asker
       ? 'this same program'
       : `${escaped(machine.sessions.get(id)!.label) || 'a client'} (session ${id})`
   const { name, kind } = obstacle
   const text = textOf(obstacle, who, now)
-  if (ownHoldSince === undefined) return { name, text, waitsForOwnHold: false }
-  if (kind === 'holder' && obstacle.by.session === session) return { name, text, waitsForOwnHold: true }
+  if (ownHold === undefined) return { name, text, waitsForOwnHold: false }
+  if (kind === 'holder' && obstacle.by.session === ownHold.session)
+    return { name, text, waitsForOwnHold: true }
   const link = kind === 'waiter' ? ', which waits because the name is' : ', and'
-  const own = `held by this same program for ${roughly(now - ownHoldSince)}`
+  const own = `held by ${who(ownHold)} for ${roughly(now - ownHold.since)}`
   return { name, text: `${text}${link} ${own}`, waitsForOwnHold: true }
 }
 
