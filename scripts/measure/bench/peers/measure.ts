@@ -73,6 +73,8 @@ export class RunningDriver implements AsyncDisposable {
   async measure(workload: Workload, times: BenchTimes): Promise<Measurement> {
     const { servers } = this
     const pids = [this.#child.pid!, ...servers.map(({ pid }) => pid)]
+    // The disks become slow when every holder has renewed its session.
+    if (workload.syncMs) await sleep(2 * workload.spreadMs!)
     using _deadline = this.#killAfter(times.warmUpMs + times.measuredMs + SPARE_MS)
     const { rate = 0, cycle, workers, nameBytes = 0, resultBytes = 8 } = workload
     const round = [rate, times.warmUpMs, times.measuredMs, cycle, workers, nameBytes, resultBytes]
@@ -80,8 +82,6 @@ export class RunningDriver implements AsyncDisposable {
     await this.#nextLine()
     if (workload.killsLeader) process.kill(servers[0]!.pid, 'SIGKILL')
     const { syncMs } = workload
-    // The disks become slow when every holder has renewed its session.
-    if (syncMs) await sleep(2 * workload.spreadMs!)
     const slowDisks = syncMs ? await Promise.all(servers.map(({ pid }) => Disk.slow(pid, syncMs))) : []
     const logs = workers === 0 ? servers.flatMap(({ logDirectory }) => logDirectory ?? []) : []
     const [segments, before, writtenBefore] = [readSegments(logs), usageOf(pids), writtenBytes()]
