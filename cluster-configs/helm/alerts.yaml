@@ -74,7 +74,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "Cluster {{ $labels.cluster }} starts no work of once or cron for new keys, because stored results fill the heaps of its nodes."
+          summary: "Cluster {{ $labels.cluster }} starts no work of once for new keys, because stored results fill the heaps of its nodes."
           runbook: docs/operate/troubleshooting.md#lockkeeperrefusesnewresults
       - alert: LockkeeperLowDisk
         expr: lockkeeper_free_bytes{resource="disk"} < 2 * lockkeeper_reserve_bytes

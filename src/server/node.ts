@@ -208,6 +208,7 @@ export class Node {
       onConnected: (peer) => {
         durableIndexGossip.onConnected(peer)
         proposals.onConnected(peer)
+        this.parts.scheduler.onConnected()
       },
       onDisconnected: (peer) => {
         replica.onDisconnected(peer)

@@ -71,7 +71,7 @@ function resultsWarning(reports: readonly Report[]): string[] {
   const { usedBytes = 0, quotaBytes = 0 } = (leaderOf(reports) ?? followerOf(reports))?.results ?? {}
   if (usedBytes <= quotaBytes * WARNING_SHARE) return []
   return [
-    `Stored results use ${formatBytes(usedBytes)} of their quota of ${formatBytes(quotaBytes)}. When it is full, no work of once or cron starts.`,
+    `Stored results use ${formatBytes(usedBytes)} of their quota of ${formatBytes(quotaBytes)}. When it is full, no work of once starts.`,
     '  Raise it with "lockkeeper results --set-quota".',
   ]
 }

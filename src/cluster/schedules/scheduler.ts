@@ -60,6 +60,13 @@ export class Scheduler {
     this.#turnSoon()
   }
 
+  /** A peer counts the time from when it applies the last entry. If that is old, the peer needs a new one. */
+  onConnected(): void {
+    const { replica } = this.#parts
+    if (this.#leadership !== undefined && replica.clusterNow() - replica.machine.at > CLOCK_ERROR_MS_MAX)
+      this.#leadership.loggedOffsetMs = NEVER
+  }
+
   onReceived(from: NodeId, item: WallClockItem): void {
     this.#clocks.onReceived(from, item)
     this.#turnSoon()
