@@ -292,7 +292,7 @@ describe('the time of the cluster (P7, faults 33, 34, 36, 39)', () => {
     const prev = { prevIndex: lastIndex, prevTerm: term }
     node.hears(2, { kind: 'append_entries', term: term + 1, ...prev, entries, commit, round: 0 })
     await node.clock.turn()
-    assert.equal(node.machine.session(1)!.expiresAt, node.machine.at + 400, 'the next leader renews it')
+    assert.equal(node.machine.sessions.get(1)!.renewedAt, node.machine.at, 'the next leader renews it')
 
     node.sent.length = 0
     node.replica.onDisconnected(2)
