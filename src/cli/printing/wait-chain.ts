@@ -3,7 +3,7 @@ import type { ClaimInfo, NameInfo } from '../../client/index.js'
 /** A holder of a name, and what its session waits for. */
 export interface WaitingHolder {
   readonly holder: ClaimInfo
-  readonly waits: readonly Wait[]
+  readonly waits: readonly ChainWait[]
   /** Why `waits` is empty although it waits: those are shown at an earlier holder, or lead back to this one. */
   readonly repeated: { readonly text: string; readonly isCircle: boolean } | undefined
 }
@@ -24,7 +24,7 @@ interface QueuedRequests {
   count: number
 }
 
-interface Wait extends QueuedRequests {
+interface ChainWait extends QueuedRequests {
   readonly holders: readonly WaitingHolder[]
   /** Why `holders` is empty although the name is held. */
   readonly omission?: string
@@ -55,7 +55,7 @@ export function waitChain(state: NameInfo, names: readonly NameInfo[]): WaitingH
   const holdersOf = (
     { name, holders }: NameInfo,
     above: readonly number[],
-  ): Pick<Wait, 'holders' | 'omission'> => {
+  ): Pick<ChainWait, 'holders' | 'omission'> => {
     if (holders.length > 0 && above.length >= DEPTH_MAX)
       return { holders: [], omission: 'The chain goes on at this name.' }
     const shown = shownNames.get(name)
