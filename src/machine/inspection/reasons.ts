@@ -17,7 +17,7 @@ export type Obstacle = { readonly name: string } & (
 
 export type Blocker = Readonly<Pick<Claim, 'session' | 'since'>>
 
-export interface Wait {
+export interface ExplainedWait {
   /** The session that has asked, if one has. */
   readonly asker: SessionId | undefined
   /** This has the obstacle in the name that was asked for, or else those in the other names of the claim. It is never empty. */
@@ -40,7 +40,7 @@ export class Reasons {
    * Explains the first waiter of the name, or that of the session. If the session has none, it explains a new exclusive claim. Returns
    * undefined if nothing but the backlog is in the way.
    */
-  waitIn(name: string, asker?: SessionId): Wait | undefined {
+  waitIn(name: string, asker?: SessionId): ExplainedWait | undefined {
     const queue = this.#lifecycle.claims.queues.get(name)
     if (queue === undefined) return undefined
     const claim = asker === undefined ? this.#firstLive(queue.waiting) : this.#firstOf(queue.waiting, asker)

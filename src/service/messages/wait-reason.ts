@@ -1,4 +1,4 @@
-import type { Blocker, Obstacle, Wait } from '../../machine/inspection/reasons.js'
+import type { Blocker, ExplainedWait, Obstacle } from '../../machine/inspection/reasons.js'
 import type { ReadonlyMachine } from '../../machine/readonly-machine.js'
 import type { WaitReason } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 
@@ -15,7 +15,7 @@ const UNITS = [
 
 /** Says nothing about a name that the caller may not read. `now` is the cluster's clock. */
 export function waitReason(
-  { asker, obstacles, ownHold }: Wait,
+  { asker, obstacles, ownHold }: ExplainedWait,
   machine: ReadonlyMachine,
   now: number,
   isShown: (name: string) => boolean,
