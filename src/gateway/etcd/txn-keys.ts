@@ -1,7 +1,12 @@
-import { KEY_LIMITS, type KeyState, PRESENT, type QueueQuery } from '../../protocol/key-calls.js'
+import {
+  KEY_LIMITS,
+  type KeyState,
+  type KeysSnapshot,
+  PRESENT,
+  type QueueQuery,
+} from '../../protocol/key-calls.js'
 import { checkCompare, isTrueOf } from './compare.js'
 import { ETCD_ERRORS, notServed } from './etcd-error.js'
-import type { KeyCore } from './key-core.js'
 import { GATE, NO_LEASE, nameOf, textOf } from './key-names.js'
 import { checkRange, prefixQuery } from './range.js'
 import { type KeyReading, TxnKey } from './txn-key.js'
@@ -76,18 +81,20 @@ export class TxnKeys {
       this.assume([{ ...SOME_KEY, key: readings[0]!.id.key }])
       return true
     }
-    const isUsual =
-      this.hasWrites && readings.length > claims.length && claims.every(({ hasGuess }) => hasGuess)
+    const isUsual = this.hasWrites && this.mayHaveHiddenReadings && claims.every(({ hasGuess }) => hasGuess)
     if (isUsual) this.assume([])
     return isUsual
   }
 
-  /** A role need not cover both readings of a key. Drops those that the client may not see, and guesses the others. */
-  async dropHiddenReadings(core: KeyCore): Promise<void> {
+  /** A role need not cover both readings of a key, so a read must then omit those that the client may not see. */
+  get mayHaveHiddenReadings(): boolean {
+    return this.readings.length > this.claims.length
+  }
+
+  /** Takes the states from a read of all readings, and drops those that it has omitted. */
+  assumeVisible({ keys, omitted }: KeysSnapshot): void {
     const { readings, claims } = this
-    if (readings.length === claims.length) return
-    const query = { keys: readings.map(({ id }) => id), queues: [], omitsRefused: true }
-    const { keys, omitted = [] } = await core.call('readKeys', { ...query, isConfirmed: false })
+    if (omitted === undefined) return this.assume(keys)
     this.assume(
       keys,
       readings.filter((_, k) => !omitted.includes(k)),

@@ -71,7 +71,6 @@ export async function txn(
     if (response !== undefined) return response
     keys = new TxnKeys(request)
   }
-  await keys.dropHiddenReadings(core)
   return await new TxnEvaluation(core, request, keys).run(meansQueueKeys, isTried)
 }
 
@@ -115,8 +114,9 @@ class TxnEvaluation {
 
   /** `isCounted`: an attempt has counted toward the user's rate. */
   async run(meansQueueKeys: boolean, isCounted: boolean): Promise<EtcdTxnResponse> {
-    const { hasWrites, claims } = this.#keys
-    if (!hasWrites) await this.#read(true)
+    const { hasWrites, claims, mayHaveHiddenReadings } = this.#keys
+    if (!hasWrites) await this.#read(true, mayHaveHiddenReadings)
+    else if (mayHaveHiddenReadings) await this.#guessVisible()
     else if (claims.some(({ hasGuess }) => !hasGuess)) await this.#read(false)
     for (let swaps = 0; swaps < SWAPS_MAX;) {
       const plan = !meansQueueKeys && this.#isAmbiguous() ? TWO_LOCKS : this.#plan()
@@ -133,14 +133,22 @@ class TxnEvaluation {
     throw ETCD_ERRORS.tooManyRequests
   }
 
-  async #read(isConfirmed: boolean): Promise<void> {
+  /** It reads no queue, because a contender that only writes needs no permission for that. */
+  async #guessVisible(): Promise<void> {
+    const keys = this.#keys.readings.map(({ id }) => id)
+    const query = { keys, queues: [], omitsRefused: true, isConfirmed: false }
+    this.#keys.assumeVisible(await this.#core.call('readKeys', query))
+  }
+
+  async #read(isConfirmed: boolean, omitsRefused = false): Promise<void> {
     const { readings, gates, prefixes, queues } = this.#keys
     const keys = readings.map(({ id }) => id)
-    const snapshot = await this.#core.call('readKeys', { keys, queues, isConfirmed })
-    this.#keys.assume(snapshot.keys)
+    const snapshot = await this.#core.call('readKeys', { keys, queues, isConfirmed, omitsRefused })
+    this.#keys.assumeVisible(snapshot)
     for (const [k, gate] of gates.entries())
       gate.found = gateOf(gate.id!.name, snapshot.queues[prefixes.size + k]!)
-    this.#confirmed = isConfirmed ? snapshot : undefined
+    const isComplete = this.#keys.readings.length === snapshot.keys.length
+    this.#confirmed = isConfirmed && isComplete ? snapshot : undefined
   }
 
   /** A recipe that finds its key takes it for its place in the queue, so it must not be shown another lock instead. */

@@ -432,6 +432,7 @@ it('the etcd adapter applies roles and quotas, and keeps each lease for its user
   assert.equal(await watches.next(), '0 created')
   assert.equal((await ben.create('orders/42', his)).succeeded, true)
   assert.equal(await watches.next(), '0 PUT orders/42')
+  assert.deepEqual(keysOf(await ann.range({ key: 'orders/42' })), ['orders/42'])
   watches.create({ key: 'payroll/42' })
   assert.match(await watches.next(), /^-1 created canceled .*permission denied/)
   const reads = ['orders/42', 'payroll/42'].map((key) => operation('range', { key }))

@@ -16,6 +16,8 @@ const CONTENDERS = { key: 'door/', rangeEnd: 'door0', sortTarget: wire.EtcdSortT
 
 const READS: Record<string, (core: KeyCore) => Promise<unknown>> = {
   'a Range of a key': (core) => range(core, message(wire.EtcdRangeRequest, KEY)),
+  'a Range of a key that ends like a lease': (core) =>
+    range(core, message(wire.EtcdRangeRequest, { key: 'door/2a' })),
   'a Range of a prefix': (core) => range(core, message(wire.EtcdRangeRequest, CONTENDERS)),
   'a Txn whose chosen branch only reads': (core) =>
     txn(core, {
@@ -33,7 +35,7 @@ function coreOf(node: HandDrivenNode): KeyCore {
   return { label: '', call: (method, request) => served.call(method, request) } as KeyCore
 }
 
-it('a mutex of etcd takes one call to the core for its acquire, and one for its release', async () => {
+it('a mutex of etcd takes one call to the core to acquire, one to read its key, and one to release', async () => {
   const cluster = await HandDrivenCluster.start(3)
   const leader = await cluster.leader()
   const served = coreOf(leader)
@@ -48,8 +50,9 @@ it('a mutex of etcd takes one call to the core for its acquire, and one for its 
   const compares = [message(wire.EtcdCompare, { key, target: wire.EtcdCompared.CREATE })]
   const success = [operation('put', { key, lease: '42' }), operation('range', { ...CONTENDERS, limit: '1' })]
   assert.ok((await txn(core, { compares, success, failure: [operation('range', { key })] })).succeeded)
+  assert.equal((await range(core, message(wire.EtcdRangeRequest, { key }))).count, 1)
   assert.equal((await deleteRange(core, message(wire.EtcdDeleteRequest, { key }))).deleted, 1)
-  assert.deepEqual(calls, ['swap', 'swap'])
+  assert.deepEqual(calls, ['swap', 'readKeys', 'swap'])
 })
 
 describe('the etcd adapter of a node that is cut off, and has missed a release (P9)', () => {
