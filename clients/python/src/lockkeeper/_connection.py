@@ -20,6 +20,8 @@ OPEN, MESSAGE, END, RESUME = 1, 2, 3, 4
 _HEADER = struct.Struct(">IBI")
 _PAYLOAD_BYTES_MAX = 64 << 20
 _READ_BYTES = 64 << 10
+# A frame of this size gets no further request.
+_MERGED_BYTES = 64 << 10
 _PREFACE = b"LOCKKEEPER/1\r\n\r\n"
 _TLS_ALERT = b"\x15\x03"
 _CERT_HAS_EXPIRED = 10  # OpenSSL has this code for a failed verification.
@@ -66,6 +68,8 @@ class Connection(asyncio.BufferedProtocol):
         self._buffer = memoryview(bytearray(_READ_BYTES))  # Without it, each read would map and unmap memory.
         self._input = bytearray()
         self._output = bytearray()
+        self._merged = (0, 0, 0)
+        """The call of the last merged frame, and where that frame begins and ends in the output."""
         self._preface: asyncio.Future[bytes] = asyncio.get_running_loop().create_future()
         self._numbers = itertools.count(1)
         self._end: LockkeeperError | None = None
@@ -110,6 +114,20 @@ class Connection(asyncio.BufferedProtocol):
 
     def send(self, kind: int, number: int, payload: bytes) -> None:
         self._write(_HEADER.pack(len(payload), kind, number) + payload)
+
+    def merge(self, number: int, payload: bytes) -> None:
+        """Adds a message to the last frame if it can, so that the requests of a turn share what a frame costs a node.
+
+        Protobuf reads two messages in a row as one that has the repeated fields of both.
+        """
+        call, start, end = self._merged
+        if call == number and end == len(self._output) and end - start < _MERGED_BYTES:
+            self._output += payload
+            _HEADER.pack_into(self._output, start, len(self._output) - start - _HEADER.size, MESSAGE, number)
+        else:
+            start = len(self._output)
+            self.send(MESSAGE, number, payload)
+        self._merged = (number, start, len(self._output))
 
     def close(self, cause: LockkeeperError | None = None) -> None:
         if self._end:
@@ -172,12 +190,15 @@ class Connection(asyncio.BufferedProtocol):
     def _write(self, data: bytes) -> None:
         """Only the running loop touches the socket. So nothing that a forked child finalizes can write to it."""
         if not self._output and not self._end:
-            self._preface.get_loop().call_soon(self._flush)
+            # An acquire is a task, which begins one turn after the releases that were asked for together with it.
+            loop = self._preface.get_loop()
+            loop.call_soon(loop.call_soon, self._flush)
         self._output += data
 
     def _flush(self) -> None:
         if not self._end:
             self._transport.write(bytes(self._output))
+        self._merged = (0, 0, 0)
         self._output.clear()
 
 

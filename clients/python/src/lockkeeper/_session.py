@@ -10,7 +10,7 @@ from ._attach import stay_attached
 from ._background import worker
 from ._claim import Claim
 from ._closing import Closing
-from ._connection import MESSAGE, Connection
+from ._connection import Connection
 from ._errors import (
     SESSION_OVER,
     TRANSIENT,
@@ -241,7 +241,7 @@ class Session:
     def _send(self, message: wire.NumberedRequest) -> None:
         if link := self.link:
             link.silent_since = link.silent_since or now()
-            link.call.send(MESSAGE, wire.AttachRequest(requests=[message]).SerializeToString())
+            link.call.connection.merge(link.call.number, wire.AttachRequest(requests=[message]).SerializeToString())
 
     def _send_own(self, link: Link, message: wire.NumberedRequest) -> None:
         message.seq = self._own_seq = self._own_seq + 1
