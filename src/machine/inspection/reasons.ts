@@ -5,7 +5,7 @@ import type { ClaimLifecycle } from '../claims/claim-lifecycle.js'
 import { isCompatible } from '../claims/grant-rule.js'
 import type { SessionId } from '../commands/command.js'
 import { type Claim, isBefore, type Queue } from '../names/queues.js'
-import { type KeyRecord, recordOf } from '../once/released-keys.js'
+import { type KeyRecord, recordOf } from '../once/key-record.js'
 
 /** What keeps a claim out of one of its names. Times are cluster times. */
 export type Obstacle = { readonly name: string } & (

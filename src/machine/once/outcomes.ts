@@ -10,8 +10,9 @@ import type { Queue } from '../names/queues.js'
 import { bytesBeyondMarker } from '../names/result-quota.js'
 import { finishRun } from '../schedules/run-ends.js'
 import { isOver, type Session } from '../sessions/sessions.js'
+import { dropExcusedMarker, recordOf } from './key-record.js'
 import { keepResult, type NewRecord, store, unlessDropped } from './records.js'
-import { dropExcusedMarker, markOf, recordOf } from './released-keys.js'
+import { markOf } from './released-keys.js'
 import { checkNoSchedule } from './runs.js'
 
 const RECORDED: CommandReply = { kind: 'done', count: 1 }

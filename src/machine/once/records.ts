@@ -14,7 +14,7 @@ import type { Rules } from '../rules.js'
 import { resultForOldHost } from '../schedules/old-hosts.js'
 import type { Schedules } from '../schedules/schedules.js'
 import type { Sessions } from '../sessions/sessions.js'
-import { type KeyLifecycle, recordOf } from './released-keys.js'
+import { type KeyLifecycle, recordOf } from './key-record.js'
 
 /** What these functions need of `ClaimLifecycle`. */
 interface RecordState extends KeyLifecycle {

@@ -1,17 +1,16 @@
 /**
  * Up to release 0.9.0, clients kept the record of strict work in names next to its key. Nodes refuse new claims on those names, but old
- * logs and backups bring them back, so they cannot be converted once. Every look at a key goes through this file instead.
+ * logs and backups bring them back, so they cannot be converted once. `key-record.ts` reads them through this file instead.
  *
  * - `KEY#running`, the mark, is held during the work, and stays in cooldown if its host is lost.
  * - `KEY#settled` has the result that an operator has given, or that of work which was allowed to run again.
  * - `KEY#not-done-T` has a result if the work that has left `(unknown)` with the token T has done nothing.
  */
-import { KEY_SUFFIXES, MARKERS } from '../../protocol/schema/work-keys.js'
+import { KEY_SUFFIXES } from '../../protocol/schema/work-keys.js'
 import { isDue } from '../backlog/leftovers.js'
 import type { Claims } from '../claims/claims.js'
-import type { WorkRules } from '../claims/grant-rule.js'
-import type { Acquire, SessionId, Token } from '../commands/command.js'
-import type { NameAttribute, Queue } from '../names/queues.js'
+import type { Acquire, SessionId } from '../commands/command.js'
+import type { Queue } from '../names/queues.js'
 import type { StoredResultRecord } from '../records/generated.js'
 
 /** It keeps a key of the user from being taken for the name of a settlement. */
@@ -21,55 +20,20 @@ const ABOUT = new RegExp(`${KEY_SUFFIXES.about}\\d+-[^#]*$`)
 export const RETAKE_PRIORITY = 255
 
 /** What these functions need of `ClaimLifecycle`. */
-export interface KeyLifecycle {
+export interface KeyNames {
   readonly at: number
-  readonly rules: WorkRules
   readonly claims: Claims
-  endAttribute(attribute: NameAttribute): void
-}
-
-/** What is known of the work for a key. */
-export interface KeyRecord {
-  readonly token: Token
-  readonly data: string
-  readonly run: number
-  /** The outcome is unknown, and the host of the work may still record it. */
-  readonly awaitsHost: boolean
-}
-
-const MARKED: KeyRecord = { token: 0, data: MARKERS.unknown, run: 0, awaitsHost: true }
-
-/** Returns undefined if the key is free or held. */
-export function recordOf(lifecycle: KeyLifecycle, key: string, priority = 0): KeyRecord | undefined {
-  const queue = lifecycle.claims.queues.get(key)
-  const own = queue?.storedResult
-  const isDecided = queue?.granted.first !== undefined || (own !== undefined && own.data !== MARKERS.unknown)
-  if (isDecided || !lifecycle.rules.recordsWork) return own && toKeyRecord(own)
-  const settled = settlementIn(lifecycle, key + KEY_SUFFIXES.settled)
-  if (settled !== undefined) return toKeyRecord(settled)
-  if (own !== undefined) return isExcused(lifecycle, own) ? undefined : toKeyRecord(own)
-  return priority !== RETAKE_PRIORITY && markOf(lifecycle, key) !== undefined ? MARKED : undefined
-}
-
-/** Deletes an `(unknown)` that was settled as not done. It must precede whatever may grant the key or store a result for it. */
-export function dropExcusedMarker(lifecycle: KeyLifecycle, key: string): void {
-  const own = lifecycle.claims.queues.get(key)?.storedResult
-  if (own !== undefined && recordOf(lifecycle, key) === undefined) lifecycle.endAttribute(own)
 }
 
 /** Returns the queue of the key's mark, if that is held or in cooldown. */
-export function markOf({ claims, at }: KeyLifecycle, key: string): Queue | undefined {
+export function markOf({ claims, at }: KeyNames, key: string): Queue | undefined {
   const mark = claims.queues.get(key + KEY_SUFFIXES.running)
   const isInCooldown = mark?.cooldown !== undefined && !isDue(mark.cooldown, at)
   return isInCooldown || mark?.granted.first !== undefined ? mark : undefined
 }
 
 /** True if a client tries to take the mark of a key that it has lost. It may not know that yet, and would begin the work. */
-export function isLateMark(
-  { claims }: KeyLifecycle,
-  session: SessionId,
-  { names, options }: Acquire,
-): boolean {
+export function isLateMark({ claims }: KeyNames, session: SessionId, { names, options }: Acquire): boolean {
   const mark = names[0]!
   if (options.fingerprint !== undefined || !mark.endsWith(KEY_SUFFIXES.running)) return false
   const key = claims.queues.get(mark.slice(0, -KEY_SUFFIXES.running.length))
@@ -83,16 +47,22 @@ export function belongsToOtherKey({ name, fingerprint }: StoredResultRecord): bo
   return fingerprint === SETTLEMENT_FINGERPRINT || ABOUT.test(name)
 }
 
-function isExcused(lifecycle: KeyLifecycle, { name, token }: StoredResultRecord): boolean {
+/** True if the mark makes the outcome of the key unknown for a claim of this priority. */
+export function isMarked(lifecycle: KeyNames, key: string, priority: number): boolean {
+  return priority !== RETAKE_PRIORITY && markOf(lifecycle, key) !== undefined
+}
+
+export function settlementOf(lifecycle: KeyNames, key: string): StoredResultRecord | undefined {
+  return settlementIn(lifecycle, key + KEY_SUFFIXES.settled)
+}
+
+/** True if this `(unknown)` was settled as not done. */
+export function isExcused(lifecycle: KeyNames, { name, token }: StoredResultRecord): boolean {
   const isSettled = settlementIn(lifecycle, name + KEY_SUFFIXES.notDone + token) !== undefined
   return isSettled && markOf(lifecycle, name) === undefined
 }
 
-function settlementIn({ claims, at }: KeyLifecycle, name: string): StoredResultRecord | undefined {
+function settlementIn({ claims, at }: KeyNames, name: string): StoredResultRecord | undefined {
   const result = claims.queues.get(name)?.storedResult
   return result?.fingerprint === SETTLEMENT_FINGERPRINT && !isDue(result, at) ? result : undefined
-}
-
-function toKeyRecord({ token, data, run }: StoredResultRecord): KeyRecord {
-  return { token, data, run, awaitsHost: run !== 0 && data === MARKERS.unknown }
 }

@@ -7,8 +7,9 @@ import { reservationOf } from '../held-bytes.js'
 import type { Claim } from '../names/queues.js'
 import { holdBackOldHost } from '../schedules/old-hosts.js'
 import type { Session } from '../sessions/sessions.js'
+import { dropExcusedMarker } from './key-record.js'
 import { storedAnswer } from './records.js'
-import { dropExcusedMarker, isLateMark } from './released-keys.js'
+import { isLateMark } from './released-keys.js'
 
 /** The reply to an acquire that needs no room, because the record of a key decides it. */
 export function replyByRecord(
