@@ -1,10 +1,10 @@
 import { type Command, Option } from 'commander'
+import type { SavedBackup } from '../backups/backup-file.js'
 import { addressesOf, connectOption, type JsonFlag, jsonOption } from '../options.js'
 import { duration, wholeNumber } from '../parsers.js'
 import { exitCodesOfConnecting } from '../printing/help.js'
 import { print, printError } from '../printing/print.js'
-import type { SavedBackup } from '../running/backup-file.js'
-import { onEndSignal } from '../running/signals.js'
+import { onEndSignal } from '../process/signals.js'
 
 const HELP = `
 Examples:
@@ -66,8 +66,8 @@ export function addBackup(program: Command): void {
     .addOption(connectOption())
     .addHelpText('after', HELP)
     .action(async (file: string, { json = false, every, keep, data }: BackupFlags, self: Command) => {
-      const { saveBackup, saveDiskBackup } = await import('../running/backup-file.js')
-      const { saveOnce, saveRegularly } = await import('../running/backup-schedule.js')
+      const { saveBackup, saveDiskBackup } = await import('../backups/backup-file.js')
+      const { saveOnce, saveRegularly } = await import('../backups/backup-schedule.js')
       const report = (written: string, backup: SavedBackup): void => {
         const text = json ? JSON.stringify(backupJson(written, backup)) : backupText(written, backup)
         if (backup.isOnStdout) process.stderr.write(`${text}\n`)

@@ -5,7 +5,7 @@ import { parseAddress } from '../../platform/net/address.js'
 import { logLevelOption } from '../options.js'
 import { wholeNumber } from '../parsers.js'
 import { exitCodes } from '../printing/help.js'
-import { ADMIN_PORT_OFFSET } from '../running/dev-ports.js'
+import { ADMIN_PORT_OFFSET } from '../serving/dev-ports.js'
 
 const HELP = `
 Examples:
@@ -56,7 +56,7 @@ export function addDev(program: Command): void {
     .addOption(logLevelOption('warn'))
     .addHelpText('after', HELP)
     .action(async ({ host, port, data, temporary, tokensFromClock, logLevel }: DevFlags) => {
-      const { runDevNode } = await import('../running/dev-node.js')
+      const { runDevNode } = await import('../serving/dev-node.js')
       await runDevNode({ host, port }, temporary ? undefined : data, logLevel, tokensFromClock)
     })
 }

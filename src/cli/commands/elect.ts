@@ -13,8 +13,8 @@ import {
 import { validData, validName } from '../parsers.js'
 import { exitCodesOfRunning } from '../printing/help.js'
 import { printEscaped } from '../printing/print.js'
-import { acquire } from '../running/acquire.js'
-import { withSession } from '../running/session.js'
+import { acquire } from '../sessions/acquire.js'
+import { withSession } from '../sessions/session.js'
 import {
   addSidecarOptions,
   assertEffective,

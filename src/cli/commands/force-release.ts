@@ -9,7 +9,7 @@ import { exitCodesOfConnecting } from '../printing/help.js'
 import { cooldownRemedy, unavailability } from '../printing/name.js'
 import { printError, printEscaped } from '../printing/print.js'
 import { withReaders } from '../reader.js'
-import { Interventions } from '../running/interventions.js'
+import { Interventions } from '../sessions/interventions.js'
 
 const HELP = `
 Examples:

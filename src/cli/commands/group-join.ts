@@ -5,8 +5,8 @@ import { validData, validName } from '../parsers.js'
 import { formatCount } from '../printing/count.js'
 import { exitCodesOfRunning } from '../printing/help.js'
 import { printEscaped } from '../printing/print.js'
-import { stayInGroup } from '../running/membership.js'
-import { withSession } from '../running/session.js'
+import { stayInGroup } from '../sessions/membership.js'
+import { withSession } from '../sessions/session.js'
 
 const HELP = `
 Examples:

@@ -21,8 +21,8 @@ import {
 } from '../options.js'
 import { duration, repeated, validName, wholeNumber } from '../parsers.js'
 import { exitCodesOfRunning } from '../printing/help.js'
-import { acquire, areTaken, statesOf } from '../running/acquire.js'
-import { type CliSession, withSession } from '../running/session.js'
+import { acquire, areTaken, statesOf } from '../sessions/acquire.js'
+import { type CliSession, withSession } from '../sessions/session.js'
 
 /** Options that a semaphore does not have. */
 const LOCK_ONLY = ['and', 'shared', 'steal', 'minHold', 'lockDelay']

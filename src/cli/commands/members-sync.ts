@@ -5,11 +5,11 @@ import { ConnectError } from '../../client/errors.js'
 import { Operator } from '../../client/reading/operator.js'
 import { ConfigError } from '../../platform/config/config-error.js'
 import { CliError, EXIT } from '../exit-codes.js'
+import { MemberSync, type SyncOutcome } from '../member-sync.js'
 import { configOption } from '../options.js'
 import { duration } from '../parsers.js'
 import { exitCodesOfConnecting } from '../printing/help.js'
 import { print, printError } from '../printing/print.js'
-import { MemberSync, type SyncOutcome } from '../running/member-sync.js'
 
 const POLL_MS = 500
 const REPLY_MS = 2_000

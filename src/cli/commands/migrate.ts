@@ -1,9 +1,9 @@
 import { join } from 'node:path'
 import type { Command } from 'commander'
+import { assertSound } from '../backups/sound-disk.js'
 import { CliError, EXIT } from '../exit-codes.js'
 import { exitCodes } from '../printing/help.js'
 import { print } from '../printing/print.js'
-import { assertSound } from '../running/sound-disk.js'
 import { verifiedText } from './verify.js'
 
 const HELP = `

@@ -22,9 +22,9 @@ import { duration, validLabel, validName, wholeNumber } from '../parsers.js'
 import { exitCodesOfRunning } from '../printing/help.js'
 import { printError } from '../printing/print.js'
 import { replacesFile } from '../printing/replaces-file.js'
-import { acquire } from '../running/acquire.js'
-import { type CliSession, withSession } from '../running/session.js'
-import { InterruptedError } from '../running/signals.js'
+import { InterruptedError } from '../process/signals.js'
+import { acquire } from '../sessions/acquire.js'
+import { type CliSession, withSession } from '../sessions/session.js'
 
 const DAY_MS = 24 * 60 * 60 * 1000
 /** Of the output as JSON; the rest of what the cluster stores of a result is for what surrounds it. */

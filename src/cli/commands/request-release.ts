@@ -4,7 +4,7 @@ import { validName } from '../parsers.js'
 import { formatCount } from '../printing/count.js'
 import { exitCodesOfConnecting } from '../printing/help.js'
 import { printEscaped } from '../printing/print.js'
-import { Interventions } from '../running/interventions.js'
+import { Interventions } from '../sessions/interventions.js'
 
 const HELP = `
 Examples:

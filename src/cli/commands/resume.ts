@@ -3,7 +3,7 @@ import { addressesOf, connectOption, type NoteFlag, noteOption } from '../option
 import { validName } from '../parsers.js'
 import { exitCodesOfConnecting } from '../printing/help.js'
 import { printEscaped } from '../printing/print.js'
-import { Interventions } from '../running/interventions.js'
+import { Interventions } from '../sessions/interventions.js'
 
 const HELP = `
 Examples:

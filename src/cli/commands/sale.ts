@@ -5,7 +5,7 @@ import { duration, wholeNumber } from '../parsers.js'
 import { exitCodes } from '../printing/help.js'
 import { print } from '../printing/print.js'
 import { conclusionOf, saleText } from '../printing/sale.js'
-import { onEndSignal } from '../running/signals.js'
+import { onEndSignal } from '../process/signals.js'
 import type { SaleOptions } from '../sale/sale.js'
 import { SALE_LIMITS } from '../sale/sale-limits.js'
 

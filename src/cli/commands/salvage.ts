@@ -1,11 +1,11 @@
 import type { Command } from 'commander'
 import type { NodeConfig } from '../../platform/config/config.js'
+import { assertSound } from '../backups/sound-disk.js'
 import { CliError, EXIT } from '../exit-codes.js'
 import { configOption, nodeOption } from '../options.js'
 import { exitCodes } from '../printing/help.js'
 import { keptText } from '../printing/kept.js'
 import { print, printError } from '../printing/print.js'
-import { assertSound } from '../running/sound-disk.js'
 
 const HELP = `
 Examples:
@@ -77,7 +77,7 @@ async function replaceDisk(config: NodeConfig): Promise<number> {
 async function saveBackup(config: NodeConfig, file: string): Promise<number> {
   const { diskBackup } = await import('../../cluster/recovery/disk-backup.js')
   const { withIntactPart } = await import('../../cluster/recovery/salvage.js')
-  const { saveTo } = await import('../running/backup-file.js')
+  const { saveTo } = await import('../backups/backup-file.js')
   const { header, isOnStdout } = await saveTo(file, (target) =>
     withIntactPart(config, (intact) => target.write(diskBackup(intact))),
   )

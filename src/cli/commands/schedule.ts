@@ -9,7 +9,7 @@ import { ScheduledCommand } from '../jobs/wrapper/scheduled-command.js'
 import { addJobOptions, addressesOf, connectOption, type HoldFlags, maxHoldOption } from '../options.js'
 import { duration, validName } from '../parsers.js'
 import { exitCodesOfRunning } from '../printing/help.js'
-import { withSession } from '../running/session.js'
+import { withSession } from '../sessions/session.js'
 
 const HELP = `
 Examples:

@@ -11,7 +11,7 @@ import { print, printError, printEscaped } from '../printing/print.js'
 import { scheduleForJson, schedulesText, scheduleText } from '../printing/schedules.js'
 import { commandFor } from '../printing/shell-word.js'
 import { collect, withReaders } from '../reader.js'
-import { Interventions } from '../running/interventions.js'
+import { Interventions } from '../sessions/interventions.js'
 
 const HELP = `
 Examples:

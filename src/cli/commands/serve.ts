@@ -57,7 +57,7 @@ export function addServe(program: Command): void {
           admin: config.admin,
           redis: config.redis && (config.listen?.redis ?? config.redis),
         })
-      const { runNode } = await import('../running/node.js')
+      const { runNode } = await import('../serving/node.js')
       await runNode(config, logLevel)
     })
 }

@@ -7,7 +7,7 @@ import { addressesOf, connectOption } from '../options.js'
 import { duration, validLabel, validName } from '../parsers.js'
 import { exitCodesOfConnecting } from '../printing/help.js'
 import { printEscaped } from '../printing/print.js'
-import { Interventions } from '../running/interventions.js'
+import { Interventions } from '../sessions/interventions.js'
 
 /** The rest of an intervention's note is for the verdict. */
 const NOTE_BYTES_MAX = 200

@@ -7,8 +7,8 @@ import { addressesOf, connectOption } from '../options.js'
 import { exitCodesOfConnecting } from '../printing/help.js'
 import { print } from '../printing/print.js'
 import { type TopScreen, topText } from '../printing/top.js'
+import { onEndSignal } from '../process/signals.js'
 import { withReaders } from '../reader.js'
-import { onEndSignal } from '../running/signals.js'
 import { askAll } from './status.js'
 
 const EVERY_MS = 1_000

@@ -1,11 +1,11 @@
 import type { Command } from 'commander'
 import type { VerifiedDisk } from '../../cluster/recovery/verify-disk.js'
 import { memberName } from '../../platform/member-id.js'
+import { assertSound } from '../backups/sound-disk.js'
 import { type JsonFlag, jsonOption } from '../options.js'
 import { formatCount } from '../printing/count.js'
 import { exitCodes } from '../printing/help.js'
 import { print } from '../printing/print.js'
-import { assertSound } from '../running/sound-disk.js'
 
 const HELP = `
 Examples:

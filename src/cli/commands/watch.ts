@@ -7,8 +7,8 @@ import { exitCodesOfConnecting } from '../printing/help.js'
 import { nameText } from '../printing/name.js'
 import { print, printError } from '../printing/print.js'
 import { printable } from '../printing/table.js'
+import { onEndSignal } from '../process/signals.js'
 import { withReaders } from '../reader.js'
-import { onEndSignal } from '../running/signals.js'
 
 const HELP = `
 Examples:

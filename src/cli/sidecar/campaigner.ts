@@ -7,8 +7,8 @@ import { systemClock } from '../../platform/clock.js'
 import { messageOf } from '../../platform/error-message.js'
 import { unconfirmedText } from '../jobs/wrapper/held-command.js'
 import { printInBackground } from '../printing/background.js'
-import { acquire } from '../running/acquire.js'
-import { type CliSession, openKeeper, quietnessOf, type SessionRequest } from '../running/session.js'
+import { acquire } from '../sessions/acquire.js'
+import { type CliSession, openKeeper, quietnessOf, type SessionRequest } from '../sessions/session.js'
 import type { ElectFlags } from './options.js'
 
 /** A failed connection has taken its time, and the sidecar should be back as soon as the cluster is. */

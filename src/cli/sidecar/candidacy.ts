@@ -9,7 +9,7 @@
  * Between two terms, an `--on-lost` that has failed is repeated. That holds up only the next `--on-elected`, and the exit.
  */
 import { EXIT, exitCodeOfSignal } from '../exit-codes.js'
-import type { EndSignal } from '../running/signals.js'
+import type { EndSignal } from '../process/signals.js'
 
 const PAUSE_FIRST_MS = 1_000
 const PAUSE_MS_MAX = 30_000

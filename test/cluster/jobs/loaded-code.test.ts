@@ -43,7 +43,7 @@ describe('the code that a command loads', () => {
         builtins.filter((url) => /^node:http|undici/.test(url)),
         [],
       )
-      for (const single of ['jobs/wrapper/descriptors', 'running/terminal'])
+      for (const single of ['jobs/wrapper/descriptors', 'process/terminal'])
         assert.equal(sources.filter((source) => source.includes(single)).length, 1, single)
     })
 

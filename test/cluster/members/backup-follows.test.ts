@@ -2,8 +2,8 @@ import assert from 'node:assert/strict'
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
+import { saveRegularly } from '../../../src/cli/backups/backup-schedule.js'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
-import { saveRegularly } from '../../../src/cli/running/backup-schedule.js'
 import { eventually } from '../../support/harness/eventually.js'
 
 test('regular backups go on at a member whose address was not given', { timeout: 60_000 }, async (t) => {

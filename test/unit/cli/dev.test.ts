@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { devConfig } from '../../../src/cli/running/dev-node.js'
+import { devConfig } from '../../../src/cli/serving/dev-node.js'
 import { loadNodeConfig } from '../../../src/platform/config/config.js'
 
 describe('lockkeeper dev', () => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { MemberSync } from '../../../src/cli/running/member-sync.js'
+import { MemberSync } from '../../../src/cli/member-sync.js'
 import { UnreachableError } from '../../../src/client/errors.js'
 
 /** `state` has a word for each member: its id, and then d if it is down, b if it is behind, and l if it is a learner. */

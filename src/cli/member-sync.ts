@@ -1,9 +1,9 @@
-import { RefusedError, UnreachableError } from '../../client/errors.js'
-import type { LeaderView, Operator } from '../../client/reading/operator.js'
-import type { ConfiguredNode } from '../../platform/config/config.js'
-import { memberName, numberOf } from '../../platform/member-id.js'
-import { CliError, EXIT } from '../exit-codes.js'
-import { findMember } from '../members.js'
+import { RefusedError, UnreachableError } from '../client/errors.js'
+import type { LeaderView, Operator } from '../client/reading/operator.js'
+import type { ConfiguredNode } from '../platform/config/config.js'
+import { memberName, numberOf } from '../platform/member-id.js'
+import { CliError, EXIT } from './exit-codes.js'
+import { findMember } from './members.js'
 
 type ListedNode = Pick<ConfiguredNode, 'id' | 'peer' | 'client'>
 type SeenMember = LeaderView['members'][number]

@@ -5,7 +5,7 @@ import { systemClock } from '../../platform/clock.js'
 import { lostMarginMs } from '../jobs/wrapper/margin.js'
 import { type JobFlags, Supervisors } from '../jobs/wrapper/supervisors.js'
 import { flushMessages, printInBackground } from '../printing/background.js'
-import { SignalForwarder } from './signals.js'
+import { SignalForwarder } from '../process/signals.js'
 
 export interface SessionRequest extends JobFlags {
   readonly addresses: readonly string[]

@@ -8,10 +8,10 @@ import { runAndRepair, StoppedItselfError } from '../../server/repair-loop.js'
 import type { RunningNode } from '../../server/start-node.js'
 import { exitCodeOf } from '../errors.js'
 import { CliError, EXIT, exitCodeOfSignal } from '../exit-codes.js'
+import { type EndSignal, onEndSignal } from '../process/signals.js'
+import { writesToTerminal } from '../process/terminal.js'
 import { warnOfLoopbackNames } from './loopback-names.js'
-import { type EndSignal, onEndSignal } from './signals.js'
 import { reportToSystemd } from './systemd.js'
-import { writesToTerminal } from './terminal.js'
 
 /**
  * Runs the core of one node in this process, and its gateway in a child; resolves when a signal has stopped it and all is closed. A node that has lost acknowledged data
