@@ -29,7 +29,7 @@ const COMPARISONS = {
   redisClient: { services: ['lockkeeper-redis', 'redis'], workloads: ['256'] },
   distance: { services: WITH_ETCD, workloads: ['1-data-centres'] },
   failover: { services: [...WITH_ETCD, 'lockkeeper-etcd'], workloads: ['failover'], warmUpCycles: 1_000 },
-  slowDisks: { services: WITH_ETCD, workloads: ['slower-disks'] },
+  slowDisks: { services: WITH_ETCD, workloads: ['slowest-disks'] },
   idle: { services: WITH_ETCD, workloads: ['idle-1', 'idle-independent', 'idle-independent-1000'] },
 } satisfies Record<string, Partial<ComparisonOptions>>
 

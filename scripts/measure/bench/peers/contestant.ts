@@ -4,7 +4,7 @@ import { startAtDistance } from './distance.js'
 import type { Measurement } from './figures.js'
 import { type BenchTimes, RunningDriver } from './measure.js'
 import type { Deployment, LockService } from './system.js'
-import { WORKLOADS, type Workload } from './workloads.js'
+import { RENEWAL_MS, WORKLOADS, type Workload } from './workloads.js'
 
 /** New servers get this many times the cycles of a warm-up, from many workers: their JIT compilers take long. */
 const SERVER_WARM_UPS = 10
@@ -57,8 +57,10 @@ export class Contestant {
     // What another service has left in the page cache must not be written in this round.
     execFileSync('sync')
     const runUpMs = workload.newNodesAfter === undefined ? RUN_UP_MS : 0
+    // A session's first renewal is logged, so a round begins when every idle session has had it.
+    const settlingMs = workload.idleSessions ? 2 * RENEWAL_MS : 0
     const times = {
-      warmUpMs: hasOwnPace(workload) ? this.#options.warmUpMs : runUpMs,
+      warmUpMs: Math.max(settlingMs, hasOwnPace(workload) ? this.#options.warmUpMs : runUpMs),
       measuredMs: Math.max(this.#options.measuredMs, workload.measuredMsMin ?? 0),
     }
     let measurement = await this.#driver.measure(workload, times)

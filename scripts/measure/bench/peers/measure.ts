@@ -2,7 +2,6 @@ import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { createInterface } from 'node:readline'
 import { text } from 'node:stream/consumers'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { reaper } from '../../../../src/cli/local-cluster/reaper.js'
 import { Disk } from '../../../cluster/traced-disk.js'
 import type { LoadOptions } from '../load.js'
@@ -73,8 +72,6 @@ export class RunningDriver implements AsyncDisposable {
   async measure(workload: Workload, times: BenchTimes): Promise<Measurement> {
     const { servers } = this
     const pids = [this.#child.pid!, ...servers.map(({ pid }) => pid)]
-    // The disks become slow when every holder has renewed its session.
-    if (workload.syncMs) await sleep(2 * workload.spreadMs!)
     using _deadline = this.#killAfter(times.warmUpMs + times.measuredMs + SPARE_MS)
     const { rate = 0, cycle, workers, nameBytes = 0, resultBytes = 8 } = workload
     const round = [rate, times.warmUpMs, times.measuredMs, cycle, workers, nameBytes, resultBytes]

@@ -73,7 +73,7 @@ export interface WorkloadSteps {
 /** With fewer, a round has no 99th percentile. */
 const CYCLES_PER_ROUND_MIN = 100
 /** The clients of all services renew a session after about a third of its TTL. */
-const RENEWAL_MS = 3_333
+export const RENEWAL_MS = 3_333
 const ONE_WORKER = { cycle: 'own', workers: 1, clients: 1 } as const
 /** Linux counts CPU time in steps of 10 ms, and an idle node needs about one of them in a second. */
 const NO_WORKERS = { cycle: 'own', workers: 0, clients: 0, rate: 0, measuredMsMin: 15_000 } as const
