@@ -15,14 +15,16 @@ ${options.join('\n')}
 
 ## Commands
 
-${commandsOf(program, 'lockkeeper').join('\n')}
+${commandsOf(program).join('\n')}
 `
 }
 
-function commandsOf(parent: Command, prefix: string): string[] {
-  return parent.commands.flatMap((command) => {
-    const name = `${prefix} ${command.name()}`
-    return [itemOf(name, command.description()), ...commandsOf(command, name)]
+/** The help of a command describes its subcommands, so the page only names them. */
+function commandsOf(program: Command): string[] {
+  return program.commands.map((command) => {
+    const subcommands = command.commands.map((each) => `\`${each.name()}\``).join(', ')
+    const item = itemOf(`lockkeeper ${command.name()}`, command.description())
+    return subcommands === '' ? item : `${item} It has ${subcommands}.`
   })
 }
 
