@@ -32,6 +32,17 @@ describe('a newcomer with "lockkeeper dev"', () => {
     assert.match(await project.run(process.execPath, 'lock.mjs'), /^only me, with fencing token \d+\n$/)
   })
 
+  it('charges once and runs a schedule as the README shows it', async () => {
+    const heading = 'Charge a card once, and schedule a job'
+    const [{ code }] = blocksOf('README.md', { heading, language: 'js' })
+    project.write('jobs.mjs', code.replace('127.0.0.1:7101', client))
+    await using program = project.start([process.execPath, 'jobs.mjs'])
+    await program.line(/^receipt r-17$/)
+    await program.line(/^paying out$/)
+    const schedules = await project.run(process.execPath, MAIN, 'schedules', '--connect', client)
+    assert.match(schedules, /^payout .* shop-1/m)
+  })
+
   it('runs a command under a lock', async () => {
     const [{ code }] = blocksOf(GETTING_STARTED, { heading: 'Run a command under a lock' })
     const command = code.replace('npx lockkeeper', `"$0" "$1" --connect ${client}`)
