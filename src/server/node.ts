@@ -53,6 +53,7 @@ export class Node {
       this.parts.preferredLeader.start()
     } catch (error) {
       this.#stopGauges()
+      this.parts.scheduler.stop()
       await this.#stopWriting()
       throw error
     }
@@ -70,6 +71,8 @@ export class Node {
     if (led && replica.status.role !== 'leader') await servedClients.untilDrained(DRAIN_MS)
     // Tells the remaining clients to use another node.
     await api.stop()
+    // The new leader starts no run until every voter that is connected has told it the time.
+    this.parts.scheduler.stop()
     this.parts.unloggedRenewals.stop()
     proposals.stop()
     // Saves the next process from applying many entries again.
@@ -90,7 +93,6 @@ export class Node {
     this.#stopDirectoryCheck()
     this.#ports.heap.stop()
     this.parts.reserves.stop()
-    this.parts.scheduler.stop()
   }
 
   #replicaHandlers(): ReplicaHandlers {

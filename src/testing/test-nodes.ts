@@ -118,6 +118,12 @@ export class TestNodes {
     for (const [id, disk] of this.#disks) if (!this.#running.has(id)) await this.#start(id, disk)
   }
 
+  /** As at a SIGTERM. */
+  async stop(id: NodeId): Promise<void> {
+    await this.#running.get(id)?.node.stop()
+    this.kill(id)
+  }
+
   kill(id: NodeId): void {
     this.#running.get(id)?.process.kill()
     this.#running.delete(id)
