@@ -52,7 +52,7 @@ func (s *session) newHandle(r *request, g grant) *handle {
 		grantedAt: at, progressAt: at, maxHold: r.maxHold,
 		requested: make(chan struct{}),
 	}
-	l.ctx, l.cancel = context.WithCancelCause(context.WithoutCancel(r.values))
+	l.ctx, l.cancel = context.WithCancelCause(context.WithValue(context.WithoutCancel(r.values), underKey{}, &under{lock: l}))
 	if s.locks[l.token] = l; l.older != nil {
 		l.older.newer = l
 	}

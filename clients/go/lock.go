@@ -125,11 +125,44 @@ func (l *Lock) releaseIfHeld() *request {
 
 // bind returns a context for work that ends with ctx, and with the lock. Call the function when the work has returned.
 func (l *Lock) bind(ctx context.Context) (context.Context, func()) {
-	bound, cancel := context.WithCancelCause(ctx)
+	bound, cancel := context.WithCancelCause(context.WithValue(ctx, underKey{}, &under{l.handle, locksOf(ctx)}))
 	stop := context.AfterFunc(l.ctx, func() { cancel(context.Cause(l.ctx)) })
 	return bound, func() {
 		l.isWorking.Store(false)
 		stop()
 		cancel(errReleased)
 	}
+}
+
+// under lists the locks with which a context ends, innermost first.
+type under struct {
+	lock  *handle
+	outer *under
+}
+
+type underKey struct{}
+
+func locksOf(ctx context.Context) *under {
+	locks, _ := ctx.Value(underKey{}).(*under)
+	return locks
+}
+
+// withOnlyLosses returns a context that has the values of ctx, and is cancelled with it only once a lock of ctx is lost.
+// The cause of ctx would not tell that if its caller has hung up first. Call the function when the work has returned.
+func withOnlyLosses(ctx context.Context) (context.Context, func()) {
+	detached, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
+	for each := locksOf(ctx); each != nil; each = each.outer {
+		held := each.lock.ctx
+		stop := context.AfterFunc(held, func() {
+			if loss := context.Cause(held); errors.Is(loss, ErrLost) {
+				select {
+				case <-ctx.Done(): // This never comes if the program itself has detached ctx from the lock.
+					cancel(loss)
+				case <-detached.Done():
+				}
+			}
+		})
+		context.AfterFunc(detached, func() { stop() })
+	}
+	return detached, func() { cancel(errReleased) }
 }

@@ -46,7 +46,8 @@ type OnceOptions struct {
 // work. If this call ran it, the result is returned along with that error.
 //
 // The context limits the wait. Work that has begun gets its values and its deadline, but only repeatable work is
-// cancelled with it: a caller that hangs up would otherwise make the key unknown.
+// cancelled with it: a caller that hangs up would otherwise make the key unknown. If it is the context of a lock, or of
+// work under one, the loss of that lock cancels any work.
 func Once[T any](ctx context.Context, k *Keeper, key string, options OnceOptions, work func(context.Context, *Lock) (T, error)) (T, error) {
 	var none T
 	options.LockDelay = cmp.Or(options.LockDelay, k.config.TTL)
@@ -67,9 +68,13 @@ func Once[T any](ctx context.Context, k *Keeper, key string, options OnceOptions
 	}()
 	outer := ctx
 	if !options.Repeatable {
-		var stop context.CancelFunc
-		outer, stop = withOnlyDeadline(ctx)
+		var stop func()
+		outer, stop = withOnlyLosses(ctx)
 		defer stop()
+		if deadline, hasDeadline := ctx.Deadline(); hasDeadline {
+			outer, stop = context.WithDeadline(outer, deadline)
+			defer stop()
+		}
 	}
 	working, end := t.lock.bind(outer)
 	defer end()
@@ -104,14 +109,6 @@ func Once[T any](ctx context.Context, k *Keeper, key string, options OnceOptions
 		return value, nil
 	}
 	return value, failure(Done, "the work for %q is done, but JSON can't be decoded into its result type", key)
-}
-
-// withOnlyDeadline returns a context that has the values and the deadline of ctx, and is not cancelled with it.
-func withOnlyDeadline(ctx context.Context) (context.Context, context.CancelFunc) {
-	if deadline, hasDeadline := ctx.Deadline(); hasDeadline {
-		return context.WithDeadline(context.WithoutCancel(ctx), deadline)
-	}
-	return context.WithoutCancel(ctx), func() {}
 }
 
 // withMaxHold adds a passed limit to err, because work often returns only the error of its context.

@@ -44,8 +44,8 @@ type Run struct {
 // Schedule calls work on one of all hosts with this schedule, at each time of Cron or once per period. It goes on through
 // outages and failed runs. It returns when ctx ends, the keeper is closed, or with [ErrInvalid], but not during a run.
 //
-// The context of the work ends with its lock. As in [Once], only repeatable work is also cancelled with ctx, so an
-// orderly stop lets any other run finish.
+// The context of the work ends with its lock, and with the loss of a lock of ctx. As in [Once], only repeatable work is
+// otherwise cancelled with ctx, so an orderly stop lets any other run finish.
 func (k *Keeper) Schedule(ctx context.Context, name string, options ScheduleOptions, work func(context.Context, Run) error) error {
 	if (options.Cron == "") == (options.Every == 0) {
 		return invalid("a schedule takes either Every, or Cron with an optional TimeZone")
@@ -109,7 +109,9 @@ var errPanicked = errors.New("the work has panicked")
 func (o offer) perform(ctx context.Context, run Run, work func(context.Context, Run) error) {
 	outer := ctx
 	if !o.options.Repeatable {
-		outer = context.WithoutCancel(ctx)
+		var stop func()
+		outer, stop = withOnlyLosses(ctx)
+		defer stop()
 	}
 	working, unbind := o.lock.bind(outer)
 	overrun := make(chan (<-chan bool), 1)

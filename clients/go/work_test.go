@@ -84,3 +84,72 @@ func TestStrictWorkKeepsTheValuesAndTheDeadlineOfItsCallerButIsNotCancelledWithI
 		expect(t, err, want)
 	}
 }
+
+func TestStrictWorkIsCancelledWhenALockAroundItIsLost(t *testing.T) {
+	node := locktest.Start(t)
+	keeper := node.Connect()
+	starts := map[string]func(context.Context, string, func(context.Context)){
+		"Once": func(ctx context.Context, name string, work func(context.Context)) {
+			lockkeeper.Once(ctx, keeper, name, lockkeeper.OnceOptions{TTL: time.Hour}, func(ctx context.Context, _ *lockkeeper.Lock) (int, error) {
+				work(ctx)
+				return 0, nil
+			})
+		},
+		"Schedule": func(ctx context.Context, name string, work func(context.Context)) {
+			keeper.Schedule(ctx, name, lockkeeper.ScheduleOptions{Every: time.Hour}, func(ctx context.Context, _ lockkeeper.Run) error {
+				work(ctx)
+				return nil
+			})
+		},
+	}
+	for call, start := range starts {
+		for _, shape := range []string{"the work's context", "the lock's context", "a second lock in between", "after a hang-up"} {
+			t.Run(call+", "+shape, func(t *testing.T) {
+				name, cause := t.Name(), errors.New("the work has not run")
+				caller, hangUp := context.WithCancel(t.Context())
+				defer hangUp()
+				work := func(ctx context.Context) {
+					if shape == "after a hang-up" {
+						hangUp()
+					}
+					node.Lose(name)
+					select {
+					case <-ctx.Done():
+					case <-time.After(10 * time.Second):
+					}
+					cause = context.Cause(ctx)
+				}
+				keeper.WithLock(caller, name, func(ctx context.Context, outer *lockkeeper.Lock) error {
+					switch shape {
+					case "the lock's context":
+						ctx = outer.Context()
+					case "a second lock in between":
+						return keeper.WithLock(ctx, name+"/second", func(ctx context.Context, _ *lockkeeper.Lock) error {
+							start(ctx, name+"/work", work)
+							return nil
+						})
+					}
+					start(ctx, name+"/work", work)
+					return nil
+				})
+				expect(t, cause, lockkeeper.ErrLost)
+			})
+		}
+	}
+}
+
+func TestStrictWorkOutlastsTheLossOfALockFromWhichItsCallerHasDetachedIt(t *testing.T) {
+	node := locktest.Start(t)
+	keeper := node.Connect()
+	keeper.WithLock(t.Context(), "a", func(ctx context.Context, _ *lockkeeper.Lock) error {
+		node.Lose("a")
+		<-ctx.Done()
+		options := lockkeeper.OnceOptions{TTL: time.Hour}
+		_, err := lockkeeper.Once(context.WithoutCancel(ctx), keeper, "refund", options, func(ctx context.Context, _ *lockkeeper.Lock) (int, error) {
+			time.Sleep(100 * time.Millisecond)
+			return 0, ctx.Err()
+		})
+		expect(t, err, nil)
+		return nil
+	})
+}
