@@ -119,6 +119,17 @@ def test_only_work_that_has_not_written_outlives_a_rollback(once, later, before,
     assert later() == found
 
 
+@pytest.mark.parametrize("ending", ["a commit", "an exception"])
+def test_work_that_leaves_its_effect_to_a_hook_of_the_commit_is_done_only_with_that(once, later, ending):
+    sent = []
+    with suppress(KeyError), transaction.atomic():
+        once(lambda: transaction.on_commit(lambda: sent.append(True)))
+        once(int, "without a hook")
+        ENDINGS[ending]()
+    assert (sent, later()) == (([True], "first") if ending == "a commit" else ([], "unknown"))
+    assert later("without a hook") == "first"
+
+
 def test_the_result_follows_the_database_in_which_the_work_has_written(once, later):
     lite = django.db.connections["lite"]
     lite.cursor().execute("create table if not exists written (n int)")

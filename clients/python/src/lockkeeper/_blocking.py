@@ -232,8 +232,8 @@ class Keeper:
         """Runs `work` unless it has been done for this key. All callers get its result, through JSON of at most 16 KiB.
 
         Work that has begun runs again only if it has raised `NotDoneError`. If it fails otherwise, or this caller is
-        lost or closed, others get `NoResultError`. If the work writes in a transaction of Django, its result is stored
-        after the commit, and a rollback counts as a failure of the work.
+        lost or closed, others get `NoResultError`. If the work writes in a transaction of Django, or calls its
+        `on_commit`, its result is stored after the commit, and a rollback counts as a failure of the work.
 
         Args:
             ttl: How long the result is stored, up to 31 days.

@@ -55,6 +55,7 @@ class Writes:
 
     def __init__(self, connections: list[Any]) -> None:
         self._counts = {each: _count(each) for each in connections}
+        self._hooks = {each: len(each.run_on_commit) for each in connections}
         self._sent: set[Any] = set()
 
     @contextmanager
@@ -66,6 +67,8 @@ class Writes:
 
     def are_pending_in(self, connection: Any) -> bool:
         """Without autocommit, the work may have begun the transaction, or may have committed it."""
+        if connection.in_atomic_block and len(connection.run_on_commit) > self._hooks.get(connection, 0):
+            return True  # A rollback drops a hook of `on_commit` as it drops a write.
         if not connection.in_atomic_block and not has_written(connection):
             return False
         if connection in self._sent or connection not in self._counts:
