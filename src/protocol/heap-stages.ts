@@ -13,6 +13,10 @@ export const MARGIN_BYTES_MAX = 32 * BYTES_PER_MIB
 const RESULTS_SHARE_MIN = 1 / 16
 /** A stored result takes this much besides its text, if its key, fingerprint and user have 40 characters together. */
 const RESULT_BYTES = 400
+/** A schedule takes this much once it has all the runs that it keeps, if their texts are short. */
+const SCHEDULE_BYTES = 6_000
+/** This many schedules have room however much results take. */
+const SCHEDULES_MIN = 1_000
 
 /** With less free memory, large sessions may not grow. */
 export function largeSessionThreshold(reserveBytes: number): number {
@@ -35,6 +39,14 @@ export function heapOf(reserveBytes: number): number {
 /** How much of the heap results can take in a node that holds nothing else. */
 export function roomForResults(reserveBytes: number): number {
   return Math.max(0, heapOf(reserveBytes) - IDLE_HEAP_BYTES - resultThreshold(reserveBytes))
+}
+
+/** How many schedules fit into the room that results leave. A record grows without a request, so each counts with its full size. */
+export function roomForSchedules(reserveBytes: number, resultHeapBytes: number): number {
+  return Math.max(
+    SCHEDULES_MIN,
+    Math.floor((roomForResults(reserveBytes) - resultHeapBytes) / SCHEDULE_BYTES),
+  )
 }
 
 /** Estimates the heap for `count` results that use `bytes` of their quota. */

@@ -2,7 +2,7 @@ import type { Command } from '../../machine/commands/command.js'
 import type { ReadonlyMachine } from '../../machine/readonly-machine.js'
 import { RefusalError } from '../../protocol/refusal.js'
 import { traitsOf } from '../../replica/command-traits/command-traits.js'
-import { LARGE_SESSION } from '../../replica/command-traits/growth.js'
+import { isNew, LARGE_SESSION } from '../../replica/command-traits/growth.js'
 import type { ReplyListener } from '../../replica/proposals/proposals.js'
 import type { ServiceContext } from '../service-context.js'
 import { finishesWork, takesNewKey, withinMemory } from './once-steps.js'
@@ -83,7 +83,17 @@ function shortageRefusal(
     return RefusalError.noRoom(
       `the work was not started because of ${resultShortage}. Send the same request again later`,
     )
+  const scheduleShortage = createsSchedule(command, machine) ? reserves.scheduleShortage : undefined
+  if (scheduleShortage !== undefined)
+    return RefusalError.noRoom(
+      `the schedule was not created because of ${scheduleShortage}. Send the same request again later`,
+    )
   return undefined
+}
+
+function createsSchedule(command: Command, machine: ReadonlyMachine): boolean {
+  if (command.op !== 'acquire' || command.offer === undefined) return false
+  return isNew(command, machine) && machine.schedules.get(command.names[0]!) === undefined
 }
 
 /** The machine does not know which node holds the feature level back. */

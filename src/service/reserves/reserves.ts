@@ -6,6 +6,7 @@ import {
   largeSessionThreshold,
   MARGIN_BYTES_MAX,
   resultThreshold,
+  roomForSchedules,
 } from '../../protocol/heap-stages.js'
 import type { LowItem, Resource, Transport } from '../../replica/ports/transport.js'
 import type { Replica } from '../../replica/replica.js'
@@ -146,6 +147,16 @@ export class Reserves {
     if (this.#low.memory.size === 0) return undefined
     const low = this.#lowNodes('memory', (item) => this.#isFullOfResults(item))
     return this.#hasMajorityWithout((id) => low.has(id)) ? undefined : describe(RESULTS, low)
+  }
+
+  /** Why this node accepts no new schedule. A record outlasts its hosts by a month, so records must never take the room of locks. */
+  get scheduleShortage(): string | undefined {
+    const { self, replica } = this.#parts
+    const { schedules, resultQuota } = replica.machine
+    const memory = this.#readings.get('memory')
+    if (memory === undefined || schedules.size < roomForSchedules(memory.reserveBytes, resultQuota.heldBytes))
+      return undefined
+    return `low memory for schedules on node ${self}, which has ${schedules.size}: retire some with "lockkeeper schedules forget", use once for jobs that do not recur, or start the nodes with a larger heap (--max-old-space-size)`
   }
 
   /** Like `shortage`, but of this node alone: half of its reserve of memory is used up too. */

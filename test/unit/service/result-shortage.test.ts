@@ -1,9 +1,15 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { Acquire, Command, CommandReply } from '../../../src/machine/commands/command.js'
-import { heapForResults, largeSessionThreshold, resultThreshold } from '../../../src/protocol/heap-stages.js'
+import {
+  heapForResults,
+  largeSessionThreshold,
+  resultThreshold,
+  roomForSchedules,
+} from '../../../src/protocol/heap-stages.js'
 import { submit } from '../../../src/service/admission/submit.js'
 import { acquire, options, release } from '../machine/commands.js'
+import { advance, offer } from '../machine/schedule-commands.js'
 import { type HandDrivenNode, open, RESERVE_BYTES } from '../replica/hand-driven.js'
 import { HandDrivenCluster } from '../replica/hand-driven-cluster.js'
 
@@ -173,4 +179,31 @@ describe('when locks fill the heap', () => {
       ]
       for (const other of others) assert.notEqual(refusalOf(other), undefined)
     })
+})
+
+describe('when schedules fill the room that results leave', () => {
+  for (const results of [0, MANY_RESULTS])
+    it(`only new schedules are refused, with ${results} results`, async (t) => {
+      const { node, claim, key, perform, refusalOf } = await withResults(results)
+      const host = (slot: number) => ({ session: 2, key: 2, slot, seq: 1 })
+      node.proposals.proposeAsLeader(advance(1, []), { isGone: false, onReply: () => undefined })
+      await perform()
+      await perform(offer(host(1), 'known'))
+      const { schedules, resultQuota } = node.machine
+      assert.equal(schedules.size, 1)
+      const room = roomForSchedules(RESERVE_BYTES, resultQuota.heldBytes)
+      assert.equal(room < roomForSchedules(RESERVE_BYTES, 0), results > 0)
+      let count = room - 1
+      t.mock.getter(schedules, 'size', () => count)
+      assert.equal(refusalOf(offer(host(2), 'last')), undefined)
+      count++
+      for (const chosen of [{}, { cron: '', timeZone: '', atLeastMs: 1_000 }])
+        assert.match(refusalOf(offer(host(3), 'new', chosen))!, /low memory for schedules.*schedules forget/)
+      for (const passing of [offer(host(4), 'known'), claim('plain'), key('new'), open(3)])
+        assert.equal(refusalOf(passing), undefined)
+    })
+
+  it('a thousand still have room, however much results take', () => {
+    assert.equal(roomForSchedules(RESERVE_BYTES, RESERVE_BYTES), 1_000)
+  })
 })
