@@ -1,6 +1,6 @@
 import { LEASE_FOREIGN } from '../../machine/commands/refusals.js'
 import type { ReadonlySession } from '../../machine/readonly-machine.js'
-import { lifetimeOf, ttlLeftMs } from '../../machine/sessions/renewals.js'
+import { isSteady } from '../../machine/sessions/renewals.js'
 import { isOver } from '../../machine/sessions/sessions.js'
 import {
   type GrantLeaseRequest,
@@ -21,6 +21,8 @@ import { checkTimeLeft } from './late-writes.js'
 const LEASE_ID = /^-?[1-9]\d{0,18}$/
 /** A client renews after a third of the TTL. If it is refused this share of the TTL later, it still has time for another node. */
 const SLOW_RENEWAL_SHARE = 0.45
+/** A steady lease has at least this share of its TTL left, because with less the leader logs its deadline. */
+const STEADY_SHARE_MIN = 1 / 2
 
 /** The calls for leases, by name. A lease is a session whose key only the nodes know, so they check whose it is. */
 export class Leases {
@@ -28,6 +30,8 @@ export class Leases {
   readonly #reads: StateReads
   readonly #sessions: AdapterSessions
   readonly #randomKey: () => number
+  /** The cluster time at which the last successful renewal through this node began. */
+  readonly #renewedAt = new WeakMap<ReadonlySession, number>()
 
   constructor(
     servedClients: ServedClients,
@@ -76,10 +80,19 @@ export class Leases {
         revision: replica.machine.revision,
         lease,
         ttlMs: session?.ttlMs ?? 0,
-        ttlLeftMs: session === undefined ? 0 : ttlLeftMs(lifetimeOf(session), replica.clusterNow())!,
+        ttlLeftMs: session === undefined ? 0 : this.#leftMsMin(session),
         keys: session === undefined ? [] : replica.machine.keys.ofSession(session.id, KEY_LIMITS.listedMax),
       })
     })
+
+  /** Only the leader knows the last renewal of a steady lease. A holder may plan its work by this time, so it must not be too long. */
+  #leftMsMin(session: ReadonlySession): number {
+    const now = this.#servedClients.context.replica.clusterNow()
+    if (!isSteady(session)) return Math.max(0, session.expiry.at - now)
+    const { ttlMs } = session
+    const silentMs = now - (this.#renewedAt.get(session) ?? Number.NEGATIVE_INFINITY)
+    return Math.floor(Math.max(ttlMs * STEADY_SHARE_MIN, ttlMs - Math.max(0, silentMs)))
+  }
 
   /** This node may not know the lease yet, or may still know an earlier one with the same id. */
   async #perform(
@@ -103,13 +116,17 @@ export class Leases {
 
   async #isPerformed(
     op: 'keepAlive' | 'closeSession',
-    { id, key }: ReadonlySession,
+    session: ReadonlySession,
     caller: Caller,
   ): Promise<boolean> {
+    const { id, key } = session
+    const beganAt = this.#servedClients.context.replica.clusterNow()
     const reply = await propose(this.#servedClients, caller, { op, session: id, key })
     // A client would take any other refusal for the end of its lease.
     if (reply.kind === 'refused' && reply.code === 'BUSY') throw RefusalError.of(reply)
-    return reply.kind !== 'refused'
+    if (reply.kind === 'refused') return false
+    if (op === 'keepAlive') this.#renewedAt.set(session, beganAt)
+    return true
   }
 
   #open(lease: LeaseId): ReadonlySession | undefined {

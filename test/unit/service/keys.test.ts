@@ -365,4 +365,16 @@ describe('a lease', () => {
       assert.equal((await served.call(method, { lease })).ttlMs, 0)
     assert.equal((await read(served)).modRevision, ABSENT)
   })
+
+  it('shows no more time than it has left after a renewal', async () => {
+    const served = await ServedNode.start()
+    await enqueue(served, lease)
+    for (const silentMs of [0, 1_000, 2_000, 4_000]) {
+      await served.call('renewLease', { lease })
+      await served.node.clock.pass(silentMs)
+      const { ttlLeftMs } = await served.call('getLease', { lease })
+      const tooShortMs = 5_000 - silentMs - ttlLeftMs
+      assert.ok(tooShortMs >= 0 && tooShortMs < 100, `${ttlLeftMs} ms after ${silentMs} ms`)
+    }
+  })
 })
