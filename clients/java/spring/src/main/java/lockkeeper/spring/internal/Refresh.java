@@ -17,6 +17,10 @@ import org.hibernate.bytecode.enhance.spi.LazyPropertyInitializer;
 import org.hibernate.engine.spi.EntityEntry;
 import org.hibernate.engine.spi.SessionImplementor;
 import org.hibernate.engine.spi.Status;
+import org.hibernate.event.spi.EventSource;
+import org.hibernate.event.spi.EventType;
+import org.hibernate.event.spi.PostLoadEvent;
+import org.hibernate.event.spi.PostLoadEventListener;
 import org.hibernate.persister.entity.EntityPersister;
 import org.hibernate.type.ComponentType;
 import org.hibernate.type.UserComponentType;
@@ -38,6 +42,11 @@ final class Refresh {
 
   /** Both sides have changed this column of the entity that is being merged. It may be null. */
   private String conflict;
+
+  /** The entity that is being merged has got a value from the database. */
+  private boolean hasNewValue;
+
+  private final List<EntityEntry> changed = new ArrayList<>();
 
   /** This is open while the refresh runs. */
   private Rows rows;
@@ -69,6 +78,26 @@ final class Refresh {
   /** Returns a column that both the program and somebody else have changed. */
   Optional<String> run() {
     if (entries.isEmpty()) return Optional.empty();
+    try {
+      return mergeAll();
+    } finally {
+      changed.forEach(this::callPostLoad);
+    }
+  }
+
+  /** An entity may derive other fields from its columns, and later write those back. */
+  private void callPostLoad(EntityEntry entry) {
+    var event = new PostLoadEvent((EventSource) session);
+    event.setEntity(entities.get(entry)).setId(entry.getId()).setPersister(entry.getPersister());
+    session
+        .getFactory()
+        .getEventEngine()
+        .getListenerRegistry()
+        .getEventListenerGroup(EventType.POST_LOAD)
+        .fireEventOnEachListener(event, PostLoadEventListener::onPostLoad);
+  }
+
+  private Optional<String> mergeAll() {
     return session.doReturningWork(
         connection -> {
           String found = null;
@@ -99,10 +128,12 @@ final class Refresh {
 
   private void merge(Columns mapped, EntityEntry entry, Object[] row) throws SQLException {
     conflict = null;
+    hasNewValue = false;
     var entity = entities.get(entry);
     var current = entry.getPersister().getValues(entity);
     var before = current.clone();
     set(entity, merge(mapped.parts, entry.getLoadedState(), current, row), before, current);
+    if (hasNewValue) changed.add(entry);
   }
 
   /** Changes both arrays, and returns the parts that are newer. */
@@ -125,6 +156,7 @@ final class Refresh {
     if (stored.matches(loaded[k])) return false;
     if (stored.isSame(loaded[k], current[k])) {
       current[k] = stored.value();
+      hasNewValue = true;
     } else if (!isNeverFlushed || !stored.matches(current[k])) {
       if (part.mapping().getAttributeMetadata().isUpdatable()) conflict = part.path();
       return false;
