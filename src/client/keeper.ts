@@ -398,7 +398,7 @@ export class Keeper implements AsyncDisposable {
    * Aborts the signals of all handles, and ends all waits and memberships. It frees no lock, permit or leadership that the program has not
    * released. It waits two seconds for those releases, except for the work from which it is called, and two for the cluster. What is still
    * held then is renewed while its scoped work runs, and otherwise for five minutes, but keeps no process running. It rejects only if an
-   * option is invalid.
+   * option is invalid. Only the options of the first call count, which after a signal is that of `releaseOnShutdown`.
    */
   close(options?: CloseOptions): Promise<void> {
     return this.#shutdown.close(options)

@@ -218,7 +218,7 @@ function nameOf(scope: unknown, key: string): string {
     return `${scope}/${createHash('sha256').update(key).digest('hex')}`
   throw new RefusedError(
     'INVALID',
-    `scope returned '${scope}'; return a string that identifies the authenticated user`,
+    `scope returned '${scope}', which has no id; return a string that identifies the authenticated user, or a constant that ends in a letter`,
   )
 }
 
