@@ -44,7 +44,9 @@ final class Turn extends Attempt {
     var kept = keeper.acquirer.keptLocks(false);
     var pending = kept == null ? null : kept.resultOf(key);
     if (pending == null) return null;
-    if (!pending.fingerprint.equals(request.getFingerprint())) {
+    // As in the cluster, a call without a fingerprint agrees with any other.
+    var given = request.getFingerprint();
+    if (!given.isEmpty() && !pending.fingerprint.isEmpty() && !given.equals(pending.fingerprint)) {
       throw new LockkeeperException(
           ErrorCode.CONFLICT,
           "this transaction has used the key " + Json.quote(key) + " with another fingerprint");

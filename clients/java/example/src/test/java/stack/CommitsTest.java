@@ -270,12 +270,15 @@ class CommitsTest {
         };
     Step conflicts =
         () -> {
-          var other = once("a").withFingerprint("other");
+          var other = once("b").withFingerprint("other");
           var error = assertThrows(LockkeeperException.class, () -> other.run(key -> ""));
           assertEquals(ErrorCode.CONFLICT, error.code());
         };
+    Step describes = () -> once("b").withFingerprint("first").run(key -> "paid");
+    Step agrees = () -> assertEquals("paid", once("a").withFingerprint("any").run(key -> ""));
     var inner = with(PROPAGATION_REQUIRES_NEW, pay("a"));
-    transaction(pay("a"), otherWaits, pay("a"), inner, conflicts).run();
+    transaction(pay("a"), otherWaits, pay("a"), inner, agrees, describes, pay("b"), conflicts)
+        .run();
     assertNull(waiting.getFirst().get());
     assertEquals(1001, Application.balance(id));
   }
