@@ -135,6 +135,19 @@ def test_the_thread_gets_its_kept_names_again_with_tokens_that_never_fall(keeper
     assert is_free([a, b, c])
 
 
+@pytest.mark.parametrize("more", [(), ("/new",)])
+@pytest.mark.parametrize("outlasts", [False, True])
+def test_the_minimum_hold_of_a_kept_name_outlasts_the_transaction(keeper, name, more, outlasts):
+    with transaction.atomic():
+        keeper.lock(name).release()
+        again = keeper.lock([name, *(name + each for each in more)], min_hold=HOUR)
+        if not outlasts:
+            again.release()
+    again.release()
+    until(lambda: not keeper.get(name).holders)
+    assert keeper.try_lock(name) is None
+
+
 def test_one_of_two_transactions_that_keep_locks_in_opposite_order_is_refused(keeper, name):
     both = threading.Barrier(2, timeout=60)
 

@@ -65,6 +65,8 @@ class Transaction:
             claim = core.share(own[names[0]].claim, names, max_hold).block()
         claim.fencing_token = max([claim.token, *(kept.fencing_token for kept in own.values())])
         self._locks.note_use(core, names, claim, use)
+        for kept in own.values() if use.min_hold else ():
+            kept.claim.free_at = max(kept.claim.free_at, kept.free_at)
         return claim
 
     def lock_any(self, core: Core, request: wire.AcquireAnyRequest, max_hold: float) -> list[Claim]:

@@ -56,6 +56,8 @@ class Claim:
         """The mode and the capacity."""
         self.owner, self.lock_delay_ms = wanted.owner, wanted.lock_delay_ms
         self.min_hold = wanted.min_hold_ms / 1000
+        self.free_at = 0.0
+        """The end of a later minimum hold, which the cluster learns only from the release."""
         self.hold: Hold | None = None
         self.max_hold = max_hold
         self.granted_at = self._progress_at = now()
@@ -266,11 +268,14 @@ class Claim:
             return None
         if self.hold and self.hold.shares:
             self.hold.shares -= 1
+            for other in self.hold.claims:
+                other.free_at = max(other.free_at, self.free_at)
             self.end("released", "it was released")
             self.session.close_if_drained()
             return None
-        self.release = release = self.release_with(wire.ReleaseRequest())
-        release.then(lambda: self._check_release(release.outcome))
+        cooldown_ms = max(0, math.ceil((self.free_at - now()) * 1000)) if self.free_at else 0
+        self.release = release = self.release_with(wire.ReleaseRequest(cooldown_ms=cooldown_ms))
+        release.then(lambda: self._check_release(release.outcome, cooldown_ms))
         return release
 
     def release_if_unused(self) -> Request | None:
@@ -283,9 +288,17 @@ class Claim:
         nothing.set_result(None)
         return nothing
 
-    def _check_release(self, outcome: wire.NumberedReply | LockkeeperError | None) -> None:
-        if isinstance(outcome, LockkeeperError) and outcome.code == "NOT_HELD":
+    def _check_release(self, outcome: wire.NumberedReply | LockkeeperError | None, cooldown_ms: int) -> None:
+        if not isinstance(outcome, LockkeeperError):
+            return
+        if outcome.code == "NOT_HELD":
             self._correct_to_lost(str(outcome))
+        elif cooldown_ms:  # The cluster has refused the cooldown, so the claim itself keeps others out for that time.
+            asyncio.get_running_loop().call_later(cooldown_ms / 1000, self._release_without_cooldown)
+
+    def _release_without_cooldown(self) -> None:
+        if not self.session.is_over():
+            self.release_with(wire.ReleaseRequest())
 
     def _correct_to_lost(self, reason: str) -> None:
         """The cluster has ended the claim before any release arrived."""
