@@ -19,7 +19,7 @@ end if;
 
 create table if not exists public.lockkeeper_fences (name text primary key, token bigint not null);
 
--- Supabase gives each new table to the callers of its API, who could then delete tokens.
+-- Older projects of Supabase give each new table to the callers of its API, who could then delete tokens.
 for api_role in select distinct rolname from pg_class, aclexplode(relacl) join pg_roles on pg_roles.oid = grantee
   where pg_class.oid = cast('public.lockkeeper_fences' as regclass) and rolname in ('anon', 'authenticated') and grantee <> relowner
 loop

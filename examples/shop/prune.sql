@@ -23,7 +23,7 @@ begin
     );
   end if;
 
-  -- Supabase gives each new table to the callers of its API. With a forged record, they could have all tokens deleted.
+  -- Older projects of Supabase give each new table to the callers of its API. With a forged record, they could have all tokens deleted.
   for api_role in select distinct rolname from pg_class, aclexplode(relacl) join pg_roles on pg_roles.oid = grantee
     where pg_class.oid = to_regclass('lockkeeper_prunings') and rolname in ('anon', 'authenticated') and grantee <> relowner
   loop

@@ -28,7 +28,7 @@ async function run(): Promise<number> {
     isSecure,
     ...(keepsRunning ? await defaultAddresses() : {}),
   })
-  // For the workers, and for the commands that are shown.
+  // The workers and the commands that are shown read this variable.
   process.env.LOCKKEEPER_TLS = cluster.tls
   let exitCode = 0
   try {

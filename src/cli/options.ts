@@ -9,7 +9,7 @@ import { duration, nodeNumber, validLabel, wholeNumber } from './parsers.js'
 
 /** Options that several commands have. */
 
-/** Those of cluster-configs/three.yaml. */
+/** These are the addresses of cluster-configs/three.yaml. */
 export const DEFAULT_ADDRESSES: readonly string[] = ['127.0.0.1:7101', '127.0.0.1:7102', '127.0.0.1:7103']
 /** With less, there is no time to stop the command when the lock is lost. */
 const TTL_MS_MIN = 1_000
@@ -28,7 +28,7 @@ function addresses(text: string): string[] {
   )
 }
 
-/** For the program: it applies to all commands. */
+/** This option belongs to the program, and applies to all commands. */
 export function defaultConnectOption(): Option {
   return new Option('--connect <addresses>', 'nodes, as host:port separated by commas')
     .argParser(addresses)
@@ -36,7 +36,7 @@ export function defaultConnectOption(): Option {
     .default(DEFAULT_ADDRESSES, DEFAULT_ADDRESSES.join(','))
 }
 
-/** For the program. What connects to nodes reads the environment variable. */
+/** This option belongs to the program. The code that connects to nodes reads the environment variable. */
 export function tlsOption(): Option {
   const description = 'directory with ca.crt, tls.crt and tls.key (default: $LOCKKEEPER_TLS, or no TLS)'
   return new Option('--tls <directory>', description).argParser((directory) => {
@@ -45,7 +45,7 @@ export function tlsOption(): Option {
   })
 }
 
-/** For the program, in the same way. */
+/** This option belongs to the program, as `tlsOption` does. */
 export function tokenFileOption(): Option {
   const description = 'file with a token, read for each connection (default: $LOCKKEEPER_AUTH_TOKEN_FILE)'
   return new Option('--token-file <file>', description).argParser((file) => {
@@ -68,14 +68,14 @@ export function nodeOption(): Option {
     .makeOptionMandatory()
 }
 
-/** For a command: it takes precedence over that of the program. */
+/** This option belongs to one command, and takes precedence over that of the program. */
 export function connectOption(): Option {
   const description =
     'nodes, as host:port separated by commas (default: $LOCKKEEPER_ADDRESSES, or nodes on this machine)'
   return new Option('--connect <addresses>', description).argParser(addresses)
 }
 
-/** Those of the command, or else of the nearest one above it that has any. */
+/** Returns the addresses of the command, or else of the nearest command above it that has any. */
 export function addressesOf(command: Command): string[] {
   return command.opts().connect ?? addressesOf(command.parent!)
 }

@@ -164,7 +164,7 @@ export function durationMs(option: string, duration: Duration): number {
 /** How long a name can be in cooldown, be suspended or have a stored result: 31 days. */
 export const KEPT_MS_MAX = 31 * 24 * 60 * 60 * 1000
 
-/** For a cooldown, a suspension or a stored result. Rounds up. @throws RefusedError `INVALID` unless it is from 1 ms to 31 days */
+/** Rounds up the time of a cooldown, a suspension or a stored result. @throws RefusedError `INVALID` unless it is from 1 ms to 31 days */
 export function toKeptMs(option: string, duration: Duration): number {
   const whole = toWholeMs(option, duration)
   if (whole > 0 && whole <= KEPT_MS_MAX) return whole
@@ -174,14 +174,14 @@ export function toKeptMs(option: string, duration: Duration): number {
 /** Timers and databases take 32 bits: about 24 days. */
 const TIMER_MS_MAX = 2 ** 31 - 1
 
-/** For a timeout. Rounds up. @throws RefusedError `INVALID` unless it is from 1 ms to 24 days */
+/** Rounds up a timeout. @throws RefusedError `INVALID` unless it is from 1 ms to 24 days */
 export function toTimerMs(option: string, duration: Duration): number {
   const whole = toWholeMs(option, duration)
   if (whole > 0 && whole <= TIMER_MS_MAX) return whole
   throw new RefusedError('INVALID', `${option} is ${duration}; give from 1 to ${TIMER_MS_MAX} milliseconds`)
 }
 
-/** For a required callback. @throws RefusedError `INVALID` */
+/** Checks a required callback. @throws RefusedError `INVALID` */
 export function assertFunction(option: string, value: unknown, example: string): void {
   if (typeof value !== 'function')
     throw new RefusedError('INVALID', `${option} is not a function; give one such as ${example}`)

@@ -7,7 +7,7 @@ const CHANGED_MAX = 1_024
 /** The same in characters: long keys with a common prefix take up to 20 µs each. */
 const CHANGED_LENGTH_MAX = 64 * CHANGED_MAX
 
-/** Of a B+ tree. Only the root can be empty. */
+/** This is a node of a B+ tree. Only the root can be empty. */
 interface KeyNode<K> {
   /** Ascending. With children, the lowest key of each: a bound that is no longer a key would keep its text in memory. */
   keys: K[]

@@ -11,7 +11,7 @@ export interface Deadline {
   /** Cluster time in ms. Written only by `Deadlines`. */
   at: number
   readonly kind: DeadlineKind
-  /** Of the session, of the claim that waits, or of the attribute of a name. */
+  /** This is the id of the session, of the claim that waits, or of the attribute of a name. */
   readonly id: number
   /** In the heap; -1 if it is in none. Written only by `Deadlines`. */
   index: number

@@ -14,7 +14,7 @@ export interface Expiry {
 
 /** The events and changes of one entry, in the order in which they take effect. */
 export class EntryEvents {
-  /** Of the newest change. */
+  /** The newest change has this revision. */
   revision = 0
   #events: MachineEvent[] = []
   #changes: NameChange[] = []

@@ -22,11 +22,11 @@ export const BYTES = {
   claim: 400,
   /** One for each name of a claim. */
   place: 64,
-  /** Of a claim that is more than a plain lock. */
+  /** A claim that is more than a plain lock takes this much more. */
   options: 150,
-  /** Of a claim that has a run. */
+  /** A claim that has a run takes this much more. */
   work: 80,
-  /** Of a claim that names an owner. */
+  /** A claim that names an owner takes this much more. */
   owner: 340,
   /** The bytes of a claim that is a key; a queue key takes `queueKey` more. */
   key: 70,
@@ -37,9 +37,9 @@ export const BYTES = {
   /** The bytes of the reply to `acquireAny` in a slot, and of each of its grants. */
   anyReply: 50,
   anyGrant: 64,
-  /** Of a claim on a semaphore. */
+  /** A claim on a semaphore takes this much more. */
   semaphore: 710,
-  /** For each permit of a claim, and of a grant that a slot stores: the grant may keep the numbers after the release. */
+  /** Each permit takes this much in a claim, and in a grant that a slot stores, because the grant may keep the numbers after the release. */
   permit: 12,
   /** A word of `PermitNumbers`, with the spare room of their array. */
   permitWord: 16,
@@ -50,7 +50,7 @@ export const BYTES = {
   /** A request whose reply is stored, without what its reply alone has. */
   slot: 190,
   session: 810,
-  /** Of a session whose client has a credential, and for each role in that. */
+  /** A session whose client has a credential takes `principal` more, and `role` for each role in that. */
   principal: 100,
   role: 30,
   /** A claim that was lost by force, and is remembered for its session. */
@@ -62,7 +62,7 @@ export const BYTES = {
   /** A schedule without its texts, and each of its runs. */
   schedule: 1_500,
   run: 170,
-  /** Of any text. Half of it if all characters are Latin. */
+  /** Each character of a text takes this much, or half of it if all characters are Latin. */
   character: 2,
 } as const
 

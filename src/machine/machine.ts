@@ -91,9 +91,9 @@ const CLOSED: CommandReply = { kind: 'closed' }
 const ACCEPTED: CommandReply = { kind: 'accepted' }
 
 export class Machine {
-  /** Of sessions. */
+  /** Sessions expire at these deadlines. */
   readonly expiries = new Deadlines()
-  /** Of wait limits, cooldowns, suspensions and stored results. */
+  /** Wait limits, cooldowns, suspensions and stored results end at these deadlines. */
   readonly deadlines = new Deadlines()
   readonly dirtyRecords = new DirtyRecords(changeOf)
   readonly sessions: Sessions
@@ -173,7 +173,7 @@ export class Machine {
     return this.#digest.value
   }
 
-  /** Of the newest change of any name. */
+  /** The newest change of any name has this revision. */
   get revision(): number {
     return this.#entryEvents.revision
   }

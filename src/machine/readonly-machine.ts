@@ -51,7 +51,7 @@ export interface ReadonlyMachine
   readonly founding: Readonly<Pick<Machine['founding'], 'earliestMs' | 'id' | 'isAwaited' | 'awaitedAfter'>>
 }
 
-/** For the checkpointer. */
+/** The checkpointer needs this much of the machine. */
 export interface CheckpointSource extends ReadonlyMachine, Pick<Machine, 'beginCheckpoint'> {
   readonly dirtyRecords: Pick<Machine['dirtyRecords'], 'overtaken' | 'take' | 'untaken'>
 }

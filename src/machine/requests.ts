@@ -26,7 +26,7 @@ import type {
 import { LIMITS } from './commands/limits.js'
 import * as refusals from './commands/refusals.js'
 import { hashRequest } from './commands/request-hash.js'
-import { looksAt } from './deadlocks/wait-for.js'
+import { costOfLookingAt } from './deadlocks/wait-for.js'
 import type { AdapterRequests } from './keys/adapter-requests.js'
 import type { Claim, Queue } from './names/queues.js'
 import { finish, settle } from './once/outcomes.js'
@@ -307,7 +307,7 @@ export class Requests {
     return options.fingerprint === undefined ? undefined : rules.resultRoom.checkClaim(resultQuota, principal)
   }
 
-  /** For a repeated request whose reply was a stored result. It is never performed again. */
+  /** Answers a repeated request whose reply was a stored result. It is never performed again. */
   #repeatStoredResult(request: Request): CommandReply {
     return (
       (request.op === 'acquire' ? storedAnswer(this.#lifecycle, request) : undefined) ??
@@ -329,7 +329,7 @@ export class Requests {
     return isBehind ? refusals.UPGRADE_BEHIND : undefined
   }
 
-  /** Of the claims of the owner that have all these names, the one that was granted first is held once more. */
+  /** Holds a claim of the owner once more. If several have all these names, it takes the one that was granted first. */
   #reenter(session: Session, { names, mode, options }: Acquire): CommandReply | undefined {
     const { searchBudget, claims } = this.#lifecycle
     const queues = new Set(names.map((name) => claims.queues.get(name)))
@@ -337,7 +337,7 @@ export class Requests {
     let looked = 0
     for (const claim of this.#reentrantCandidates(session, names[0]!, options.owner)) {
       if (searchBudget.isSpent && ++looked > LIMITS.reentrantSearchMin) break
-      searchBudget.spend(looksAt(claim))
+      searchBudget.spend(costOfLookingAt(claim))
       if (claim.session !== session.id || claim.options.owner !== options.owner) continue
       if (claim.mode.kind !== mode.kind && claim.mode.kind !== 'exclusive') continue
       if (!isOnAll(queues, claim) || this.#lifecycle.hasEnded(claim)) continue

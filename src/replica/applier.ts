@@ -29,7 +29,7 @@ export interface AppliedEntry {
   readonly index: number
   readonly batches: readonly { readonly batch: ProposalBatch; readonly replies: readonly CommandReply[] }[]
   readonly events: readonly MachineEvent[]
-  /** Of names, for watches. */
+  /** Watches get these changes of names. */
   readonly changes: readonly NameChange[]
   /** See `EntryResult`. */
   readonly otherNames: readonly string[]

@@ -1,7 +1,7 @@
 import { FairQueue } from '../collections/fair-queue.js'
 import { isOfLeader, type ProposalBatch } from './ports/proposal-batch.js'
 
-/** For all nodes, which share it fairly. */
+/** All nodes share this much room fairly. */
 const INBOX_BYTES_MAX = 64 * 1024 * 1024
 /** A write of this size takes no further batch. */
 const WRITE_BYTES = 512 * 1024

@@ -42,7 +42,7 @@ export function unpack(bytes: Uint8Array): unknown {
   return value
 }
 
-/** For bytes of a peer. Every node gets the same result: no fields, unless the bytes are an array that `pack` could have written. */
+/** Unpacks the bytes of a peer. Every node gets the same result, which has no fields unless the bytes are an array that `pack` could have written. */
 export function unpackFromPeer(bytes: Uint8Array): unknown[] {
   if (shapeProblem(bytes, BOM_TEXT_TYPE) !== undefined) return []
   try {

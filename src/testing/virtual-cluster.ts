@@ -13,7 +13,7 @@ import type { ClientOrClaim, TestCluster, TestClusterOptions } from './test-clus
 import { TestNodes } from './test-nodes.js'
 import { VirtualTime } from './virtual-time.js'
 
-/** For what takes a few seconds at most. */
+/** This limits the wait for something that should take a few seconds at most. */
 const LIMIT_MS = 5 * 60_000
 /** Long enough for a few requests. */
 const REQUESTS_MS = 10

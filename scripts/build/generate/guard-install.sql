@@ -29,7 +29,7 @@ begin
 
   if own is null then
     create table lockkeeper_fences (name text primary key, token bigint not null);
-    -- Supabase gives each new table to the callers of its API, who could then delete tokens.
+    -- Older projects of Supabase give each new table to the callers of its API, who could then delete tokens.
     for api_role in select rolname from pg_roles where rolname in ('anon', 'authenticated') and rolname <> current_user loop
       execute concat('revoke all on lockkeeper_fences from ', api_role);
     end loop;

@@ -16,7 +16,7 @@ export interface LoadOptions {
 
 export interface Measured {
   readonly cyclesPerSecond: number
-  /** Of one cycle. Milliseconds. */
+  /** The latencies of one cycle are in milliseconds. */
   readonly p50Ms: number
   readonly p99Ms: number
   readonly maxMs: number

@@ -46,7 +46,7 @@ interface BenchOptions {
 
 const LOAD_OPTIONS = ['workers', 'connections', 'seconds', 'nodes', 'held', 'stalls', 'secure', 'peers']
 const WARM_UP_MS = 3_000
-/** For two builds: V8 takes this long to optimize new processes. */
+/** V8 takes this long to optimize the new processes of two builds. */
 const LONG_WARM_UP_MS = 15_000
 const SESSION_STEPS = [2_000, 10_000, 20_000, 35_000, 100_000]
 const RATE_STEPS = [10, 100, 300, 1_000, 2_000, 4_000, 8_000, 16_000, 32_000, 64_000, 128_000]

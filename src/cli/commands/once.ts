@@ -27,7 +27,7 @@ import { acquire } from '../sessions/acquire.js'
 import { type CliSession, withSession } from '../sessions/session.js'
 
 const DAY_MS = 24 * 60 * 60 * 1000
-/** Of the output as JSON; the rest of what the cluster stores of a result is for what surrounds it. */
+/** The output may have this size as JSON. The rest of a stored result is reserved for the fields around it. */
 const OUTPUT_BYTES_MAX = 15 * 1024
 
 const HELP = `

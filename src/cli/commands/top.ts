@@ -12,7 +12,7 @@ import { withReaders } from '../reader.js'
 import { askAll } from './status.js'
 
 const EVERY_MS = 1_000
-/** Of the time, the part in which names are read: there may be hundreds of thousands. */
+/** At most this share of the time is spent reading names, because there may be hundreds of thousands. */
 const READING_SHARE = 1 / 10
 const CLEAR = '\u001b[2J\u001b[H'
 const ROWS = 40

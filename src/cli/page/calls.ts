@@ -45,7 +45,7 @@ const call = <Request, Response>(
   response: Codec<Response>,
 ): PageCall<Request, Response> => ({ name, request, response })
 
-/** Those that the page uses. */
+/** The page uses these calls. */
 export const CALLS = {
   getStatus: call('GetStatus', GetStatusRequest, GetStatusResponse),
   getName: call('GetName', GetNameRequest, GetNameResponse),

@@ -56,7 +56,7 @@ export const SCHEDULE_INTERVENTIONS: readonly InterventionChoice[] = [
   { title: 'Resume', effect: 'Its runs begin again.', verb: AccessVerb.FORCE, call: 'resume' },
 ]
 
-/** Those that the user may do. Without access control, all. */
+/** Returns the interventions that the user may make. Without access control, that is all of them. */
 export async function allowedInterventions(
   nodes: Nodes,
   name: string,

@@ -10,7 +10,7 @@ export interface Live<Value> {
 
 const NOTHING = { value: undefined, problem: undefined, readAt: undefined } as const
 const EVERY_MS = 1_000
-/** Of the time, the part in which the cluster is read: there may be thousands of locks. */
+/** At most this share of the time is spent reading the cluster, because there may be thousands of locks. */
 const READING_SHARE = 1 / 5
 
 const changes = new EventTarget()

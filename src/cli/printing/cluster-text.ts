@@ -29,7 +29,7 @@ import { type Column, renderTable } from './table.js'
 const DAY_MS = 24 * 60 * 60 * 1_000
 /** Before a certificate expires. */
 const WARNING_DAYS = 30
-/** Of the quota of results, as in the alert `LockkeeperResultQuota`. */
+/** The warning begins at this share of the quota of results, as the alert `LockkeeperResultQuota` does. */
 const WARNING_SHARE = 0.9
 const SEE_LOGS =
   'The log of a node that does not serve says what it waits for: see docs/operate/disasters.md.'

@@ -29,13 +29,13 @@ export function exitCodesOfConnecting(own: ExitCodes): string {
   return exitCodes({ ...CONNECTING, ...own })
 }
 
-/** Of a command that changes the members or the leader. */
+/** Lists the exit codes of a command that changes the members or the leader. */
 export function exitCodesOfChanging(own: ExitCodes): string {
   const unavailable = 'no node answered, there is no leader, or another change is in progress'
   return exitCodesOfConnecting({ 69: unavailable, ...own })
 }
 
-/** Of a command that runs another one while it holds something. */
+/** Lists the exit codes of a command that runs another one while it holds something. */
 export function exitCodesOfRunning(own: ExitCodes): string {
   return exitCodes({ ...CONNECTING, ...RUNNING, ...own })
 }

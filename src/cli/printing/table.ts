@@ -58,7 +58,7 @@ function cellsOf<Row>(
   return { lines, width }
 }
 
-/** For a terminal with colours. */
+/** Returns the text as a terminal with colours needs it. */
 export function painted(text: string, tone: Tone): string {
   return `\u001b[${ANSI[tone]}m${text}\u001b[0m`
 }

@@ -37,9 +37,9 @@ export const FENCE_BYTES_MAX = 512 + 16
 /**
  * The keys under which a store has the tokens of one lock or permit.
  *
- * Permit 0 of `ticket` and the lock `ticket#0` have the same `name`. Clients of version 0.1 know only that key, so every holder raises it. But
+ * Permit 0 of `ticket` and the lock `ticket#0` have the same `name`. The procedure knows only that key, so every holder raises it. But
  * each kind of holder also has a key of its own, and ignores a token under `name` that the other kind has stored. A token that neither has
- * stored is that of a 0.1 client. It counts for both kinds, so a holder copies it to `other` before it overwrites it.
+ * stored comes from the procedure. It counts for both kinds, so a holder copies it to `other` before it overwrites it.
  */
 export interface Fence {
   readonly name: string

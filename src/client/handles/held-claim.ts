@@ -67,7 +67,7 @@ export interface HandleSession {
   readonly limits: HoldLimits
   /** From now on, a blocked event loop does not cost the session. */
   coverStalls(): void
-  /** For how long to look for a node that takes a request, in ms. */
+  /** The client looks for a node that takes a request for this many milliseconds. */
   readonly connectTimeoutMs: number
   /**
    * Waits in the queues. The handle is held at the moment at which `onGranted` gets it. Returns how to cancel: afterwards no
@@ -301,7 +301,7 @@ export class HeldClaim implements Held {
     for (const held of this.session.handlesOf(this)) held.#limit?.restart()
   }
 
-  /** For the session: the handle is held from now on. */
+  /** The session calls this when the handle becomes held. */
   onHeld(): void {
     const { maxHoldMs } = this.request
     this.session.coverStalls()
@@ -358,7 +358,7 @@ export class HeldClaim implements Held {
     return this.#error?.code === 'CLOSED'
   }
 
-  /** For the session, which ends although the program has not released this. */
+  /** The session calls this if it ends although the program has not released this claim. */
   beforeCutOff(): void {}
 
   /**
@@ -399,24 +399,24 @@ export class HeldClaim implements Held {
     return outcome
   }
 
-  /** For the session. */
+  /** Only the session reads this. */
   get entry(): HandleEntry {
     return this.#entry
   }
 
-  /** For the session: another claim has replaced this one. */
+  /** The session calls this when another claim has replaced this one. */
   replaced(): void {
     this.#release ??= Promise.resolve('released')
     this.session.keeper.shutdown.work.release(this)
     this.transition('confirm')
   }
 
-  /** For the session: the state has changed. */
+  /** The session calls this when the state has changed. */
   stateChanged(state: LockState): void {
     for (const listener of this.#stateListeners ?? []) callSafely(() => listener(state))
   }
 
-  /** For the session: somebody asks to release this claim. */
+  /** The session calls this when somebody asks to release this claim. */
   releaseRequested(note: string): void {
     for (const listener of this.#requestListeners ?? []) callSafely(() => listener(note))
   }

@@ -135,7 +135,7 @@ export class Watcher {
     return this.#preferred() ?? this.#route.next()
   }
 
-  /** Of one node. Returns if the node has answered, but the session is elsewhere, and nothing has come for too long. */
+  /** Yields the responses of one node. Returns if the node has answered, but the session is elsewhere, and nothing has come for too long. */
   async *#responses(address: string, name: string, afterRevision: number | undefined, over: AbortSignal) {
     const { clock, connector } = this.#ports
     let hasAnswered = false

@@ -15,14 +15,14 @@ export class HoldLimits {
     this.#onEarliest = onEarliest
   }
 
-  /** For the limit itself. */
+  /** Only the limit itself calls this. */
   add(limit: HoldLimit): void {
     this.#heap.push(limit)
     this.#settle(limit, this.#heap.length - 1)
     this.#announce()
   }
 
-  /** For the limit itself. Returns false if it has been removed before. */
+  /** Only the limit itself calls this. Returns false if it has been removed before. */
   remove(limit: HoldLimit): boolean {
     if (limit.place < 0) return false
     const last = this.#heap.pop()!

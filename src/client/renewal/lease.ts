@@ -45,7 +45,7 @@ export class Lease {
     if (memory !== undefined) this.#shared = new BigInt64Array(memory)
   }
 
-  /** For the same lease in another thread, and for its `SharedLosses`. */
+  /** The same lease in another thread uses this memory, and so do its `SharedLosses`. */
   get memory(): SharedArrayBuffer {
     if (this.#shared === undefined) {
       this.#shared = new BigInt64Array(

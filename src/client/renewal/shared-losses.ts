@@ -18,7 +18,7 @@ export class SharedLosses {
     this.#places = new BigInt64Array(memory, memory.byteLength - SHARED_LOSSES_BYTES)
   }
 
-  /** For the thread. Returns false if the owner may have missed a loss that these notices no longer contain. */
+  /** The thread calls this. Returns false if the owner may have missed a loss that these notices no longer contain. */
   publish(notices: readonly ClaimNotice[]): boolean {
     const tokens = lostTokensIn(notices).slice(-LOSSES_MAX)
     for (const [k, token] of tokens.entries()) Atomics.store(this.#places, FIRST_TOKEN + k, token)
@@ -26,7 +26,7 @@ export class SharedLosses {
     return tokens.length < LOSSES_MAX || tokens.includes(Atomics.load(this.#places, NEWEST_KNOWN))
   }
 
-  /** For the owner. Returns undefined if nothing was published since the last call. The notices have no notes, and may be old. */
+  /** The owner calls this. Returns undefined if nothing was published since the last call. The notices have no notes, and may be old. */
   take(): ClaimNotice[] | undefined {
     if (Atomics.exchange(this.#places, HAS_NEWS, 0n) === 0n) return undefined
     const tokens = Array.from({ length: LOSSES_MAX }, (_, k) => Atomics.load(this.#places, FIRST_TOKEN + k))
@@ -35,7 +35,7 @@ export class SharedLosses {
     )
   }
 
-  /** For the owner, which has received these notices in either way. */
+  /** The owner calls this when it has received these notices in either way. */
   onKnown(notices: readonly ClaimNotice[]): void {
     const newest = lostTokensIn(notices).at(-1)
     if (newest !== undefined) Atomics.store(this.#places, NEWEST_KNOWN, newest)

@@ -93,7 +93,7 @@ export class Acquisitions {
     }
   }
 
-  /** Like `acquire`, for each of the first `count` names that are free. A lock that was lost before the reply is left out. */
+  /** Acquires each of the first `count` names that are free. A lock that was lost before the reply is left out. */
   acquireAny<H extends HeldClaim>(
     Handle: HandleClass<H>,
     request: AcquireRequest & { count: number },

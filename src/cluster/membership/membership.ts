@@ -34,7 +34,7 @@ const BEHIND_MAX = 256
 /** How long a change of the voters waits for their responses, in election timeouts. The round of a read may have to end first. */
 const RESPONSE_TIMEOUTS = 2
 
-/** For a command whose reply nobody needs. */
+/** A command whose reply nobody needs gets this listener. */
 const NO_LISTENER: ReplyListener = { onReply: () => undefined, isGone: false }
 
 /**

@@ -60,7 +60,7 @@ export interface PeerDirectory {
   readonly foundingId: number
 }
 
-/** Of a node that does not know its cluster yet. */
+/** A node has this directory until it knows its cluster. */
 export const EMPTY_PEER_DIRECTORY: PeerDirectory = {
   addresses: new Map(),
   configIndex: 0,

@@ -38,7 +38,7 @@ export class PeerTable<L extends OutboundLink> {
   readonly #options: PeerTableOptions
   readonly #links = new Map<NodeId, L>()
   readonly #inbound = new Map<NodeId, Hello>()
-  /** Of peers that are to be disconnected. Each has its own, so that later changes of the members do not postpone it. */
+  /** Each peer that is to be disconnected has its own timer, so that later changes of the members do not postpone it. */
   readonly #removals = new Map<NodeId, Timer>()
   #directory = EMPTY_PEER_DIRECTORY
   /** Set from `start` to `stop`. */

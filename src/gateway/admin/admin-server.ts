@@ -41,7 +41,7 @@ interface HttpExchange {
 export class AdminServer {
   readonly listener: Listener
   readonly #parts: GatewayParts
-  /** For the web page, which can also show and use them. */
+  /** The web page also shows and uses these nodes. */
   readonly #otherNodes: readonly AdminNode[]
   readonly #origins: ReadonlySet<string>
   readonly #hostNames: ReadonlySet<string>
@@ -122,7 +122,7 @@ export class AdminServer {
       case '/metrics':
         return { status: 200, body: await askCore(exchange, 'metrics'), contentType: METRICS_TYPE }
       case '/other-nodes':
-        // For those who may see the status of the node.
+        // This call fails unless the caller may see the status of the node.
         await askCore(exchange, 'getStatus')
         return { status: 200, body: JSON.stringify(this.#otherNodes), contentType: JSON_TYPE }
       default:

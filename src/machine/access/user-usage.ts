@@ -6,7 +6,7 @@ export interface UserUsage {
   sessions: number
   /** This many of `sessions` have ended and are being removed. */
   endedSessions: number
-  /** Of claims, and of the cooldowns and stored results that they have left, which outlast the sessions. */
+  /** Counts the names of claims, and of the cooldowns and stored results that they have left, which outlast the sessions. */
   names: number
   waiters: number
   /** The number of its stored results. */
@@ -33,7 +33,7 @@ export class UserUsages {
     return this.#byUser.values()
   }
 
-  /** For a new session of the user. */
+  /** Counts a new session of the user. */
   join(user: string): UserUsage {
     return this.#add(user, 'sessions', 1)
   }

@@ -44,9 +44,9 @@ export class ClaimLifecycle {
   readonly resultQuota: ResultQuota
   readonly budget = new Budget()
   readonly deadlocks: Deadlocks = new Deadlocks(this)
-  /** For searches for claims that an owner may hold again, and for those of `old-levels/deadlocks.ts`. */
+  /** Limits the searches for claims that an owner may hold again, and those of `old-levels/deadlocks.ts`. */
   readonly searchBudget = new Budget()
-  /** For searches for leftovers. */
+  /** Limits the searches for leftovers. */
   readonly sweepBudget = new Budget()
   readonly evictions = new Evictions()
   /**
@@ -425,7 +425,7 @@ export class ClaimLifecycle {
     this.leave(base, 'upgraded')
   }
 
-  /** For a restored cluster: the holders in the backup are lost, so their lock delays and minimum holds apply. */
+  /** A restored cluster calls this. The holders in the backup are lost, so their lock delays and minimum holds apply. */
   startCooldownsOf(backup: ClaimLifecycle): void {
     for (const claim of backup.claims.values()) {
       const isClosed = backup.#reasonToExpire(claim) === 'closed' && !backup.evictions.covers(claim)

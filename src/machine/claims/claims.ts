@@ -58,7 +58,7 @@ export class Claims {
   readonly leasedKeys: LeasedKeys
   readonly grantQueue: GrantQueue
   readonly newWaiters: NewWaiters
-  /** Of claims that were queued. */
+  /** Tracks how long the queued claims have waited. */
   readonly waits = new WaitAges()
   /** The same, without the candidates of elections. */
   readonly lockWaits = new WaitAges()

@@ -29,13 +29,13 @@ export interface GrantedReply {
   readonly kind: 'granted'
   readonly claim: ClaimId
   readonly token: Token
-  /** Of a semaphore: which of its places, from 0, are this claim's. */
+  /** The claim has these places of its semaphore, which count from 0. */
   readonly permitNumbers?: readonly number[] | undefined
 }
 
 interface GrantedAnyReply {
   readonly kind: 'grantedAny'
-  /** For each claim, the position of its name in the request, and its token. */
+  /** Each grant has the position of its name in the request, and its token. */
   readonly grants: readonly { readonly index: number; readonly token: Token }[]
 }
 
@@ -91,9 +91,9 @@ export interface SwappedReply {
   readonly kind: 'swapped'
   /** Right after the last write. */
   readonly revision: number
-  /** For each step, the revision of its write; 0 if it has none. */
+  /** Each step has the revision of its write, or 0 if it has none. */
   readonly revisions: readonly number[]
-  /** For each put, the token of its key; 0 if that waits, and for other steps. */
+  /** Each put has the token of its key. A key that waits and any other step have 0. */
   readonly tokens: readonly number[]
 }
 
@@ -101,7 +101,7 @@ export interface SwappedReply {
 export type CommandReply =
   | { readonly kind: 'opened'; readonly session: SessionId; readonly ttlMs: number }
   | { readonly kind: 'renewed'; readonly ttlMs: number }
-  /** For each session its TTL, or 0 if it was not renewed. */
+  /** Each session has its TTL here, or 0 if it was not renewed. */
   | { readonly kind: 'renewedEach'; readonly ttlsMs: readonly number[] }
   | { readonly kind: 'closed' }
   | GrantedReply

@@ -63,14 +63,14 @@ const LEVEL_1 = {
   /** Held and waiting together, of all sessions. */
   claimsMax: 2_000_000,
   sessionsMax: 1_000_000,
-  /** Of the access policy: roles, and users and static tokens. */
+  /** The access policy has at most this many roles, and this many users and static tokens. */
   rolesMax: 1_000,
   usersMax: 2_000,
   accessTokensMax: 2_000,
   rulesPerRoleMax: 256,
-  /** Of one user, or of one credential. */
+  /** One user or one credential has at most this many roles. */
   rolesPerUserMax: 16,
-  /** Of all users together. Every node checks and copies them in one turn. */
+  /** All users together have at most this many roles, because every node checks and copies them in one turn. */
   userRolesMax: 8_000,
   /** Bytes of the whole access policy, as JSON in UTF-8. */
   policyBytesMax: 192 * 1024,

@@ -24,7 +24,7 @@ export const REFUSAL_CODES = [
 export interface Refused {
   readonly kind: 'refused'
   readonly code: (typeof REFUSAL_CODES)[number]
-  /** For people; says what to do next. */
+  /** The message is meant for people, and says what to do next. */
   readonly message: string
   /** With `LIMIT`: the limit that was reached. */
   readonly limit?: number

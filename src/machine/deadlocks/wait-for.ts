@@ -28,7 +28,7 @@ export interface WaitForEdge {
 }
 
 /** The cost of looking at all its names, in claims. */
-export function looksAt({ names }: Claim): number {
+export function costOfLookingAt({ names }: Claim): number {
   return Math.ceil(names.length / LIMITS.namesPerLook)
 }
 

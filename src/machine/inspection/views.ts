@@ -150,7 +150,7 @@ export function viewSession(session: Session, state: State): SessionView {
   }
 }
 
-/** Of a name that is not in use. */
+/** Returns the view of a name that is not in use. */
 export function emptyView(name: string): NameView {
   return {
     name,
@@ -243,7 +243,7 @@ export function viewClaims(
   return pageOf(live(claimsFrom(place.next), state), limit, viewIn(state.sessions))
 }
 
-/** Of the hidden names that follow each other, only the first. */
+/** Where hidden names follow each other, this yields only the first. */
 function* namesAfter(
   queues: Queues,
   { prefix, after }: NamesQuery,

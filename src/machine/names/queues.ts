@@ -53,7 +53,7 @@ export interface Claim extends Bookkeeping {
   rank: number
   /** How many times its owner holds it. */
   holdCount: number
-  /** Of a semaphore, while the claim is held. */
+  /** A claim on a semaphore has these numbers while it is held. */
   permitNumbers: readonly number[] | undefined
   /** One per name, in the order of `names`, once it has entered its queues. */
   places: readonly QueuePlace[]

@@ -5,9 +5,9 @@ import type { PermitsMode, Refused } from '../commands/command.js'
 import { LIMITS } from '../commands/limits.js'
 import { deadlockRefusal } from '../deadlocks/refusal.js'
 import {
+  costOfLookingAt,
   isInTheWay,
   isSameTask,
-  looksAt,
   type SearchedState,
   type WaitForEdge,
   waitsOf,
@@ -56,7 +56,7 @@ class Search {
   /** A claim with a priority may have entered before claims for which its own task waits. */
   find(): Path {
     const path = this.#firstPath(waitsOf(this.#origin), (claim) => {
-      this.#looked += looksAt(claim)
+      this.#looked += costOfLookingAt(claim)
       return isGrantable(claim) ? undefined : this.#pathFrom(claim, 0)
     })
     return isWhole(path) ? path : undefined
@@ -66,7 +66,7 @@ class Search {
   #pathFrom(waiter: Claim, depth: number): Path {
     if (this.#known.has(waiter) || depth > LIMITS.deadlockDepthMax) return this.#known.get(waiter)
     this.#known.set(waiter, OTHER_CYCLE)
-    this.#looked += looksAt(waiter)
+    this.#looked += costOfLookingAt(waiter)
     const path = this.#firstPath(waiter.places, ({ queue }) => this.#pathInQueue(queue, waiter, depth))
     // This path may depend on claims that the search is at. From elsewhere it may be another one.
     if (path !== undefined) this.#known.delete(waiter)

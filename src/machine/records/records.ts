@@ -45,7 +45,7 @@ export type Recorded =
   | AccessControl
   | Revocations
 
-/** Of the summary: a machine of another format can't be restored. */
+/** The summary has this format. A machine of another format can't be restored. */
 export const RECORD_FORMAT = 1
 export const SUMMARY_KEY = 'summary'
 

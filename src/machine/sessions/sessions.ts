@@ -75,7 +75,7 @@ export interface Session extends Bookkeeping {
   readonly claims: SessionClaims
   /** The client that opened it, or has opened it again since: its name stays the same. */
   principal: Principal
-  /** Of all sessions of the same user. */
+  /** All sessions of the same user share this. */
   readonly usage: UserUsage
   /** The newest claims that it lost by force. Its client may have been disconnected when that happened. */
   losses: readonly Notice[]
@@ -87,7 +87,7 @@ export interface RequestSlot extends Bookkeeping {
   readonly session: SessionId
   readonly number: number
   seq: number
-  /** Of the request. 0: unknown, and any request with this seq is taken for a repetition. */
+  /** If the hash of the request is 0, it is unknown, and any request with this seq is taken for a repetition. */
   hash: number
   reply: CommandReply
   /** The greatest seq that was refused because this request waits. No request up to it is ever performed. 0: none. */
@@ -266,7 +266,7 @@ export class Sessions {
     this.#heldBytes += slotBytes(slot)
   }
 
-  /** For a request that is refused because the newest one of the slot waits. */
+  /** Records that a request is refused because the newest one of the slot waits. */
   refuseUpTo(slot: RequestSlot, seq: number): void {
     if (seq <= slot.refusedSeq) return
     this.#dirtyRecords.touch(slot)

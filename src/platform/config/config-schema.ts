@@ -327,7 +327,7 @@ export type ConfiguredNode = Readonly<z.infer<typeof node>>
 export type Timing = Readonly<z.infer<typeof timing>>
 export type Storage = Readonly<z.infer<typeof storage>>
 export type Clients = Readonly<z.infer<typeof clients>>
-/** Of an audit log that is written. */
+/** These are the settings of an audit log that is turned on. */
 export type AuditConfig = Readonly<z.infer<typeof audit> & { directory: string }>
 /** Which JSON web tokens clients may show. */
 export type JwtConfig = Readonly<z.infer<typeof jwt>>

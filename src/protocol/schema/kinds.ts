@@ -80,7 +80,7 @@ export interface Union {
   readonly name: string
   readonly doc: string
   readonly tag: string
-  /** Of the names of its objects' types: `permits` of the modes is a `PermitsMode`. */
+  /** The names of its objects' types end in this, so `permits` of the modes is a `PermitsMode`. */
   readonly suffix: string
   readonly variants: Readonly<Record<string, Variant>>
 }

@@ -54,7 +54,7 @@ export const PROPOSAL_LIMITS: ProposalLimits = {
   renewalWaitMsMax: 200,
 }
 
-/** For a node with this much heap. */
+/** Returns the limits for a node with this much heap. */
 export function proposalLimits(heapLimitBytes: number): ProposalLimits {
   const heldBytesMax = Math.min(HELD_BYTES_MAX, Math.floor(heapLimitBytes * HELD_SHARE))
   return { ...PROPOSAL_LIMITS, heldBytesMax }
@@ -135,7 +135,7 @@ export class Proposals {
     this.#queues = [this.#urgent, this.#normal]
   }
 
-  /** Of all commands without a reply, approximately. */
+  /** All commands without a reply take about this many bytes. */
   get heldBytes(): number {
     return this.#queues.reduce((bytes, { waiting, pendingBytes }) => bytes + waiting.bytes + pendingBytes, 0)
   }

@@ -20,7 +20,7 @@ const WAIT_BOUNDS_MS = [
 ]
 const HOLD_BOUNDS_MS = [...WAIT_BOUNDS_MS, 1_800 * SECOND, 7_200 * SECOND, 86_400 * SECOND]
 
-/** Of the names with one prefix. */
+/** Keeps the figures of the names with one prefix. */
 class LockFigures {
   readonly waits = new Durations(WAIT_BOUNDS_MS)
   readonly holds = new Durations(HOLD_BOUNDS_MS)

@@ -23,7 +23,7 @@ export interface ObservedParts {
   readonly meetsOtherCluster: () => boolean
   /** What this node has refused because of the quota of a user, by resource. */
   readonly quotaRefusals: () => Readonly<Record<'requests' | 'watches', number>>
-  /** Of this node: the open watches, and renewals that came late so far. */
+  /** Counts the open watches of this node, and the renewals that have come late so far. */
   readonly clients: () => Readonly<Record<'watches' | 'lateRenewals', number>>
 }
 

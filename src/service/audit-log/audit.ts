@@ -171,7 +171,7 @@ interface AuditedCall {
     readonly confirmed?: boolean
     readonly prefix?: string
   }
-  /** Of a call that sets it: the policy when the call began, and the one in the request. */
+  /** A call that sets the policy has the one from when it began, and the one in its request. */
   readonly policy: { readonly before: WholePolicy; readonly after: AccessPolicy } | undefined
 }
 

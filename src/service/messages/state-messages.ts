@@ -18,7 +18,7 @@ import { NODE_LIMITS } from '../../protocol/node-limits.js'
 import { MARKERS } from '../../protocol/schema/work-keys.js'
 import type { UsageStatistics } from '../attachments/usage.js'
 
-/** For the holders, the waiters and the members each: room for the largest claim. Everything else in a name is small. */
+/** The holders, the waiters and the members each get this much, which has room for the largest claim. Everything else in a name is small. */
 const CLAIMS_BYTES_MAX = NODE_LIMITS.pageBytesMax / 4
 /** The overhead of a text, and the numbers of a claim with theirs. */
 const TEXT_BYTES = 4

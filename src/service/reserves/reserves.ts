@@ -142,7 +142,7 @@ export class Reserves {
     return this.#hasMajorityWithout((id) => low.has(id)) ? undefined : describe(RESOURCES.memory, low)
   }
 
-  /** Like `nearShortage`, but defined earlier, and only while stored results take much of the heap. */
+  /** Describes the shortage if stored results fill the heap of too many nodes. That begins earlier than `nearShortage`. */
   get resultShortage(): string | undefined {
     if (this.#low.memory.size === 0) return undefined
     const low = this.#lowNodes('memory', (item) => this.#isFullOfResults(item))
@@ -159,7 +159,7 @@ export class Reserves {
     return `low memory for schedules on node ${self}, which has ${schedules.size}: retire some with "lockkeeper schedules forget", use once for jobs that do not recur, or start the nodes with a larger heap (--max-old-space-size)`
   }
 
-  /** Like `shortage`, but of this node alone: half of its reserve of memory is used up too. */
+  /** Describes the shortage if this node has less than half of its reserve of memory free, whatever the other nodes have. */
   get criticalShortage(): string | undefined {
     const { self } = this.#parts
     const report = this.#low.memory.get(self)

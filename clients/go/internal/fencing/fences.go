@@ -16,7 +16,7 @@ var likePermit = regexp.MustCompile(`#\d+$`)
 //
 // Permit 0 of "ticket" and the lock "ticket#0" have the same name. So each kind also has a key of its own,
 // and ignores a token that the other kind has stored under the name. A token that neither has stored comes
-// from a client of release 0.1, and counts for both. For all other names, the three keys are the same.
+// from the procedure, and counts for both. For all other names, the three keys are the same.
 type fence struct{ name, own, other string }
 
 // fences are the rows of one claim. The methods leave them locked until the transaction ends.

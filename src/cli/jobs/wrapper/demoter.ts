@@ -54,7 +54,7 @@ export class Demoter {
     this.#supervisor.listeners.add(this)
   }
 
-  /** Replaces what was owed before. The hook gets `env`. */
+  /** From now on, `--on-lost` must run with `env` when the term ends. That replaces any earlier duty to run it. */
   async owe(env: NodeJS.ProcessEnv, deadlines?: { held: JobLocks; limit: JobLimit }): Promise<void> {
     const { onLost: line, hookTimeout: timeoutMs } = this.flags
     if (line === undefined) return

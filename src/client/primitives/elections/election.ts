@@ -89,7 +89,7 @@ export class Election {
    * `keeper.watch()` does, and sets `gap` if leaders may have been missed.
    */
   async *observe(options: WatchOptions = {}): AsyncGenerator<LeaderEvent, void, undefined> {
-    /** Of the leader; undefined as long as only the caller knows who led at `afterRevision`. */
+    /** The leader's token is undefined as long as only the caller knows who led at `afterRevision`. */
     let token: number | undefined
     for await (const event of this.#context.watch(this.name, options)) {
       const { revision } = event

@@ -125,7 +125,7 @@ export async function tryLock(
   }
 }
 
-/** For callers that have no way to report that the lock is taken, other than an error. */
+/** Checks the options of a caller that can report a taken lock only with an error. */
 export function assertWaits({ ifAvailable }: LockOptions): void {
   if (ifAvailable)
     throw new RefusedError('INVALID', 'this call does not take ifAvailable; give waitMs: 0, or use tryLock()')

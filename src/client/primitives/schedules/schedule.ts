@@ -20,7 +20,7 @@ export interface ScheduleOptions {
   readonly every?: Duration
   /** The times of the runs, such as '0 2 * * *'. With six fields, the first is the second. */
   readonly cron?: string
-  /** Of `cron`, such as 'Europe/Berlin'. 'UTC' by default, so that all hosts agree. */
+  /** The time zone of `cron`, such as 'Europe/Berlin'. It is 'UTC' by default, so that all hosts agree. */
   readonly timeZone?: string
   /** After this time the run's signal is aborted, and another host may run. By default a run may take any time. */
   readonly atMost?: Duration

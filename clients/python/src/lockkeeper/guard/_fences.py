@@ -35,8 +35,8 @@ class Fence(NamedTuple):
     """The keys of one name or permit in lockkeeper_fences.
 
     Permit 0 of "ticket" and the lock "ticket#0" have the same name. So each kind also has a key of its own, and
-    ignores a token that the other kind has stored under the name. A token that neither has stored comes from a
-    client of release 0.1, and counts for both. For all other names, the three keys are the same.
+    ignores a token that the other kind has stored under the name. A token that neither has stored comes from the
+    procedure, and counts for both. For all other names, the three keys are the same.
     """
 
     name: str

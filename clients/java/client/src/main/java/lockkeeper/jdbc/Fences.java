@@ -96,7 +96,7 @@ final class Fences {
     return haveToken;
   }
 
-  /** The guards of release 0.1 write only the shared row, so such a token counts for both kinds. */
+  /** The procedure writes only the shared row, so such a token counts for both kinds. */
   private void adoptOldTokens() throws SQLException {
     raiseRows(fences.stream().flatMap(Fence::rows), 0);
     var tokens = read(READ_AND_LOCK);
