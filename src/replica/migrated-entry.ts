@@ -55,9 +55,14 @@ export class MigratedEntries {
       Machine.restoring(reader, new Machine(undefined, before.levelMax, before.hashSeed)),
     )
     for (const thing of thingsOf(machine)) machine.dirtyRecords.touch(thing)
-    // Copies, because a checkpoint of the machine before may be in progress.
+    // Copies, because a checkpoint of the machine before may be in progress. The `kind` of a stored result is a getter, which a spread omits.
     for (const thing of this.#removed)
-      machine.dirtyRecords.remove({ ...thing, isRecorded: true, dirty: undefined } as Recorded)
+      machine.dirtyRecords.remove({
+        ...thing,
+        kind: thing.kind,
+        isRecorded: true,
+        dirty: undefined,
+      } as Recorded)
     return machine
   }
 }
