@@ -445,8 +445,8 @@ export interface ScheduleRecord {
   readonly activeAt: number
   /** The old cluster may have run the times up to this cluster time. */
   readonly restoredAt: number | undefined
-  /** See `old-hosts.ts`. */
-  readonly heldKey: string
+  /** Old hosts wait for these keys of the running and the pending time: see `old-hosts.ts`. */
+  readonly heldKeys: readonly string[]
 }
 
 /** A part of the machine, as checkpoints have it. */
@@ -680,7 +680,7 @@ export function writeMachineRecord(value: MachineRecord): unknown[] {
         value.owedSinceMs,
         value.activeAt,
         value.restoredAt ?? null,
-        value.heldKey,
+        value.heldKeys,
       ]
   }
 }
@@ -2359,7 +2359,7 @@ function readScheduleRecord(tuple: readonly unknown[]): ScheduleRecord | undefin
   const owedSinceMs = tuple[18]
   const activeAt = tuple[19]
   const restoredAt = tuple[20]
-  const heldKey = tuple[21]
+  const heldKeys = tuple[21]
   if (
     tuple.length !== 22 ||
     typeof id !== 'number' ||
@@ -2382,7 +2382,7 @@ function readScheduleRecord(tuple: readonly unknown[]): ScheduleRecord | undefin
     typeof owedSinceMs !== 'number' ||
     typeof activeAt !== 'number' ||
     (restoredAt !== null && typeof restoredAt !== 'number') ||
-    typeof heldKey !== 'string'
+    !isTexts(heldKeys)
   )
     return undefined
   return {
@@ -2407,7 +2407,7 @@ function readScheduleRecord(tuple: readonly unknown[]): ScheduleRecord | undefin
     owedSinceMs,
     activeAt,
     restoredAt: restoredAt ?? undefined,
-    heldKey,
+    heldKeys,
   }
 }
 
@@ -2653,7 +2653,7 @@ export function textSizeOfRevocationsRecord(
 }
 
 export function textSizeOfScheduleRecord(
-  value: Pick<ScheduleRecord, 'name' | 'user' | 'times' | 'pending' | 'begun' | 'runs' | 'heldKey'>,
+  value: Pick<ScheduleRecord, 'name' | 'user' | 'times' | 'pending' | 'begun' | 'runs' | 'heldKeys'>,
   sizeOf: (text: string) => number,
 ): number {
   return (
@@ -2663,6 +2663,6 @@ export function textSizeOfScheduleRecord(
     (value.pending === undefined ? 0 : textSizeOfPendingRun(value.pending, sizeOf)) +
     (value.begun === undefined ? 0 : textSizeOfBegunRun(value.begun, sizeOf)) +
     value.runs.reduce((sum, each) => sum + textSizeOfEndedRun(each, sizeOf), 0) +
-    sizeOf(value.heldKey)
+    value.heldKeys.reduce((sum, each) => sum + sizeOf(each), 0)
   )
 }

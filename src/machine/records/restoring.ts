@@ -2,7 +2,7 @@
 import { workOfName } from '../backlog/budget.js'
 import type { ClaimLifecycle } from '../claims/claim-lifecycle.js'
 import { restoredSchedule } from '../schedules/interventions.js'
-import { reviewHeldKey } from '../schedules/old-hosts.js'
+import { reviewHeldKeys } from '../schedules/old-hosts.js'
 import { finish, forEach, type Steps, sortedById } from '../steps.js'
 import type { SummaryRecord } from './generated.js'
 import type { RecordReader } from './records.js'
@@ -58,5 +58,5 @@ export function adoptBackup(restored: ClaimLifecycle, backup: ClaimLifecycle): v
   restored.claims.nextId = backup.claims.nextId
   restored.startCooldownsOf(backup)
   for (const schedule of finish(sortedById([...backup.schedules.values()])))
-    reviewHeldKey(restored, restored.schedules.create(restoredSchedule(backup, schedule)))
+    reviewHeldKeys(restored, restored.schedules.create(restoredSchedule(backup, schedule)))
 }

@@ -3,7 +3,7 @@ import type { RunReason } from '../commands/command.js'
 import { LIMITS } from '../commands/limits.js'
 import type { EndedRun, Moment, OwedReport, PendingRun } from '../records/generated.js'
 import type { ScheduleContext } from './context.js'
-import { reviewHeldKey } from './old-hosts.js'
+import { reviewHeldKeys } from './old-hosts.js'
 import { areReplaced, type ScheduleChanges, type ScheduleEntry, timeKeyOf } from './schedules.js'
 
 /** After these, nobody is owed a run: the policy or an operator has meant it to be skipped, or another host has had it. */
@@ -16,13 +16,13 @@ export function nowOf({ schedules, at }: ScheduleContext): Moment {
 export function change(context: ScheduleContext, schedule: ScheduleEntry, changes: ScheduleChanges): void {
   context.schedules.update(schedule, changes)
   context.entryEvents.noteSchedule(schedule.name)
-  reviewHeldKey(context, schedule)
+  reviewHeldKeys(context, schedule)
 }
 
 export function remove(context: ScheduleContext, schedule: ScheduleEntry): void {
   context.schedules.remove(schedule)
   context.entryEvents.noteSchedule(schedule.name)
-  reviewHeldKey(context, schedule)
+  reviewHeldKeys(context, schedule)
 }
 
 /** @param dueMs is 0 for a period, which waits without a limit */

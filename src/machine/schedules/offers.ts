@@ -149,7 +149,7 @@ function create(
   { principal }: Session,
   name: string,
 ): ScheduleEntry {
-  const policy = { times: [], atLeastMs: 0, queues: false, reservation: undefined, heldKey: '' }
+  const policy = { times: [], atLeastMs: 0, queues: false, reservation: undefined, heldKeys: [] }
   return schedules.create({
     kind: 'schedule',
     id: claims.nextId++,

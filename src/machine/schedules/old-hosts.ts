@@ -91,19 +91,23 @@ export function holdBackOldHost(context: ScheduleContext, key: string): void {
     (queue.granted.count > 0 || (queue.cooldown ?? queue.storedResult) !== undefined)
   )
     return
-  context.schedules.update(schedule, { heldKey: key })
-  reviewHeldKey(context, schedule)
+  context.schedules.update(schedule, { heldKeys: [...schedule.heldKeys.filter((each) => each !== key), key] })
+  reviewHeldKeys(context, schedule)
 }
 
-/** After each change of the schedule: that cooldown lasts as long as its reason. */
-export function reviewHeldKey(context: ScheduleContext, schedule: ScheduleEntry): void {
-  const { heldKey: name, user } = schedule
-  if (name === '') return
+/** Call this after each change of the schedule, so that each such cooldown lasts as long as its reason. */
+export function reviewHeldKeys(context: ScheduleContext, schedule: ScheduleEntry): void {
+  for (const name of schedule.heldKeys) reviewCooldown(context, schedule, name)
+}
+
+function reviewCooldown(context: ScheduleContext, schedule: ScheduleEntry, name: string): void {
+  const { user } = schedule
   const untilAt = schedule.isGone ? 0 : heldUntil(schedule, name)
   const cooldown = context.claims.queues.get(name)?.cooldown
   if (untilAt <= context.at) {
     if (cooldown?.isOfRun) context.endAttribute(cooldown)
-    if (!schedule.isGone) context.schedules.update(schedule, { heldKey: '' })
+    const heldKeys = schedule.heldKeys.filter((each) => each !== name)
+    if (!schedule.isGone) context.schedules.update(schedule, { heldKeys })
   } else if (cooldown?.untilAt !== untilAt)
     context.nameAttributes.set({
       kind: 'cooldown',

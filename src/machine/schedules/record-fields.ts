@@ -130,5 +130,8 @@ export const SCHEDULE_FIELDS = {
   owedSinceMs: [NUMBER, 'The first time since the last start that should have had a run; 0: none.'],
   activeAt: [NUMBER, 'When it last had a host or a run, by the cluster clock.'],
   restoredAt: [optional(NUMBER), 'The old cluster may have run the times up to this cluster time.'],
-  heldKey: [TEXT, 'See `old-hosts.ts`.'],
+  heldKeys: [
+    list(TEXT),
+    'Old hosts wait for these keys of the running and the pending time: see `old-hosts.ts`.',
+  ],
 } as const

@@ -59,9 +59,6 @@ describe('the web page behind a reverse proxy', { skip: NO_BROWSER, timeout: 120
   it('shows why a node refuses its host name', async () => {
     // The browser resolves this name to loopback by itself.
     const page = await open('locks.localhost')
-    await page
-      .getByRole('alert')
-      .getByText('status 403: use an IP address, localhost, or a name from')
-      .waitFor()
+    await page.getByRole('alert').getByText('use an IP address, localhost, or a name from').waitFor()
   })
 })

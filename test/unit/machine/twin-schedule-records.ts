@@ -50,7 +50,7 @@ export interface TwinSchedule {
   begun?: { claim?: TwinClaim; offer: Offer; token: number; start: TwinMoment; due?: TwinDue }
   isOpenToAll?: boolean
   isClockReported?: boolean
-  heldKey?: string
+  heldKeys?: string[]
 }
 
 export function keyOfTime({ cron, timeZone, everyMs }: Offer): string {
@@ -166,20 +166,20 @@ export class TwinScheduleRecords extends TwinOnce {
     if (schedule === undefined || this.keyHeldUntil(schedule, key) <= this.at) return
     if (this.holders(key).length > 0 || this.found(key, 'cooldown') || this.found(key, 'storedResult')) return
     this.saw('an old host waits')
-    schedule.heldKey = key
+    schedule.heldKeys = [...(schedule.heldKeys ?? []).filter((each) => each !== key), key]
     this.reviewKey(schedule)
   }
 
   reviewKey(schedule: TwinSchedule): void {
-    const name = schedule.heldKey
-    if (name === undefined) return
-    const until = this.schedules.includes(schedule) ? this.keyHeldUntil(schedule, name) : 0
-    const cooldown = this.found(name, 'cooldown')
-    if (until <= this.at) {
-      if (cooldown?.isOfRun) this.end(cooldown)
-      schedule.heldKey = undefined
-    } else if (cooldown?.until !== until)
-      this.keep({ ...NOTHING, kind: 'cooldown', name, until, isOfRun: true })
+    for (const name of schedule.heldKeys ?? []) {
+      const until = this.schedules.includes(schedule) ? this.keyHeldUntil(schedule, name) : 0
+      const cooldown = this.found(name, 'cooldown')
+      if (until <= this.at) {
+        if (cooldown?.isOfRun) this.end(cooldown)
+        schedule.heldKeys = schedule.heldKeys!.filter((each) => each !== name)
+      } else if (cooldown?.until !== until)
+        this.keep({ ...NOTHING, kind: 'cooldown', name, until, isOfRun: true })
+    }
   }
 
   override answerFor(claim: Pick<TwinClaim, 'names' | 'options'>): string | undefined {

@@ -290,9 +290,9 @@ export class TwinSchedules extends TwinScheduleEnds {
     if (schedule.begun?.claim) return 'CONFLICT'
     const hosted = this.hostedTimes(schedule)
     if (op === 'forgetSchedule') {
-      const { atLeastMs, queues, activeAt, reserved, heldKey } = schedule
+      const { atLeastMs, queues, activeAt, reserved, heldKeys } = schedule
       const times = schedule.times.filter(({ key }) => hosted.includes(key))
-      const kept = { name, times, atLeastMs, queues, activeAt, reserved, heldKey }
+      const kept = { name, times, atLeastMs, queues, activeAt, reserved, heldKeys }
       if (hosted.length === 0) this.removeSchedule(schedule)
       else
         this.schedules[this.schedules.indexOf(schedule)] = { ...kept, lastDueMs: 0, lines: [], reports: [] }
