@@ -59,6 +59,28 @@ describe('the name of a schedule', () => {
   })
 })
 
+describe('hosts of 0.10.0 that wait for the running and for the pending time', () => {
+  it('leave no cooldown on the first key when its run has ended', () => {
+    const log = new LogWriter()
+    log.append([{ op: 'raiseFeatureLevel', level: FEATURE_LEVEL }])
+    log.append([advance(NOON - 1_000, [])])
+    const [slow, next, runner, old] = [log.open(), log.open(), log.open(), log.open()]
+    log.append([slow, next].map((host) => offer(host.next(), JOB, { queues: true })))
+    log.append([advance(NOON, [JOB], { dueMs: NOON })], 1_000)
+    // The first reservation lapses, so any host may begin the run, and the second reservation outlasts that.
+    log.append([advance(NOON + 2_000, [JOB])], 2_000)
+    assert.equal(log.append([offer(runner.next(), JOB, { queues: true })])[0]!.kind, 'began')
+    log.append([advance(NOON + 2_000, [JOB], { dueMs: NOON + 1_000 })])
+    const keys = [NOON, NOON + 1_000].map((dueMs) => `${JOB}@${new Date(dueMs).toISOString()}`)
+    const work = { run: 7, ttlMs: DAY_MS, description: '', repeatable: false }
+    log.append(keys.map((key) => old.acquire(key, { fingerprint: '' }, { work, waitMs: 0 })))
+    const inCooldown = () => keys.map((key) => log.machine.claims.queues.get(key)?.cooldown !== undefined)
+    assert.deepEqual(inCooldown(), [true, true])
+    log.append([finishRun(runner.next(), JOB)])
+    assert.deepEqual(inCooldown(), [false, true])
+  })
+})
+
 describe('a schedule without a host', () => {
   function leftAtNoon(): LogWriter {
     const { log, host } = beforeNoon()
