@@ -3,7 +3,7 @@ import type { RunReason } from '../commands/command.js'
 import { LIMITS } from '../commands/limits.js'
 import type { EndedRun, Moment, OwedReport, PendingRun } from '../records/generated.js'
 import type { ScheduleContext } from './context.js'
-import { reviewHeldKeys } from './old-hosts.js'
+import { isInterruptedOnOldHost, reviewHeldKeys } from './old-hosts.js'
 import { areReplaced, type ScheduleChanges, type ScheduleEntry, timeKeyOf } from './schedules.js'
 
 /** After these, nobody is owed a run: the policy or an operator has meant it to be skipped, or another host has had it. */
@@ -110,13 +110,16 @@ export function skip(
   const isPending = run === schedule.pending
   const others = isPending ? withoutReport(schedule, 'heldUp') : schedule.reports
   const notBeforeAt = reason === 'missed' || reason === 'late' ? afterDeadOffers(context, schedule) : 0
-  const report = { about: 'skipped', reason, dueMs: run.dueMs, notBeforeAt } as const
+  const isInterrupted = reason === 'oldHost' && isInterruptedOnOldHost(context, schedule.name, run)
+  const isSilent = isDropped || (reason === 'oldHost' && !isInterrupted)
+  const about = isInterrupted ? 'interrupted' : 'skipped'
+  const report = { about, reason, dueMs: run.dueMs, notBeforeAt } as const
   const isSettled = INTENDED.has(reason) || (isDropped && schedule.owedSinceMs === run.sinceMs)
   if (reason === 'held' || reason === 'running') context.entryEvents.noteRefusal([schedule.name])
   change(context, schedule, {
     pending: isPending ? undefined : schedule.pending,
     runs: withRun(schedule, { ...skippedRun(run, reason, nowOf(context).wallMs), firstDueMs }),
-    reports: isDropped || reason === 'oldHost' ? others : withReport({ reports: others }, report),
+    reports: isSilent ? others : withReport({ reports: others }, report),
     owedSinceMs: isSettled ? 0 : schedule.owedSinceMs,
     times: isDropped ? schedule.times.filter((time) => !run.times.includes(timeKeyOf(time))) : schedule.times,
   })

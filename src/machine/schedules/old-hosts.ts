@@ -56,6 +56,11 @@ export function oldHostsUse(
   return granted.count + waiting.count > 0 || cooldown ? 'held' : undefined
 }
 
+/** True if an old host has begun this time, and has not recorded how it ended. */
+export function isInterruptedOnOldHost({ claims }: ScheduleReading, name: string, run: PendingRun): boolean {
+  return claims.queues.get(keyOf(name, run.dueMs))?.storedResult?.data === MARKERS.unknown
+}
+
 /** What an old host gets for the key of a time that a new host has had. It reads a result as the end of the run. */
 export function resultForOldHost(
   { schedules }: Pick<ScheduleReading, 'schedules'>,

@@ -130,7 +130,8 @@ export class TwinScheduleRecords extends TwinOnce {
       const ttls = living.map(({ session }) => this.sessions.find(({ id }) => id === session)!.ttlMs)
       const isOfOutage = reason === 'missed' || reason === 'late'
       this.addReport(schedule, 'skipped', reason, dueMs, isOfOutage ? this.at + 2 * Math.max(0, ...ttls) : 0)
-    }
+    } else if (this.found(this.oldKey(schedule, due)!, 'storedResult')?.data === '(unknown)')
+      this.addReport(schedule, 'interrupted', reason, dueMs, 0)
     this.reviewKey(schedule)
   }
 
