@@ -20,6 +20,7 @@ const DIFFERENCES: Record<string, [script: string, alone: string, wrapped: strin
   'invalid UTF-8': [`@ printf %s "$(printf '\\377')" | od -An -tx1`, 'ff', 'ef bf bd'],
   terminal: [`@ sh -c 'true </dev/tty && echo yes || echo no' 2>/dev/null`, 'yes', 'no'],
   'output of `once`': ['@ test -p /dev/stdout; echo $?', '1', '0'],
+  'stored output': ['for k in 1 2; do @ seq 9999 >long.txt 2>/dev/null; echo -n $?; done', '00', '073'],
 }
 
 describe('a job under a lock', { skip: needsLinux('/proc') || needs('script'), concurrency: 2 }, () => {
@@ -43,7 +44,7 @@ describe('a job under a lock', { skip: needsLinux('/proc') || needs('script'), c
 
   for (const [k, [subject, [script, alone, wrapped]]] of Object.entries(DIFFERENCES).entries())
     it(`differs in this: ${subject}`, async () => {
-      const verb = subject.includes('once') ? 'once' : 'lock'
+      const verb = subject.includes('output') ? 'once' : 'lock'
       assert.equal(await outputOf(script.replace('@', '')), alone)
       assert.equal(await outputOf(script.replace('@', `${LOCKKEEPER} ${verb} job${k} --`)), wrapped)
     })
