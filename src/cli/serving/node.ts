@@ -61,16 +61,22 @@ function stopRequest(logger: Logger): AbortSignal {
   // The first process of a container ignores a signal for which it has no listener.
   const endsBySystem = process.pid !== 1
   const stop = new AbortController()
+  let isRequested = false
   onEndSignal((signal) => {
     if (signal === 'SIGHUP' && !writesToTerminal)
       return logger.info(
         'SIGHUP has no effect: new connections use the newest certificates anyway, and other changes need a restart',
       )
-    if (stop.signal.aborted) exitAtOnce(signal)
-    nodeStderr.write(`lockkeeper: received ${signal}, stopping. Send it again to exit at once.\n`)
-    stop.abort()
-    // No listener runs while the event loop is blocked, so the system handles the next one. One that has arrived already comes first.
-    if (endsBySystem) setImmediate(() => process.removeAllListeners('SIGTERM'))
+    if (isRequested) exitAtOnce(signal)
+    isRequested = true
+    // A second signal that has arrived already is handled first.
+    setImmediate(() => {
+      // No listener runs while the event loop is blocked, so the system handles the next signal. One that arrives just before this
+      // line is lost, so the stop and its message come after it.
+      if (endsBySystem) process.removeAllListeners('SIGTERM')
+      nodeStderr.write(`lockkeeper: received ${signal}, stopping. Send it again to exit at once.\n`)
+      stop.abort()
+    })
   })
   return stop.signal
 }
