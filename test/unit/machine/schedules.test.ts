@@ -81,6 +81,27 @@ describe('hosts of 0.10.0 that wait for the running and for the pending time', (
   })
 })
 
+describe('a time that a host of 0.10.0 has begun', () => {
+  /** Returns what a new host hears when it offers after noon. */
+  function replyAfter(end: (old: RequestWriter, key: string) => Command) {
+    const { log, host } = beforeNoon()
+    const [old, key] = [log.open(), `${JOB}@${new Date(NOON).toISOString()}`]
+    const work = { run: 1, ttlMs: DAY_MS, description: '', repeatable: false }
+    assert.equal(outcome(log.append([old.acquire(key, { fingerprint: '' }, { work })])[0]!), 'granted')
+    log.append([close(host), end(old, key), advance(NOON, [JOB], { dueMs: NOON })], 1_000)
+    assert.deepEqual(linesOf(log), [[0, 'skipped', 'oldHost']])
+    return log.append([offer(log.open().next(), JOB)])[0]!
+  }
+
+  it('is reported as interrupted if that host has left no outcome', () => {
+    assert.partialDeepStrictEqual(replyAfter(close), { kind: 'reported', about: 'interrupted', dueMs: NOON })
+  })
+
+  it('is not reported if that host has finished it', () => {
+    assert.equal(replyAfter((old, key) => finishRun(old.next(), key)).kind, 'queued')
+  })
+})
+
 describe('a schedule without a host', () => {
   function leftAtNoon(): LogWriter {
     const { log, host } = beforeNoon()
