@@ -81,7 +81,7 @@ export class LinearHashTable<E extends HashEntry<E>> {
     return hashOfKey(this.#seed, key)
   }
 
-  get(key: string, hash = this.hashOf(key)): E | undefined {
+  get(key: string, hash = hashOfKey(this.#seed, key)): E | undefined {
     let entry = this.#firstIn(this.#bucketOf(hash))
     while (entry !== undefined && (entry.hash !== hash || entry.key !== key)) entry = entry.next
     return entry
@@ -94,7 +94,7 @@ export class LinearHashTable<E extends HashEntry<E>> {
   }
 
   delete(key: string): void {
-    const hash = this.hashOf(key)
+    const hash = hashOfKey(this.#seed, key)
     const bucket = this.#bucketOf(hash)
     let previous: E | undefined
     for (let entry = this.#firstIn(bucket); entry !== undefined; previous = entry, entry = entry.next) {

@@ -12,58 +12,30 @@ export interface Expiry {
   readonly claims: number
 }
 
+interface EntryLists {
+  readonly events: MachineEvent[]
+  readonly changes: NameChange[]
+  readonly otherNames: string[]
+  readonly refusedNames: string[]
+  readonly expiries: Expiry[]
+  readonly scheduleNames: string[]
+  readonly steadySessions: number[]
+}
+
 /** The events and changes of one entry, in the order in which they take effect. */
 export class EntryEvents {
   /** The newest change has this revision. */
   revision = 0
-  #events: MachineEvent[] = []
-  #changes: NameChange[] = []
-  #otherNames: string[] = []
-  #refusedNames: string[] = []
-  #expiries: Expiry[] = []
-  #scheduleNames: string[] = []
-  #steadySessions: number[] = []
+  #lists = emptyLists()
 
-  get events(): readonly MachineEvent[] {
-    return this.#events
-  }
-
-  get changes(): readonly NameChange[] {
-    return this.#changes
-  }
-
-  get otherNames(): readonly string[] {
-    return this.#otherNames
-  }
-
-  get refusedNames(): readonly string[] {
-    return this.#refusedNames
-  }
-
-  get expiries(): readonly Expiry[] {
-    return this.#expiries
-  }
-
-  get scheduleNames(): readonly string[] {
-    return this.#scheduleNames
-  }
-
-  get steadySessions(): readonly number[] {
-    return this.#steadySessions
-  }
-
-  beginEntry(): void {
-    this.#steadySessions = []
-    this.#scheduleNames = []
-    this.#expiries = []
-    this.#refusedNames = []
-    this.#otherNames = []
-    this.#events = []
-    this.#changes = []
+  /** Returns the lists of the new entry, which fill while it is applied. */
+  beginEntry(): EntryLists {
+    this.#lists = emptyLists()
+    return this.#lists
   }
 
   event(event: MachineEvent): void {
-    this.#events.push(event)
+    this.#lists.events.push(event)
   }
 
   /** The next change gets a greater revision than this. */
@@ -73,26 +45,27 @@ export class EntryEvents {
 
   /** An attribute of the name has begun or ended, perhaps without a change of any claim. */
   noteAttribute(name: string): void {
-    this.#otherNames.push(name)
+    this.#lists.otherNames.push(name)
   }
 
   /** The schedule or its offers may have changed. */
   noteSchedule(name: string): void {
-    if (this.#scheduleNames.at(-1) !== name) this.#scheduleNames.push(name)
+    const { scheduleNames } = this.#lists
+    if (scheduleNames.at(-1) !== name) scheduleNames.push(name)
   }
 
   /** A renewal has made the session steady, or has kept it so. */
   noteSteady(session: number): void {
-    this.#steadySessions.push(session)
+    this.#lists.steadySessions.push(session)
   }
 
   /** A claim that may not wait was refused these names. */
   noteRefusal(names: readonly string[]): void {
-    this.#refusedNames.push(...names)
+    this.#lists.refusedNames.push(...names)
   }
 
   noteExpiry({ id, label, principal, claims }: Session): void {
-    this.#expiries.push({ session: id, label, user: principal.name, claims: claims.size })
+    this.#lists.expiries.push({ session: id, label, user: principal.name, claims: claims.size })
   }
 
   /** One for each name of the claim. */
@@ -105,7 +78,7 @@ export class EntryEvents {
   ): void {
     const values = valuesOf(claim)
     for (const name of claim.names)
-      this.#changes.push({
+      this.#lists.changes.push({
         revision: ++this.revision,
         kind,
         name,
@@ -114,5 +87,17 @@ export class EntryEvents {
         tookMs,
         sessionLabel,
       })
+  }
+}
+
+function emptyLists(): EntryLists {
+  return {
+    events: [],
+    changes: [],
+    otherNames: [],
+    refusedNames: [],
+    expiries: [],
+    scheduleNames: [],
+    steadySessions: [],
   }
 }

@@ -240,13 +240,11 @@ export class Machine {
   apply(entry: EntryCommands): EntryResult {
     this.#lifecycle.advanceTo(entry.at)
     this.schedules.clock.entryTerm = entry.term ?? 0
-    this.#entryEvents.beginEntry()
+    const lists = this.#entryEvents.beginEntry()
     this.#backlog.beginEntry()
     const replies = entry.commands.map((command) => this.#perform(command))
-    const { events, changes, otherNames, refusedNames, scheduleNames, steadySessions, expiries } =
-      this.#entryEvents
-    this.#digestStep(replies, events)
-    return { replies, events, changes, otherNames, refusedNames, scheduleNames, steadySessions, expiries }
+    this.#digestStep(replies, lists.events)
+    return { replies, ...lists }
   }
 
   /**

@@ -24,6 +24,8 @@ import { BATCH_COMMANDS_MAX, isOfLeader, type ProposalBatch } from './ports/prop
 const FORMAT = 1
 const BATCH_FIELDS = 4
 
+const isWhole = Number.isSafeInteger as (value: unknown) => value is number
+
 const UNKNOWN: Command = { op: 'unknown' }
 /** From this number on, commands are requests of sessions. Each of them begins with the numbers of its request. */
 const REQUESTS_FROM = 64
@@ -85,10 +87,6 @@ function toBatch([origin, first, count, commands]: readonly unknown[]): Proposal
     isWhole(origin) && isWhole(first) && isWhole(count) && count >= 1 && count <= BATCH_COMMANDS_MAX
   if (isBatch && commands instanceof Uint8Array) return { origin, first, count, commands }
   throw new PayloadError('a log entry has a batch that cannot be read')
-}
-
-function isWhole(value: unknown): value is number {
-  return Number.isSafeInteger(value)
 }
 
 export class PayloadError extends DataError {

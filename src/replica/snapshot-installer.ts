@@ -23,16 +23,12 @@ export interface SnapshotInstallerParts {
 
 /** Replaces the log, the checkpoint and the machine of this node by those of a peer. */
 export class SnapshotInstaller {
+  /** While this is set, Raft takes no step, except to finish its writes. So nothing of the old log is written over the new one. */
+  isInstalling = false
   readonly #parts: SnapshotInstallerParts
-  #isInstalling = false
 
   constructor(parts: SnapshotInstallerParts) {
     this.#parts = parts
-  }
-
-  /** Meanwhile Raft takes no step, except to finish its writes. So nothing of the old log is written over the new one. */
-  get isInstalling(): boolean {
-    return this.#isInstalling
   }
 
   /** The machine is built first, while this node continues with the old one. */
@@ -40,7 +36,7 @@ export class SnapshotInstaller {
     const { raft, disk, checkpoints, isStopped, finishWrites, onReplaced, onEnded } = this.#parts
     const machine = await this.#restore(staging)
     await checkpoints.pause()
-    this.#isInstalling = true
+    this.isInstalling = true
     await finishWrites()
     const isWanted = machine !== undefined && !isStopped() && raft.canRestore(staging.start)
     if (isWanted) {
@@ -48,7 +44,7 @@ export class SnapshotInstaller {
       onReplaced(machine, staging.start)
     } else await staging.abandon()
     checkpoints.resume(isWanted ? staging.start : undefined)
-    this.#isInstalling = false
+    this.isInstalling = false
     onEnded()
   }
 

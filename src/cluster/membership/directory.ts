@@ -74,7 +74,7 @@ export class Directory {
       configIndex,
       configCommitted,
     ]
-    if (now.every((figure, k) => figure === this.#seen[k])) return false
+    if (areSame(now, this.#seen)) return false
     this.#seen = now
     // Until a change is committed, the nodes that it removes are still needed: for its majorities, and if it is undone.
     const before = status.configCommitted ? [] : this.#peers
@@ -115,4 +115,10 @@ export class Directory {
       revoked: this.#revoked,
     }
   }
+}
+
+/** This runs after every entry, so it calls no function for each figure. */
+function areSame(now: readonly unknown[], seen: readonly unknown[]): boolean {
+  for (let k = 0; k < now.length; k++) if (now[k] !== seen[k]) return false
+  return true
 }

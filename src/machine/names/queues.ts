@@ -261,17 +261,17 @@ export class Queue implements HashEntry<Queue> {
 
   /** The number of all claims. */
   get count(): number {
-    return this.granted.count + this.waiting.count + (this.members?.count ?? 0)
+    return this.granted.count + this.waiting.count + (this.#extras?.members?.count ?? 0)
   }
 
   /** Nobody may be granted the name now. */
   get isBlocked(): boolean {
-    return (this.cooldown ?? this.suspension) !== undefined
+    return (this.#extras?.cooldown ?? this.#extras?.suspension) !== undefined
   }
 
   /** It has neither claims nor attributes. */
   get isEmpty(): boolean {
-    return this.count === 0 && !this.isBlocked && (this.storedResult ?? this.capacity) === undefined
+    return this.count === 0 && !this.isBlocked && (this.storedResult ?? this.#extras?.capacity) === undefined
   }
 
   listOf(claim: Claim): LinkedClaims {
