@@ -32,7 +32,7 @@ export function exitCodeOf(error: unknown): number | undefined {
   if (error instanceof CliError) return error.exitCode
   if (error instanceof LockkeeperError) return EXIT_OF_CLIENT[error.code] ?? EXIT.fatal
   if (error instanceof DamagedBackupError) return EXIT.damaged
-  // Not as a wrong configuration: supervisors try again, and the files may be about to be replaced.
+  // This is not reported as a wrong configuration: supervisors should try again, because the files may be about to be replaced.
   if (error instanceof CredentialsError) return EXIT.noInput
   if (error instanceof ListenError || error instanceof DataError || error instanceof FeatureLevelError)
     return EXIT.fatal

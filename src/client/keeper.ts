@@ -63,7 +63,7 @@ export interface SessionInfo {
   readonly id: number
   readonly state: 'held' | 'unsure' | 'lost'
   readonly ttlMs: number
-  /** Until `lost`, unless a renewal is acknowledged; in ms. */
+  /** The session is lost after this many ms, unless a renewal is acknowledged. */
   readonly remainingMs: number
   /** Whether a request has yet to be answered, such as one that waits in a queue. */
   readonly isWaiting: boolean
@@ -436,7 +436,7 @@ export class Keeper implements AsyncDisposable {
     return isRecorded(await session.call({ $case: 'finish', value }, after))
   }
 
-  /** That of the holder. Never rejects. */
+  /** Resolves with the trace parent of the holder. Never rejects. */
   async #traceParentOf(name: string): Promise<string | undefined> {
     const state = await this.#reader.get(name).catch(() => undefined)
     return state?.holders[0]?.traceParent || undefined

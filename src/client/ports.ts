@@ -40,7 +40,7 @@ import type { RefusedError, UnreachableError } from './errors.js'
 
 /** What the client needs from its environment. `connect()` gives it the real clock, network and randomness; a simulation its own. */
 export interface Ports {
-  /** The same milliseconds in all threads. */
+  /** Its milliseconds are the same in all threads. */
   readonly clock: Clock
   readonly connector: Connector
   /** At least 0, less than 1. Without `secret`, it also makes the session's key, so it should not be guessable. */
@@ -65,7 +65,7 @@ export interface BackgroundRenewal {
   stop(): void
 }
 
-/** What reading takes. */
+/** A client needs only these ports to read. */
 export type ReaderPorts = Pick<Ports, 'clock' | 'connector' | 'random'>
 
 /** Why a node could not be used: it refused, or it could not be reached. */

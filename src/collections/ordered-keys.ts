@@ -2,9 +2,9 @@
 const NODE_MAX = 128
 /** Two neighbours with no more than this together are merged. Otherwise a client could make each key take a leaf of its own. */
 const MERGED_MAX = NODE_MAX / 2
-/** Changes that are sorted in at once, which takes one or two microseconds each. */
+/** This many changes are sorted in at once, which takes one or two microseconds each. */
 const CHANGED_MAX = 1_024
-/** The same in characters: long keys with a common prefix take up to 20 µs each. */
+/** Their keys have at most this many characters, because long keys with a common prefix take up to 20 µs each. */
 const CHANGED_LENGTH_MAX = 64 * CHANGED_MAX
 
 /** This is a node of a B+ tree. Only the root can be empty. */

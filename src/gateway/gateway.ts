@@ -20,7 +20,7 @@ import { residentBytesAfterGarbage } from './early-collection.js'
 import { gatewayParts } from './gateway-parts.js'
 import { ServingHealth } from './node-health.js'
 
-/** In one interval between reports. Further lines are dropped: clients can cause some of them. */
+/** The gateway logs at most this many lines between two reports. It drops further ones, because clients can cause some of them. */
 const LOG_LINES_MAX = 100
 const CORE_IS_HUNG = new RefusalError(
   'NO_LEADER',

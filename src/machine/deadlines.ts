@@ -13,7 +13,7 @@ export interface Deadline {
   readonly kind: DeadlineKind
   /** This is the id of the session, of the claim that waits, or of the attribute of a name. */
   readonly id: number
-  /** In the heap; -1 if it is in none. Written only by `Deadlines`. */
+  /** The index in the heap is -1 if it is in none. Only `Deadlines` writes it. */
   index: number
 }
 

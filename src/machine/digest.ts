@@ -1,10 +1,7 @@
 import type { CommandReply, MachineEvent } from './commands/command.js'
 
 const HIGH_BITS = 0x1f_ffff
-/**
- * Of a longer text, only its beginning and its length are hashed: thousands of waiters may get the same result of 16
- * KiB at once.
- */
+/** The hash covers only the beginning and the length of a longer text, because thousands of waiters may get the same result of 16 KiB at once. */
 const TEXT_LENGTH_MAX = 64
 
 /**
@@ -100,7 +97,7 @@ export class Digest {
     if (end < text.length) this.#mix(text.length)
   }
 
-  /** Both halves of a whole number. */
+  /** Mixes in both halves of a whole number. */
   #mix(n: number): void {
     this.#lanes(n)
     this.#lanes(Math.floor(n / 2 ** 32))

@@ -68,7 +68,7 @@ export class EntryEvents {
     this.#lists.expiries.push({ session: id, label, user: principal.name, claims: claims.size })
   }
 
-  /** One for each name of the claim. */
+  /** Adds one change for each name of the claim. */
   change(
     kind: NameChange['kind'],
     claim: Claim,

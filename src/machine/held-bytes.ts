@@ -18,9 +18,9 @@ import {
 } from './records/generated.js'
 
 export const BYTES = {
-  /** Without its slot, its places and its texts. */
+  /** A claim takes this much without its slot, its places and its texts. */
   claim: 400,
-  /** One for each name of a claim. */
+  /** A claim has one place for each of its names. */
   place: 64,
   /** A claim that is more than a plain lock takes this much more. */
   options: 150,
@@ -47,7 +47,7 @@ export const BYTES = {
   queuedId: 10,
   /** A name, without its claims and attributes. */
   queue: 235,
-  /** A request whose reply is stored, without what its reply alone has. */
+  /** A request whose reply is stored takes this much, without the parts that only some replies have. */
   slot: 190,
   session: 810,
   /** A session whose client has a credential takes `principal` more, and `role` for each role in that. */
@@ -126,7 +126,7 @@ export function lossBytes(losses: readonly Notice[]): number {
   return losses.reduce((bytes, loss) => bytes + BYTES.loss + textSizeOfNotice(loss, textBytes), 0)
 }
 
-/** With its name, which may have no claim that counts it. The text of a result counts with the size that it really has. */
+/** Includes the name, which may have no claim that counts it. The text of a result counts with the size that it really has. */
 export function nameAttributeBytes(attribute: NameAttribute): number {
   const texts = textSizeOfMachineRecord(attribute, textBytes)
   if (attribute.kind !== 'storedResult') return texts + BYTES.nameAttribute

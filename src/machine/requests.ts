@@ -159,7 +159,7 @@ export class Requests {
     return this.#lifecycle.access.rules.quotaOf(principal)
   }
 
-  /** Not those of another session: a refusal names them. */
+  /** Returns no names of another session, because a refusal would show them. */
   #namesHeld(session: Session, token: number): readonly string[] {
     const claim = this.#lifecycle.claims.withToken(token)
     return claim?.session === session.id ? claim.names : []

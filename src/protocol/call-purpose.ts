@@ -2,7 +2,7 @@ import { ABSENT, type ReadKeysRequest, type SwapRequest } from './key-calls.js'
 import type { LinkedMethod } from './link.js'
 import { type CallPurpose, OPERATIONS } from './operations.js'
 
-/** A function says whether a request keeps. */
+/** A row that is a function returns whether its request keeps: see `CallPurpose`. */
 type PurposeRow = { readonly purpose: CallPurpose | ((request: never) => boolean) }
 
 const KEEPS: PurposeRow = { purpose: 'keeps' }

@@ -37,7 +37,7 @@ export interface AppliedEntry {
   readonly scheduleNames: readonly string[]
   readonly steadySessions: readonly number[]
   readonly expiries: readonly Expiry[]
-  /** To decode and apply it, on this node. */
+  /** This node took this long to decode and apply the entry. */
   readonly tookMs: number
 }
 
@@ -75,7 +75,7 @@ export class Applier {
   readonly #divergence: DivergenceDetector
   readonly #handlers: ApplierHandlers
   readonly #migrated = new MigratedEntries()
-  /** Only this class changes these three fields. The machine is as of `index`. */
+  /** Only this class changes these three fields. The machine has applied the entries up to `index`. */
   machine: Machine
   /** The entry with this index was applied last. */
   index: LogIndex

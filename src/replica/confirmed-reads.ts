@@ -25,7 +25,7 @@ export class ConfirmedReads {
     return this.#newestId
   }
 
-  /** The same for a callback that gets the read index as soon as Raft reports it, or 0. */
+  /** Does the same for a callback that gets the read index as soon as Raft reports it, or 0. */
   addUrgent(callback: (index: LogIndex) => void): number {
     this.#urgent.set(++this.#newestId, callback)
     return this.#newestId
@@ -54,7 +54,7 @@ export class ConfirmedReads {
     this.#workQueue.addEach(this, this.#confirmed.splice(0, count), ({ callback }) => callback(true))
   }
 
-  /** Also those that no leader has confirmed yet. */
+  /** This also refuses the reads that no leader has confirmed yet. */
   refuseAll(): void {
     const callbacks = [...this.#unconfirmed.values(), ...this.#confirmed.map(({ callback }) => callback)]
     this.#unconfirmed.clear()

@@ -20,7 +20,7 @@ export interface ReplicaHandlers {
   readonly onDifference: (difference: Difference) => void
   /** A node proposed a command that only the leader may propose, or that is about another node. It was not performed. */
   readonly onForbidden: (origin: NodeId, op: Command['op']) => void
-  /** After each step. All that is committed up to `durable` is on disk. */
+  /** Called after each step. All that is committed up to `durable` is on disk. */
   readonly onStepped: (durable: LogIndex) => void
   /** A write to the log is on disk, after this time. */
   readonly onLogWritten: (tookMs: number) => void

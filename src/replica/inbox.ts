@@ -26,7 +26,7 @@ export class Inbox {
     return this.#own.length === 0 && this.#batches.isEmpty
   }
 
-  /** False: the share of that node is used up. The batch is dropped, and the node will repeat it. */
+  /** Returns false if the share of that node is used up. The batch is then dropped, and the node will repeat it. */
   push(batch: ProposalBatch): boolean {
     if (isOfLeader(batch)) return this.#own.push(batch) > 0
     return this.#batches.push(batch.origin, batch, BATCH_OVERHEAD_BYTES + batch.commands.length)

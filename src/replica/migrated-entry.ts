@@ -16,7 +16,7 @@ import { pack, unpack } from './msgpack.js'
 import type { StateRecordChange } from './ports/state-record.js'
 
 const TAG = 'migrated'
-/** An array of two, and the tag. */
+/** An entry begins with these bytes, which stand for an array of two and the tag. */
 const START = Buffer.from(pack([TAG, 0]).subarray(0, -1))
 
 /** `changes` must include the summary. */

@@ -7,7 +7,7 @@ import { addExtension, Packr } from 'msgpackr/pack'
 import { shapeProblem } from '../protocol/schema/msgpack-shape.js'
 
 const BYTE_ORDER_MARK = 0xfeff
-/** Part of the formats of the log and of checkpoints. */
+/** This number is part of the formats of the log and of checkpoints. */
 const BOM_TEXT_TYPE = 77
 /** V8 copies shorter slices. */
 const SLICED_FROM = 13

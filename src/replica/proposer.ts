@@ -7,7 +7,7 @@ import { encodePayload } from './payload.js'
 import type { ProposalBatch } from './ports/proposal-batch.js'
 
 export interface ProposerParts {
-  /** As of now. */
+  /** Returns the present machine. */
   readonly machine: () => ReadonlyMachine
   readonly clock: Clock
   readonly tickMs: number
@@ -30,7 +30,7 @@ interface MachineNeeds {
   readonly hasClaims: boolean
 }
 
-/** With the batches in its payload, in case Raft ignores it. */
+/** A proposal also has the batches of its payload, in case Raft ignores it. */
 type Proposal = Extract<LeaderRequest, { kind: 'propose' }> & { readonly batches: readonly ProposalBatch[] }
 
 const NONE: readonly Proposal[] = []
@@ -114,7 +114,7 @@ export class Proposer {
     if (this.#clusterClock !== undefined) this.#clusterClock.sleepMs = sleepMs
   }
 
-  /** The batches of these are proposed again before all later ones, and their time is not in the log. */
+  /** The batches of these requests are proposed again before all later ones, and their time is not in the log. */
   onIgnored(ignored: readonly IgnoredRequest[]): void {
     const proposals = ignored.map(({ request }) => request).filter(isProposal)
     if (proposals.length === 0) return
@@ -138,7 +138,7 @@ export class Proposer {
    * already proposed has a time at or after the deadline.
    */
   #timeDue(at: number, needs: MachineNeeds): boolean {
-    // One entry after the other: the next continues where the machine is after this one.
+    // The entries follow one after the other, and each continues where the machine is after the one before.
     if (needs.hasWorkLeft) return this.#stampedAt <= needs.at && at > needs.at
     if (Math.max(needs.at, this.#stampedAt) >= needs.deadline) return false
     return at >= Math.min(needs.deadline, this.#unloggedUntil(needs))

@@ -43,7 +43,7 @@ import { Ticker } from './ticker.js'
 
 export interface ReplicaParts {
   readonly raft: RaftNode
-  /** As of `raft`'s commit index: see `recover`. */
+  /** The machine has applied the log up to the commit index of `raft`: see `recover`. */
   readonly machine: Machine
   readonly disk: NodeDisk
   readonly transport: Transport
@@ -150,7 +150,7 @@ export class Replica {
     )
   }
 
-  /** As Raft reports it; but a leader is `serving` only once the machine here has applied all of its log up to its no-op. */
+  /** This is the status that Raft reports, except that a leader is `serving` only once its machine has applied the log up to its no-op. */
   get status(): Status {
     return this.#status
   }
@@ -204,7 +204,7 @@ export class Replica {
     return this.#proposer.turn()
   }
 
-  /** To be called before the transport delivers anything. */
+  /** Call this before the transport delivers anything. */
   start(handlers: ReplicaHandlers): void {
     const { clock, tickMs } = this.#parts
     this.#handlers = handlers
@@ -256,10 +256,7 @@ export class Replica {
     await Promise.all([this.#receiver.stop(), this.#checkpoints.stop(), this.#disk.flush()])
   }
 
-  /**
-   * From a peer's stream. An entry that no node could apply must not reach the log: this node could not even restart
-   * with it.
-   */
+  /** Takes a message from a peer's stream. An entry that no node could apply must not reach the log, because this node could not even restart with it. */
   onRaftMessage(from: NodeId, message: Message): void {
     const entries = message.kind === 'append_entries' ? message.entries : []
     for (const { payload } of entries) {
@@ -332,7 +329,7 @@ export class Replica {
     return await this.#checkpoints.backup()
   }
 
-  /** Before an orderly stop: writes a checkpoint, unless that takes too long. Never rejects. */
+  /** Writes a checkpoint before an orderly stop, unless that takes too long. Never rejects. */
   async checkpoint(): Promise<void> {
     if (!this.#stopped) await this.#checkpoints.writeFinal()
   }
@@ -470,7 +467,7 @@ export class Replica {
   #propose(): void {
     const mayPropose = (this.#disk.isSlow || !this.#disk.busy) && !this.#status.transferring
     const proposals = this.#proposer.next(mayPropose, this.#applier.isBehind)
-    // Before the other inputs of this turn: a transfer of leadership among them would have the proposals ignored each time.
+    // Proposals come before the other inputs of this turn. Otherwise a transfer of leadership among those would have them ignored each time.
     if (proposals.length > 0) this.#inputs.unshift(...proposals)
   }
 

@@ -154,7 +154,7 @@ export class GatewayServing {
   }
 }
 
-/** 0 without TLS. */
+/** Returns 0 without TLS. */
 function expiryOf(credentials: CredentialFiles | undefined): number {
   return credentials === undefined ? 0 : credentials.current().chain.expiresMs
 }

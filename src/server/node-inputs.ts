@@ -55,7 +55,7 @@ export interface NodePorts {
   /** Uniform in [0, 1). On a server it must not be predictable. */
   readonly random: () => number
   readonly disk: NodeDisk
-  /** On the same disk as the log. */
+  /** The identity is on the same disk as the log. */
   readonly identity: IdentityStore
   readonly directoryCheck: Pick<DirectoryCheck, 'watch'>
   /** Makes a synced write to that disk, which changes nothing. */

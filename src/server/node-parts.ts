@@ -42,7 +42,7 @@ export async function createParts(settings: NodeSettings, ports: NodePorts): Pro
   const { clock, transport, identity } = ports
   const consensus = await createConsensus(settings, ports)
   const { replica } = consensus
-  // Random, so that a reply to an earlier process of this node is never taken for one to this process.
+  // It is random, so that a reply to an earlier process of this node is never taken for one to this process.
   const firstNumber = randomId(ports)
   const proposals = new Proposals({ self, replica, transport, clock, firstNumber, limits })
   const steadySessions = new SteadySessions({ replica, proposals, clock })

@@ -119,8 +119,8 @@ export class ServedClients {
   }
 
   /**
-   * For clients, which may go to any of these nodes. A voter has shown that it has the log. At the address of a learner there may be
-   * anything, even another cluster that was started there by mistake.
+   * Clients may go to any of these nodes. A voter has shown that it has the log. At the address of a learner there may be anything, even another
+   * cluster that was started there by mistake.
    */
   #routes(): Topology {
     return this.#topologyOf(this.context.directory.members().filter(({ isVoter }) => isVoter))

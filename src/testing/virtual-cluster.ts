@@ -15,9 +15,9 @@ import { VirtualTime } from './virtual-time.js'
 
 /** This limits the wait for something that should take a few seconds at most. */
 const LIMIT_MS = 5 * 60_000
-/** Long enough for a few requests. */
+/** This is long enough for a few requests. */
 const REQUESTS_MS = 10
-/** Long enough for dropped packets to be sent again, and for clients to try another node. */
+/** This is long enough for dropped packets to be sent again, and for clients to try another node. */
 const RECOVERY_MS = 500
 
 /** Starts a cluster in this process, and resolves when it has a leader. Rejects with a `TestClusterError` for an invalid option. */

@@ -20,7 +20,7 @@ export interface Measured {
   readonly p50Ms: number
   readonly p99Ms: number
   readonly maxMs: number
-  /** Including the warm-up. */
+  /** This includes the failures of the warm-up. */
   readonly failed: number
 }
 
@@ -62,7 +62,7 @@ export async function runLoad(
   return { figures, timeline }
 }
 
-/** Long, so that sessions don't expire on an overloaded machine. */
+/** The TTL is long, so that sessions don't expire on an overloaded machine. */
 export const TTL_MS = 60_000
 
 /** Runs `work` with `count` sessions, each on its own connection. */

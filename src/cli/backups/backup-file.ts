@@ -14,7 +14,7 @@ import { assertSound } from './sound-disk.js'
 type ExpectedAt = (address: string) => KnownCluster | undefined
 
 export interface SavedBackup extends VerifiedBackup {
-  /** Nothing else may be printed there. */
+  /** True if the backup goes to stdout, where nothing else may then be printed. */
   readonly isOnStdout: boolean
 }
 

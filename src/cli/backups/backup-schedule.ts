@@ -21,11 +21,11 @@ export interface BackupSchedule {
   readonly keep: number
 }
 
-/** With the time in UTC, so that the names are in order of time. */
+/** A name has the time in UTC, so that the names sort by time. */
 const NAME = /^lockkeeper-\d{8}T\d{6}Z$/
 /** After a failure, the next attempt comes earlier than the next backup. */
 const RETRY_MS = 60_000
-/** In place of the cluster and founding of a file. */
+/** This stands for the cluster and the founding of a damaged file. */
 const DAMAGED = 'damaged'
 
 /** Saves a backup regularly until `signal` is aborted, and deletes the oldest ones. Failures are printed, and do not end it. */

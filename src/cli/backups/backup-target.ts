@@ -26,7 +26,7 @@ export function openBackupTarget(file: string): Promise<BackupTarget> {
   })
 }
 
-/** As `/dev/stdout` is. A device such as `/dev/null` may be stdout by coincidence. */
+/** Returns true for a path such as `/dev/stdout`. A device such as `/dev/null` may be stdout by coincidence. */
 function isStdout(found: Stats): boolean {
   const { dev, ino } = fstatSync(process.stdout.fd)
   return found.dev === dev && found.ino === ino && (process.stdout.isTTY || !found.isCharacterDevice())
@@ -76,7 +76,7 @@ function fileTarget(file: string): BackupTarget {
   }
 }
 
-/** Unlike `realpath`, also to a file that does not exist yet. `stat` has already refused a cycle. */
+/** Unlike `realpath`, this also follows a link to a file that does not exist yet. `stat` has already refused a cycle. */
 async function followLinks(path: string): Promise<string> {
   const next = await readlink(path).catch(() => undefined)
   return next === undefined ? path : await followLinks(resolve(await realpath(dirname(path)), next))
@@ -98,7 +98,7 @@ async function replaceFile(file: string, parts: AsyncIterable<Uint8Array>): Prom
 }
 
 async function writeNew(path: string, parts: AsyncIterable<Uint8Array>): Promise<void> {
-  // It has the keys of sessions.
+  // The file has the keys of sessions, so only its owner may read it.
   const file = await open(path, 'wx', 0o600)
   try {
     for await (const part of parts) await file.writeFile(part)

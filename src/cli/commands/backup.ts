@@ -37,7 +37,7 @@ ${exitCodesOfConnecting({
 const EVERY_MS_MAX = 24 * 86_400_000
 
 interface BackupFlags extends JsonFlag {
-  /** In ms. */
+  /** The interval is in ms. */
   readonly every?: number
   readonly keep: number
   readonly data?: string

@@ -11,7 +11,7 @@ import { exitCodesOfChanging } from '../printing/help.js'
 import { print, printError } from '../printing/print.js'
 
 const CATCH_UP_POLL_MS = 500
-/** Most nodes have caught up by then, and nobody needs to hear of it. */
+/** The command prints no progress for this long, because most nodes have caught up by then. */
 const QUIET_MS = 3_000
 
 const HELP = `

@@ -14,7 +14,7 @@ import type { JobEvent, JobProcess, JobState, SignalOrder } from './state.js'
 
 /** How long work in the background may go on after its command has ended by itself. */
 export const LINGER_MS = 2_000
-/** The same after a success of `lock` or `once`. Without a limit, a forgotten tunnel would block every later run. */
+/** After a success of `lock` or `once`, that work may go on for this long. Without a limit, a forgotten tunnel would block every later run. */
 export const BACKGROUND_MS = 60_000
 /** Servers reload on SIGHUP, and prompts survive Ctrl-C. A command that exits within this time was stopped by the signal. */
 const REACTION_MS = 10_000

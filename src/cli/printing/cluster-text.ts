@@ -27,7 +27,7 @@ import { formatDuration } from './durations.js'
 import { type Column, renderTable } from './table.js'
 
 const DAY_MS = 24 * 60 * 60 * 1_000
-/** Before a certificate expires. */
+/** The warning begins this many days before a certificate expires. */
 const WARNING_DAYS = 30
 /** The warning begins at this share of the quota of results, as the alert `LockkeeperResultQuota` does. */
 const WARNING_SHARE = 0.9
@@ -225,7 +225,7 @@ function fencedText({ id, status }: NodeRow): string {
   return `Node ${memberName(id!)} is fenced off, and cannot vote or lead: ${status?.fenceReason}.`
 }
 
-/** Without a leader. Fenced-off nodes can rejoin only when the others have one. */
+/** Returns the remedy for a cluster without a leader. Fenced-off nodes can rejoin only when the others have one. */
 function remedyFor(rows: readonly NodeRow[]): string {
   if (rows.some(isWaiting) && rows.every(({ role }) => role !== FENCED_OFF)) return waitingText(rows)
   const fenced = rows.filter(({ role }) => role === FENCED_OFF).length

@@ -45,8 +45,8 @@ export function leaderOf(reports: readonly Report[]): NodeInfo | undefined {
 }
 
 /**
- * A node that is connected to the leader, if the leader itself did not reply: through a tunnel, only one node can be reached. Of the
- * highest term.
+ * Returns the node of the highest term that is connected to the leader. It stands in for a leader that did not reply, as when a tunnel reaches only
+ * one node.
  */
 export function followerOf(reports: readonly Report[]): NodeInfo | undefined {
   const follows = ({ topology }: NodeInfo): boolean =>

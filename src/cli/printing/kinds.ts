@@ -69,7 +69,7 @@ export function waitToneOf(state: NameInfo): Tone {
   return isExpected ? 'quiet' : conditionOfWait(longestWaitMs(state)).tone
 }
 
-/** In ms; 0 without waiters. */
+/** The result is in ms, and is 0 without waiters. */
 export function longestWaitMs({ waiters }: NameInfo): number {
   return waiters.reduce((longest, { elapsedMs }) => Math.max(longest, elapsedMs), 0)
 }

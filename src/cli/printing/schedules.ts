@@ -137,7 +137,7 @@ export function troubleLines(schedule: ScheduleState): string[] {
   ].filter((line) => typeof line === 'string')
 }
 
-/** All but the runs. */
+/** Returns the lines that describe a schedule, without its runs. */
 export function scheduleLines(schedule: ScheduleState): string[] {
   const { name, running, nextMs, lastSuccessMs, times } = schedule
   const when = (wallMs: number): string => `${momentText(wallMs)}, ${distanceText(wallMs, schedule)}`

@@ -3,7 +3,7 @@ import { processStat } from '../jobs/process-table.js'
 
 const [STDOUT, STDERR] = [1, 2]
 
-/** As it was at the start: after a hangup, a terminal no longer says that it is one. */
+/** This is read at the start, because after a hangup a terminal no longer says that it is one. */
 export const writesToTerminal = isatty(STDOUT) || isatty(STDERR)
 
 const hadTerminal = processStat('self')?.hasTerminal

@@ -31,7 +31,7 @@ export async function runNode(config: NodeConfig, logLevel: LogLevel): Promise<v
   try {
     const reportReady = reportToSystemd(logger)
     const onReady = (node: RunningNode): void => {
-      // In a line of its own, because scripts take the rest of the ready line for the data directory.
+      // The address for Redis has a line of its own, because scripts take the rest of the ready line for the data directory.
       const redisLine = config.redis === undefined ? '' : `lockkeeper: Redis clients at ${config.redis}\n`
       nodeStdout.write(`${readyLine(config, node.clientAddress)}\n${redisLine}`)
       reportReady()

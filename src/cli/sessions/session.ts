@@ -30,15 +30,15 @@ export interface CliSession {
   readonly waiting: { readonly waitMs?: number; readonly signal: AbortSignal }
   /** A name that is taken needs no message. */
   readonly skipsQuietly: boolean
-  /** Nor does a long wait. */
+  /** A long wait needs no message either. */
   readonly waitsQuietly: boolean
 }
 
-/** Without a wait limit, or with one of 0, which only concerns the queue. */
+/** This limits the connecting if there is no wait limit, or one of 0, which only concerns the queue. */
 const CONNECT_MS = 5_000
-/** An election takes less. */
+/** Connecting gets at least this long, which is more than an election takes. */
 const CONNECT_MS_MIN = 2_000
-/** Connecting takes moments: only what it takes beyond that is taken off the time for the queue. */
+/** Connecting usually takes less than this. Only the time beyond it counts against the wait in the queue. */
 const CONNECT_MS_USUAL = 1_000
 
 /** Resolves with what `use` does. Rejects with a `CliError` after a signal, or as the client does. */

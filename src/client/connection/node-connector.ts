@@ -162,7 +162,7 @@ export class NodeConnector implements Connector {
     }
   }
 
-  /** With the newest certificates. It must be given a call at once. */
+  /** The connection has the newest certificates. It must be given a call at once. */
   #connectionTo(address: string): SharedConnection {
     const { connections, credentials, isGrpcForced } = this.#settings
     return connections.to({ address, credentials: credentials?.current(), isGrpcForced })

@@ -60,7 +60,7 @@ export type ScopedRequest = AcquireRequest & {
   onReport?: (report: ScheduleReport) => void
 }
 
-/** Without `data`, which a campaign takes as its value. */
+/** The list lacks `data`, which a campaign takes as its value. */
 export const CLAIM_OPTIONS = {
   waitMs: true,
   ifAvailable: true,
@@ -97,7 +97,10 @@ export function toNames(names: string | readonly string[]): string[] {
   return isList(names) ? [...names] : [names]
 }
 
-/** Without the numbers, which the session gives it. @throws RefusedError `INVALID` or `LIMIT` for what could not be sent */
+/**
+ * The request lacks its slot and seq, which the session gives it.
+ * @throws RefusedError `INVALID` or `LIMIT` for what could not be sent
+ */
 export function toAcquireRequest(
   names: string | readonly string[],
   options: ClaimOptions & ScopeOptions,

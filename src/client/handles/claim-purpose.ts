@@ -3,7 +3,10 @@ import { ClaimMode } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 /** What a claim is for. Permits count as a `lock`. `once` takes a `strictKey`, or a `key` for work that may repeat. A schedule takes a `run`. */
 export type ClaimPurpose = 'lock' | 'leadership' | 'membership' | 'key' | 'strictKey' | 'run'
 
-/** One run of a function under a lock, as the claims that it asks for see it. A reference to that lock would keep all that it stems from. */
+/**
+ * One run of a function under a lock, as the claims that it asks for see it. It has no reference to that lock, which would keep all earlier locks
+ * in memory.
+ */
 interface Taker {
   /** The token of the lock under which this work runs. */
   readonly token: number

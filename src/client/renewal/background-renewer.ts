@@ -60,7 +60,7 @@ export class BackgroundRenewer {
     this.#timer = clock.after(pauseMs, () => this.#check())
   }
 
-  /** After the owner's own renewal would have been answered; then another node each time that none has answered. */
+  /** The first renewal is due after that of the owner would have been answered. Each further one goes to another node, if none has answered. */
   get #dueMs(): number {
     return Math.max(this.#lease.renewAtMs, this.#triedMs) + this.#lease.renewalTimeoutMs
   }

@@ -9,8 +9,8 @@ const OWNER_DUE = 1
 const LIMIT = 2
 
 /**
- * What a client knows of its session's TTL by its own monotonic clock (P6). The cluster starts the TTL again when it
- * commits a renewal, which cannot be before the renewal was sent: so a deadline counted from the moment of sending is
+ * What a client knows of its session's TTL by its own monotonic clock (P6). The cluster starts the TTL again when its leader
+ * gets a renewal, which cannot be before the renewal was sent: so a deadline counted from the moment of sending is
  * never later than the cluster's, however long the messages took. (Gray & Cheriton 1989, "Leases", §2.)
  *
  *     0               1/3 TTL             2/3 TTL          TTL - margin      TTL    since the last acknowledged renewal was sent

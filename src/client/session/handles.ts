@@ -38,7 +38,7 @@ export class Handles {
       this.#leave(held.token)
       loss.free?.()
     }
-    // Afterwards: a listener of the replaced handle may end the session, which must then end the new one.
+    // This comes afterwards, because a listener of the replaced handle may end the session, which must then end the new one.
     if (replaces > 0) this.#endToken(replaces, (base) => base.replaced())
     return loss?.errorOf(held)
   }

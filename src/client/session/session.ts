@@ -170,7 +170,7 @@ export class ClientSession implements HandleSession {
     return this.#end !== undefined
   }
 
-  /** By the clock at this moment. Before the session is open there is nothing to hold: `unsure`. */
+  /** Reads the clock. Before the session is open, there is nothing to hold, and the state is `unsure`. */
   leaseState(): LeaseState {
     const losses = this.#stallCover?.losses?.take()
     if (losses !== undefined) this.onNotices(losses)
@@ -438,7 +438,7 @@ export class ClientSession implements HandleSession {
     else this.#lose(reason)
   }
 
-  /** The handles first: code that runs meanwhile must not find one that still seems to be held. */
+  /** The handles end first, because code that runs meanwhile must not find one that still seems to be held. */
   #lose(reason: string): void {
     const error = new SessionLostError(reason)
     this.#end = error

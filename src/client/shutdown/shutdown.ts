@@ -124,7 +124,7 @@ export class Shutdown {
     this.#phase = 'closing'
     const error = new KeeperClosedError()
     const closing = this.#keeper.session()?.close(error)
-    // Afterwards, so that waits end with the session instead of being cancelled one by one.
+    // This comes afterwards, so that waits end with the session instead of being cancelled one by one.
     this.#abortSignals(error)
     await closing
     this.#ports.connector.close()

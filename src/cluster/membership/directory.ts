@@ -6,7 +6,7 @@ import type { PeerDirectory } from '../transport/index.js'
 
 /** 'host:port' each. */
 export interface Addresses {
-  /** For the other nodes. */
+  /** The other nodes connect to this address. */
   readonly peer: string
   readonly client: string
 }
@@ -53,7 +53,7 @@ export class Directory {
     return this.#peers.has(this.#self)
   }
 
-  /** The selectors of the certificates to refuse, as of the last `refresh`. That of a node has no effect while it is a member. */
+  /** The selectors of the certificates to refuse, as of the last `refresh`. The selector of a node has no effect while it is a member. */
   get revoked(): ReadonlySet<string> {
     return this.#revoked
   }

@@ -53,7 +53,7 @@ export class MembershipService {
     this.#parts = parts
   }
 
-  /** To be called when the leader, the members, or a change in progress is another one. */
+  /** Call this when the leader, the members or the change in progress is no longer the same. */
   onStatus(): void {
     this.#checkAgain()
     this.forgetRemovedMembers()
@@ -79,7 +79,7 @@ export class MembershipService {
       if (!members.has(node)) proposals.proposeAsLeader({ op: 'forgetMember', node }, NO_LISTENER)
   }
 
-  /** As of a moment between the call and its result. */
+  /** The list was current at some moment between the call and its result. */
   list(): Promise<MemberList> {
     return this.#readAsLeader(() => this.#list())
   }
@@ -205,7 +205,7 @@ export class MembershipService {
     }
   }
 
-  /** With those of members that are not registered yet: a node that joins may not have their configuration file. */
+  /** Also registers the addresses of other members that have none yet, because a node that joins may not have their configuration file. */
   async #registerAddresses(id: NodeId, addresses: Addresses): Promise<void> {
     const { directory, replica } = this.#parts
     const unknown = directory

@@ -103,7 +103,7 @@ export class Rejoin {
     return elapsedMs >= STUCK_MS && !this.#isMember && !this.#wasMember()
   }
 
-  /** Undefined: there is more to do. */
+  /** Resolves with undefined if there is more to do. */
   async step(): Promise<RejoinOutcome | undefined> {
     const { members, changing } = await this.#operator.members()
     const own = members.find(({ id }) => id === this.#member)

@@ -31,7 +31,7 @@ export class Agenda {
     this.#logger = logger
   }
 
-  /** By the wall clock. */
+  /** This is a time of the wall clock. */
   get nextMs(): number {
     return this.#times.first()?.at ?? Number.POSITIVE_INFINITY
   }
@@ -63,7 +63,7 @@ export class Agenda {
     return true
   }
 
-  /** They come back when the command that advances them is applied. */
+  /** The schedules return to the agenda when the command that advances them is applied. */
   takeDue(now: Moment, max: number): ScheduleAdvance[] {
     const mayGoOn = this.#slice(max)
     const advances: ScheduleAdvance[] = []

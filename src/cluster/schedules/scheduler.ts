@@ -30,7 +30,7 @@ interface SchedulingTerm {
   isProposing: boolean
   /** The wall clock, less this node's monotonic clock, when the whole agenda was last reviewed. */
   reviewedOffsetMs: number
-  /** The same when the machine's clock was last set, plus the time that the cluster clock had left uncounted. */
+  /** This is the same offset from when the machine's clock was last set, plus the time that the cluster clock had left uncounted. */
   loggedOffsetMs: number
 }
 
@@ -120,7 +120,7 @@ export class Scheduler {
     return this.#leadership
   }
 
-  /** Returns for how long there is nothing to do, as does the next. */
+  /** Returns for how long there is nothing to do, as the next method does. */
   #follow(): number {
     const { term, leader } = this.#parts.replica.status
     const nowMs = this.#parts.clock.nowMs()

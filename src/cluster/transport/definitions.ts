@@ -23,7 +23,7 @@ import { BATCH_COMMANDS_MAX } from '../../replica/ports/proposal-batch.js'
 const COUNT = integer(0, Number.MAX_SAFE_INTEGER)
 const POSITIVE = integer(1, Number.MAX_SAFE_INTEGER)
 
-/** Whether it makes sense is for Raft to say. */
+/** Raft decides whether a configuration is valid. */
 const CONFIGURATION = struct('Configuration', {
   common: { voters: [list(COUNT)], outgoing: [list(COUNT)], learners: [list(COUNT)] },
 })

@@ -9,7 +9,7 @@ import { HELLO_BYTES_MAX } from './limits.js'
 
 export type { Hello }
 
-/** To be raised when the version before can no longer decode a frame. */
+/** Raise this when the previous version can no longer decode a frame. */
 const PROTOCOL_VERSION = 1
 
 /** The fields that a hello may lack. */
@@ -40,17 +40,17 @@ export function decodeHello(frame: Uint8Array): Hello {
 export interface PeerDirectory {
   /** 'host:port' of each member, '' if it is not known. */
   readonly addresses: ReadonlyMap<NodeId, string>
-  /** The log entry with this configuration: the greater, the newer. */
+  /** The index of the log entry with this configuration. A greater one is newer. */
   readonly configIndex: LogIndex
   /** The commit index. A configuration beyond it may have been replaced by one with a lower index. */
   readonly commitIndex?: LogIndex
   /** This node leads or has a leader, from which it learns of new members. */
   readonly isLed: boolean
-  /** That leader. */
+  /** This is the leader that the node has. */
   readonly leader?: NodeId
-  /** As of now: the disk of each member, if it is known. */
+  /** This has the present disk of each member, if it is known. */
   readonly disks: Pick<ReadonlyMap<NodeId, number>, 'get'>
-  /** As of now: up to which entry each member has reported that it has the committed log on disk. */
+  /** This says up to which entry each member has reported so far that it has the committed log on disk. */
   readonly durableIndexes: ReadonlyMap<NodeId, LogIndex>
   /** The selectors of revoked certificates. */
   readonly revoked?: ReadonlySet<string>
@@ -86,7 +86,7 @@ export interface Receiver {
 }
 
 export interface HelloRefusal {
-  /** Also says what to do about it. */
+  /** The reason also says what to do about it. */
   readonly reason: string
   /** The sender is a member that has lost acknowledged data, and must not continue as this member. */
   readonly fenceReason: FenceReason | undefined

@@ -52,7 +52,7 @@ export class AccessControl implements Bookkeeping {
     return { kind: 'done', count: this.revision }
   }
 
-  /** That of another machine, for its successor. */
+  /** Takes over the policy of another machine, which this one succeeds. */
   adopt({ revision, rules }: AccessControl): void {
     if (revision === 0) return
     this.#dirtyRecords.touch(this)
@@ -60,7 +60,7 @@ export class AccessControl implements Bookkeeping {
     this.rules = rules
   }
 
-  /** As it was recorded. */
+  /** Sets the policy as it was recorded. */
   restore({ revision, policy, resultLimits }: AccessRecord): void {
     this.revision = revision
     this.rules = new AccessRules(policy, resultLimits)

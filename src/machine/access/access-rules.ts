@@ -60,7 +60,7 @@ export class AccessRules {
     return this.policy.isEnabled ? this.decide(principal, verb, name) : ACCESS_IS_OPEN
   }
 
-  /** The same, as if access control were enabled: to try a policy before that. */
+  /** Decides as if access control were enabled, so that a policy can be tried before that. */
   decide(principal: Principal, verb: PolicyVerb, name: string): AccessDecision {
     return this.#roleSetOf(principal).authorize(verb, name)
   }

@@ -50,8 +50,8 @@ export class ClaimLifecycle {
   readonly sweepBudget = new Budget()
   readonly evictions = new Evictions()
   /**
-   * After a change of the access policy, the first waiters of all names are checked again, over several entries. Those
-   * of names up to this one have been; undefined: all.
+   * After a change of the access policy, the first waiters of all names are checked again, over several entries. That is done for the names up to
+   * this one, or for all if it is undefined.
    */
   recheckedUpTo: string | undefined
   /** Nothing has been released after this time: the `at` of the entry before, until the commands of an entry begin. */
@@ -118,7 +118,7 @@ export class ClaimLifecycle {
     return claim
   }
 
-  /** `waitMs` undefined: as long as its session lives. */
+  /** If `waitMs` is undefined, the claim waits for as long as its session lives. */
   wait(claim: Claim, waitMs: number | undefined): CommandReply {
     if (waitMs !== undefined) this.claims.limitWait(claim, this.at + waitMs)
     this.claims.countWait(claim)
@@ -126,7 +126,7 @@ export class ClaimLifecycle {
     return { kind: 'queued', claim: claim.id }
   }
 
-  /** A claim that has just entered. */
+  /** Grants a claim that has just entered. */
   grant(claim: Claim): GrantedReply {
     const granted = this.claims.grant(claim, this.#nextToken, this.at)
     this.#granted(claim, 0)
@@ -146,7 +146,7 @@ export class ClaimLifecycle {
     }
   }
 
-  /** The same for the waiters that the present piece of work has made grantable. */
+  /** Does the same for the waiters that the present piece of work has made grantable. */
   grantNewWaiters(): void {
     while (!this.budget.isSpent) {
       const claim = this.claims.newWaiters.take()
@@ -280,7 +280,7 @@ export class ClaimLifecycle {
     this.claims.newWaiters.add(claim)
   }
 
-  /** A limit that is handled late must not profit from a release after it. Only leftovers justify the doubt. */
+  /** A limit that is handled late must not profit from a release after it. So only a claim that waits for leftovers gets more time. */
   #deservesExtension(claim: Claim): boolean {
     if (this.hasEnded(claim)) return false
     const { at } = claim.waitLimit!
@@ -298,7 +298,7 @@ export class ClaimLifecycle {
       this.endWait(claim, reason === 'timeout' ? refusals.WAIT_TIMED_OUT : refusals.SESSION_EXPIRED, reason)
   }
 
-  /** Before a request that refers to this claim, so that the request finds a leftover gone. */
+  /** Call this before a request that refers to this claim, so that the request does not find a leftover. */
   removeIfEnded(claim: Claim | undefined): void {
     if (claim !== undefined && this.mayHaveLeftovers && this.hasEnded(claim)) this.#remove(claim)
   }

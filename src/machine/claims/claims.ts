@@ -60,7 +60,7 @@ export class Claims {
   readonly newWaiters: NewWaiters
   /** Tracks how long the queued claims have waited. */
   readonly waits = new WaitAges()
-  /** The same, without the candidates of elections. */
+  /** Tracks the same without the candidates of elections. */
   readonly lockWaits = new WaitAges()
   nextId: ClaimId = 1
   /** Greater than all tokens. There is one counter for all names, which is never reset (P2). */

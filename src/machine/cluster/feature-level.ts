@@ -19,7 +19,8 @@
  *    The writes of adapters have deadlines.
  * 6. A new cluster can take its first token from the clock. A revocation can name a node of another cluster.
  * 7. The machine records that work has begun, and its outcome. An empty fingerprint matches any.
- * 8. A key is refused only if it certainly has no id. The machine has schedules, and a wall clock for them.
+ * 8. A key is refused only if it certainly has no id. The machine has schedules, and a wall clock for them. A session can be steady.
+ *    Each user has a limit in the quota of results.
  */
 export const FEATURE_LEVEL = 8
 

@@ -89,7 +89,7 @@ interface AskAgainReply {
 
 export interface SwappedReply {
   readonly kind: 'swapped'
-  /** Right after the last write. */
+  /** This is the revision right after the last write. */
   readonly revision: number
   /** Each step has the revision of its write, or 0 if it has none. */
   readonly revisions: readonly number[]
@@ -112,7 +112,7 @@ export type CommandReply =
   | ReportedReply
   | { readonly kind: 'queued'; readonly claim: ClaimId }
   | { readonly kind: 'released' }
-  /** `count`: of the claims that it concerned. */
+  /** `count` is the number of claims that it concerned. */
   | { readonly kind: 'done'; readonly count: number }
   | { readonly kind: 'cancelled' }
   | SwappedReply

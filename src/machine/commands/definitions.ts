@@ -2,7 +2,7 @@
  * Every command of the log, defined once. `npm run generate` writes `generated.ts` and the tables of `docs/reference/limits.md`
  * from it.
  *
- * To add an option or a command, follow "How to change it" in `docs/internals/architecture.md`. After the first release, what is
+ * To add an option or a command, follow "How to change it" in `CONTRIBUTING.md`. After the first release, what is
  * new belongs to the next feature level: a new command says `since`, a new field goes into `later`. A union must not
  * get another variant then, since nothing would refuse that below its level: add a field instead.
  */
@@ -22,7 +22,7 @@ import { KEY_STEP } from '../keys/command-fields.js'
 import { ADVANCE, OFFER, WALL_MS } from '../schedules/command-fields.js'
 import { LIMITS } from './limits.js'
 
-/** Drawn from counters, or at random. */
+/** Ids are drawn from counters, or at random. */
 const ID = integer(1, Number.MAX_SAFE_INTEGER)
 /** 0 stands for none, or for all. */
 const ID_OR_0 = integer(0, Number.MAX_SAFE_INTEGER)

@@ -31,36 +31,35 @@ const LEVEL_1 = {
   nameAttributeMsMax: 31 * 24 * 60 * 60 * 1000,
   /** Cooldowns, suspensions and stored results together. */
   nameAttributesMax: 1_000_000,
-  /** Claims looked at in search of a deadlock. What is beyond is not found. */
+  /** A search for a deadlock looks at this many claims, and finds nothing beyond them. */
   deadlockSearchMax: 1_000,
-  /** All searches of one log entry together; then each looks at the minimum only. 20,000 take about 5 ms. */
+  /** All searches of one log entry look at this many claims together, and then each looks only at the minimum. 20,000 take about 5 ms. */
   deadlockLooksPerEntryMax: 20_000,
   deadlockSearchMin: 50,
   /** The longest cycle that is found. */
   deadlockDepthMax: 200,
-  /** Claims compared to find one to hold again. If both the name and the owner have more, none is found. */
+  /** A search for a claim to hold again compares this many. If both the name and the owner have more, it finds none. */
   reentrantSearchMax: 1_000,
-  /** Claims that are always looked at for this, however much the requests of one log entry have looked at. */
+  /** That search always looks at this many claims, however many the requests of its log entry have looked at. */
   reentrantSearchMin: 4,
   /** Claims lost by force that are remembered for a session that is disconnected. */
   lossesPerSessionMax: 64,
   /**
-   * Of each budget of a log entry, for work in addition to its commands: see `Backlog`.
-   * The unit is one name of a claim that is removed or granted: see `Budget`. With its replies and notices, it takes up to 20 µs
-   * in code that V8 has not optimised yet.
+   * Each budget of a log entry allows this much work in addition to its commands: see `Backlog`. The unit is one name of a claim that is removed or
+   * granted: see `Budget`. With its replies and notices, it takes up to 20 µs in code that V8 has not optimised yet.
    */
   workMax: 500,
   /** Names whose holders are being evicted, over several entries. */
   evictionsMax: 1_024,
-  /** The newest ones, for operators. */
+  /** The machine keeps this many of the newest interventions for operators. */
   interventionsMax: 256,
   /** Slots are numbered from 0. With 65,536 acquires waiting, one slot is still free to release in. */
   slotsPerSessionMax: 65_536 + 1,
-  /** Held and waiting together. */
+  /** This counts held and waiting claims together. */
   claimsPerSessionMax: 131_072,
-  /** Held and waiting together. */
+  /** This counts held and waiting claims together. */
   claimsPerNameMax: 131_072,
-  /** Held and waiting together, of all sessions. */
+  /** This counts the held and waiting claims of all sessions. */
   claimsMax: 2_000_000,
   sessionsMax: 1_000_000,
   /** The access policy has at most this many roles, and this many users and static tokens. */
@@ -80,9 +79,9 @@ const LEVEL_1 = {
   nodeIdMax: 65_535,
   /** Bytes of 'host:port'. */
   addressBytesMax: 300,
-  /** Slots whose refusals are stored with their messages. With a message in each slot, a session could take 100 MiB. */
+  /** This many slots of a session store their refusals with the messages. With a message in each slot, a session could take 100 MiB. */
   slotsWithMessagesMax: 1_024,
-  /** Claims of a session whose permissions are checked when its client connects again. */
+  /** When the client of a session connects again, the permissions of this many claims are checked. */
   recheckedAtOnceMax: 100,
 
   // The weights of work. Parts of a unit are sixteenths, which are exact.
@@ -116,7 +115,7 @@ const LEVEL_2 = {
   resultQuotaBytesMax: 4 * 1024 * 1024 * 1024,
   /** A result counts as at least this much, which also limits their number. Each claim for work that is done once reserves it. */
   resultBytesMin: 64,
-  /** Claims looked at in search of leftovers in one log entry; then each sweep looks at the minimum only. */
+  /** The searches for leftovers look at this many claims in one log entry. After that, each looks only at the minimum. */
   sweepLooksPerEntryMax: 20_000,
   sweepLooksMin: 64,
   /** A wait limit is extended by this much at a time while its claim waits only for the backlog. */

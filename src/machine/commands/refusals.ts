@@ -28,7 +28,7 @@ export interface Refused {
   readonly message: string
   /** With `LIMIT`: the limit that was reached. */
   readonly limit?: number
-  /** With `BUSY`, which is never stored: another node would not help. */
+  /** This can be set with `BUSY`, which is never stored. It says that another node would not help. */
   readonly onEveryNode?: boolean
 }
 
@@ -181,12 +181,12 @@ export function withNote(text: string, note: string): string {
   return note === '' ? text : `${text} (${note})`
 }
 
-/** At the beginning and at the end of a long text. */
+/** A quotation has this many characters from the beginning of a long text, and from its end. */
 const QUOTED_CHARACTERS = 32
 
 /**
- * In a message that may be stored: long texts without their middle, and never with half of a character. One log entry may quote
- * thousands of names, and a regular expression would take 10 µs for each.
+ * Quotes a text for a message that may be stored. It leaves out the middle of a long one, and never cuts a character in half. One log entry may
+ * quote thousands of names, and a regular expression would take 10 µs for each.
  */
 export function quoted(text: string): string {
   const unitsAt = (at: number): number => ((text.codePointAt(at) ?? 0) > 0xffff ? 2 : 1)
@@ -224,7 +224,7 @@ export function tooManyNames(quota: number): Refused {
   )
 }
 
-/** More than a limit allows. */
+/** Refuses a request for more than a limit allows. */
 export function beyond(limit: number, message: string): Refused {
   return { kind: 'refused', code: 'LIMIT', message, limit }
 }

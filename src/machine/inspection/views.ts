@@ -41,7 +41,7 @@ export interface NameView {
   readonly waiterCount: number
   readonly members: readonly ClaimView[]
   readonly memberCount: number
-  /** Granted to nobody until then. */
+  /** The name is granted to nobody until this time. */
   readonly cooldownUntil: number | undefined
   /** `until` is undefined if it lasts until the name is resumed. */
   readonly suspension: { readonly until: number | undefined; readonly note: string } | undefined
@@ -67,9 +67,9 @@ export interface SessionView extends SessionLifetime {
   /** '' for a client without a credential. */
   readonly user: string
   readonly ttlMs: number
-  /** Cluster clock. */
+  /** This is a time of the cluster clock. */
   readonly openedAt: number
-  /** Held and waiting. */
+  /** This counts held and waiting claims. */
   readonly claimCount: number
   readonly heldCount: number
 }
@@ -114,7 +114,7 @@ function someClaim({ granted, waiting, members }: Queue, isWanted: (claim: Claim
   return false
 }
 
-/** Without those that are due. */
+/** Leaves out the attributes that are due. */
 function attributesOf({ cooldown, suspension, storedResult }: Queue, { rules, at }: State) {
   const unlessDue = <T extends NameAttribute>(attribute: T | undefined): T | undefined =>
     attribute !== undefined && rules.leftovers.hasLapsed(attribute, at) ? undefined : attribute
@@ -206,8 +206,8 @@ export function viewNames(state: State, query: NamesQuery): NamesPage {
 }
 
 /**
- * Without those of single keys, and without sessions that are over at the time `at`. A million may have expired at once, and are removed over many
- * entries: beyond `LIMITS.sessionsSkippedMax` of them, the page ends. Undefined if it would be empty.
+ * Leaves out the sessions of single keys, and those that are over at the time `at`. A million may have expired at once, and are removed over many
+ * entries, so the page ends beyond `LIMITS.sessionsSkippedMax` of them. Returns undefined if it would then be empty.
  */
 export function viewSessions(
   state: State,

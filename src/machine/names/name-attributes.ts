@@ -69,7 +69,7 @@ export class NameAttributes {
     return this.#byId.values(firstId)
   }
 
-  /** Replaces the one of the same kind that the name has. */
+  /** Replaces the attribute of the same kind that the name has. */
   set(record: NameAttributeRecord): Queue {
     const queue = this.#queues.getOrCreate(record.name)
     const replaced = queue[record.kind]
@@ -78,7 +78,7 @@ export class NameAttributes {
     return queue
   }
 
-  /** As it was recorded, in the order of the ids. */
+  /** Adds an attribute as it was recorded. Call this in the order of the ids. */
   restore(record: NameAttributeRecord): void {
     this.#add(this.#queues.getOrCreate(record.name), record).isRecorded = true
   }
@@ -138,7 +138,7 @@ export class NameAttributes {
   }
 }
 
-/** Field by field: objects that are made with a spread take almost twice the memory. */
+/** It copies field by field, because objects that are made with a spread take almost twice the memory. */
 function newAttribute(
   record: Exclude<NameAttributeRecord, { kind: 'storedResult' }>,
   deadline: Deadline | undefined,

@@ -194,7 +194,7 @@ export function isBefore(a: Claim, b: Claim): boolean {
   return a.rank === b.rank ? a.id < b.id : a.rank > b.rank
 }
 
-/** What few names have. */
+/** Few names have these fields. */
 class QueueExtras {
   /** In the order of their tokens. They neither wait nor block others. */
   members: LinkedClaims | undefined
@@ -229,7 +229,7 @@ export class Queue implements HashEntry<Queue> {
     return this.name
   }
 
-  /** Whoever changes one of the extras does it here. */
+  /** Code that changes one of the extras gets them here. */
   get extras(): QueueExtras {
     this.#extras ??= new QueueExtras()
     return this.#extras

@@ -52,7 +52,7 @@ interface QuotaState {
 
 /** All users share the quota. A role can limit the part of each, and the largest user must leave the last tenth to the others. */
 export class ResultQuota {
-  /** What an operator has set, in bytes; 0: nothing. */
+  /** An operator has set this many bytes. It is 0 if none has. */
   setting = 0
   readonly #state: QuotaState
 

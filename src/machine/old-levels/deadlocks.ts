@@ -141,7 +141,7 @@ class Search {
     return found
   }
 
-  /** To be called before looking at a claim. */
+  /** Call this before each look at a claim. */
   #isExhausted(): boolean {
     return ++this.#looked > this.#looksMax
   }

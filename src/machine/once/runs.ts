@@ -11,7 +11,7 @@ import { dropExcusedMarker } from './key-record.js'
 import { storedAnswer } from './records.js'
 import { isLateMark } from './released-keys.js'
 
-/** The reply to an acquire that needs no room, because the record of a key decides it. */
+/** Returns the reply to an acquire that the record of its key decides. Such an acquire needs no room. */
 export function replyByRecord(
   lifecycle: ClaimLifecycle,
   session: Session,

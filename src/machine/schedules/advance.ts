@@ -33,7 +33,7 @@ export function advanceSchedules(lifecycle: ClaimLifecycle, command: AdvanceSche
   }
 }
 
-/** What has ended in the name is no obstacle. */
+/** Removes what has ended in the name, so that it does not hold up a run. */
 export function clearName(lifecycle: ClaimLifecycle, name: string): void {
   clearNames(lifecycle, [name])
   lifecycle.grantNewWaiters()

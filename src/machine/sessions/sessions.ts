@@ -58,7 +58,7 @@ export interface Session extends Bookkeeping {
   readonly use: SessionRecord['use']
   readonly lease: string
   readonly key: number
-  /** Only that of a `key` changes, and is 0 if it never expires. */
+  /** The TTL changes only for the session of a key, where 0 means that it never expires. */
   ttlMs: number
   readonly label: string
   readonly openedAt: number
@@ -90,7 +90,7 @@ export interface RequestSlot extends Bookkeeping {
   /** If the hash of the request is 0, it is unknown, and any request with this seq is taken for a repetition. */
   hash: number
   reply: CommandReply
-  /** The greatest seq that was refused because this request waits. No request up to it is ever performed. 0: none. */
+  /** This is the greatest seq that was refused because this request waits, or 0. No request up to it is ever performed. */
   refusedSeq: number
 }
 
@@ -115,7 +115,7 @@ export class Sessions {
   readonly #byId = new IdMap<Session>()
   /** The sessions of single keys are apart, so that a listing of the others need not skip a million of them. */
   readonly #ofKeys = new IdMap<Session>()
-  /** By `handleOf`, which is text: clients choose keys, and V8 hashes numbers without a secret. */
+  /** The keys come from `handleOf`. They are text, because clients choose them, and V8 hashes numbers without a secret. */
   readonly #byKey: LinearHashMap<Session>
   #heldBytes = 0
   #promisedBytes = 0
@@ -156,7 +156,7 @@ export class Sessions {
     return this.#byKey.get(String(key))
   }
 
-  /** It may be over. */
+  /** The session that it returns may be over. */
   withLease(lease: string): Session | undefined {
     return this.#byKey.get(handleOf({ use: 'lease', lease, key: 0 }))
   }
@@ -167,7 +167,7 @@ export class Sessions {
     yield* this.#ofKeys.values()
   }
 
-  /** All but those of single keys, by id, from `first` on. */
+  /** Returns the sessions by id, from `first` on, without those of single keys. */
   listed(first: SessionId): IterableIterator<Session> {
     return this.#byId.values(first)
   }
@@ -219,7 +219,7 @@ export class Sessions {
     return undefined
   }
 
-  /** It must have the same name as before. */
+  /** The principal must have the same name as before. */
   setPrincipal(session: Session, principal: Principal): void {
     this.#dirtyRecords.touch(session)
     this.#heldBytes -= sessionBytes(session)
@@ -296,8 +296,8 @@ export class Sessions {
   }
 
   /**
-   * For a session that has ended and has no claims any more. Removes some of its slots, and with the last of them the
-   * session. Returns the number of slots removed.
+   * Removes some slots of a session that has ended and has no claims any more, and with the last slot the session itself. Returns the number of slots
+   * removed.
    */
   forgetSome(session: Session): number {
     const slots = session.slots.takeLastPage()
@@ -324,7 +324,7 @@ export class Sessions {
     return use === 'key' ? this.#ofKeys : this.#byId
   }
 
-  /** Undefined if the key is that of the session, and the session is not over. That of a single key can't be used. */
+  /** Returns undefined if the key is that of the session, and the session is not over. The session of a single key accepts no request. */
   authenticate(id: SessionId, key: number, at: number): Refused | undefined {
     const session = this.#byId.get(id)
     if (session !== undefined && session.key === key && isOver(session, at)) return SESSION_EXPIRED
@@ -332,7 +332,7 @@ export class Sessions {
     return id < this.nextId ? SESSION_EXPIRED : SESSION_UNKNOWN
   }
 
-  /** As it was recorded, in the order of the ids. Its slots and claims follow. */
+  /** Adds a session as it was recorded. Call this in the order of the ids. Its slots and claims follow. */
   restore(record: SessionRecord): void {
     this.#add(record).isRecorded = true
   }
@@ -348,7 +348,7 @@ export class Sessions {
     return slot
   }
 
-  /** Without any check. */
+  /** Creates a session without any check. */
   create(
     {
       use,
@@ -460,7 +460,7 @@ export class Sessions {
   }
 }
 
-/** Whether or not its end has been reported. */
+/** The result does not depend on whether its end has been reported. */
 export function isOver({ ended, expiry }: Pick<SessionRecord, 'ended' | 'expiry'>, at: number): boolean {
   return ended !== '' || expiry.at <= at
 }

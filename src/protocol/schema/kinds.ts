@@ -52,7 +52,7 @@ export interface OptionalProperty {
   readonly of: Kind
 }
 
-/** Texts are distinct. */
+/** The texts of a list are distinct. */
 export interface List {
   readonly kind: 'list'
   readonly of: Kind

@@ -33,22 +33,25 @@ export interface ProposalsParts {
 
 /** The bytes are measured by `weightOf`. */
 export interface ProposalLimits {
-  /** Commands that wait here and have not been sent to the leader yet; renewals have as much again. */
+  /** This limits the commands that wait here and have not been sent to the leader yet. Renewals have as much again. */
   readonly heldBytesMax: number
-  /** Commands that have been sent and not yet applied; renewals have as much again, so that neither keeps the other out. */
+  /** This limits the commands that have been sent and not yet applied. Renewals have as much again, so that neither kind keeps the other out. */
   readonly windowBytes: number
   /** How long a renewal may wait for others: see `UnloggedRenewals`. It is 0 where time does not pass by itself. */
   readonly renewalWaitMsMax: number
 }
 
-/** 65,536 small commands, which take a few seconds to commit. With the garbage around them, the process grows by up to three times as much. */
+/**
+ * This is room for 65,536 small commands, which take a few seconds to commit. With the garbage around them, the process grows by up to three times
+ * as much.
+ */
 const HELD_BYTES_MAX = 32 * 1024 * 1024
 /** The commands that wait become claims, and a small heap needs its room for those. */
 const HELD_SHARE = 1 / 16
 
 export const PROPOSAL_LIMITS: ProposalLimits = {
   heldBytesMax: HELD_BYTES_MAX,
-  /** 1,024 small commands, which a leader takes within some 25 ms. For slower ones, see `SendWindow`. */
+  /** This is room for 1,024 small commands, which a leader takes within some 25 ms. For slower ones, see `SendWindow`. */
   windowBytes: 512 * 1024,
   /** Clients suspect a node that leaves a renewal unanswered for a tenth of the TTL, or for 500 ms. */
   renewalWaitMsMax: 200,
@@ -63,8 +66,8 @@ export function proposalLimits(heapLimitBytes: number): ProposalLimits {
 /** A batch of this size takes no further command. Encoded, it is far below the limit for a message to a peer. */
 const BATCH_WEIGHT = 64 * 1024
 /**
- * In flight from each queue while the machine has work left, as many full batches as fill a window. Each entry then does some of that work, so a window of
- * single commands would take seconds to apply.
+ * While the machine has work left, each queue has at most as many batches in flight as full ones would fill a window. Each entry then does some of
+ * that work, so a window of single commands would take seconds to apply.
  */
 export const BATCHES_MAX_WITH_WORK_LEFT = PROPOSAL_LIMITS.windowBytes / BATCH_WEIGHT
 /** While a checkpoint is overdue, a node sends small batches, and only this much, encoded. Renewals are exempt. */
@@ -140,7 +143,7 @@ export class Proposals {
     return this.#queues.reduce((bytes, { waiting, pendingBytes }) => bytes + waiting.bytes + pendingBytes, 0)
   }
 
-  /** False: too much waits here, or in the lane of this session. Nothing was taken, and the request may be repeated as it is. */
+  /** Returns false if too much waits here, or in the lane of this session. Nothing was taken then, and the request may be repeated as it is. */
   submit(command: Command, listener: ReplyListener): boolean {
     if (this.#stopped) return false
     const { replica, clock } = this.#parts
@@ -177,7 +180,7 @@ export class Proposals {
     this.#sendAlone(command, this.#leaderOnlyBatch([command]), listener)
   }
 
-  /** From a peer. If this node does not lead, the batch is dropped, and its origin will learn who leads. */
+  /** Takes a batch from a peer. If this node does not lead, the batch is dropped, and its origin will learn who leads. */
   onForwarded(batch: ProposalBatch): void {
     this.#parts.replica.propose(batch)
   }
@@ -293,7 +296,7 @@ export class Proposals {
     return { origin: this.#parts.self, first, count: commands.length, commands: encodeCommands(commands) }
   }
 
-  /** Marked by a negative number. It is never forwarded, and is dropped if this node stops leading. */
+  /** A negative number marks such a batch. It is never forwarded, and is dropped if this node stops leading. */
   #leaderOnlyBatch(commands: readonly Command[]): ProposalBatch {
     const batch = this.#batchOf(commands)
     return { ...batch, first: -batch.first }

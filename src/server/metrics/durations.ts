@@ -19,7 +19,7 @@ export class Durations {
     this.#sumMs += ms
   }
 
-  /** As Prometheus has it: each bucket includes the ones before it, and times are in seconds. */
+  /** As in Prometheus, each bucket includes the ones before it, and times are in seconds. */
   valuesOf(name: string, labels: Readonly<Record<string, string>>): HistogramValue[] {
     let count = 0
     const buckets = [...this.#counts].map((inBucket, k) => {
@@ -56,6 +56,6 @@ export function addDurations(registry: Registry, { name, help, read }: Durations
     type: 'histogram',
     get: async () => ({ name, help, type: 'histogram', values: values() }),
   }
-  // All that a registry uses of a metric.
+  // A registry uses only these members of a metric.
   registry.registerMetric(metric as unknown as Metric)
 }

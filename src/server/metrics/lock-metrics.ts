@@ -25,7 +25,7 @@ class LockFigures {
   readonly waits = new Durations(WAIT_BOUNDS_MS)
   readonly holds = new Durations(HOLD_BOUNDS_MS)
   queued = 0
-  /** With 0 for what alerts look at: otherwise the first one would not count as an increase. */
+  /** The figures that alerts use begin at 0. Otherwise their first event would not count as an increase. */
   readonly ended = {
     held: new Map<EndReason, number>([
       ['released', 0],

@@ -10,7 +10,7 @@ import { addScheduleMetrics } from './schedule-metrics.js'
 import { addStuckMetrics } from './stuck-metrics.js'
 import { StuckNames } from './stuck-names.js'
 
-/** Up to a second late is as P7 promises for a TTL of a minute or more. */
+/** For a TTL of a minute or more, P7 allows an expiry to be about a second late. */
 const LATE_BUCKETS = [0.005, 0.01, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5]
 const DISK_BOUNDS_MS = [0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1_000, 2_500]
 const CHECKPOINT_BUCKETS = [0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60]

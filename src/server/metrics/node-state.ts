@@ -69,7 +69,7 @@ function clientMetrics({ clients }: ObservedParts): readonly MetricSpec[] {
   ]
 }
 
-/** The same on every node that has applied the same log. */
+/** These metrics are the same on every node that has applied the same log. */
 function stateMetrics({ replica }: ObservedParts): readonly MetricSpec[] {
   return [
     {

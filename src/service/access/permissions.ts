@@ -33,7 +33,7 @@ const NEEDS: { readonly [M in AnyMethod]: 'in the log' | ((request: RequestTo<M>
   forgetSchedule: 'in the log',
   getName: ({ name }) => ['read', name],
   listClaims: ({ name }) => ['read', name],
-  // These two have only the names that the caller may read.
+  // The responses of these two have only the names that the caller may read.
   listNames: () => 'a role',
   listSchedules: () => 'a role',
   listSessions: () => ['read', ''],
@@ -48,9 +48,9 @@ const NEEDS: { readonly [M in AnyMethod]: 'in the log' | ((request: RequestTo<M>
   removeMember: () => ['members', ''],
   transferLeadership: () => ['members', ''],
   getAccessPolicy: () => ['admin', ''],
-  // Checked before as well: a policy is large, and the log keeps what it refuses.
+  // It is checked before the log as well, because a policy is large, and the log keeps what it refuses.
   setAccessPolicy: () => ['admin', ''],
-  // Not `force`, which can be denied for some of the names that the session holds.
+  // The permission `force` is not enough, because it can be denied for some of the names that the session holds.
   endSession: () => ['admin', ''],
   setResultQuota: () => ['admin', ''],
   // Only an administrator sees other users.

@@ -143,7 +143,7 @@ const NAMES_MAX: { readonly [M in AuditedMethod]?: number } = {
   acquireAny: LIMITS.candidateNamesMax,
 }
 
-/** Characters. Nothing has checked how long the texts of a refused request are. */
+/** The limit is in characters. Nothing has checked how long the texts of a refused request are. */
 const REFUSED_DETAILS_MAX = 1_000
 
 /** How a hold has ended. A holder that closes its session gives up its locks itself. */
@@ -159,7 +159,7 @@ interface SessionFields {
   readonly label: string
 }
 
-/** Without the request, which may be large: it is kept for as long as its claim waits. */
+/** It lacks the request, which may be large, because it is kept for as long as its claim waits. */
 interface AuditedCall {
   readonly client: ClientIdentity
   readonly address: string
@@ -323,7 +323,7 @@ function isTooLarge({ names, ...fields }: AuditedCall['details'], namesMax: numb
 function shortened(details: object): object {
   const text = JSON.stringify(details)
   if (text.length <= REFUSED_DETAILS_MAX) return details
-  // A copy: a slice would keep the whole text in memory until the line is written.
+  // This makes a copy, because a slice would keep the whole text in memory until the line is written.
   return { incomplete: structuredClone(text.slice(0, REFUSED_DETAILS_MAX)) }
 }
 

@@ -58,7 +58,7 @@ function limitsOf(role: PolicyRole | undefined): string[] {
   )
 }
 
-/** Compared by their fields: to compare the texts of 8,000 rules takes 20 ms. */
+/** Rules are compared by their fields, because to compare the texts of 8,000 rules takes 20 ms. */
 function rulesOnlyIn({ rules }: PolicyRole, other: PolicyRole | undefined): string[] {
   const kindsByPrefix = new Map<string, number>()
   for (const rule of other?.rules ?? [])
@@ -83,7 +83,7 @@ function without(texts: readonly string[], others: readonly string[]): string[] 
   return [...own]
 }
 
-/** Escaped, or a prefix could look like several rules. */
+/** The text is escaped, because otherwise a prefix could look like several rules. */
 function quoted(text: string): string {
   return `'${text.replace(/['\\]/g, '\\$&')}'`
 }

@@ -88,7 +88,7 @@ export class CallTable {
     return Buffer.isBuffer(response) ? response : await this.#encoded(method, response, client)
   }
 
-  /** In a step that is measured: the responses of hundreds of calls may be ready together. */
+  /** It encodes in a step that is measured, because the responses of hundreds of calls may be ready together. */
   #encoded(method: UnaryMethod, response: unknown, client: ConnectedClient): Promise<Buffer> {
     const { readQueue } = this.#servedClients.context
     const definition = METHODS[method] as { responseSerialize: (response: unknown) => Buffer }

@@ -24,7 +24,7 @@ export interface LinkServer {
 
 export interface GatewayLinkOptions {
   readonly clock: Clock
-  /** Returns false if the gateway has much left to read. Then `onDrained` is to be called when it has. */
+  /** Returns false if the gateway has much left to read. Call `onDrained` when it has read that. */
   readonly write: (bytes: Buffer) => boolean
   /** While there is none, calls are refused. */
   readonly server: () => LinkServer | undefined

@@ -142,7 +142,7 @@ export function toResponse<N extends OperationName>(name: N, reply: FinalReply):
 export function toResult(name: OperationName, reply: FinalReply): OperationResult {
   const value = CONVERSIONS[name].toResponse(reply)
   if (value !== undefined) return { $case: name, value } as OperationResult
-  // Without an error: its stack takes longer than all the rest, and thousands of waits may end together.
+  // This creates no error, because its stack takes longer than all the rest, and thousands of waits may end together.
   return { $case: 'refusal', value: toRefusal(refusedOf(reply)) }
 }
 

@@ -12,7 +12,7 @@ import {
 } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import { RefusalError } from '../../protocol/refusal.js'
 
-/** No more fit into a policy: as JSON, each has over 40 bytes. */
+/** No more rules fit into a policy, because each takes over 40 bytes as JSON. */
 const RULES_MAX = Math.floor(LIMITS.policyBytesMax / 40)
 
 /** The state machine keeps the limits of results next to the policy. */

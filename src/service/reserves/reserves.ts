@@ -119,7 +119,7 @@ export class Reserves {
     this.#low[item.resource].set(from, { item, receivedMs: this.#parts.clock.nowMs() })
   }
 
-  /** Of this node. */
+  /** Returns the readings of this node. */
   get readings(): readonly Reading[] {
     return [...this.#readings.values()]
   }
@@ -135,7 +135,7 @@ export class Reserves {
     return shortages.join('; and ')
   }
 
-  /** Like `shortage`, but of memory alone, and defined already when it comes near the reserve. */
+  /** Describes the shortage if memory comes near the reserve. That begins earlier than `shortage`. */
   get nearShortage(): string | undefined {
     if (this.#low.memory.size === 0) return undefined
     const low = this.#lowNodes('memory', isNearReserve)

@@ -54,9 +54,9 @@ export class AttachedStream implements RequestSource, GreetedStream, SendingStre
   readonly #client: ClientStream
   readonly #pending = new StreamRequests()
   readonly #sender: StreamSender
-  /** Until the welcome. */
+  /** This is set until the welcome. */
   #hello: StreamHello | undefined
-  /** From the welcome on. */
+  /** This is set from the welcome on. */
   #session: SessionCredentials | undefined
   #cuttingOff: QueuedWork | undefined
   #repeatingLosses: QueuedWork | undefined
@@ -135,7 +135,7 @@ export class AttachedStream implements RequestSource, GreetedStream, SendingStre
     this.#session = { id: session.id, key: boundKey(session.key, this.#client.principal.name) }
     this.#hello?.cancelTimeout()
     this.#hello = undefined
-    // Not while the entry is applied, which may have a thousand hellos. This step comes before the one that sends the welcome.
+    // This must not happen while the entry is applied, which may have a thousand hellos. This step comes before the one that sends the welcome.
     if (this.#losses().length > 0)
       this.#repeatingLosses = this.#schedule(() => {
         for (const loss of this.#losses()) this.onNotice(loss)
@@ -250,7 +250,7 @@ export class AttachedStream implements RequestSource, GreetedStream, SendingStre
     return this.#context.replica.machine.sessions.get(this.#session!.id)?.losses ?? []
   }
 
-  /** Not at once: one log entry can have notices for thousands of streams. */
+  /** It waits for a later step, because one log entry can have notices for thousands of streams. */
   #cutOffSoon(when: string): void {
     const { bytes } = this.#sender.buffer
     this.halt()

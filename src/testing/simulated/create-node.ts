@@ -12,7 +12,7 @@ import { CLUSTER_ID, type SimulatedTransport } from './simulated-transport.js'
 export interface NodeTuning
   extends Pick<NodeSettings, 'tickMs' | 'checkpointBytes' | 'applyBudget' | 'proposalLimits' | 'workMax'> {
   readonly raft: Omit<RaftConfig, 'id'>
-  /** Half of it is the reserve. */
+  /** Half of the heap is the reserve. */
   readonly heapBytes: number
 }
 

@@ -45,7 +45,7 @@ export class OldLifecycle {
     for (const { waiters } of queues) if (waiters[0] !== undefined) this.#candidates.push(waiters[0])
   }
 
-  /** In rounds, each in the order of arrival. Claims that a grant lets in belong to the next round. */
+  /** Grants in rounds, each in the order of arrival. Claims that a grant lets in belong to the next round. */
   grantCandidates(): void {
     while (this.#candidates.length > 0) {
       const round = this.#candidates.sort((a, b) => a.id - b.id)

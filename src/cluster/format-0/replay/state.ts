@@ -57,7 +57,7 @@ export class OldQueue {
 
 export class OldState {
   readonly counters: OldCounters = { at: 0, nextSession: 1, nextClaim: 1, nextToken: 1, revision: 0 }
-  /** By the numbering of format 0. */
+  /** The level has the numbering of format 0. */
   level = 0
   readonly sessions = new Map<number, OldSession>()
   readonly sessionsByKey = new Map<number, OldSession>()
