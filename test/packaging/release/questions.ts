@@ -3,7 +3,7 @@ export const QUESTIONS: Readonly<Record<string, RegExp>> = {
   'my job takes longer than the TTL': /renews/,
   "a node's disk has died": /rejoins/,
   'what does LOCK_LOST mean': /LOCK_LOST.*[Ss]top/s,
-  'how do I run a cron job on only one host': /lockkeeper lock/,
+  'how do I run a cron job on only one host': /lockkeeper schedule/,
   'how do I avoid charging a card twice': /strict/,
   'the outcome of once is unknown': /lockkeeper settle/,
   'how do I check the fencing token in PostgreSQL': /call lockkeeper_fence/,
