@@ -80,7 +80,7 @@ it('links the span of a client that waits to that of the holder', async () => {
   const waiting = waiter.lock('orders/42')
   await until(async () => (await holder.get('orders/42')).waiters.some(({ elapsedMs }) => elapsedMs > 200))
   await held.release()
-  await waiting
+  await (await waiting).release()
   const { links } = spans.getFinishedSpans().find(({ name }) => name === 'lock acquire')!
   assert.deepEqual(
     links.map(({ context: { traceId, spanId } }) => ({ traceId, spanId })),

@@ -1,3 +1,5 @@
+// runner: own-process
+
 import assert from 'node:assert/strict'
 import { describe, it, type TestContext } from 'node:test'
 import { processPorts } from '../../../src/client/connect.js'
