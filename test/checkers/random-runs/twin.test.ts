@@ -1,3 +1,5 @@
+// runner: long
+
 import assert from 'node:assert/strict'
 import { beforeEach, describe, it } from 'node:test'
 import { isDeepStrictEqual } from 'node:util'
