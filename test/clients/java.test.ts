@@ -18,7 +18,7 @@ describe('the tests of what is special to Java', { skip: NO_TOOLS || NO_PGBOUNCE
     await buildJava()
     const script = `
       lockkeeper user set guest --role admin
-      GUEST_TOKEN=$(lockkeeper token create guest) java ${DEBUGGER} '${JAVA_OPTIONS.join("' '")}' ${JUNIT} guest ${filter}`
+      GUEST_TOKEN=$(lockkeeper token create guest) java ${DEBUGGER} '${JAVA_OPTIONS.join("' '")}' ${JUNIT} guest --details=summary ${filter}`
     console.log(
       await shell(script, {
         LOCKKEEPER_ADDRESSES: node.address,

@@ -85,6 +85,7 @@ class FailuresTest {
   @Test
   void survivesErrorsInItsListenersItsLoggerAndItsSupplierOfTokens() throws Exception {
     var isBroken = new AtomicBoolean(true);
+    var prefix = newName() + "/";
     var reports = new AtomicInteger();
     var settings =
         KeeperTest.settings()
@@ -96,14 +97,14 @@ class FailuresTest {
     var log =
         Log.listen(
             line -> {
-              reports.incrementAndGet();
+              if (line.contains(prefix)) reports.incrementAndGet();
               throw new OutOfMemoryError("injected");
             });
     try (var keeper = settings.connect();
         var kept = keeper.lock(newName())) {
       var notified = new CountDownLatch(2);
       for (int k = 0; k < 2; k++) {
-        var lock = keeper.acquire(Claim.exclusive(newName()).withMaxHold(Duration.ofMillis(500)));
+        var lock = keeper.acquire(Claim.exclusive(prefix + k).withMaxHold(Duration.ofMillis(500)));
         lock.onLost(
             error -> {
               Thread.currentThread().setUncaughtExceptionHandler((t, e) -> notified.countDown());

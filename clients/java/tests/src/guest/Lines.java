@@ -5,7 +5,10 @@ import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CopyOnWriteArrayList;
 
-/** Collects what the library logs during a test. */
+/**
+ * Collects what the library logs during a test. The keeper of an earlier test may still report work
+ * that outlives its lock, so look for a name of this test.
+ */
 final class Lines implements AutoCloseable {
   private final List<String> lines = new CopyOnWriteArrayList<>();
   private final Log log = Log.listen(lines::add);

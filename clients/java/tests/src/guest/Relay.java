@@ -26,6 +26,8 @@ final class Relay implements AutoCloseable {
             var client = listener.accept();
             var server = new Socket(node.getHost(), node.getPort());
             sockets.addAll(List.of(client, server));
+            // A listener that is being closed may still accept a connection.
+            if (listener.isClosed()) dropConnections();
             start(() -> forward(client, server));
             start(() -> forward(server, client));
           }

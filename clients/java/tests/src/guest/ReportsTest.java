@@ -39,7 +39,8 @@ class ReportsTest {
 
   @Test
   void reportsARunThatIsSkippedForALongCooldownButNotForAnotherHostsTurn() throws Exception {
-    var healthy = Claim.exclusive(newName()).withMinHold(Duration.ofHours(1)).withSkipReports();
+    var other = newName();
+    var healthy = Claim.exclusive(other).withMinHold(Duration.ofHours(1)).withSkipReports();
     try (var lines = new Lines();
         var keeper = KeeperTest.connect()) {
       keeper.acquire(healthy).close();
@@ -47,7 +48,8 @@ class ReportsTest {
       keeper.lock(name).release(Duration.ofHours(12));
       assertFalse(keeper.tryAcquire(Claim.exclusive(name).withSkipReports()).isPresent());
       assertTrue(lines.await(name).contains("was skipped: in cooldown for another 12h"));
-      assertEquals(1, lines.with("was skipped").size());
+      assertEquals(1, lines.with(name).size());
+      assertEquals(List.of(), lines.with(other));
     }
   }
 
@@ -56,10 +58,10 @@ class ReportsTest {
     var claim = Claim.exclusive(name).withMaxHold(Duration.ofMillis(500));
     try (var lines = new Lines();
         var keeper = KeeperTest.settings().ttl(Duration.ofSeconds(4)).connect()) {
+      var warning = name + "\" still runs";
       assertThrows(
-          LockkeeperException.class,
-          () -> keeper.withLock(claim, lock -> lines.await(name + "\" still runs")));
-      assertTrue(lines.await("still runs").endsWith("its maximum hold of 500 ms"));
+          LockkeeperException.class, () -> keeper.withLock(claim, lock -> lines.await(warning)));
+      assertTrue(lines.await(warning).endsWith("its maximum hold of 500 ms"));
     }
   }
 }

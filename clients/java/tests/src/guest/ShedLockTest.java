@@ -137,7 +137,8 @@ class ShedLockTest extends AbstractExtensibleLockProviderIntegrationTest {
   @Test
   void keepsOthersOutWhileAJobIsCutOff() throws Exception {
     var relay = new Relay();
-    try (var cutOff = KeeperTest.connect(relay)) {
+    try (var lines = new Lines();
+        var cutOff = KeeperTest.connect(relay)) {
       var own = new KeeperLockProvider(cutOff, prefix);
       var lock = own.lock(lockConfig("job")).orElseThrow();
       assertTrue(
@@ -154,6 +155,7 @@ class ShedLockTest extends AbstractExtensibleLockProviderIntegrationTest {
       assertEquals(Optional.empty(), provider.lock(lockConfig("extended")));
       assertUnlocked("extended");
       assertEquals(Optional.empty(), lock.extend(Duration.ofHours(1), Duration.ZERO));
+      lines.await(prefix + "job\" still runs");
     }
   }
 }
