@@ -185,7 +185,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: node
-          image: lockkeeper:0.11.0
+          image: lockkeeper:0.12.0
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext:
@@ -248,7 +248,7 @@ apiVersion: batch/v1
 kind: Job
 metadata:
   # A Job runs once and can't be changed, so each revision has its own.
-  name: lockkeeper-members-0687c176
+  name: lockkeeper-members-dcaa90ab
   labels:
     app.kubernetes.io/name: lockkeeper-job
     app.kubernetes.io/instance: lockkeeper
@@ -298,7 +298,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: sync
-          image: lockkeeper:0.11.0
+          image: lockkeeper:0.12.0
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext:

@@ -2,7 +2,7 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>lockkeeper</groupId>
   <artifactId>lockkeeper-parent</artifactId>
-  <version>0.11.0</version>
+  <version>0.12.0</version>
   <packaging>pom</packaging>
   <name>Lockkeeper for Java</name>
   <url></url>

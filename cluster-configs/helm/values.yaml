@@ -18,7 +18,7 @@ leaderPriorities: []
 
 image:
   repository: lockkeeper
-  tag: 0.11.0
+  tag: 0.12.0
   pullPolicy: IfNotPresent
 
 # All sections of docs/reference/configuration.md but `cluster` and `nodes`. A change restarts the pods one by one.

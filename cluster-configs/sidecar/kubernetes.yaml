@@ -50,7 +50,7 @@ spec:
           ports:
             - containerPort: 8080
         - name: election
-          image: lockkeeper:0.11.0
+          image: lockkeeper:0.12.0
           args:
             - elect
             - web

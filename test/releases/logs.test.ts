@@ -10,7 +10,10 @@ import { applyPayload, type RecordedLogs, stateOf } from './replay.js'
  * tests fails, they would grant different tokens: make the change depend on a new feature level.
  */
 for (const release of releases()) {
-  const { level, limits, logs } = readRecording<RecordedLogs>(release, 'logs')
+  const { level, limits, logs: own } = readRecording<RecordedLogs>(release, 'logs')
+  // A node of 0.11.0 wrote these while real clients of that release and of 0.10.0 shared a schedule.
+  const shared = release === '0.11.0' ? readRecording<RecordedLogs>(release, 'old-host-logs').logs : []
+  const logs = [...own, ...shared]
 
   describe(`feature level ${level} behaves as in release ${release}`, () => {
     it('has the same limits', () => assertAsRecorded(LIMITS, limits, 'LIMITS'))

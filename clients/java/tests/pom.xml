@@ -4,7 +4,7 @@
   <parent>
     <groupId>lockkeeper</groupId>
     <artifactId>lockkeeper-parent</artifactId>
-    <version>0.11.0</version>
+    <version>0.12.0</version>
   </parent>
   <artifactId>lockkeeper-tests</artifactId>
 

@@ -8,7 +8,7 @@ import { build } from 'esbuild'
 import { ROOT } from '../../releases/recordings.js'
 
 /** The release from which clusters are upgraded in tests. */
-export const PREVIOUS = { version: '0.10.0', commit: '728dd8bc', level: 7 }
+export const PREVIOUS = { version: '0.11.0', commit: '5fc97602', level: 8 }
 
 /** From 0.3.0 on, a release runs from the bundles that this module of its own makes. */
 const BUNDLER = './dist/scripts/build/package/programs.js'
