@@ -156,7 +156,9 @@ func (o offer) recordEnd(err error, isStopped bool) <-chan bool {
 // recordFailure shortens the message. The cluster refuses broken text, and takes U+FFFD for that.
 func (o offer) recordFailure(err error) <-chan bool {
 	o.hasFailed = new(true)
-	return o.record(new(strings.ReplaceAll(string([]rune(fmt.Sprintf("%.200v", err))), "\ufffd", "?")))
+	// An error with a Format method may ignore a precision, so the precision is applied to its text.
+	message := fmt.Sprintf("%.200s", fmt.Sprint(err))
+	return o.record(new(strings.ReplaceAll(string([]rune(message)), "\ufffd", "?")))
 }
 
 // conclude tells the program how the run has ended. It waits until that is recorded, or the next offer could be given a repeat.

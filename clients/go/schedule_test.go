@@ -3,6 +3,8 @@ package lockkeeper_test
 import (
 	"context"
 	"errors"
+	"fmt"
+	"io"
 	"strings"
 	"testing"
 	"time"
@@ -34,7 +36,12 @@ func TestAPeriodWithoutAUnitIsRefused(t *testing.T) {
 	expect(t, err, lockkeeper.ErrInvalid)
 }
 
-func TestAPanicAndBrokenTextAreRecordedAsFailures(t *testing.T) {
+// formatted ignores the precision of its verb, as the errors of github.com/pkg/errors do.
+type formatted struct{ error }
+
+func (e formatted) Format(state fmt.State, _ rune) { io.WriteString(state, e.Error()) }
+
+func TestAPanicAndErrorsOfAnyTextAreRecordedAsFailures(t *testing.T) {
 	keeper := locktest.Start(t).Connect()
 	options := lockkeeper.ScheduleOptions{Every: time.Millisecond, OnError: func(err error) {
 		if errors.Is(err, lockkeeper.ErrNoResult) {
@@ -43,6 +50,8 @@ func TestAPanicAndBrokenTextAreRecordedAsFailures(t *testing.T) {
 	}}
 	steps := []func() error{
 		func() error { return errors.New(strings.Repeat("\xff\ufffd\x00", 10_000)) },
+		func() error { return formatted{errors.New(strings.Repeat("<p>Bad gateway</p>", 1_000))} },
+		func() error { return formatted{} },
 		func() error { panic("first") },
 		func() error { panic("second") },
 	}

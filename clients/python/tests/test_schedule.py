@@ -48,6 +48,30 @@ def test_a_failure_with_broken_text_is_recorded(keeper: lockkeeper.Keeper, name:
             keeper.schedule(name, raise_broken_text, every=0.01, on_error=stop_with)
 
 
+class OddError(Exception):
+    def __getattr__(self, name: str) -> NoReturn:
+        raise KeyError(name)
+
+    def __str__(self) -> NoReturn:
+        raise RecursionError
+
+
+def test_an_error_that_cannot_be_read_ends_its_run(keeper: lockkeeper.Keeper, name: str) -> None:
+    for _ in range(2):
+        with pytest.raises(OddError):
+            keeper.schedule(name, lambda _: stop_with(OddError()), every=0.01, on_error=stop_with)
+
+    def give_up(_: object) -> NoReturn:
+        own.close()
+        raise lockkeeper.NotDoneError("it has not begun") from OddError()
+
+    own = lockkeeper.connect()
+    with pytest.raises(lockkeeper.NotDoneError):
+        own.schedule(name, give_up, every=0.01, on_error=stop_with)
+    with pytest.raises(ZeroDivisionError):
+        keeper.schedule(name, lambda _: 1 / 0, every=0.01, on_error=stop_with)
+
+
 def test_no_transaction_keeps_the_lock_of_a_run(keeper: lockkeeper.Keeper, name: str, database: object) -> None:
     def work(_: object) -> NoReturn:
         execute("create temp table scheduled (n int)")

@@ -222,7 +222,12 @@ describe('a host', () => {
     await rejected
   })
 
+  const revoked = Proxy.revocable({}, {})
+  revoked.revoke()
   for (const [thrown, message] of [
+    [new Error('x'.repeat(100_000)), 'x'.repeat(200)],
+    [Object.defineProperty(new Error('no cause'), 'cause', { get: assert.fail }), 'no cause'],
+    [revoked.proxy, ''],
     [new Error('declined'), 'declined'],
     [new Error(`${'x'.repeat(199)}😀`), `${'x'.repeat(199)}?`],
     [Object.create(null), ''],

@@ -1,6 +1,7 @@
 """Reads from an exception of the caller's work what has become of that work."""
 
 import sys
+from contextlib import suppress
 
 from ._errors import LockkeeperError, NotDoneError
 
@@ -28,7 +29,9 @@ class Failures:
     def _all(self, error: BaseException) -> list[BaseException]:
         found, seen = [error], {id(error)}
         for each in found:
-            grouped = getattr(each, "exceptions", ())
+            grouped = ()
+            with suppress(Exception):  # The `__getattr__` of an exception may raise anything.
+                grouped = getattr(each, "exceptions", ())
             context = None if each.__context__ is self._earlier else each.__context__
             for inner in (each.__cause__, context, *(grouped if isinstance(grouped, tuple) else ())):
                 if isinstance(inner, BaseException) and id(inner) not in seen:

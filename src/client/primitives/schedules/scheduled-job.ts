@@ -104,12 +104,24 @@ export class ScheduledJob {
       await runInLockContext({ ...toCurrentLock(held, signal), ...due }, work)
       return SUCCESS
     } catch (error) {
+      return this.#reportError(error, held, signal)
+    } finally {
+      signal.removeEventListener('abort', onAbort)
+    }
+  }
+
+  /** Returns how the run has ended. Never throws. */
+  #reportError(error: unknown, held: RunClaim, signal: AbortSignal): RunEnd {
+    const { report, offer } = this.#settings
+    try {
       const isDeclared = acceptDeclaration(error) && !mayHaveTakenEffect(error)
       const end = endAfter(error, held, signal, isDeclared || offer.repeatable === true)
       if (!isAbort(error, signal)) report(isDeclared ? error : thrownByWork(error))
       return end
-    } finally {
-      signal.removeEventListener('abort', onAbort)
+    } catch {
+      // The error is a proxy or has a getter, and reading its `cause` or its class has failed.
+      report(error)
+      return failureOf(error)
     }
   }
 

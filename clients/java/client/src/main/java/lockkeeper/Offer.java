@@ -3,6 +3,7 @@ package lockkeeper;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.time.Instant;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.locks.LockSupport;
@@ -115,7 +116,7 @@ final class Offer extends Attempt {
   private CompletableFuture<Boolean> recordEnd() {
     if (!hasBegun) return record(notDone());
     if (failure == null) return record(outcome(message == null ? "" : message));
-    if (!isStopped && !held.isRevoked()) return record(outcome(failure.toString()).setFailed(true));
+    if (!isStopped && !held.isRevoked()) return record(outcome(failureText()).setFailed(true));
     if (request.getRepeatable() || isNotDone(failure)) return record(notDone());
     // Without an outcome, the run counts as interrupted.
     held.abandon();
@@ -134,7 +135,7 @@ final class Offer extends Attempt {
           new LockkeeperException(
               isLost ? ErrorCode.LOCK_LOST : ErrorCode.WORK_FAILED,
               isNotDone ? Outcome.NOT_DONE : Outcome.UNKNOWN,
-              run + how + failure + (isLost ? "; " + problem : ""),
+              run + how + failureText() + (isLost ? "; " + problem : ""),
               failure);
     } else if (isLost) {
       error = LockkeeperException.afterWork(ErrorCode.LOCK_LOST, problem, null);
@@ -142,6 +143,15 @@ final class Offer extends Attempt {
       error = LockkeeperException.afterWork(ErrorCode.UNAVAILABLE, run + " is not recorded", null);
     }
     if (error != null) listener.accept(error.withMaxHoldExceeded(loss != null));
+  }
+
+  /** The program's own {@code toString} or {@code getMessage} may fail, or recurse for ever. */
+  private String failureText() {
+    try {
+      return Objects.requireNonNull(failure.toString());
+    } catch (RuntimeException | StackOverflowError unprintable) {
+      return failure.getClass().getName();
+    }
   }
 
   /** The cluster refuses broken text, and takes U+FFFD for that. */
