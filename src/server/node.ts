@@ -219,6 +219,7 @@ export class Node {
       },
       onHello: (hello, isAccepted) => {
         this.parts.otherCluster.onMet(hello)
+        this.parts.membership.onHello(hello)
         emptyLog.onHello(hello, isAccepted)
         reconciler.onHello(hello, isAccepted)
       },

@@ -14,6 +14,7 @@ import type { MemberList } from '../../replica/ports/member-requests.js'
 import type { Transport } from '../../replica/ports/transport.js'
 import type { Proposals, ReplyListener } from '../../replica/proposals/proposals.js'
 import type { Replica } from '../../replica/replica.js'
+import type { Hello } from '../transport/index.js'
 import { ChangeRefused } from './change-refused.js'
 import { checkAddresses } from './check-addresses.js'
 import { checkNewMember } from './check-new-member.js'
@@ -48,6 +49,8 @@ export class MembershipService {
   readonly #checks = new Set<() => void>()
   /** An operation is in progress, although the configuration may not have changed yet. */
   #changing = false
+  /** The feature level in the last hello of each member, also if this node has refused that hello. */
+  readonly #levels = new Map<NodeId, number>()
 
   constructor(parts: MembershipParts) {
     this.#parts = parts
@@ -57,6 +60,12 @@ export class MembershipService {
   onStatus(): void {
     this.#checkAgain()
     this.forgetRemovedMembers()
+  }
+
+  onHello({ from, level }: Pick<Hello, 'from' | 'level'>): void {
+    this.#levels.set(from, level)
+    const members = membersOf(this.#status.config)
+    for (const id of this.#levels.keys()) if (!members.includes(id)) this.#levels.delete(id)
   }
 
   /** To be called after each step of Raft. */
@@ -129,6 +138,7 @@ export class MembershipService {
     this.#mustLead()
     const { config, lastIndex } = this.#status
     this.#mustBeMember(id)
+    this.#mustKnowLevel(id)
     this.#mustBeCaughtUp(id, lastIndex)
     const learners = config.learners.filter((learner) => learner !== id)
     await this.#changeTo({ voters: [...otherNodes(config.voters, id), id], learners })
@@ -366,6 +376,16 @@ export class MembershipService {
         ? 'see "lockkeeper members"'
         : `that node lost its disk, and is member ${memberName(now)} now`
     return new ChangeRefused('INVALID', `node ${memberName(id)} is not a ${what}; ${remedy}`)
+  }
+
+  /** Peers refuse a node that is too old, so it would never catch up. */
+  #mustKnowLevel(id: NodeId): void {
+    const { level } = this.#parts.replica.machine
+    const known = this.#levels.get(id) ?? level
+    if (known >= level) return
+    const cause = `its version knows feature level ${known}, and the cluster is on level ${level}`
+    const remedy = `upgrade and start it, and repeat this command, or undo it with "lockkeeper members remove ${memberName(id)}"`
+    throw new ChangeRefused('INVALID', `node ${memberName(id)} stays a learner, because ${cause}; ${remedy}`)
   }
 
   /** Without an acknowledged entry, a node may not even run: at the beginning of a log, it is still close to its end. */
