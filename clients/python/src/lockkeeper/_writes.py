@@ -18,6 +18,8 @@ _FIRST_WORD = re.compile(r"(?:\s|\(|--.*|/\*(?s:.*?)\*/)*+(\w+)")
 _READS = frozenset({"select", "show", "values", "table", "set", "savepoint", "release", "rollback"})
 # These may write too, which only a count shows.
 _READS_IF_COUNTED = _READS | {"with", "explain", "declare", "fetch", "close"}
+# In MySQL, `WITH` and `EXPLAIN` precede a query or a write. The verb of a write follows neither a quote nor `FOR`.
+_VERB_OF_WRITE = re.compile(r"""(?<!['"`])(?<!for )\b(?:insert|update|delete|merge)\b""", re.IGNORECASE)
 
 
 def has_written(connection: Any) -> bool:
@@ -85,11 +87,14 @@ class Writes:
     def _notice(self, execute: Callable[..., object], sql: object, values: object, many: bool, context: Any) -> object:
         connection = context["connection"]
         is_counted = self._counts[connection] is not None
-        if isinstance(sql, str):
-            word = _FIRST_WORD.match(sql)
-            is_read = word is not None and word[1].lower() in (_READS_IF_COUNTED if is_counted else _READS)
-        else:
-            is_read = is_counted
-        if not is_read:
+        if not (_is_read(sql, is_counted) if isinstance(sql, str) else is_counted):
             self._sent.add(connection)
         return execute(sql, values, many, context)
+
+
+def _is_read(sql: str, is_counted: bool) -> bool:
+    """Doubt counts as False, unless a count would show the write."""
+    word = first[1].lower() if (first := _FIRST_WORD.match(sql)) else ""
+    if is_counted:
+        return word in _READS_IF_COUNTED
+    return word in _READS or (word in ("with", "explain") and not _VERB_OF_WRITE.search(sql))
