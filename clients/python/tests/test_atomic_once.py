@@ -1,6 +1,7 @@
 """The result of `once` is stored only when the rows that its work has written are committed."""
 
 from contextlib import suppress
+from unittest import mock
 
 import django.db
 import pytest
@@ -9,7 +10,7 @@ from test_atomic import ENDINGS, database, execute, fail, in_thread
 from test_stuck import HOUR, age
 
 import lockkeeper
-from lockkeeper import _atomic
+from lockkeeper import _atomic, _writes
 
 __all__ = ["database"]
 
@@ -178,3 +179,33 @@ def test_a_wait_for_a_key_ends_if_the_transaction_has_locked_a_row(keeper, name,
 
     monkeypatch.setattr(_atomic, "_WAIT_MAX", 1)
     keeper.once(f"{name}/key", wait, ttl=600)
+
+
+def test_a_wait_for_a_second_key_names_the_first_as_a_possible_cause(keeper, name, once, monkeypatch):
+    def wait(_):
+        cause = "deadlock with a row or with a key of `once`; use one key for each transaction"
+        with pytest.raises(lockkeeper.LockTimeoutError, match=cause), transaction.atomic():
+            once(key="kept")
+            once()
+
+    monkeypatch.setattr(_atomic, "_WAIT_MAX", 1)
+    keeper.once(f"{name}/key", wait, ttl=600)
+
+
+@pytest.mark.parametrize(
+    ("sql", "is_write"),
+    [
+        ("WITH recent AS (SELECT updated_at FROM orders) SELECT * FROM recent FOR UPDATE", False),
+        ("with recursive n as (select `delete`, 'update' from events) select * from n", False),
+        ("explain select 1", False),
+        ("WITH old AS (SELECT id FROM orders)UPDATE orders JOIN old USING (id) SET n = 0", True),
+        ("with old as (select id from orders for update) -- what for\ndelete from orders", True),
+        ("explain analyze delete from orders", True),
+    ],
+)
+def test_tells_a_query_with_a_common_table_expression_from_a_write_in_mysql(sql: str, is_write: bool) -> None:
+    mysql = mock.Mock(vendor="mysql", run_on_commit=[], execute_wrapper=mock.MagicMock())
+    writes = _writes.Writes([mysql])
+    with writes.noticing():
+        mysql.execute_wrapper.call_args.args[0](mock.Mock(), sql, None, False, {"connection": mysql})
+    assert writes.are_pending_in(mysql) == is_write

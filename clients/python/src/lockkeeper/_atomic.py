@@ -25,9 +25,11 @@ from ._reports import quoted
 from ._snapshots import has_snapshot
 from ._writes import Writes, has_locked_rows, has_written
 
-# Neither the database nor the cluster sees a deadlock between a row and a lock.
+# Neither the database nor the cluster sees a deadlock that includes a row or a key of `once`.
 _WAIT_MAX = 20
-_WHY_LIMITED = "inside a transaction, that limit ends a deadlock with a row; give a timeout, or lock around `atomic`"
+_WHY_LIMITED = "inside a transaction, that limit ends a deadlock with a row or with a key of `once`"
+_REMEDY_FOR_LOCK = "give a timeout, or lock around `atomic`"
+_REMEDY_FOR_KEY = "use one key for each transaction, or call `once` outside of it"
 
 _numbers = itertools.count(1)
 _by_connection: dict[object, Transaction] = {}
@@ -107,7 +109,8 @@ class Transaction:
         try:
             return block()
         except LockTimeoutError as error:
-            raise LockTimeoutError(f"{error}; {_WHY_LIMITED}", code=error.code) from None
+            remedy = _REMEDY_FOR_KEY if request.mode == wire.CLAIM_MODE_WORK else _REMEDY_FOR_LOCK
+            raise LockTimeoutError(f"{error}; {_WHY_LIMITED}; {remedy}", code=error.code) from None
 
     def _may_block_others(self, request: wire.AcquireRequest) -> bool:
         if self._locks or self.results:

@@ -194,7 +194,7 @@ final class Acquirer {
               (kept != null && kept.hasReleasedLock())
                   || (mayBlockRows != null && mayBlockRows.getAsBoolean());
           if (!isSuspect || BootClock.nowMs() < endMs) return null;
-          return deadlock(wanted, "its holder may wait for a row or a lock of this transaction");
+          return deadlock(wanted, "its holder may wait for a row, a lock or a key of once that this transaction has");
         };
     return session.grants.acquire(wanted, options, SUSPECT_WAIT_MS / 2, atLimit);
   }
@@ -231,7 +231,7 @@ final class Acquirer {
   private static LockkeeperException deadlock(AcquireRequest wanted, String cause) {
     var message =
         wanted.hasRun()
-            ? "the key %s was not granted within %s, and %s; call once outside of the transaction"
+            ? "the key %s was not granted within %s, and %s; use one key for each transaction, or call once outside of it"
             : "the lock %s was not granted within %s, and %s; take all names in one claim around the transaction, or give the wait a limit";
     return new LockkeeperException(
         ErrorCode.DEADLOCK,
