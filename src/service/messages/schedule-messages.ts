@@ -2,7 +2,7 @@
 import type { Offer, Refused, ReportedReply, RunReason } from '../../machine/commands/command.js'
 import { LIMITS } from '../../machine/commands/limits.js'
 import { refuse } from '../../machine/commands/refusals.js'
-import { CronTimes } from '../../platform/cron/cron-times.js'
+import { ownSpellingOf } from '../../platform/cron/cron-spelling.js'
 import { InputError } from '../../platform/input/input-error.js'
 import {
   type AcquireRequest,
@@ -10,22 +10,21 @@ import {
   ScheduleReportKind,
 } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 
-/** Only a node can read an expression, so it refuses one here that would never run. */
+/** The log gets a cron expression in our own spelling. */
 export function toOffer({ schedule, run = 0, repeatable = false }: AcquireRequest): Offer | Refused {
   if (schedule === undefined)
     return refuse('INVALID', 'the mode CLAIM_MODE_SCHEDULE needs the field schedule')
   const { everyMs, atLeastMs, queueWhenLate: queues } = schedule
-  const cron = schedule.cron.trim().replace(/\s+/g, ' ')
-  const timeZone = schedule.timeZone || (cron === '' ? '' : 'UTC')
-  // Validation refuses a longer one.
-  const isShort = cron.length <= LIMITS.cronBytesMax && timeZone.length <= LIMITS.timeZoneBytesMax
+  const timeZone = schedule.timeZone || (schedule.cron === '' ? '' : 'UTC')
+  // Validation refuses an expression that is too long.
+  const isRewritten = schedule.cron !== '' && schedule.cron.length <= 2 * LIMITS.cronBytesMax
   try {
-    if (schedule.cron !== '' && isShort) CronTimes.of(cron, timeZone)
+    const cron = isRewritten ? ownSpellingOf(schedule.cron) : schedule.cron
+    return { run, cron, timeZone, everyMs, atLeastMs, queues, repeatable }
   } catch (error) {
     if (!(error instanceof InputError)) throw error
-    return refuse('INVALID', error.message)
+    return refuse('INVALID', `cron '${schedule.cron}' ${error.message}`)
   }
-  return { run, cron, timeZone, everyMs, atLeastMs, queues, repeatable }
 }
 
 /** What has happened, for the line of a run, a report or an obstacle. None of them shows more than a host may know. */

@@ -4,6 +4,7 @@ import { validateCommand } from '../../machine/commands/validate.js'
 import { wasNotDone } from '../../protocol/key-calls.js'
 import { noLeader, RefusalError } from '../../protocol/refusal.js'
 import type { Caller } from '../access/caller.js'
+import { expressionRefusal } from '../admission/offered-expressions.js'
 import { submit } from '../admission/submit.js'
 import type { FinalReply } from '../messages/operations.js'
 import type { ServedClients } from '../served-clients.js'
@@ -38,10 +39,10 @@ export function propose(
   onProposed: () => void = () => undefined,
 ): Promise<FinalReply> {
   return new Promise((resolve, reject) => {
-    const problem = validateCommand(command)
-    if (problem !== undefined) throw RefusalError.of(problem)
     const { context } = servedClients
     const { machine } = context.replica
+    const problem = validateCommand(command) ?? expressionRefusal(command, caller.principal, machine)
+    if (problem !== undefined) throw RefusalError.of(problem)
     let isProposed = false
     const request: PendingRequest = new PendingRequest(context.attachments, {
       isGone: false,

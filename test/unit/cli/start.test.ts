@@ -24,7 +24,7 @@ async function librariesOf(names: readonly string[], later = /^$/): Promise<stri
 
 test('the command line starts with the libraries of the client, and without those of a node', async () => {
   const libraries = await librariesOf(['cli/errors', 'cli/program'], /cli\/commands\//)
-  assert.deepEqual(libraries, ['@bufbuild/protobuf/wire', 'commander', 'croner'])
+  assert.deepEqual(libraries, ['@bufbuild/protobuf/wire', 'commander'])
 })
 
 test('the client, the guards, the command line and the core of a node load gRPC only to fall back to it', async () => {

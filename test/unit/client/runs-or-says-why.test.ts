@@ -249,7 +249,7 @@ describe('two schedules of one keeper with the same name', () => {
     }
   })
 
-  it('report a time that both name', async () => {
+  it('give one run, and no report, for a time that both name', async () => {
     await using w = await world()
     const keeper = await w.t.connect()
     const runs = []
@@ -258,7 +258,6 @@ describe('two schedules of one keeper with the same name', () => {
         runs.push(due - Date.parse(DUE)),
       )
     await w.t.advance('25s')
-    assert.deepEqual([runs, w.missed().map(({ due }) => due.toISOString())], [[0, 20_000], [DUE]])
-    assert.match(w.errors.join(), /another schedule of this name has the same time/)
+    assert.deepEqual([runs, w.errors], [[0, 20_000], []])
   })
 })

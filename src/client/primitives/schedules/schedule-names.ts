@@ -37,11 +37,4 @@ export class ScheduleNames {
       else this.#byName.set(name, left)
     }
   }
-
-  /** True if several schedules of the name have this time. */
-  isShared(name: string, timeMs: number): boolean {
-    return (
-      (this.#byName.get(name) ?? []).filter(({ cron }) => cron?.times.after(timeMs - 1) === timeMs).length > 1
-    )
-  }
 }

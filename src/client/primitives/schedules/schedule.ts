@@ -1,7 +1,7 @@
 import { CronTimes } from '../../../platform/cron/cron-times.js'
 import { InputError } from '../../../platform/input/input-error.js'
 import { callSafely } from '../../call-safely.js'
-import { RefusedError, ScheduleMissedError } from '../../errors.js'
+import { RefusedError } from '../../errors.js'
 import { assertKnown } from '../../known-options.js'
 import { KEPT_MS_MAX, toKeptMs, toWholeMs } from '../../options.js'
 import { AnySignal } from '../../time/any-signal.js'
@@ -11,9 +11,6 @@ import { repeat } from '../repeat.js'
 import { type HostOffer, toOfferRequest } from './offered-run.js'
 import type { NamedCron, ScheduleNames } from './schedule-names.js'
 import { ScheduledJob, type ScheduledRun } from './scheduled-job.js'
-
-const SHARED_TIME =
-  'another schedule of this name has the same time, and only one of them runs; give each a name of its own'
 
 export interface ScheduleOptions {
   /** From the start of one run to the start of the next; up to 31 days. Give this or `cron`. */
@@ -82,7 +79,15 @@ export class Schedule implements AsyncDisposable {
     const report = (error: unknown): void => callSafely(() => options.onError(error))
     const { cron, ...when } = times
     const policy = { atLeastMs, queueWhenLate: whenLate === 'queue', repeatable: !strict }
-    const offer: HostOffer = { name, label, data, report, ...policy, ...when, cron: options.cron ?? '' }
+    const offer: HostOffer = {
+      name,
+      label,
+      data,
+      report,
+      ...policy,
+      ...when,
+      cron: cron?.times.expression ?? '',
+    }
     // What could not be sent is refused at once.
     toOfferRequest(offer)
     this.#stopping.signal.addEventListener('abort', names.add(name, cron))
@@ -91,11 +96,7 @@ export class Schedule implements AsyncDisposable {
       offer,
       atMostMs,
       periodMs: (dueMs = 0) => when.everyMs || Math.min(cron!.times.after(dueMs) - dueMs, KEPT_MS_MAX),
-      work: (run) => {
-        if (run.due && names.isShared(name, run.due.getTime()))
-          report(new ScheduleMissedError(name, run.due, SHARED_TIME))
-        return work(run)
-      },
+      work,
       report,
       over: over.signal,
     })
@@ -128,9 +129,9 @@ function timesOf({ every, cron, timeZone }: ScheduleOptions): {
 }
 
 function toCron(expression: string, timeZone: string): NamedCron {
-  const spelling = `${expression} ${timeZone}`.trim().replace(/\s+/g, ' ').toLowerCase()
   try {
-    return { times: CronTimes.of(expression, timeZone), spelling }
+    const times = CronTimes.of(expression, timeZone)
+    return { times, spelling: `${times.expression} ${timeZone}`.toLowerCase() }
   } catch (error) {
     throw error instanceof InputError ? new RefusedError('INVALID', error.message) : error
   }

@@ -1,0 +1,103 @@
+/** Reads the fields of a cron expression. The cluster stores expressions, so this grammar may grow, and must never shrink. */
+import { InputError } from '../input/input-error.js'
+
+interface CronField {
+  readonly title: string
+  readonly min: number
+  readonly max: number
+  /** The first name stands for `min`. */
+  readonly names?: readonly string[]
+}
+
+export const WEEKDAY_NAMES = ['SUN', 'MON', 'TUE', 'WED', 'THU', 'FRI', 'SAT'] as const
+const MONTH_NAMES = ['JAN', 'FEB', 'MAR', 'APR', 'MAY', 'JUN', 'JUL', 'AUG', 'SEP', 'OCT', 'NOV', 'DEC']
+
+export const SECOND: CronField = { title: 'second', min: 0, max: 59 }
+export const MINUTE: CronField = { title: 'minute', min: 0, max: 59 }
+export const HOUR: CronField = { title: 'hour', min: 0, max: 23 }
+const DAY: CronField = { title: 'day of the month', min: 1, max: 31 }
+export const MONTH: CronField = { title: 'month', min: 1, max: 12, names: MONTH_NAMES }
+/** Sunday is both 0 and 7. */
+const WEEKDAY: CronField = { title: 'weekday', min: 0, max: 7, names: WEEKDAY_NAMES }
+
+/** In a set of days or of weeks, this stands for the last one of the month. */
+export const LAST = 0
+const EVERY_WEEK = [1, 2, 3, 4, 5]
+
+export interface DaysOfMonth {
+  readonly days: ReadonlySet<number>
+  /** `15W` names the day from Monday to Friday that is nearest to the 15th, within the month. */
+  readonly nearestWeekdays: ReadonlySet<number>
+}
+
+/** Returns the values of a list such as `0,20-40/5`, in ascending order. */
+export function readValues(field: CronField, text: string): number[] {
+  const values = new Set(text.split(',').flatMap((item) => readItem(field, item)))
+  return [...values].sort((a, b) => a - b)
+}
+
+export function readDaysOfMonth(text: string): DaysOfMonth {
+  const [days, nearestWeekdays] = [new Set<number>(), new Set<number>()]
+  for (const item of text.split(',')) {
+    if (item === 'L') days.add(LAST)
+    else if (item === 'LW') nearestWeekdays.add(LAST)
+    else if (/^\d+W$/.test(item)) nearestWeekdays.add(readValue(DAY, item.slice(0, -1)))
+    else for (const day of readItem(DAY, item)) days.add(day)
+  }
+  return { days, nearestWeekdays }
+}
+
+/** Returns the weeks of the month in which each weekday matches, with Sunday first. `FRI#2` is the second Friday, and `FRIL` the last. */
+export function readWeekdays(text: string): ReadonlySet<number>[] {
+  const weeksByDay = WEEKDAY_NAMES.map(() => new Set<number>())
+  for (const item of text.split(',')) {
+    const [, days = item, week] = /^([^#]+)(?:#|(?=L))(L|\d+)$/.exec(item) ?? []
+    const weeks = week === undefined ? EVERY_WEEK : [week === 'L' ? LAST : readWeek(week)]
+    for (const day of readItem(WEEKDAY, days)) for (const each of weeks) weeksByDay[day % 7]!.add(each)
+  }
+  return weeksByDay
+}
+
+function readWeek(text: string): number {
+  if (EVERY_WEEK.includes(Number(text))) return Number(text)
+  throw new InputError(`has the week #${text}; give #1 to #5, or L for the last one`)
+}
+
+/** An item is a value, `*` or a range. The last two may have a step. */
+function readItem(field: CronField, item: string): number[] {
+  if (/^\w+$/.test(item)) return [readValue(field, item)]
+  const parts = /^(?:\*|(\w+)-(\w+))(?:\/(\d+))?$/.exec(item)
+  if (parts === null) throw unreadable(field, item)
+  const [, from, to, stepText = '1'] = parts
+  const count = field === WEEKDAY ? 7 : field.max - field.min + 1
+  const [first, last] = from === undefined ? [field.min, field.min + count - 1] : readRange(field, from, to!)
+  const step = Number(stepText)
+  if (step < 1 || step > count)
+    throw new InputError(
+      `has the step ${stepText} in the ${field.title}; give 1 to ${count}, or use a period`,
+    )
+  return Array.from({ length: Math.floor((last - first) / step) + 1 }, (_, k) => first + k * step)
+}
+
+function readRange(field: CronField, from: string, to: string): [first: number, last: number] {
+  const endsOnSunday = field === WEEKDAY && to === 'SUN' && from !== 'SUN'
+  const [first, last] = [readValue(field, from), endsOnSunday ? 7 : readValue(field, to)]
+  if (first <= last) return [first, last]
+  const [lowest, highest] = field.names ? [field.names[0], field.names.at(-1)] : [field.min, field.max]
+  const spelling = first === 7 && field === WEEKDAY ? `SUN-${to}` : `${from}-${highest},${lowest}-${to}`
+  throw new InputError(`has the range ${from}-${to}, which ends before it begins; give '${spelling}'`)
+}
+
+function readValue(field: CronField, text: string): number {
+  const index = field.names?.indexOf(text) ?? -1
+  const value = index >= 0 ? field.min + index : /^\d+$/.test(text) ? Number(text) : Number.NaN
+  if (value >= field.min && value <= field.max) return value
+  throw unreadable(field, text)
+}
+
+function unreadable({ title, min, max, names }: CronField, text: string): InputError {
+  const values = `${min} to ${max}${names ? ` or ${names[0]} to ${names.at(-1)}` : ''}`
+  return new InputError(
+    `has '${text}' in the ${title}; give *, a value from ${values}, a range, a step such as */2, or a list of those`,
+  )
+}
