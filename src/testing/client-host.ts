@@ -48,6 +48,12 @@ export class ClientHost {
     this.#process.continue()
   }
 
+  /** As at a SIGKILL: no timer of the client fires any more, and its connections are closed. */
+  kill(): void {
+    this.#process.kill()
+    this.#nodes.clients.gone(this.#process.name)
+  }
+
   cutOff(): void {
     this.#endCut ??= this.#nodes.cutOff(this.#process.name)
   }

@@ -1,10 +1,13 @@
 import { performance } from 'node:perf_hooks'
 import { pino } from 'pino'
 import { type NodeId, RAFT_DEFAULTS } from '../../raft/index.js'
+import { FEATURE_LEVEL } from '../machine/cluster/feature-level.js'
+import type { ReadonlyMachine } from '../machine/readonly-machine.js'
 import { APPLY_BUDGET } from '../replica/applier.js'
 import { proposalLimits } from '../replica/proposals/proposals.js'
 import type { Node } from '../server/node.js'
 import { ANONYMOUS } from '../service/access/client-identity.js'
+import { limitLevel } from './level-limit.js'
 import { addressOf, ClientNetwork } from './simulated/client-network.js'
 import { createSimulatedNode, type NodeTuning } from './simulated/create-node.js'
 import { MemoryDisk } from './simulated/memory-disk.js'
@@ -39,6 +42,8 @@ const logger = pino({ level: 'silent' }, { write: ignore })
 export class TestNodes {
   readonly ids: readonly NodeId[]
   readonly clients: ClientNetwork
+  /** How far the wall clock of a node is ahead of `wallMs`. A slow clock has a negative error. */
+  readonly clockErrorsMs = new Map<NodeId, number>()
   readonly #paths = new Paths()
   readonly #peers: PeerNetwork
   readonly #disks = new Map<NodeId, MemoryDisk>()
@@ -50,6 +55,7 @@ export class TestNodes {
     readonly random: Random,
     readonly wallMs: () => number,
     readonly tokensFromClock: boolean,
+    readonly levelMax: number = FEATURE_LEVEL,
   ) {
     const { world } = time
     const network = { world, random, paths: this.#paths, weather: { latencyMs: LATENCY_MS, slowShare: 0 } }
@@ -87,6 +93,11 @@ export class TestNodes {
         (replica === leader || servedClients.context.connected().has(id)),
     )
     return isFollowed ? id : undefined
+  }
+
+  /** The state machines of the nodes that are running. */
+  get machines(): ReadonlyMachine[] {
+    return [...this.#running.values()].map(({ node }) => node.parts.replica.machine)
   }
 
   isGranted(token: number): boolean {
@@ -148,7 +159,7 @@ export class TestNodes {
       random: this.random.fork(),
       tuning: TUNING,
       tokensFromClock: this.tokensFromClock,
-      wallMs: this.wallMs,
+      wallMs: () => this.wallMs() + (this.clockErrorsMs.get(self) ?? 0),
       foundingWallMs: this.tokensFromClock ? realWallMs : undefined,
       logger,
       // From an event of its own, so that it reaches the test and not a `catch` of the node.
@@ -157,6 +168,7 @@ export class TestNodes {
           throw error
         }),
     })
+    if (this.levelMax < FEATURE_LEVEL) limitLevel(node, this.levelMax)
     this.#running.set(self, { process, node })
     await node.start()
   }
