@@ -29,7 +29,6 @@ import jakarta.persistence.MapsId;
 import jakarta.persistence.OneToMany;
 import jakarta.persistence.OneToOne;
 import jakarta.persistence.OrderColumn;
-import jakarta.persistence.PostLoad;
 import jakarta.persistence.SecondaryTable;
 import java.io.Serializable;
 import java.time.DayOfWeek;
@@ -155,18 +154,6 @@ class MappingsTest {
     String document = "{\"b\":1,\"a\":2}";
 
     String text = "Dear";
-  }
-
-  @Entity(name = "Meter")
-  static class Meter extends Row {
-    transient int reading;
-    transient int loads;
-
-    @PostLoad
-    void derive() {
-      reading = 10 * number;
-      loads++;
-    }
   }
 
   @Entity(name = "Bay")
@@ -298,12 +285,6 @@ class MappingsTest {
     check(Sign.class, "a", sign -> sign.number = 5, sign -> sign.number, 5);
     check(Truck.class, 1L, truck -> truck.tons = 5, truck -> truck.tons, 5);
     check(Lease.class, new Term(1, 1), lease -> lease.number = 5, lease -> lease.number, 5);
-  }
-
-  @Test
-  void callsPostLoadAgainOnlyIfAColumnHasChanged() throws Exception {
-    in(transactions, () -> entities.persist(new Meter())).run();
-    check(Meter.class, 1L, m -> m.number = 5, m -> List.of(m.reading, m.loads), List.of(50, 2));
   }
 
   private static void checkGarage(

@@ -1,6 +1,7 @@
 package stack;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.springframework.transaction.TransactionDefinition.ISOLATION_REPEATABLE_READ;
 import static org.springframework.transaction.TransactionDefinition.PROPAGATION_SUPPORTS;
@@ -11,6 +12,7 @@ import static stack.Steps.request;
 import static stack.Steps.transaction;
 
 import com.zaxxer.hikari.HikariDataSource;
+import jakarta.persistence.EntityManagerFactory;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Proxy;
 import java.sql.Connection;
@@ -23,17 +25,23 @@ import lockkeeper.Claim;
 import lockkeeper.ErrorCode;
 import lockkeeper.Keeper;
 import lockkeeper.LockkeeperException;
+import lockkeeper.internal.Connections;
 import lockkeeper.jdbc.PostgresGuard;
 import lockkeeper.spring.TransactionFence;
+import org.hibernate.Session;
+import org.hibernate.SessionFactory;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.function.ThrowingConsumer;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.DataSourceTransactionManager;
 import org.springframework.jdbc.datasource.DelegatingDataSource;
+import org.springframework.orm.jpa.EntityManagerHolder;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
 import org.springframework.transaction.support.TransactionTemplate;
 import stack.Requests.Step;
 
-/** Tries pools that are empty, and pools that answer for the driver. */
+/** Tries pools that are empty, that answer for the driver, or that turn autocommit off. */
 @Timeout(240)
 class PoolsTest {
   private final long id = Application.newAccount();
@@ -136,5 +144,52 @@ class PoolsTest {
       Steps.with(PROPAGATION_SUPPORTS, read, withEmptyPool(all(raise, read))).run();
     }
     assertEquals(1001, Application.balance(id));
+  }
+
+  /** Runs the step as open-in-view does, with a session whose connection has no autocommit. */
+  private void inSessionWithoutAutocommit(ThrowingConsumer<Session> step) throws Throwable {
+    var factory = bean(EntityManagerFactory.class);
+    try (var connection = bean(DataSource.class).getConnection();
+        var session =
+            factory
+                .unwrap(SessionFactory.class)
+                .withOptions()
+                .connection(connection)
+                .openSession()) {
+      connection.setAutoCommit(false);
+      connection.setTransactionIsolation(Connection.TRANSACTION_REPEATABLE_READ);
+      session.find(Application.Account.class, id);
+      connection.commit();
+      TransactionSynchronizationManager.bindResource(factory, new EntityManagerHolder(session));
+      try {
+        step.accept(session);
+      } finally {
+        TransactionSynchronizationManager.unbindResource(factory);
+      }
+    }
+  }
+
+  @Test
+  void leavesNoSnapshotOfARefreshToTheNextLock() throws Throwable {
+    inSessionWithoutAutocommit(
+        session -> {
+          take(Claim.exclusive(name + "/first")).run();
+          Application.jdbc().update("update accounts set balance = 1100 where id = ?", id);
+          take(Claim.exclusive(name)).run();
+          assertEquals(1100, session.find(Application.Account.class, id).balance);
+          assertFalse(session.doReturningWork(Connections::hasBegun));
+        });
+  }
+
+  @Test
+  void endsNoTransactionThatTheProgramHasBegunWithoutAutocommit() throws Throwable {
+    var write = "update accounts set balance = 5 where id = " + id;
+    inSessionWithoutAutocommit(
+        session -> {
+          session.doWork(connection -> connection.createStatement().execute(write));
+          take(Claim.exclusive(name)).run();
+          session.doWork(Connection::commit);
+        });
+    assertEquals(5, Application.balance(id));
   }
 }

@@ -47,6 +47,20 @@ final class Database {
     }
   }
 
+  /**
+   * Returns true if the next query would begin a transaction that only a commit or a rollback ends.
+   * Doubt counts as false, because a transaction that the program has begun may have its writes.
+   */
+  static boolean wouldBegin(Connection connection) throws SQLException {
+    if (connection.getAutoCommit()) return false;
+    var product = connection.getMetaData().getDatabaseProductName();
+    if (MYSQL.contains(product)) return new Database(connection).isIdleInMysql();
+    if (!POSTGRES.equals(product) || hasBegun(connection, true)) return false;
+    // This is the control: a pool that answers by itself gives the same answer after a statement.
+    execute(connection, "show transaction_isolation");
+    return hasBegun(connection, false);
+  }
+
   static boolean isPostgres(Connection connection) throws SQLException {
     return POSTGRES.equals(connection.getMetaData().getDatabaseProductName());
   }

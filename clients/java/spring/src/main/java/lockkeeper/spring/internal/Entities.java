@@ -24,7 +24,7 @@ final class Entities {
 
   static void refresh(Held lock) {
     for (var context : contexts()) {
-      Optional<String> conflict;
+      Optional<Refresh.Conflict> conflict;
       try {
         conflict = new Refresh(sessionOf(context), isNeverFlushed(context), false).run();
       } catch (RuntimeException error) {
@@ -34,9 +34,8 @@ final class Entities {
         throw refusal(
             ErrorCode.CONFLICT,
             lock,
-            "both this thread and another transaction have changed %s; start over, and take the lock before you load it"
-                .formatted(conflict.get()),
-            null);
+            conflict.get().reason() + "; start over, and lock first, before you load the entity",
+            conflict.get().cause());
     }
   }
 

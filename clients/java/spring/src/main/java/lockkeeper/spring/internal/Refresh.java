@@ -1,5 +1,6 @@
 package lockkeeper.spring.internal;
 
+import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -31,6 +32,9 @@ import org.hibernate.type.UserComponentType;
  * once.
  */
 final class Refresh {
+  /** The cause may be null. */
+  record Conflict(String reason, RuntimeException cause) {}
+
   private final SessionImplementor session;
   private final boolean isNeverFlushed;
   private final Map<EntityPersister, Columns> columns = new LinkedHashMap<>();
@@ -47,6 +51,9 @@ final class Refresh {
   private boolean hasNewValue;
 
   private final List<EntityEntry> changed = new ArrayList<>();
+
+  /** These take back what the changed entities have got from the database. */
+  private final List<Runnable> undoSteps = new ArrayList<>();
 
   /** This is open while the refresh runs. */
   private Rows rows;
@@ -75,17 +82,57 @@ final class Refresh {
     }
   }
 
-  /** Returns a column that both the program and somebody else have changed. */
-  Optional<String> run() {
+  /** Returns what keeps the entities from being refreshed. */
+  Optional<Conflict> run() {
     if (entries.isEmpty()) return Optional.empty();
+    // Without autocommit, a query begins a transaction, whose snapshot would outlast this lock.
+    boolean beginsTransaction =
+        !session.isTransactionInProgress() && session.doReturningWork(Database::wouldBegin);
     try {
-      return mergeAll();
+      var reason = "both this thread and another transaction have changed ";
+      var ofColumn = mergeAll().map(column -> new Conflict(reason + column, null));
+      var ofPostLoad = repeatPostLoad();
+      return ofColumn.or(() -> ofPostLoad);
+    } catch (RuntimeException error) {
+      undo();
+      throw error;
     } finally {
-      changed.forEach(this::callPostLoad);
+      if (beginsTransaction) session.doWork(Connection::rollback);
     }
   }
 
-  /** An entity may derive other fields from its columns, and later write those back. */
+  /**
+   * An entity may derive fields from its columns, and only {@code @PostLoad} can show that these
+   * are old. But JPA calls that only after it has overwritten all fields. A second call may decode
+   * a field twice, or undo what the program has set, so no change that it makes is kept.
+   */
+  private Optional<Conflict> repeatPostLoad() {
+    if (changed.isEmpty()) return Optional.empty();
+    var fields = new SavedFields(session);
+    Optional<Conflict> found;
+    try {
+      changed.forEach(this::callPostLoad);
+      found = fields.findChange().map(name -> ofPostLoad("changes " + name, null));
+    } catch (RuntimeException error) {
+      found = Optional.of(ofPostLoad("fails with " + error.getClass().getName(), error));
+    }
+    if (found.isPresent()) {
+      fields.restore();
+      undo();
+    }
+    return found;
+  }
+
+  private static Conflict ofPostLoad(String effect, RuntimeException cause) {
+    var reason = "another transaction has changed a row, and a second call of @PostLoad ";
+    return new Conflict(reason + effect, cause);
+  }
+
+  /** The loaded values go back too, so that the next lock finds the same rows changed. */
+  private void undo() {
+    undoSteps.reversed().forEach(Runnable::run);
+  }
+
   private void callPostLoad(EntityEntry entry) {
     var event = new PostLoadEvent((EventSource) session);
     event.setEntity(entities.get(entry)).setId(entry.getId()).setPersister(entry.getPersister());
@@ -132,8 +179,13 @@ final class Refresh {
     var entity = entities.get(entry);
     var current = entry.getPersister().getValues(entity);
     var before = current.clone();
-    set(entity, merge(mapped.parts, entry.getLoadedState(), current, row), before, current);
+    var loaded = entry.getLoadedState();
+    var loadedBefore = loaded.clone();
+    int firstStep = undoSteps.size();
+    undoSteps.add(() -> System.arraycopy(loadedBefore, 0, loaded, 0, loaded.length));
+    set(entity, merge(mapped.parts, loaded, current, row), before, current);
     if (hasNewValue) changed.add(entry);
+    else undoSteps.subList(firstStep, undoSteps.size()).clear();
   }
 
   /** Changes both arrays, and returns the parts that are newer. */
@@ -203,10 +255,12 @@ final class Refresh {
   }
 
   @SuppressWarnings("ReferenceEquality") // An embeddable that was set in place stays.
-  private static void set(Object owner, List<Part> parts, Object[] before, Object[] after) {
+  private void set(Object owner, List<Part> parts, Object[] before, Object[] after) {
     for (var part : parts) {
       int k = part.position();
-      if (after[k] != before[k]) part.mapping().setValue(owner, after[k]);
+      if (after[k] == before[k]) continue;
+      part.mapping().setValue(owner, after[k]);
+      undoSteps.add(() -> part.mapping().setValue(owner, before[k]));
     }
   }
 

@@ -27,7 +27,7 @@ public final class TransactionObserver implements HoldObserver {
     return HAS_TRANSACTIONS ? OpenTransaction.allWriting() : List.of();
   }
 
-  /** Throws if the application and somebody else have changed the same column. */
+  /** Throws if an entity cannot get its newer columns without a loss. */
   public static void refreshEntities(Held lock) {
     if (HAS_HIBERNATE) Entities.refresh(lock);
   }
