@@ -1,22 +1,54 @@
 package guest;
 
 import static guest.KeeperTest.newName;
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import lockkeeper.Claim;
 import lockkeeper.LockkeeperException;
 import lockkeeper.internal.Holds;
+import lockkeeper.internal.Reports;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 @Timeout(120)
 class ReportsTest {
   private final String name = newName();
+
+  /** Closes its keeper in a shutdown hook, as Spring Boot does, and has not released a lock. */
+  static final class ClosesAtExit {
+    private ClosesAtExit() {}
+
+    public static void main(String[] arguments) throws Exception {
+      var keeper = KeeperTest.connect();
+      Reports.warn("holding " + keeper.lock(arguments[0]).names());
+      Runtime.getRuntime().addShutdownHook(new Thread(keeper::close));
+      System.exit(0);
+    }
+  }
+
+  @Test
+  void printsTheReportOfACloseAfterTheLoggingHasShutDown() throws Exception {
+    var java = Path.of(System.getProperty("java.home"), "bin/java").toString();
+    var path = System.getProperty("java.class.path");
+    var process =
+        new ProcessBuilder(
+                java, "-XX:TieredStopAtLevel=1", "-cp", path, ClosesAtExit.class.getName(), name)
+            .redirectErrorStream(true)
+            .start();
+    try {
+      var output = new String(process.getInputStream().readAllBytes(), UTF_8);
+      assertTrue(output.contains("was closed before the release of \"" + name), output);
+    } finally {
+      process.destroyForcibly();
+    }
+  }
 
   @Test
   void reportsADroppedHandleAndKeepsItsLock() throws Exception {

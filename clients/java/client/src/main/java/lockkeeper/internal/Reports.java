@@ -18,12 +18,14 @@ public final class Reports {
 
   /** Logs a warning, which Java also prints if the program has configured no logging. */
   public static void warn(String message) {
-    LOG.log(Level.WARNING, message);
+    warn(message, null);
   }
 
   /** Logs a warning with the stack of its cause, which may be null. */
   public static void warn(String message, Throwable cause) {
-    LOG.log(Level.WARNING, message, cause);
+    if (isLoggingOver())
+      System.err.println(NAME + ": " + message + (cause == null ? "" : ": " + cause));
+    else LOG.log(Level.WARNING, message, cause);
   }
 
   /** Logs a message that only a program with a logger of its own gets to see. */
@@ -47,12 +49,30 @@ public final class Reports {
     return isConfigured() ? Level.INFO : Level.DEBUG;
   }
 
+  /**
+   * The shutdown hook of {@code java.util.logging} removes all handlers, also the one that leads to
+   * Spring Boot's log. Other hooks still run then, and close their keepers.
+   */
+  private static boolean isLoggingOver() {
+    if (!isBackendBuiltIn() || Logger.getLogger("").getHandlers().length > 0) return false;
+    try {
+      var _ = Runtime.getRuntime().removeShutdownHook(Thread.currentThread());
+      return false;
+    } catch (IllegalStateException isShuttingDown) {
+      return true;
+    }
+  }
+
+  private static boolean isBackendBuiltIn() {
+    var backend = System.LoggerFinder.getLoggerFinder().getClass().getModule();
+    return backend.equals(Logger.class.getModule());
+  }
+
   /** Without any configuration, Java prints the level INFO on the console. */
   private static boolean isConfigured() {
-    var backend = System.LoggerFinder.getLoggerFinder().getClass().getModule();
     var own = Logger.getLogger(NAME);
     var handlers = Logger.getLogger("").getHandlers();
-    return !backend.equals(Logger.class.getModule())
+    return !isBackendBuiltIn()
         || Stream.of("config.file", "config.class", "manager")
             .anyMatch(key -> System.getProperty("java.util.logging." + key) != null)
         || own.getLevel() != null
