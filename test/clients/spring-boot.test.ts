@@ -44,9 +44,16 @@ it('the page on Spring shows the code of the example', () => {
     for (const { code } of blocksOf('docs/use/spring.md', { heading })) assert.ok(source.includes(code), code)
   const test = readFileSync(join(CLIENTS, 'java/example/src/test/java/shop/InvoicingTest.java'), 'utf8')
   assert.ok(test.includes(blocksOf('docs/use/spring.md', { heading: 'Test with H2' })[0]!.code))
-  const steps = readFileSync(join(CLIENTS, 'java/example/src/test/java/stack/TransactionsTest.java'), 'utf8')
-  const transfer = blocksOf('docs/use/spring.md', { heading: 'Lock two accounts' })[0]!.code
-  assert.ok(steps.replace(/^ +/gm, '').includes(transfer))
+  const flat = (code: string): string => code.replace(/^ +/gm, '')
+  for (const [page, heading, name] of [
+    ['spring', 'Lock two accounts', 'TransactionsTest'],
+    ['spring', 'Entities', 'ConcertsTest'],
+    ['once', 'In Django and Spring', 'CommitsTest'],
+  ] as const) {
+    const steps = readFileSync(join(CLIENTS, `java/example/src/test/java/stack/${name}.java`), 'utf8')
+    const [{ code }] = blocksOf(`docs/use/${page}.md`, { heading, language: 'java' })
+    assert.ok(flat(steps).includes(flat(code)), code)
+  }
 })
 
 describe('the example for Spring Boot', { skip: NO_TOOLS || NO_POSTGRES }, () => {

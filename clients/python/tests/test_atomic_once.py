@@ -1,6 +1,10 @@
 """The result of `once` is stored only when the rows that its work has written are committed."""
 
+import threading
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
+from datetime import timedelta
+from pathlib import Path
 from unittest import mock
 
 import django.db
@@ -209,3 +213,22 @@ def test_tells_a_query_with_a_common_table_expression_from_a_write_in_mysql(sql:
     with writes.noticing():
         mysql.execute_wrapper.call_args.args[0](mock.Mock(), sql, None, False, {"connection": mysql})
     assert writes.are_pending_in(mysql) == is_write
+
+
+def test_the_loop_of_the_manual_runs_two_batches_in_opposite_order(keeper: lockkeeper.Keeper, name: str) -> None:
+    page = Path(__file__).parents[3] / "docs/use/once.md"
+    loop = page.read_text().split("```python\n")[1].split("```")[0]
+    both_have_begun, sent = threading.Barrier(2), []
+
+    def welcome(user: str) -> None:
+        transaction.on_commit(lambda: sent.append(user))
+        both_have_begun.wait(60)
+
+    def run_batch(users: list[str]) -> None:
+        names = {"keeper": keeper, "transaction": transaction, "timedelta": timedelta, "welcome": welcome}
+        in_thread(exec, loop, names | {"users": users})
+
+    users = [f"{name}/ann", f"{name}/bob"]
+    with ThreadPoolExecutor(2) as pool:
+        list(pool.map(run_batch, [users, users[::-1]]))
+    assert sorted(sent) == users

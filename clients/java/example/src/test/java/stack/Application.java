@@ -24,7 +24,7 @@ import org.springframework.transaction.support.TransactionTemplate;
 @Configuration(proxyBeanMethods = false)
 @EnableAutoConfiguration
 @EnableJpaRepositories(considerNestedRepositories = true)
-@Import(Requests.class)
+@Import({Requests.class, ConcertsTest.Web.class, ConcertsTest.Office.class})
 class Application {
   @Entity(name = "accounts")
   static class Account {

@@ -312,4 +312,27 @@ class CommitsTest {
     assertUnknown("e");
     assertEquals(1002, Application.balance(id));
   }
+
+  /** Its transaction waits until that of the other batch has begun too. */
+  private record Mails(CyclicBarrier bothHaveBegun, Step write) {
+    String welcome(String user) throws Exception {
+      transaction(write, () -> bothHaveBegun.await(100, SECONDS)).run();
+      return "welcomed " + user;
+    }
+  }
+
+  /** This is the loop of the page on once. */
+  private void welcomeAll(List<String> users, Mails mails) throws InterruptedException {
+    for (var user : users)
+      keeper.once("welcome/" + user, Duration.ofDays(7)).run(key -> mails.welcome(user));
+  }
+
+  @Test
+  void runsTwoBatchesInOppositeOrderWithOneKeyForEachTransaction() throws Exception {
+    var mails = new Mails(new CyclicBarrier(2), Application::newAccount);
+    var users = List.of(id + "/ann", id + "/bob");
+    var other = start(() -> welcomeAll(users.reversed(), mails));
+    welcomeAll(users, mails);
+    assertNull(other.get());
+  }
 }

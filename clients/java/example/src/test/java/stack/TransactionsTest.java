@@ -365,6 +365,8 @@ class TransactionsTest {
       var error = (LockkeeperException) wait.get();
       assertEquals(
           List.of(ErrorCode.DEADLOCK, Outcome.NOT_DONE), List.of(error.code(), error.outcome()));
+      var advice = "a key of once that this transaction has; use one key for each transaction";
+      assertTrue(error.getMessage().contains(advice), error.getMessage());
     }
     for (var work : works) assertNull(work.get());
     assertEquals("first", keeper.once(name + "/0", HOUR).run(key -> "third"));
