@@ -1,12 +1,11 @@
 /** A shop that charges each order once, and pays out each night. examples/shop/README.md explains it. */
 import { readFile } from 'node:fs/promises'
-import type { ServerResponse } from 'node:http'
-import { Server } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import express, { type NextFunction, type Request, type Response } from 'express'
 import { connect, type Lock, releaseOnShutdown, type ScheduledRun } from 'lockkeeper'
 import { allowRetry, idempotencyMiddleware, postgresGuard, trackHandler } from 'lockkeeper/guards'
 import pg from 'pg'
+import { stoppable } from './stoppable.ts'
 
 const { DATABASE_URL, PROVIDER_URL, LOCKKEEPER_ADDRESSES = '127.0.0.1:7101', PORT = '8000' } = process.env
 if (!DATABASE_URL || !PROVIDER_URL) throw new Error('set DATABASE_URL and PROVIDER_URL')
@@ -160,28 +159,13 @@ const server = app.listen(Number(PORT), (error) => {
   if (error) throw error
   console.log(`the shop listens on port ${PORT}`)
 })
-
-// server.close() would wait for the connections that a proxy keeps, and cut off a response that is still being sent.
-const responses = new Set<ServerResponse>()
-function closeIfAnswered(): void {
-  if (server.listening) return
-  if (responses.size === 0) server.closeAllConnections()
-  else if (![...responses].some((response) => response.writableEnded)) server.closeIdleConnections()
-}
-server.prependListener('request', (_, response) => {
-  if (!server.listening) response.setHeader('Connection', 'close')
-  responses.add(response)
-  response.once('close', () => {
-    responses.delete(response)
-    closeIfAnswered()
-  })
-})
+const stopServer = stoppable(server)
 
 // A payment may take longer than the default allows.
 releaseOnShutdown(keeper, { finishMs: LOCK_WAIT_MS + PROVIDER_MS })
 for (const signal of ['SIGTERM', 'SIGINT'])
-  process.once(signal, () => {
-    for (const response of responses) if (!response.headersSent) response.setHeader('Connection', 'close')
-    Server.prototype.close.call(server, () => keeper.close().then(() => pool.end()))
-    closeIfAnswered()
+  process.once(signal, async () => {
+    await stopServer()
+    await keeper.close()
+    await pool.end()
   })

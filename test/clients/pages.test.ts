@@ -94,5 +94,17 @@ describe('in an empty folder next to a checkout', { skip: NO_TOOLS || NO_POSTGRE
     await follow('docs/use/spring.md', { heading: 'Lock with Spring Integration' })
   })
 
-  it('the page on Go works word for word', async () => void (await follow('docs/use/go.md')))
+  it('the page on Go works word for word, and SIGTERM leaves the key of its charge free', async () => {
+    const run = await follow('docs/use/go.md')
+    const output = await run(`
+      sed 's,charge/18,charge/stopped,' charge.go >next.go
+      sed 's,time.Second,time.Hour,' next.go >slow.go
+      go build slow.go
+      ./slow &
+      until lockkeeper locks charge/stopped --json | grep -q '"token"'; do kill -0 $!; done
+      kill $!
+      wait $!
+      go run next.go`)
+    assert.match(output, /context canceled.*\ncharging the card\nr-18 <nil>\n$/)
+  })
 })

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
+import { connect } from '../../../src/client/index.js'
 import { Cli, MAIN } from '../../support/harness/cli.js'
 import { needs } from '../../support/needs.js'
 import { PageProject } from '../../support/page-project.js'
@@ -55,6 +56,16 @@ describe('a newcomer with "lockkeeper dev"', () => {
     for (const output of [first, second]) assert.match(output, /^working with token \d+\n$/)
     assert.notEqual(first, second)
   })
+
+  for (const signal of ['SIGINT', 'SIGTERM'] as const)
+    it(`stops a worker with ${signal}, which leaves its lock free`, async () => {
+      await using worker = project.start([process.execPath, 'worker.mjs'], { LOCKKEEPER_ADDRESSES: client })
+      await worker.line(/^working/)
+      worker.signal(signal)
+      assert.equal((await worker.ended()).stderr, '')
+      await using keeper = await connect(client)
+      assert.equal((await keeper.get('orders/42')).holderCount, 0)
+    })
 
   it('takes a lock over HTTP', { skip: needs('curl', 'jq') }, async () => {
     const blocks = blocksOf('docs/use/other-languages.md', { heading: 'JSON over HTTP' })

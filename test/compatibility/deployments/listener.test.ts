@@ -1,16 +1,17 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
-import { readFileSync } from 'node:fs'
 import { Agent, get } from 'node:http'
 import { connect } from 'node:net'
 import { text } from 'node:stream/consumers'
 import { describe, it } from 'node:test'
 import { fullTest } from '../../support/full-run.js'
-import { blocksOf } from '../../support/pages.js'
 import { script } from '../../unit/client/script.js'
 import { Served } from '../../unit/client/served.js'
 
-const [{ code: RECIPE }] = blocksOf('docs/use/shutdown.md', { heading: 'A service in TypeScript' })
+const RECIPE = `
+  const stopServer = (await import('./examples/shop/stoppable.ts')).stoppable(server)
+  releaseOnShutdown(keeper)
+  for (const signal of ['SIGTERM', 'SIGINT']) process.once(signal, () => stopServer().then(() => keeper.close()))`
 const LARGE = 8 * 2 ** 20
 /** The buffers of a socket hold less, so this response has ended but is not sent until its client reads. */
 const UNREAD = 32 * 2 ** 20
@@ -28,7 +29,7 @@ const SERVERS = {
     const { server } = app`,
 }
 
-describe("the manual's listener for a shutdown", () => {
+describe('stoppable.ts of the examples', () => {
   const served = new Served()
 
   for (const [framework, serve] of Object.entries(SERVERS))
@@ -40,6 +41,7 @@ describe("the manual's listener for a shutdown", () => {
             served.address,
             `import { once } from 'node:events'
             import { setTimeout as sleep } from 'node:timers/promises'
+            import { releaseOnShutdown } from 'lockkeeper'
             const keeper = await (await import('lockkeeper')).connect(addresses, { connectTimeoutMs: 60_000, ttlMs: 60_000 })
             const work = (kind) => keeper.withLock(kind, async () => {
               console.log('began', kind)
@@ -78,13 +80,4 @@ describe("the manual's listener for a shutdown", () => {
           assert.deepEqual([code, stderr], [0, ''])
         },
       )
-
-  it('is the one that the shop has', () => {
-    const shop = readFileSync('examples/shop/shop.ts', 'utf8').replace(/<ServerResponse>|: void/g, '')
-    const lines = RECIPE.split('\n').filter((line) => !/import |releaseOnShutdown|keeper\.close/.test(line))
-    assert.deepEqual(
-      lines.filter((line) => !shop.includes(line)),
-      [],
-    )
-  })
 })

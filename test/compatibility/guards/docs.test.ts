@@ -27,6 +27,8 @@ const JOB = block('// job.mjs')
 const PROOF = block('// proof.mjs')
 // postgres.test.ts runs this one, with two roles.
 block('refunds.lockkeeper_fences')
+// ../deployments/programs.test.ts runs this one.
+block('bullmqProcessor')
 
 /** What all examples take for granted. */
 const PRELUDE = `
@@ -161,27 +163,17 @@ const EXAMPLES: Record<string, { readonly server?: keyof typeof SKIPS; readonly 
   'a consumer': {
     code: `
       let sent = 0
-      const sendInvoice = () => assert.equal(++sent, 1)
+      const mailInvoice = () => assert.notEqual(++sent, 2)
       ${block('consumeOnce')}
       ${block('async function onMessage')}
       const ends = []
       const deliver = (invoice) =>
         onMessage({ data: { invoice }, ack: () => ends.push('ack'), reject: ({ requeue }) => ends.push(requeue) })
       for (const invoice of [1, 1, 2, 2, undefined]) await deliver(invoice)
+      await keeper.once('invoices/4', assert.fail, { ttl: '1h' }).catch(() => deliver(4))
       await keeper.close()
       await deliver(3)
-      assert.deepEqual([sent, ends], [2, ['ack', 'ack', false, false, false, true]])`,
-  },
-  BullMQ: {
-    server: 'redis',
-    code: `
-      import { Queue } from 'bullmq'
-      import { pay } from './payments.mjs'
-      const connection = { url: process.env.SERVER_URL }
-      await lock.release()
-      await new Queue('payments', { connection }).add('pay', { account: 7, amount: 10 })
-      ${block('bullmqProcessor')}
-      assert.equal((await once(worker, 'completed'))[1], 990)`,
+      assert.deepEqual([sent, ends], [3, ['ack', 'ack', true, 'ack', false, false, true]])`,
   },
 }
 

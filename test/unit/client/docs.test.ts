@@ -5,14 +5,9 @@ import { blocksOf, sectionsOf } from '../../support/pages.js'
 import { script } from './script.js'
 import { Served } from './served.js'
 
-const PAGES = [
-  'use/typescript',
-  'use/lost-locks',
-  'use/shutdown',
-  'use/once',
-  'use/primitives',
-  'use/schedules',
-].map((page) => `docs/${page}.md`)
+const PAGES = ['use/typescript', 'use/lost-locks', 'use/once', 'use/primitives', 'use/schedules'].map(
+  (page) => `docs/${page}.md`,
+)
 
 /** What each complete program prints. A service runs until it gets SIGTERM. */
 const PROGRAMS: Readonly<Record<string, { prints: RegExp; isService?: true }>> = {
@@ -22,7 +17,7 @@ const PROGRAMS: Readonly<Record<string, { prints: RegExp; isService?: true }>> =
   'charge.mjs': { prints: /^r-17$/ },
   'render.mjs': { prints: /^working with permit 0$/ },
   'leader.mjs': { prints: /^relaying with token \d+$/, isService: true },
-  'worker.mjs': { prints: /^(members|joined) 10\.0\.0\.7:9000$/, isService: true },
+  'worker.mjs': { prints: /^servers: 10\.0\.0\.7:9000$/, isService: true },
   'payout.mjs': { prints: /^waiting for 02:00$/, isService: true },
 }
 
@@ -42,6 +37,26 @@ describe('the JavaScript of the pages on the client', () => {
     })
   }
 
+  it('keeps a server in the group whose old membership leaves after its new one has joined', async () => {
+    const keeper = await served.connect()
+    const group = keeper.group('workers')
+    const old = await group.join('server')
+    using project = new PageProject(...PAGES)
+    await using program = project.start([process.execPath, 'worker.mjs'], {
+      LOCKKEEPER_ADDRESSES: served.address,
+    })
+    await program.line(/^servers: server 10\./)
+    await using _current = await group.join('server')
+    await old.leave()
+    await using last = await group.join('last')
+    await program.line(/^servers: 10\.\S+ server last$/)
+    const seen = program.lines.length
+    await last.leave()
+    await program.line(/^servers: 10\.\S+ server$/, seen)
+    program.signal('SIGTERM')
+    await program.ended()
+  })
+
   for (const section of PAGES.flatMap(sectionsOf)) {
     const blocks = section.blocks
       .filter(({ language, file }) => language === 'js' && file === undefined)
@@ -51,7 +66,6 @@ describe('the JavaScript of the pages on the client', () => {
       await using program = script(
         served.address,
         `const keeper = await (await import('lockkeeper')).connect(addresses)
-        globalThis.server = (await import('node:http')).createServer()
         ${blocks.join('\n')}
         if (typeof handler === 'function') await handler({ orderId: 1 }).then(() => shared.close())
         if (typeof task === 'object') await task.destroy()
