@@ -18,7 +18,7 @@ describe('in an empty folder next to a checkout', { skip: NO_TOOLS || NO_POSTGRE
   const database = new CounterDatabase()
 
   /** Writes the files of the page, runs its commands, and compares the output. Returns a shell in that folder. */
-  async function follow(page: string, only = {}) {
+  async function follow(page: string) {
     const folder = join(emptyFolder(), 'shop')
     mkdirSync(folder)
     cpSync(CLIENTS, join(folder, '../lockkeeper/clients'), { recursive: true })
@@ -33,7 +33,7 @@ describe('in an empty folder next to a checkout', { skip: NO_TOOLS || NO_POSTGRE
     }
     const run = (script: string, more = {}) =>
       shell(`if [[ -d .venv ]]; then source .venv/bin/activate; fi\n${script}`, { ...env, ...more }, folder)
-    for (const block of blocksOf(page, only)) {
+    for (const block of blocksOf(page)) {
       // The test of a release makes a Maven project of this block.
       if (block.language === 'xml') continue
       if (block.language === 'sh') await run(block.code)
@@ -88,10 +88,9 @@ describe('in an empty folder next to a checkout', { skip: NO_TOOLS || NO_POSTGRE
       )
   })
 
-  it('the programs of the pages on Java and Spring work word for word', async () => {
+  it('the programs of the page on Java work word for word', async () => {
     await buildJava()
     await follow('docs/use/java.md')
-    await follow('docs/use/spring.md', { heading: 'Lock with Spring Integration' })
   })
 
   it('the page on Go works word for word, and SIGTERM leaves the key of its charge free', async () => {

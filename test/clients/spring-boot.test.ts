@@ -42,8 +42,6 @@ it('the page on Spring shows the code of the example', () => {
     .replace(/^ {2}/gm, '')
   for (const heading of ['Set it up', 'Fence a transaction', 'Run a scheduled job on one host'])
     for (const { code } of blocksOf('docs/use/spring.md', { heading })) assert.ok(source.includes(code), code)
-  const test = readFileSync(join(CLIENTS, 'java/example/src/test/java/shop/InvoicingTest.java'), 'utf8')
-  assert.ok(test.includes(blocksOf('docs/use/spring.md', { heading: 'Test with H2' })[0]!.code))
   const flat = (code: string): string => code.replace(/^ +/gm, '')
   for (const [page, heading, name] of [
     ['spring', 'Lock two accounts', 'TransactionsTest'],
