@@ -70,6 +70,15 @@ export function duration(minMs: number, maxMs: number): (text: string) => number
   }
 }
 
+/** Returns the ms since 1970. A time without a zone is refused, because it would differ between machines. */
+export function moment(text: string): number {
+  const [, day, time] =
+    /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d(?::\d\d(?:\.\d{1,3})?)?(?:Z|[+-]\d\d:\d\d))$/.exec(text) ?? []
+  const ms = Date.parse(`${day}T${time}`)
+  if (ms > 0 && new Date(day!).toISOString().startsWith(day!)) return ms
+  throw new InvalidArgumentError('Give a date and a time with its zone, such as 2027-03-01T02:00:00Z.')
+}
+
 /** Of a lock, an election or a group, or the key of work that is done once. */
 export function validName(text: string): string {
   return accepted(text, checkText('It', text, 1, LIMITS.nameBytesMax))

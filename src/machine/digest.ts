@@ -52,6 +52,9 @@ export class Digest {
         this.#text(reply.reason)
         this.#mix(reply.dueMs)
         break
+      case 'runDue':
+        this.#mix(reply.dueMs)
+        break
       case 'done':
         this.#mix(reply.count)
         break

@@ -512,7 +512,9 @@ export class Machine {
   }
 
   #raise(level: number): void {
-    this.#lifecycle.rules = raisedRules(this.rules, level, this.levelMax)
+    const raised = raisedRules(this.rules, level, this.levelMax)
+    if (raised.oldHosts === undefined) this.rules.oldHosts?.retire(this.#lifecycle)
+    this.#lifecycle.rules = raised
     // A cluster that was migrated from format 0 may have more tokens than revisions.
     if (this.rules.tokensAreRevisions) this.#entryEvents.skipTo(this.claims.nextToken - 1)
   }

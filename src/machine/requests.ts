@@ -175,7 +175,7 @@ export class Requests {
           ? this.#acquire(session, request)
           : this.#offer(session, request, request.offer)
       case 'runSchedule':
-        return runSchedule(this.#lifecycle, request.name)
+        return runSchedule(this.#lifecycle, request)
       case 'forgetSchedule':
         return forgetSchedule(this.#lifecycle, request.name)
       case 'acquireAny':

@@ -8,6 +8,7 @@ import { COMMAND_LEVELS } from './commands/generated.js'
 import { RESERVED_ROOM } from './names/result-quota.js'
 import * as level1 from './old-levels/backlog.js'
 import { lacksIdAtLevel7 } from './old-levels/missing-id.js'
+import { OLD_HOSTS } from './old-levels/old-hosts.js'
 import type { Rules } from './rules.js'
 
 const COMMANDS = Object.keys(COMMAND_LEVELS) as Command['op'][]
@@ -34,6 +35,18 @@ export function rulesAt(level: number): Rules {
     sharesResultRoom: level >= 8,
     hasSteadySessions: level >= 8,
     lacksId: level >= 8 ? lacksId : lacksIdAtLevel7,
+    recordsWhoSuspends: level >= 9,
+    repeatGetsFullHour: level >= 9,
+    lateTimeAwaitsRun: level >= 9,
+    newExpressionTakesTime: level >= 9,
+    shorterPeriodAppliesAtOnce: level >= 9,
+    keepsClockDoubt: level >= 9,
+    joinsSkippedTimes: level >= 9,
+    recordsGivenBackRuns: level >= 9,
+    runNowRepeatsFailedTime: level >= 9,
+    runNowNeedsFreeName: level >= 9,
+    refusesAmbiguousDays: level >= 9,
+    oldHosts: level >= 9 ? undefined : OLD_HOSTS,
   }
 }
 

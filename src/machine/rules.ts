@@ -1,13 +1,14 @@
 import type { LeftoverRules } from './backlog/leftovers.js'
 import type { Command } from './commands/command.js'
 import type { ResultRoom } from './names/result-quota.js'
+import type { ScheduleRules } from './schedules/context.js'
 
 /**
  * All that depends on the feature level: `rulesAt` selects it. In today's algorithm each boolean is true, and no command is missing.
  *
  * The level may rise between two commands of an entry, and between a command and its grants. So nothing keeps a copy of the rules.
  */
-export interface Rules {
+export interface Rules extends ScheduleRules {
   readonly level: number
   /** The commands that only later levels have. They are refused with `UNSUPPORTED`. */
   readonly missingCommands: ReadonlySet<Command['op']>
@@ -42,6 +43,8 @@ export interface Rules {
   readonly sharesResultRoom: boolean
   /** A logged renewal makes a session steady: see `sessions/renewals.ts`. */
   readonly hasSteadySessions: boolean
+  /** A suspension says who has made it. */
+  readonly recordsWhoSuspends: boolean
   /** True if new work is refused because its key has no id. */
   readonly lacksId: (key: string, priority: number) => boolean
 }

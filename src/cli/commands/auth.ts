@@ -3,7 +3,7 @@ import { addressesOf, connectOption, type JsonFlag, jsonOption } from '../option
 import { changePolicy } from '../policy.js'
 import { exitCodesOfConnecting } from '../printing/help.js'
 import { policyText } from '../printing/policy.js'
-import { print, printError } from '../printing/print.js'
+import { print, printError, printJson } from '../printing/print.js'
 import { withReaders } from '../reader.js'
 import { ruleWarnings } from '../rules.js'
 
@@ -30,7 +30,8 @@ export function addAuth(program: Command): void {
     .addHelpText('after', HELP)
     .action(async ({ json = false }: JsonFlag, self: Command) => {
       const { policy } = await withReaders(addressesOf(self), ({ reader }) => reader.policy())
-      print(json ? JSON.stringify(policy) : policyText(policy!))
+      if (json) printJson(policy)
+      else print(policyText(policy!))
       for (const { name, rules } of policy!.roles)
         for (const warning of ruleWarnings(name, rules)) printError(warning)
     })

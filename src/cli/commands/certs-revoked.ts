@@ -3,7 +3,7 @@ import type { Revocation } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import { ClusterCalls } from '../cluster-calls.js'
 import { addressesOf, connectOption, type JsonFlag, jsonOption } from '../options.js'
 import { exitCodesOfConnecting } from '../printing/help.js'
-import { print } from '../printing/print.js'
+import { print, printJson } from '../printing/print.js'
 import { type Column, renderTable } from '../printing/table.js'
 
 const HELP = `
@@ -28,7 +28,7 @@ export function addCertsRevoked(certs: Command): void {
     .action(async ({ json = false }: JsonFlag, self: Command) => {
       using cluster = new ClusterCalls(addressesOf(self))
       const { revocations } = await cluster.call('listRevocations', {})
-      if (json) for (const revocation of revocations) print(JSON.stringify(revocation))
+      if (json) for (const revocation of revocations) printJson(revocation)
       else print(revocations.length === 0 ? 'No certificate is revoked.' : renderTable(COLUMNS, revocations))
     })
 }

@@ -3,7 +3,7 @@ import { type LeaderView, Operator } from '../../client/reading/operator.js'
 import { memberName } from '../../platform/member-id.js'
 import { addressesOf, connectOption, type JsonFlag, jsonOption } from '../options.js'
 import { exitCodesOfConnecting } from '../printing/help.js'
-import { print } from '../printing/print.js'
+import { print, printJson } from '../printing/print.js'
 import { type Column, renderTable } from '../printing/table.js'
 import { addMembersAdd } from './members-add.js'
 import { addMembersPromote } from './members-promote.js'
@@ -33,7 +33,8 @@ export function addMembers(program: Command): void {
     .action(async ({ json = false }: JsonFlag, self: Command) => {
       using operator = new Operator(addressesOf(self))
       const seen = await operator.members()
-      print(json ? JSON.stringify(seen) : membersText(seen))
+      if (json) printJson(seen)
+      else print(membersText(seen))
     })
   addMembersAdd(members)
   addMembersPromote(members)

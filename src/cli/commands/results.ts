@@ -15,7 +15,7 @@ import { validName } from '../parsers.js'
 import { formatBytes } from '../printing/bytes.js'
 import { formatCount } from '../printing/count.js'
 import { exitCodesOfConnecting } from '../printing/help.js'
-import { print, printError, printEscaped } from '../printing/print.js'
+import { print, printError, printEscaped, printJson } from '../printing/print.js'
 import { type Column, renderTable } from '../printing/table.js'
 import { withReaders } from '../reader.js'
 
@@ -88,7 +88,7 @@ async function show({ setQuota, json = false }: ResultsFlags, self: Command): Pr
   const share = `${formatBytes(usedBytes)} of ${formatBytes(quotaBytes)} (${Math.floor((100 * usedBytes) / quotaBytes)}%)`
   if (!json) print(`Stored results: ${count}, using ${share}`)
   const largest = setQuota === undefined ? await largestUsers(addressesOf(self)) : undefined
-  if (json) print(JSON.stringify({ ...usage, users: largest?.users }))
+  if (json) printJson({ ...usage, users: largest?.users })
   else if (largest?.users.length) print(`\n${renderTable(USER_COLUMNS, largest.users)}`)
   if (largest?.othersHidden) printError('other users are left out, because that needs the permission "admin"')
 }

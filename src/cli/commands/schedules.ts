@@ -4,10 +4,10 @@ import type { Reader } from '../../client/reading/reads.js'
 import { CliError, EXIT } from '../exit-codes.js'
 import { isPartlyHidden } from '../hidden-names.js'
 import { addressesOf, connectOption, type JsonFlag, jsonOption } from '../options.js'
-import { validName } from '../parsers.js'
+import { moment, validName } from '../parsers.js'
 import { formatCount } from '../printing/count.js'
 import { exitCodesOfConnecting } from '../printing/help.js'
-import { print, printError, printEscaped } from '../printing/print.js'
+import { print, printError, printEscaped, printJson } from '../printing/print.js'
 import { scheduleForJson, schedulesText, scheduleText } from '../printing/schedules.js'
 import { commandFor } from '../printing/shell-word.js'
 import { collect, withReaders } from '../reader.js'
@@ -27,13 +27,19 @@ ${exitCodesOfConnecting({ 0: 'shown, even if a schedule is in trouble', 73: 'the
 const RUN_HELP = `
 Examples:
   lockkeeper schedules run payout
+  lockkeeper schedules run payout --due 2027-03-01T02:00:00Z
 
-The command does not wait for the run. Cron times stay as they are, and a period
-counts from this run. It needs the permission "force".
+With cron, the run is for the time in --due, which the job sees as its own. To
+make up for a run, always give its time. Without --due, the run has the time of
+the last one if that has failed or was interrupted, and otherwise the present.
+
+The command does not wait for the run. Cron times stay as they are, but a period
+and the minimum distance (atLeast) count from this run, so the next time may be
+skipped. It needs the permission "force".
 
 ${exitCodesOfConnecting({
   0: 'a run is due',
-  73: 'there is no such schedule or host, or it is paused, due or running',
+  73: 'there is no such schedule, host or time, or it is paused, held, due or running',
 })}`
 
 const FORGET_HELP = `
@@ -70,6 +76,7 @@ export function addSchedules(program: Command): void {
   intervention('run', RUN_HELP)
     .summary('start a run now')
     .description('Starts a run of a schedule now, on one of its hosts.')
+    .option('--due <time>', 'run this earlier time of its cron expression', moment)
     .action(runNow)
   intervention('forget', FORGET_HELP)
     .summary('retire a schedule')
@@ -79,7 +86,7 @@ export function addSchedules(program: Command): void {
 
 async function listSchedules(reader: Reader, json: boolean): Promise<void> {
   const isIncomplete = await isPartlyHidden(reader, '')
-  if (json) for await (const schedule of reader.schedules()) print(JSON.stringify(scheduleForJson(schedule)))
+  if (json) for await (const schedule of reader.schedules()) printJson(scheduleForJson(schedule))
   else print(schedulesText(await collect(reader.schedules())))
   if (isIncomplete) printError('schedules that this client may not read are left out')
 }
@@ -88,20 +95,31 @@ async function showSchedule(reader: Reader, name: string, json: boolean): Promis
   const schedule = await reader.schedule(name)
   if (schedule === undefined)
     throw new CliError(EXIT.conflict, `there is no schedule "${name}"; list them with "lockkeeper schedules"`)
-  print(json ? JSON.stringify(scheduleForJson(schedule)) : scheduleText(schedule))
+  if (json) printJson(scheduleForJson(schedule))
+  else print(scheduleText(schedule))
 }
 
-async function runNow(name: string, _: unknown, self: Command): Promise<void> {
+async function runNow(name: string, { due }: { readonly due?: number }, self: Command): Promise<void> {
   await using interventions = new Interventions(addressesOf(self))
-  await interventions.perform('runSchedule', { name }).catch(rejectAsConflict)
-  if (self.optsWithGlobals<JsonFlag>().json) print(JSON.stringify({ name }))
-  else printEscaped(`A run of "${name}" is due now. Follow it with (${commandFor('schedules', name)}).`)
+  const request = due === undefined ? { name } : { name: '', earlier: { name, dueMs: due } }
+  const { dueMs } = await interventions.perform('runSchedule', request).catch((error: unknown) => {
+    // The name is valid, so only a node that does not know `earlier` finds the request invalid.
+    if (due !== undefined && error instanceof RefusedError && error.code === 'INVALID')
+      throw new RefusedError(
+        'UNSUPPORTED',
+        'no run was started, because --due needs 0.12.0 or later on all nodes',
+      )
+    return rejectAsConflict(error)
+  })
+  if (self.optsWithGlobals<JsonFlag>().json) return printJson({ name, dueMs })
+  const time = dueMs === 0 ? '' : ` for ${new Date(dueMs).toISOString()}`
+  printEscaped(`A run of "${name}"${time} is due now. Follow it with (${commandFor('schedules', name)}).`)
 }
 
 async function forget(name: string, _: unknown, self: Command): Promise<void> {
   await using interventions = new Interventions(addressesOf(self))
   const { hostCount } = await interventions.perform('forgetSchedule', { name }).catch(rejectAsConflict)
-  if (self.optsWithGlobals<JsonFlag>().json) print(JSON.stringify({ name, hostCount }))
+  if (self.optsWithGlobals<JsonFlag>().json) printJson({ name, hostCount })
   else printEscaped(`Forgot the schedule "${name}".`)
   if (hostCount > 0)
     printError(

@@ -5,7 +5,7 @@ import { addressesOf, connectOption, type JsonFlag, jsonOption } from '../option
 import { validName } from '../parsers.js'
 import { exitCodesOfConnecting } from '../printing/help.js'
 import { nameText } from '../printing/name.js'
-import { print } from '../printing/print.js'
+import { print, printJson } from '../printing/print.js'
 import { scheduleForJson, scheduleText } from '../printing/schedules.js'
 import { collect, withReaders } from '../reader.js'
 
@@ -31,7 +31,7 @@ export function addShow(program: Command): void {
       await withReaders(addressesOf(self), async ({ reader }) => {
         const state = await withAllClaims(reader, await reader.get(name))
         const schedule = await reader.schedule(name)
-        if (json) print(JSON.stringify({ ...state, schedule: schedule && scheduleForJson(schedule) }))
+        if (json) printJson({ ...state, schedule: schedule && scheduleForJson(schedule) })
         else print(nameText(state) + (schedule ? `\n\n${scheduleText(schedule)}` : ''))
       })
     })

@@ -21,7 +21,7 @@ import {
 import { statusText } from '../printing/cluster-text.js'
 import { exitCodesOfConnecting } from '../printing/help.js'
 import { missingVotersText } from '../printing/missing-voters.js'
-import { print } from '../printing/print.js'
+import { print, printJson } from '../printing/print.js'
 
 const REPLY_MS_MAX = 2_000
 /** Enough for a load balancer that takes turns among seven nodes. */
@@ -76,7 +76,8 @@ export function addStatus(program: Command): void {
         ? []
         : [...(await votersWarning(connector, reports)), ...(await accessWarning(connector, reports))]
       connector.close()
-      print(json ? JSON.stringify(statusJson(reports)) : statusText(reports, warnings))
+      if (json) printJson(statusJson(reports))
+      else print(statusText(reports, warnings))
       if (rivalsIn(reports) !== undefined) process.exitCode = EXIT.config
       else if (!hasLeader(reports)) process.exitCode = EXIT.unavailable
     })

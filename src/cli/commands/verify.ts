@@ -5,7 +5,7 @@ import { assertSound } from '../backups/sound-disk.js'
 import { type JsonFlag, jsonOption } from '../options.js'
 import { formatCount } from '../printing/count.js'
 import { exitCodes } from '../printing/help.js'
-import { print } from '../printing/print.js'
+import { print, printJson } from '../printing/print.js'
 
 const HELP = `
 Examples:
@@ -38,9 +38,10 @@ export function addVerify(program: Command): void {
     .action(async ({ data, json = false }: VerifyFlags) => {
       const { verifyDisk } = await import('../../cluster/recovery/verify-disk.js')
       const finding = await verifyDisk(data)
-      if (json && finding.kind === 'damaged') print(JSON.stringify({ sound: false, fault: finding.fault }))
+      if (json && finding.kind === 'damaged') printJson({ sound: false, fault: finding.fault })
       assertSound(data, finding)
-      print(json ? JSON.stringify(verifiedJson(finding)) : verifiedText(finding))
+      if (json) printJson(verifiedJson(finding))
+      else print(verifiedText(finding))
     })
 }
 

@@ -5,7 +5,7 @@ import { validName } from '../parsers.js'
 import { modeText, ownerText } from '../printing/claims.js'
 import { exitCodesOfConnecting } from '../printing/help.js'
 import { nameText } from '../printing/name.js'
-import { print, printError } from '../printing/print.js'
+import { print, printError, printJson } from '../printing/print.js'
 import { printable } from '../printing/table.js'
 import { onEndSignal } from '../process/signals.js'
 import { withReaders } from '../reader.js'
@@ -47,8 +47,11 @@ export async function watchName(
   const stopListening = onEndSignal(() => interrupted.abort())
   try {
     await withReaders(addresses, async ({ watcher }) => {
-      for await (const event of watcher.watch(name, { signal: interrupted.signal, onOutage }))
-        if (event.kind === 'state' || wanted(event)) print(json ? JSON.stringify(event) : eventText(event))
+      for await (const event of watcher.watch(name, { signal: interrupted.signal, onOutage })) {
+        if (event.kind !== 'state' && !wanted(event)) continue
+        if (json) printJson(event)
+        else print(eventText(event))
+      }
     })
   } catch (error) {
     if (!interrupted.signal.aborted) throw error

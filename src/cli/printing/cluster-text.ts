@@ -62,6 +62,7 @@ export function warningsOf(reports: readonly Report[], rows: readonly NodeRow[])
     ...resultHeapWarning(reports, rows),
     ...slowDiskWarning(rows),
     ...rows.flatMap(clockWarning),
+    ...zoneDataWarning(rows),
     ...rows.flatMap(certificateWarning),
     ...levelWarnings(reports),
   ]
@@ -127,6 +128,23 @@ function clockWarning({ id, status }: NodeRow): string[] {
   return [
     `The clock of node ${memberName(id!)} is ${error} the cluster's. Correct it: schedules follow the median of the voters' clocks.`,
   ]
+}
+
+/** Each leader computes the times of schedules from its own data, so a change of the leader could run a time twice, or not at all. */
+function zoneDataWarning(rows: readonly NodeRow[]): string[] {
+  const known = rows.flatMap(({ id, status }) =>
+    status?.zoneData ? { id: id!, zoneData: status.zoneData } : [],
+  )
+  const newest = known
+    .map(({ zoneData }) => zoneData)
+    .sort()
+    .at(-1)
+  return known
+    .filter(({ zoneData }) => zoneData !== newest)
+    .map(
+      ({ id, zoneData }) =>
+        `Node ${memberName(id)} has the time zone data ${zoneData}, and another has ${newest}. Give all nodes one version of Node.js, so that they agree on the times of schedules.`,
+    )
 }
 
 /** The leader raises the level only when it knows the version of every member. */

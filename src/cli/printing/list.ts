@@ -1,4 +1,4 @@
-import { print } from './print.js'
+import { print, printJson } from './print.js'
 
 /** Items in one table; further items are in further tables, so that a list of any length needs little memory. */
 const TABLE_ITEMS = 1_000
@@ -10,7 +10,7 @@ export async function printList<T>(
   toTable: (items: readonly T[]) => string,
 ): Promise<void> {
   if (json) {
-    for await (const item of items) print(JSON.stringify(item))
+    for await (const item of items) printJson(item)
     return
   }
   let batch: T[] = []

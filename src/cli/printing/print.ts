@@ -1,4 +1,4 @@
-import { printable } from './table.js'
+import { printable, printableJson } from './table.js'
 
 type PrintTargets = Readonly<Record<'stdout' | 'stderr', { write(text: string): unknown }>>
 let targets: PrintTargets = process
@@ -15,6 +15,11 @@ export function print(line: string): void {
 /** Writes a line for people to stdout, which may contain names or other text of clients. */
 export function printEscaped(line: string): void {
   print(printable(line))
+}
+
+/** Writes a value as one line of JSON, in which no character can act on a terminal. */
+export function printJson(value: unknown): void {
+  print(printableJson(JSON.stringify(value)))
 }
 
 /** Writes a message for the user to stderr. It may have several lines. */

@@ -1,6 +1,7 @@
 /** Schedules and their runs, for the command line and the web page. */
 import {
   RunOutcome,
+  ScheduleCondition,
   type ScheduleRun,
   type ScheduleState,
   type ScheduleTime,
@@ -24,25 +25,40 @@ export function outcomeOf({ outcome }: ScheduleRun): Condition {
   return OUTCOMES[outcome] ?? { text: 'unknown', tone: 'warning' }
 }
 
-/** What matters most about a schedule now. */
-export function conditionOfSchedule(schedule: ScheduleState): Condition {
-  const { overdue, failed, paused, running, pendingMs, times, hostCount } = schedule
-  if (overdue) return { text: 'overdue', tone: 'bad' }
-  if (paused) return { text: 'paused', tone: 'paused' }
-  if (running !== undefined) return { text: 'running', tone: 'busy' }
-  if (failed) return { text: 'failed', tone: 'bad' }
-  // Hosts with their own scheduler are not connected between their runs.
-  if (times.length > 0 && hostCount === 0) return { text: 'no host', tone: 'warning' }
-  return pendingMs > 0 ? { text: 'due', tone: 'busy' } : { text: 'ok', tone: 'good' }
+const CONDITIONS: Readonly<Record<number, Condition>> = {
+  [ScheduleCondition.CLOCK_SET_BACK]: { text: 'overdue', tone: 'bad' },
+  [ScheduleCondition.PAUSED]: { text: 'paused', tone: 'paused' },
+  [ScheduleCondition.HANGING]: { text: 'hanging', tone: 'bad' },
+  [ScheduleCondition.RUNNING]: { text: 'running', tone: 'busy' },
+  [ScheduleCondition.OVERDUE]: { text: 'overdue', tone: 'bad' },
+  [ScheduleCondition.FAILED]: { text: 'failed', tone: 'bad' },
+  [ScheduleCondition.NO_HOST]: { text: 'no host', tone: 'warning' },
+  [ScheduleCondition.DUE]: { text: 'due', tone: 'busy' },
+  [ScheduleCondition.OK]: { text: 'ok', tone: 'good' },
+}
+
+export function conditionOfSchedule({ condition }: ScheduleState): Condition {
+  return CONDITIONS[condition] ?? { text: 'unknown', tone: 'warning' }
+}
+
+/** True if an alert counts the schedule. A failure counts until a later run has succeeded. */
+export function isInTrouble({ overdue, failed }: ScheduleState): boolean {
+  return overdue || failed
 }
 
 /** Schedules that are equally well keep their order. */
 export function troubleFirst(schedules: readonly ScheduleState[]): ScheduleState[] {
   const rankOf = (schedule: ScheduleState): number => {
-    if (schedule.overdue || schedule.failed) return 0
-    return ['warning', 'paused'].includes(conditionOfSchedule(schedule).tone) ? 1 : 2
+    if (isInTrouble(schedule)) return 0
+    const isAmbiguous = schedule.times.some(({ problem }) => problem !== '')
+    return isAmbiguous || ['warning', 'paused'].includes(conditionOfSchedule(schedule).tone) ? 1 : 2
   }
   return schedules.toSorted((a, b) => rankOf(a) - rankOf(b))
+}
+
+/** The last run that began, which may still be in progress. */
+export function lastRunOf(schedule: ScheduleState): ScheduleRun | undefined {
+  return runsOf(schedule).find(({ outcome }) => outcome !== RunOutcome.SKIPPED)
 }
 
 /** The newest comes first. */
@@ -50,11 +66,12 @@ export function runsOf({ running, runs }: ScheduleState): readonly ScheduleRun[]
   return running === undefined ? runs : [running, ...runs]
 }
 
-/** The message of the contract, with its outcomes as words. */
+/** The message of the contract, with its condition and its outcomes as words. */
 export function scheduleForJson(schedule: ScheduleState): object {
   const inWords = (run: ScheduleRun): object => ({ ...run, outcome: outcomeOf(run).text })
   const { runs, running } = schedule
-  return { ...schedule, runs: runs.map(inWords), running: running && inWords(running) }
+  const condition = conditionOfSchedule(schedule).text
+  return { ...schedule, condition, runs: runs.map(inWords), running: running && inWords(running) }
 }
 
 export function timesText({ times, atLeastMs }: ScheduleState): string {
@@ -88,14 +105,17 @@ export function hostsText({ hosts, hostCount }: ScheduleState, max = hosts.lengt
 }
 
 function ofLastRun(text: (run: ScheduleRun, schedule: ScheduleState) => string) {
-  return (schedule: ScheduleState): string => (schedule.runs[0] ? text(schedule.runs[0], schedule) : '-')
+  return (schedule: ScheduleState): string => {
+    const run = lastRunOf(schedule)
+    return run === undefined ? '-' : text(run, schedule)
+  }
 }
 
 export const SCHEDULES: readonly Column<ScheduleState>[] = [
   { title: 'NAME', cell: ({ name }) => name },
   { title: 'STATE', cell: (schedule) => conditionOfSchedule(schedule).text },
   { title: 'LAST RUN', cell: ofLastRun((run) => outcomeOf(run).text) },
-  { title: 'WHEN', align: 'right', cell: ofLastRun((run, of) => distanceText(run.startMs || run.endMs, of)) },
+  { title: 'WHEN', align: 'right', cell: ofLastRun((run, of) => distanceText(run.startMs, of)) },
   { title: 'WHERE', cell: ofLastRun(({ host }) => host || '-') },
   { title: 'TOOK', align: 'right', cell: ofLastRun(tookText) },
   { title: 'NEXT', align: 'right', cell: (schedule) => distanceText(schedule.nextMs, schedule) },
@@ -113,7 +133,10 @@ export const RUNS: readonly Column<ScheduleRun>[] = [
 ]
 
 function dueText({ manual, dueMs, firstDueMs }: ScheduleRun): string {
-  if (manual) return 'on request'
+  if (manual)
+    return dueMs === 0
+      ? 'on request'
+      : `${new Date(dueMs).toISOString().replace('T', ' ').replace('.000', '')}, on request`
   return firstDueMs === 0 ? momentText(dueMs) : `${momentText(firstDueMs)} to ${momentText(dueMs)}`
 }
 
@@ -121,20 +144,64 @@ function runMessage({ message, exitCode }: ScheduleRun): string {
   return message || (exitCode ? `exit code ${exitCode}` : '')
 }
 
-/** Sentences on what needs attention, with what to do. There are none if all is well. */
-export function troubleLines(schedule: ScheduleState): string[] {
-  const { name, runs, failed, overdue, paused, obstacle, pendingMs } = schedule
+/** Something that needs attention. */
+export interface Trouble {
+  readonly text: string
+  /** A sentence with the command that remedies it. */
+  readonly remedy?: string
+}
+
+/** Returns nothing if all is well. */
+export function troublesOf(schedule: ScheduleState): Trouble[] {
+  return [pauseOf(schedule), failureOf(schedule), delayOf(schedule), ...ambiguitiesOf(schedule)].filter(
+    (trouble) => trouble !== undefined,
+  )
+}
+
+function pauseOf({ name, paused, pausedBy, pauseNote }: ScheduleState): Trouble | undefined {
+  if (!paused) return undefined
+  const text = `It was paused${pausedBy && ` by ${pausedBy}`}${pauseNote && `: ${pauseNote}`}.`
+  return { text, remedy: `End that with (${commandFor('resume', name)}).` }
+}
+
+function failureOf({ name, runs, failed }: ScheduleState): Trouble | undefined {
+  if (!failed) return undefined
   const last = runs.find(({ outcome }) => outcome !== RunOutcome.SKIPPED)
   const result = last?.outcome === RunOutcome.INTERRUPTED ? 'was interrupted' : 'has failed'
+  const text = `Its last run ${result}${last && runMessage(last) ? `: ${runMessage(last)}` : ''}.`
+  return last?.dueMs
+    ? { text, remedy: `To run that time again, use (${repeatCommand(name, last.dueMs)}).` }
+    : { text }
+}
+
+/** The command names the time, so that it repeats this run even if a later one has ended meanwhile. */
+function repeatCommand(name: string, dueMs: number): string {
+  return commandFor('schedules run', name, `--due ${new Date(dueMs).toISOString()}`)
+}
+
+function delayOf(schedule: ScheduleState): Trouble | undefined {
+  const { condition, running, runs, obstacle, pendingMs } = schedule
+  if (condition === ScheduleCondition.HANGING)
+    return { text: `Its run on ${running!.host} takes unusually long, and no other begins until it ends.` }
   const since =
     pendingMs > 0 ? `A run became due ${distanceText(pendingMs, schedule)}, and waits` : 'It waits'
+  if (obstacle !== '') return { text: `${since}: ${obstacle}.` }
+  if (condition !== ScheduleCondition.OVERDUE) return undefined
   const skipped = runs[0]?.outcome === RunOutcome.SKIPPED ? ` It was skipped: ${runs[0].message}.` : ''
-  return [
-    failed && `Its last run ${result}${last && runMessage(last) ? `: ${runMessage(last)}` : ''}.`,
-    obstacle !== '' && `${since}: ${obstacle}.`,
-    overdue && obstacle === '' && `No run has begun since one was due.${skipped}`,
-    paused && obstacle === '' && `It is paused; end that with (${commandFor('resume', name)}).`,
-  ].filter((line) => typeof line === 'string')
+  return { text: `No run has begun since one was due.${skipped}` }
+}
+
+function ambiguitiesOf({ times }: ScheduleState): Trouble[] {
+  return times
+    .filter(({ problem }) => problem !== '')
+    .map(({ cron, problem }) => ({
+      text: `Its expression '${cron}' runs on the days that match either day field. It ${problem}.`,
+    }))
+}
+
+/** Sentences on what needs attention, with what to do. */
+export function troubleLines(schedule: ScheduleState): string[] {
+  return troublesOf(schedule).flatMap(({ text, remedy }) => (remedy === undefined ? text : [text, remedy]))
 }
 
 /** Returns the lines that describe a schedule, without its runs. */
@@ -160,5 +227,12 @@ export function scheduleText(schedule: ScheduleState): string {
 }
 
 export function schedulesText(schedules: readonly ScheduleState[]): string {
-  return schedules.length === 0 ? 'There are no schedules.' : renderTable(SCHEDULES, troubleFirst(schedules))
+  if (schedules.length === 0) return 'There are no schedules.'
+  const notes = schedules
+    .filter(({ times }) => times.some(({ problem }) => problem !== ''))
+    .map(
+      ({ name }) =>
+        `"${name}" restricts both day fields, and may run on more days than you expect: see (${commandFor('schedules', name)}).`,
+    )
+  return [renderTable(SCHEDULES, troubleFirst(schedules)), ...notes.map(printable)].join('\n')
 }

@@ -77,3 +77,13 @@ export function printable(text: string): string {
     (char, emoji?: string) => emoji ?? `\\u{${char.codePointAt(0)!.toString(16)}}`,
   )
 }
+
+/** Escapes the same characters as JSON does, so the value stays the same. `JSON.stringify` escapes only those below U+0020. */
+export function printableJson(json: string): string {
+  const escaped = (unit: string): string => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`
+  if (!UNPRINTABLE.test(json)) return json
+  return json.replace(
+    EMOJI_OR_UNPRINTABLE,
+    (char, emoji?: string) => emoji ?? char.split('').map(escaped).join(''),
+  )
+}

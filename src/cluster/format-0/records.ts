@@ -51,7 +51,7 @@ export function readRecord(key: string, fields: OldFields): MachineRecord {
     case 'q':
       return { kind: 'cooldown', id, name, untilAt, user: '', isOfRun: false }
     case 'u':
-      return { kind: 'suspension', id, name, untilAt: untilAt ?? undefined, note }
+      return { kind: 'suspension', id, name, untilAt: untilAt ?? undefined, note, by: '' }
     case 'k':
       return {
         kind: 'storedResult',

@@ -4,8 +4,8 @@ import { type Deadline, Deadlines } from '../../machine/deadlines.js'
 import type { ReadonlyMachine } from '../../machine/readonly-machine.js'
 import type { Moment } from '../../machine/records/generated.js'
 import { nextStep } from '../../machine/schedules/next-step.js'
-import { scheduleOfKey } from '../../machine/schedules/old-hosts.js'
 import type { ScheduleEntry } from '../../machine/schedules/schedules.js'
+import { scheduleOfKey } from '../../machine/schedules/time-keys.js'
 import type { Clock } from '../../platform/clock.js'
 import type { AppliedEntry } from '../../replica/applier.js'
 import { ScheduleTimes } from './due-times.js'
@@ -79,8 +79,8 @@ export class Agenda {
   }
 
   #onNameChanged(name: string): void {
-    const { schedules } = this.#machine
-    const schedule = schedules.get(name) ?? scheduleOfKey(schedules, name)
+    const { schedules, rules } = this.#machine
+    const schedule = schedules.get(name) ?? (rules.oldHosts && scheduleOfKey(schedules, name))
     if (schedule?.pending !== undefined) this.#changed.add(schedule.name)
   }
 
@@ -94,6 +94,7 @@ export class Agenda {
         { reason: 'unreadable schedule', name: schedule.name, problem },
         'this leader cannot compute the times of a schedule: give all nodes the same version',
       )
+    if (times.sharedTime !== undefined) return 0
     return Math.min(step.ms, times.nextMs - now.wallMs, times.forgottenAt - now.at)
   }
 

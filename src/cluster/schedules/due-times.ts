@@ -3,8 +3,7 @@ import type { ScheduleAdvance } from '../../machine/commands/command.js'
 import type { Moment, OfferedTime } from '../../machine/records/generated.js'
 import type { ScheduleReading } from '../../machine/schedules/context.js'
 import { keptUntilAt } from '../../machine/schedules/next-step.js'
-import { announcedTime } from '../../machine/schedules/old-hosts.js'
-import { type ScheduleEntry, timeKeyOf } from '../../machine/schedules/schedules.js'
+import { areReplaced, type ScheduleEntry, timeKeyOf } from '../../machine/schedules/schedules.js'
 import { msSince } from '../../machine/schedules/wall-clock.js'
 import { CronTimes } from '../../platform/cron/cron-times.js'
 import { InputError } from '../../platform/input/input-error.js'
@@ -23,14 +22,16 @@ const NOTHING_DUE: DueTimes = { dueMs: 0, times: [], firstMissedMs: 0, lastMisse
 export class ScheduleTimes {
   /** Why this node cannot read an expression that another one has accepted, as with an older table of zones. */
   readonly problems: string[] = []
+  readonly #state: ScheduleReading
   readonly #schedule: ScheduleEntry
   readonly #now: Moment
   readonly #times: readonly ReadTime[]
 
   constructor(state: ScheduleReading, schedule: ScheduleEntry, now: Moment) {
+    this.#state = state
     this.#schedule = schedule
     this.#now = now
-    this.#times = schedule.times.flatMap((time) => (time.cron === '' ? [] : (this.#read(state, time) ?? [])))
+    this.#times = schedule.times.flatMap((time) => (time.cron === '' ? [] : (this.#read(time) ?? [])))
   }
 
   /** The first time that has not been due. It may have passed, and is infinite without an expression. */
@@ -38,15 +39,39 @@ export class ScheduleTimes {
     return Math.min(...this.#times.map(({ cron, fromMs }) => cron.after(fromMs)))
   }
 
+  /** This is `nextMs` for people, who do not count an expression that a deployment has replaced. */
+  get nextOfferedMs(): number {
+    return Math.min(...this.#offered.map(({ cron, fromMs }) => cron.after(fromMs)))
+  }
+
+  /** The first time after `wallMs` of the expressions that are not replaced. */
+  offeredAfter(wallMs: number): number {
+    return Math.min(...this.#offered.map(({ cron }) => cron.after(wallMs)))
+  }
+
+  /** Returns the keys of the expressions that name this time, even if they are newer than it. */
+  keysNaming(timeMs: number): string[] {
+    return this.#times.filter(({ cron }) => cron.latest(timeMs - 1, timeMs) === timeMs).map(({ key }) => key)
+  }
+
+  /** The pending time with all expressions that name it, if one of them has come since it was due. Otherwise an edit would lose that run. */
+  get sharedTime(): DueTimes | undefined {
+    const { pending } = this.#schedule
+    if (!this.#state.rules.newExpressionTakesTime || !pending?.dueMs || pending.isManual) return undefined
+    const times = this.keysNaming(pending.dueMs)
+    return times.every((key) => pending.times.includes(key))
+      ? undefined
+      : { ...NOTHING_DUE, dueMs: pending.dueMs, times }
+  }
+
   /** Only the latest time that has come gets a run. */
   get due(): DueTimes {
     const firstMs = this.nextMs
-    if (firstMs > this.#now.wallMs) return NOTHING_DUE
-    const latest = this.#latestUpTo(this.#now.wallMs)
-    const dueMs = Math.max(...latest)
-    const times = this.#times.filter((_, k) => latest[k] === dueMs).map(({ key }) => key)
+    if (firstMs > this.#now.wallMs) return this.sharedTime ?? NOTHING_DUE
+    const dueMs = this.#latestUpTo(this.#now.wallMs)
+    const times = this.keysNaming(dueMs)
     if (firstMs === dueMs) return { ...NOTHING_DUE, dueMs, times }
-    return { dueMs, times, firstMissedMs: firstMs, lastMissedMs: Math.max(...this.#latestUpTo(dueMs - 1)) }
+    return { dueMs, times, firstMissedMs: firstMs, lastMissedMs: this.#latestUpTo(dueMs - 1) }
   }
 
   /** The cluster time from which on the schedule is forgotten, if no host comes. */
@@ -60,16 +85,22 @@ export class ScheduleTimes {
     return Math.max(keptAt, ...periodsMs.map((ms) => this.#schedule.activeAt + ms))
   }
 
-  #latestUpTo(wallMs: number): number[] {
-    return this.#times.map(({ cron, fromMs }) => cron.latest(fromMs, wallMs) ?? 0)
+  get #offered(): ReadTime[] {
+    return this.#times.filter(({ key }) => !areReplaced(this.#schedule, [key]))
   }
 
-  #read(state: ScheduleReading, time: OfferedTime): ReadTime | undefined {
+  #latestUpTo(wallMs: number): number {
+    return Math.max(...this.#times.map(({ cron, fromMs }) => cron.latest(fromMs, wallMs) ?? 0))
+  }
+
+  #read(time: OfferedTime): ReadTime | undefined {
     const { name, lastDueMs } = this.#schedule
     try {
       const cron = CronTimes.of(time.cron, time.timeZone)
       const sinceMs = this.#now.wallMs - msSince(time.since, this.#now)
-      const announcedMs = lastDueMs === 0 ? Date.parse(announcedTime(state, name, sinceMs) ?? '') : Number.NaN
+      const announced =
+        lastDueMs === 0 && this.#state.rules.oldHosts?.announcedTime(this.#state, name, sinceMs)
+      const announcedMs = Date.parse(announced || '')
       const isMadeUp =
         announcedMs > 0 && cron.after(announcedMs - 1) === announcedMs && cron.after(announcedMs) > sinceMs
       return { key: timeKeyOf(time), cron, fromMs: isMadeUp ? announcedMs - 1 : Math.max(lastDueMs, sinceMs) }

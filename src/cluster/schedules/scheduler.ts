@@ -32,6 +32,7 @@ interface SchedulingTerm {
   reviewedOffsetMs: number
   /** This is the same offset from when the machine's clock was last set, plus the time that the cluster clock had left uncounted. */
   loggedOffsetMs: number
+  loggedDoubtMs: number
 }
 
 /** Every node tells its leader the time of day. The leader sets the wall clock of the machine, and proposes what schedules have to do. */
@@ -115,6 +116,7 @@ export class Scheduler {
         isProposing: false,
         reviewedOffsetMs: NEVER,
         loggedOffsetMs: NEVER,
+        loggedDoubtMs: 0,
       }
     }
     return this.#leadership
@@ -135,9 +137,11 @@ export class Scheduler {
   #lead(leadership: SchedulingTerm): number {
     const { replica, clock } = this.#parts
     const { agenda, sinceMs, loggedOffsetMs } = leadership
-    const wallMs = this.#clocks.wallMs(loggedOffsetMs === NEVER && clock.nowMs() - sinceMs < CLOCK_REPORT_MS)
-    if (wallMs === undefined) return CLOCK_REPORT_MS
-    const now = { wallMs, at: replica.clusterNow() }
+    const reading = this.#clocks.read(loggedOffsetMs === NEVER && clock.nowMs() - sinceMs < CLOCK_REPORT_MS)
+    if (reading === undefined) return CLOCK_REPORT_MS
+    const { wallMs } = reading
+    const doubtMs = replica.machine.rules.keepsClockDoubt ? reading.doubtMs : 0
+    const now = { wallMs, at: replica.clusterNow(), doubtMs }
     const offsetMs = wallMs - clock.nowMs()
     if (Math.abs(offsetMs - leadership.reviewedOffsetMs) > CLOCK_ERROR_MS_MAX) {
       leadership.reviewedOffsetMs = offsetMs
@@ -145,23 +149,29 @@ export class Scheduler {
     }
     const isReviewed = agenda.review(now)
     const due = leadership.isProposing ? undefined : agenda.takeDue(now, LIMITS.advancedSchedulesMax)
-    const isWrong = Math.abs(offsetMs + replica.clockLagMs - loggedOffsetMs) > CLOCK_ERROR_MS_MAX
+    const errorsMs = [offsetMs + replica.clockLagMs - loggedOffsetMs, doubtMs - leadership.loggedDoubtMs]
+    const isWrong = errorsMs.some((errorMs) => Math.abs(errorMs) > CLOCK_ERROR_MS_MAX)
     if (due !== undefined && (due.length > 0 || isWrong)) {
       leadership.loggedOffsetMs = offsetMs + replica.clockLagMs
+      leadership.loggedDoubtMs = doubtMs
       this.#propose(leadership, now, due)
     }
     if (!isReviewed) return 0
     return leadership.isProposing ? CLOCK_REPORT_MS : agenda.nextMs - wallMs
   }
 
-  #propose(leadership: SchedulingTerm, { wallMs }: Moment, schedules: readonly ScheduleAdvance[]): void {
+  #propose(
+    leadership: SchedulingTerm,
+    { wallMs, doubtMs }: Moment,
+    schedules: readonly ScheduleAdvance[],
+  ): void {
     leadership.isProposing = true
     const onReply = (): void => {
       leadership.isProposing = false
       this.#turnSoon()
     }
     this.#parts.proposals.proposeAsLeader(
-      { op: 'advanceSchedules', wallMs, schedules },
+      { op: 'advanceSchedules', wallMs, schedules, doubtMs },
       { isGone: false, onReply },
     )
   }

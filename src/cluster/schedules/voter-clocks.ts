@@ -11,6 +11,12 @@ export interface VoterClocksParts {
   readonly wallMs: () => number
 }
 
+export interface ClockReading {
+  readonly wallMs: number
+  /** With an even number of clocks, the later of the two in the middle may be the right one. It is ahead by this much. */
+  readonly doubtMs: number
+}
+
 /** Each node tells its leader the time this often. */
 export const CLOCK_REPORT_MS = 1_000
 /** A report counts for this long. */
@@ -48,7 +54,7 @@ export class VoterClocks {
    * Undefined until a majority has reported.
    * @param needsAll waits for every connected voter, because a wrong clock that is behind decides among two
    */
-  wallMs(needsAll: boolean): number | undefined {
+  read(needsAll: boolean): ClockReading | undefined {
     const { self, replica, transport, clock, wallMs } = this.#parts
     const { voters } = replica.status.config
     const nowMs = clock.nowMs()
@@ -60,6 +66,8 @@ export class VoterClocks {
       else if (needsAll && transport.connected().has(id)) return undefined
     }
     if (times.length <= voters.length / 2) return undefined
-    return Math.max(0, Math.floor(times.sort((a, b) => a - b)[(times.length - 1) >> 1]!))
+    const sorted = times.map((time) => Math.max(0, Math.floor(time))).sort((a, b) => a - b)
+    const [earlierMs, laterMs] = [sorted[(sorted.length - 1) >> 1]!, sorted[sorted.length >> 1]!]
+    return { wallMs: earlierMs, doubtMs: laterMs - earlierMs }
   }
 }

@@ -397,9 +397,9 @@ export class ClaimLifecycle {
     this.claims.leave(claim)
   }
 
-  suspend(name: string, forMs: number | undefined, note: string): void {
+  suspend(name: string, forMs: number | undefined, note: string, by: string): void {
     const untilAt = forMs === undefined ? undefined : this.at + forMs
-    this.nameAttributes.set({ kind: 'suspension', id: this.claims.nextId++, name, untilAt, note })
+    this.nameAttributes.set({ kind: 'suspension', id: this.claims.nextId++, name, untilAt, note, by })
     this.entryEvents.noteAttribute(name)
   }
 

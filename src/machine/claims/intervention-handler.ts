@@ -153,7 +153,9 @@ export class InterventionHandler {
   #suspend(session: Session, { name, forMs, note }: Suspend): CommandReply {
     const tooMany = this.#lifecycle.checkAttributes()
     if (tooMany !== undefined) return tooMany
-    this.#lifecycle.suspend(name, forMs, note)
+    const { label, principal } = session
+    const by = principal.name === '' ? label : `${label} (${principal.name})`.trim()
+    this.#lifecycle.suspend(name, forMs, note, this.#lifecycle.rules.recordsWhoSuspends ? by : '')
     this.#record('suspend', session.id, name, 0, note)
     const count = this.#requestReleaseFrom(this.#claims(name, 0), refusals.withNote('suspended', note))
     return { kind: 'done', count: count ?? 0 }

@@ -21,8 +21,9 @@
  * 7. The machine records that work has begun, and its outcome. An empty fingerprint matches any.
  * 8. A key is refused only if it certainly has no id. The machine has schedules, and a wall clock for them. A session can be steady.
  *    Each user has a limit in the quota of results.
+ * 9. Schedules have the rules of `ScheduleRules`, and the wall clock has a doubt. Hosts of release 0.10.0 can no longer share a schedule.
  */
-export const FEATURE_LEVEL = 8
+export const FEATURE_LEVEL = 9
 
 /** The cluster is on a level that this version does not know: this node would apply the log differently. */
 export class FeatureLevelError extends Error {

@@ -72,6 +72,7 @@ export type RunReason =
   | 'lost'
   | 'released'
   | 'forced'
+  | 'givenBack'
 
 /** An offer gets this in place of a run. */
 export interface ReportedReply {
@@ -110,6 +111,8 @@ export type CommandReply =
   | AskAgainReply
   | BeganReply
   | ReportedReply
+  /** An operator's run is pending. `dueMs` is 0 unless a host has a cron expression. */
+  | { readonly kind: 'runDue'; readonly dueMs: number }
   | { readonly kind: 'queued'; readonly claim: ClaimId }
   | { readonly kind: 'released' }
   /** `count` is the number of claims that it concerned. */

@@ -247,6 +247,7 @@ export const COMMAND = union('Command', '', 'op', 'What the log tells the machin
     since: 8,
     doc: 'The leader sets the wall clock, and lets these schedules do what is due by then.',
     common: { wallMs: [WALL_MS], schedules: [list(ADVANCE, 0, LIMITS.advancedSchedulesMax)] },
+    later: { 9: { doubtMs: [WALL_MS, 'The true time may be this much later: see `Moment`.'] } },
   },
   setDeadlines: {
     number: 17,
@@ -437,6 +438,7 @@ export const COMMAND = union('Command', '', 'op', 'What the log tells the machin
     doc: 'Makes a run pending now.',
     base: REQUEST,
     common: { name: [NAME] },
+    later: { 9: { dueMs: [WALL_MS, 'The earlier time that the run is for; 0: the machine chooses.'] } },
   },
   forgetSchedule: {
     number: 80,

@@ -375,6 +375,8 @@ export interface AdvanceSchedules {
   readonly op: 'advanceSchedules'
   readonly wallMs: number
   readonly schedules: readonly ScheduleAdvance[]
+  /** The true time may be this much later: see `Moment`. */
+  readonly doubtMs: number
 }
 
 /**
@@ -582,6 +584,8 @@ export interface Settle extends RequestId {
 export interface RunSchedule extends RequestId {
   readonly op: 'runSchedule'
   readonly name: string
+  /** The earlier time that the run is for; 0: the machine chooses. */
+  readonly dueMs: number
 }
 
 /** Its reply counts the hosts. */
@@ -836,7 +840,7 @@ export function writeCommand(value: Command): unknown[] {
     case 'revokeCertificates':
       return writeRevokeCertificates(value)
     case 'advanceSchedules':
-      return [16, value.wallMs, value.schedules.map(writeScheduleAdvance)]
+      return writeAdvanceSchedules(value)
     case 'setDeadlines':
       return [17, value.sessions.map(writeOverdueSession)]
     case 'forgetResults':
@@ -902,7 +906,7 @@ export function writeCommand(value: Command): unknown[] {
         value.ttlMs,
       ]
     case 'runSchedule':
-      return [79, value.session, value.key, value.slot, value.seq, value.name]
+      return writeRunSchedule(value)
     case 'forgetSchedule':
       return [80, value.session, value.key, value.slot, value.seq, value.name]
     case 'unknownRequest':
@@ -985,6 +989,11 @@ function writeRevokeCertificates(value: RevokeCertificates): unknown[] {
     value.by.name,
     value.by.roles,
   ]
+}
+
+function writeAdvanceSchedules(value: AdvanceSchedules): unknown[] {
+  if (value.doubtMs === 0) return [16, value.wallMs, value.schedules.map(writeScheduleAdvance)]
+  return [16, value.wallMs, value.schedules.map(writeScheduleAdvance), value.doubtMs]
 }
 
 function writeForgetResults(value: ForgetResults): unknown[] {
@@ -1224,6 +1233,11 @@ function writeFinish(value: Finish): unknown[] {
     value.exitCode ?? null,
     value.dropsResult,
   ]
+}
+
+function writeRunSchedule(value: RunSchedule): unknown[] {
+  if (value.dueMs === 0) return [79, value.session, value.key, value.slot, value.seq, value.name]
+  return [79, value.session, value.key, value.slot, value.seq, value.name, value.dueMs]
 }
 
 export function readPolicyRule(tuple: unknown): PolicyRule | undefined {
@@ -1759,8 +1773,11 @@ function readRevokeCertificates(tuple: readonly unknown[]): RevokeCertificates |
 function readAdvanceSchedules(tuple: readonly unknown[]): AdvanceSchedules | undefined {
   const wallMs = tuple[1]
   const schedules = readList(tuple[2], readScheduleAdvance)
-  if (tuple.length !== 3 || typeof wallMs !== 'number' || schedules === undefined) return undefined
-  return { op: 'advanceSchedules', wallMs, schedules }
+  if (typeof wallMs !== 'number' || schedules === undefined) return undefined
+  if (tuple.length === 3) return { op: 'advanceSchedules', wallMs, schedules, doubtMs: 0 }
+  const doubtMs = tuple[3]
+  if (tuple.length !== 4 || typeof doubtMs !== 'number') return undefined
+  return { op: 'advanceSchedules', wallMs, schedules, doubtMs }
 }
 
 function readSetDeadlines(tuple: readonly unknown[]): SetDeadlines | undefined {
@@ -2426,7 +2443,6 @@ function readRunSchedule(tuple: readonly unknown[]): RunSchedule | undefined {
   const seq = tuple[4]
   const name = tuple[5]
   if (
-    tuple.length !== 6 ||
     typeof session !== 'number' ||
     typeof key !== 'number' ||
     typeof slot !== 'number' ||
@@ -2434,7 +2450,10 @@ function readRunSchedule(tuple: readonly unknown[]): RunSchedule | undefined {
     typeof name !== 'string'
   )
     return undefined
-  return { op: 'runSchedule', session, key, slot, seq, name }
+  if (tuple.length === 6) return { op: 'runSchedule', session, key, slot, seq, name, dueMs: 0 }
+  const dueMs = tuple[6]
+  if (tuple.length !== 7 || typeof dueMs !== 'number') return undefined
+  return { op: 'runSchedule', session, key, slot, seq, name, dueMs }
 }
 
 function readForgetSchedule(tuple: readonly unknown[]): ForgetSchedule | undefined {
@@ -2795,7 +2814,8 @@ export function checkRevokeCertificatesFields(value: RevokeCertificates): Refuse
 export function checkAdvanceSchedulesFields(value: AdvanceSchedules): Refused | undefined {
   return (
     checkInteger('wall_ms', value.wallMs, 0, Number.MAX_SAFE_INTEGER) ??
-    checkEach('schedules', value.schedules, 0, 128, checkScheduleAdvanceFields)
+    checkEach('schedules', value.schedules, 0, 128, checkScheduleAdvanceFields) ??
+    checkInteger('doubt_ms', value.doubtMs, 0, Number.MAX_SAFE_INTEGER)
   )
 }
 
@@ -2953,7 +2973,11 @@ export function checkSettleFields(value: Settle): Refused | undefined {
 }
 
 export function checkRunScheduleFields(value: RunSchedule): Refused | undefined {
-  return checkRequestIdFields(value) ?? checkText('name', value.name, 1, 512)
+  return (
+    checkRequestIdFields(value) ??
+    checkText('name', value.name, 1, 512) ??
+    checkInteger('due_ms', value.dueMs, 0, Number.MAX_SAFE_INTEGER)
+  )
 }
 
 export function checkForgetScheduleFields(value: ForgetSchedule): Refused | undefined {
@@ -3019,7 +3043,7 @@ export const COMMAND_SIZES: Readonly<Record<number, readonly number[]>> = {
   13: [0, 0, 5],
   14: [0, 0, 0, 0, 5],
   15: [0, 0, 0, 0, 8],
-  16: [0, 0, 0, 0, 0, 0, 0, 3],
+  16: [0, 0, 0, 0, 0, 0, 0, 3, 4],
   17: [0, 0, 0, 0, 0, 0, 0, 2],
   20: [0, 0, 0, 0, 0, 0, 0, 5],
   64: [19, 19, 19, 19, 19, 19, 20, 21],
@@ -3037,7 +3061,7 @@ export const COMMAND_SIZES: Readonly<Record<number, readonly number[]>> = {
   76: [0, 0, 0, 8],
   77: [0, 0, 0, 0, 0, 0, 13, 16],
   78: [0, 0, 0, 0, 0, 0, 11],
-  79: [0, 0, 0, 0, 0, 0, 0, 6],
+  79: [0, 0, 0, 0, 0, 0, 0, 6, 7],
   80: [0, 0, 0, 0, 0, 0, 0, 6],
   127: [5],
 }
@@ -3264,6 +3288,8 @@ function hashSettle(hash: number, value: Settle): number {
 function hashRunSchedule(hash: number, value: RunSchedule): number {
   let next = hashNumber(hash, 79)
   next = hashText(next, value.name)
+  if (value.dueMs === 0) return next
+  next = hashNumber(next, value.dueMs)
   return next
 }
 

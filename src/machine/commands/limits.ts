@@ -205,6 +205,11 @@ const LEVEL_8 = {
   forgottenKeysMax: 256,
 } as const
 
+const LEVEL_9 = {
+  /** A time is late if it becomes pending more than this after it was due. */
+  punctualMsMax: 1_000,
+} as const
+
 export const LIMITS_BY_LEVEL = {
   1: LEVEL_1,
   2: LEVEL_2,
@@ -214,6 +219,7 @@ export const LIMITS_BY_LEVEL = {
   6: {},
   7: LEVEL_7,
   8: LEVEL_8,
+  9: LEVEL_9,
 } as const
 
 /** Each node makes its own views, so their limits may change at any time. */
@@ -238,5 +244,6 @@ export const LIMITS = {
   ...LEVEL_5,
   ...LEVEL_7,
   ...LEVEL_8,
+  ...LEVEL_9,
   ...OF_VIEWS,
 } as const

@@ -1,6 +1,6 @@
 import { assert } from '../../../raft/assert.js'
 import type { Claims } from '../claims/claims.js'
-import { LIMITS } from '../commands/limits.js'
+import { checkRecord } from '../schedules/invariants.js'
 import { isRunning, type ScheduleEntry, type Schedules, timeKeyOf } from '../schedules/schedules.js'
 import type { Sessions } from '../sessions/sessions.js'
 
@@ -31,13 +31,9 @@ export function checkSchedules(state: ScheduledState): void {
 }
 
 function checkSchedule({ claims }: ScheduledState, schedule: ScheduleEntry): void {
-  const { name, times, offers, runs, pending, begun, reservation, lastDueMs } = schedule
+  const { name, times, offers, begun, reservation } = schedule
   const keys = times.map(timeKeyOf)
-  assert(
-    keys.length <= LIMITS.timesPerScheduleMax && runs.length <= LIMITS.runsKeptMax,
-    'a schedule is bounded',
-    { name },
-  )
+  checkRecord(schedule)
   for (const [key, waiting] of offers) {
     const areKnown = waiting.size > 0 && waiting.values().every((claim) => claims.get(claim.id) === claim)
     assert(keys.includes(key) && areKnown, 'each offer is a claim, for a time of its schedule', { name, key })
@@ -50,10 +46,4 @@ function checkSchedule({ claims }: ScheduledState, schedule: ScheduleEntry): voi
     'a reservation is for an offer',
     { name },
   )
-  if (pending === undefined || pending.isManual || pending.dueMs === 0) return
-  assert(pending.dueMs <= lastDueMs, 'P14: a pending time cannot become due again', { name })
-  const hasBegun = runs.some(
-    ({ dueMs, outcome, isManual }) => dueMs === pending.dueMs && outcome !== 'skipped' && !isManual,
-  )
-  assert(pending.isRepeat || !hasBegun, 'P14: only a repeat has the time of an earlier run', { name })
 }

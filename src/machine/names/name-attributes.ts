@@ -161,8 +161,19 @@ function newAttribute(
       }
     }
     case 'suspension': {
-      const { kind, untilAt, note } = record
-      return { kind, id, name, untilAt, note, deadline, isRecorded: false, isGone: false, dirty: undefined }
+      const { kind, untilAt, note, by } = record
+      return {
+        kind,
+        id,
+        name,
+        untilAt,
+        note,
+        by,
+        deadline,
+        isRecorded: false,
+        isGone: false,
+        dirty: undefined,
+      }
     }
     case 'capacity': {
       const { kind, permits } = record

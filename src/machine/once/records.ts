@@ -11,8 +11,8 @@ import type { Claim } from '../names/queues.js'
 import { bytesBeyondMarker, type ResultQuota } from '../names/result-quota.js'
 import type { StoredResultRecord } from '../records/generated.js'
 import type { Rules } from '../rules.js'
-import { resultForOldHost } from '../schedules/old-hosts.js'
 import type { Schedules } from '../schedules/schedules.js'
+import { checkNoTimeKey } from '../schedules/time-keys.js'
 import type { Sessions } from '../sessions/sessions.js'
 import { type KeyLifecycle, recordOf } from './key-record.js'
 
@@ -39,7 +39,10 @@ export function storedAnswer(
   }
   if (options.fingerprint === undefined) return undefined
   const record = recordOf(lifecycle, names[0]!, options.priority)
-  if (record === undefined) return resultForOldHost(lifecycle, names[0]!)
+  if (record === undefined)
+    return rules.oldHosts
+      ? rules.oldHosts.resultFor(lifecycle, names[0]!)
+      : checkNoTimeKey(lifecycle.schedules, names[0]!)
   // The cooldown is the time in which a lost host can still record its result, so callers wait for that.
   const isWithheld = record.awaitsHost && claims.queues.get(names[0]!)?.cooldown !== undefined
   return isWithheld ? undefined : { kind: 'storedResult', token: record.token, data: record.data }

@@ -5,7 +5,7 @@ import type { Acquire, CommandReply, Refused, WorkRun } from '../commands/comman
 import * as refusals from '../commands/refusals.js'
 import { reservationOf } from '../held-bytes.js'
 import type { Claim } from '../names/queues.js'
-import { holdBackOldHost } from '../schedules/old-hosts.js'
+import { checkNoTimeKey } from '../schedules/time-keys.js'
 import type { Session } from '../sessions/sessions.js'
 import { dropExcusedMarker } from './key-record.js'
 import { storedAnswer } from './records.js'
@@ -27,7 +27,7 @@ export function replyByRecord(
     return grantOf(holder)
   }
   dropExcusedMarker(lifecycle, key)
-  holdBackOldHost(lifecycle, key)
+  lifecycle.rules.oldHosts?.holdBack(lifecycle, key)
   const isRefused = lifecycle.rules.lacksId(key, options.priority)
   return (
     storedAnswer(lifecycle, command) ??
@@ -36,8 +36,9 @@ export function replyByRecord(
 }
 
 /** A record on the name of a schedule would make it skip every run. */
-export function checkNoSchedule({ schedules }: ClaimLifecycle, key: string): Refused | undefined {
-  return schedules.get(key) && refusals.otherUse(key, 'a schedule')
+export function checkNoSchedule({ schedules, rules }: ClaimLifecycle, key: string): Refused | undefined {
+  if (schedules.get(key) !== undefined) return refusals.otherUse(key, 'a schedule')
+  return rules.oldHosts ? undefined : checkNoTimeKey(schedules, key)
 }
 
 /** The client gets the token with the reply to this acquire, so strict work may take effect from now on. */

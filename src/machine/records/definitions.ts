@@ -23,7 +23,7 @@ import { POLICY, PRINCIPAL, RESULT_LIMIT } from '../access/command-fields.js'
 import { MODE, OPTIONS, WORK } from '../commands/definitions.js'
 import { REFUSAL_CODES } from '../commands/refusals.js'
 import { OFFER } from '../schedules/command-fields.js'
-import { MOMENT, REPORT_FIELDS, SCHEDULE_FIELDS } from '../schedules/record-fields.js'
+import { LATER_SCHEDULE_FIELDS, MOMENT, REPORT_FIELDS, SCHEDULE_FIELDS } from '../schedules/record-fields.js'
 
 const NUMBER = integer(0, Number.MAX_SAFE_INTEGER)
 const TEXT = text()
@@ -70,6 +70,7 @@ const REPLY = union('CommandReply', 'Reply', 'kind', '', {
   askAgain: { number: 16, since: 7, common: { claim: [NUMBER] } },
   began: { number: 17, since: 8, common: { claim: [NUMBER], token: [NUMBER], dueMs: [NUMBER] } },
   reported: { number: 18, since: 8, common: REPORT_FIELDS },
+  runDue: { number: 19, since: 9, common: { dueMs: [NUMBER] } },
 })
 
 const KEY_FIELDS = struct('KeyFields', {
@@ -233,6 +234,7 @@ export const RECORD = union(
         untilAt: [optional(NUMBER), 'Undefined: until an operator resumes the name.'],
         note: [TEXT],
       },
+      later: { 9: { by: [TEXT, "The label of the operator's session, with its user."] } },
     },
     storedResult: {
       number: 7,
@@ -272,6 +274,11 @@ export const RECORD = union(
       common: { ...OF_NAME, permits: [NUMBER] },
     },
     revocations: { number: 14, since: 5, common: { revision: [NUMBER], all: [list(REVOCATION)] } },
-    schedule: { number: 15, since: 8, common: { ...OF_NAME, ...SCHEDULE_FIELDS } },
+    schedule: {
+      number: 15,
+      since: 8,
+      common: { ...OF_NAME, ...SCHEDULE_FIELDS },
+      later: LATER_SCHEDULE_FIELDS,
+    },
   },
 )

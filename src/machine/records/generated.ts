@@ -43,6 +43,8 @@ export interface Eviction {
 export interface Moment {
   readonly wallMs: number
   readonly at: number
+  /** The true time may be this much later than `wallMs`, because the clocks had no majority. */
+  readonly doubtMs: number
 }
 
 /** A deadline as it is recorded. */
@@ -150,7 +152,10 @@ export interface PendingRun {
     | 'lost'
     | 'released'
     | 'forced'
+    | 'givenBack'
   readonly heldUpSinceMs: number
+  /** A late time waits until this cluster time for the run in progress to end. */
+  readonly awaitsRunUntilAt: number
 }
 
 /** This offer was told to ask again, and no other is until then. */
@@ -196,6 +201,7 @@ export interface EndedRun {
     | 'lost'
     | 'released'
     | 'forced'
+    | 'givenBack'
   readonly dueMs: number
   /** It stands for all times from then on; 0: only for `dueMs`. */
   readonly firstDueMs: number
@@ -231,6 +237,7 @@ export interface OwedReport {
     | 'lost'
     | 'released'
     | 'forced'
+    | 'givenBack'
   readonly dueMs: number
   readonly notBeforeAt: number
 }
@@ -345,6 +352,8 @@ export interface SuspensionRecord {
   /** Undefined: until an operator resumes the name. */
   readonly untilAt: number | undefined
   readonly note: string
+  /** The label of the operator's session, with its user. */
+  readonly by: string
 }
 
 /** The result of work that is done once, for those who ask for the same work until then. */
@@ -445,8 +454,12 @@ export interface ScheduleRecord {
   readonly activeAt: number
   /** The old cluster may have run the times up to this cluster time. */
   readonly restoredAt: number | undefined
-  /** Old hosts wait for these keys of the running and the pending time: see `old-hosts.ts`. */
+  /** Old hosts wait for these keys of the running and the pending time: see `old-levels/old-hosts.ts`. */
   readonly heldKeys: readonly string[]
+  /** Old hosts had taken these times, which were not due yet, when the level rose to 9. */
+  readonly oldHostTimesMs: readonly number[]
+  /** A late time that is pending again once the repeat of an earlier one is not. */
+  readonly afterRepeat: PendingRun | undefined
 }
 
 /** A part of the machine, as checkpoints have it. */
@@ -472,7 +485,8 @@ export function writeEviction(value: Eviction): unknown[] {
 }
 
 export function writeMoment(value: Moment): unknown[] {
-  return [value.wallMs, value.at]
+  if (value.doubtMs === 0) return [value.wallMs, value.at]
+  return [value.wallMs, value.at, value.doubtMs]
 }
 
 export function writeRecordedDeadline(value: RecordedDeadline): unknown[] {
@@ -525,6 +539,8 @@ export function writeCommandReply(value: CommandReply): unknown[] {
       return [17, value.claim, value.token, value.dueMs]
     case 'reported':
       return [18, value.about, value.reason, value.dueMs]
+    case 'runDue':
+      return [19, value.dueMs]
   }
 }
 
@@ -572,6 +588,19 @@ export function writeCurrentPeriod(value: CurrentPeriod): unknown[] {
 }
 
 export function writePendingRun(value: PendingRun): unknown[] {
+  if (value.awaitsRunUntilAt === 0)
+    return [
+      value.dueMs,
+      value.sinceMs,
+      value.times,
+      value.untilMs,
+      value.waits,
+      value.isManual,
+      value.isRepeat,
+      value.notBeforeAt,
+      value.obstacle,
+      value.heldUpSinceMs,
+    ]
   return [
     value.dueMs,
     value.sinceMs,
@@ -583,6 +612,7 @@ export function writePendingRun(value: PendingRun): unknown[] {
     value.notBeforeAt,
     value.obstacle,
     value.heldUpSinceMs,
+    value.awaitsRunUntilAt,
   ]
 }
 
@@ -640,7 +670,7 @@ export function writeMachineRecord(value: MachineRecord): unknown[] {
     case 'cooldown':
       return writeCooldownRecord(value)
     case 'suspension':
-      return [6, value.id, value.name, value.untilAt ?? null, value.note]
+      return writeSuspensionRecord(value)
     case 'storedResult':
       return writeStoredResultRecord(value)
     case 'members':
@@ -658,30 +688,7 @@ export function writeMachineRecord(value: MachineRecord): unknown[] {
     case 'revocations':
       return [14, value.revision, value.all.map(writeRevokedCertificates)]
     case 'schedule':
-      return [
-        15,
-        value.id,
-        value.name,
-        value.user,
-        value.times.map(writeOfferedTime),
-        value.atLeastMs,
-        value.queues,
-        value.lastDueMs,
-        value.period === undefined ? null : writeCurrentPeriod(value.period),
-        value.pending === undefined ? null : writePendingRun(value.pending),
-        value.reservation === undefined ? null : writeRunReservation(value.reservation),
-        value.isOpenToAll,
-        value.begun === undefined ? null : writeBegunRun(value.begun),
-        value.runs.map(writeEndedRun),
-        value.reports.map(writeOwedReport),
-        value.isClockReported,
-        value.hasFailed,
-        value.lastSuccessMs,
-        value.owedSinceMs,
-        value.activeAt,
-        value.restoredAt ?? null,
-        value.heldKeys,
-      ]
+      return writeScheduleRecord(value)
   }
 }
 
@@ -1040,6 +1047,11 @@ function writeCooldownRecord(value: CooldownRecord): unknown[] {
   return [5, value.id, value.name, value.untilAt, value.user, value.isOfRun]
 }
 
+function writeSuspensionRecord(value: SuspensionRecord): unknown[] {
+  if (value.by === '') return [6, value.id, value.name, value.untilAt ?? null, value.note]
+  return [6, value.id, value.name, value.untilAt ?? null, value.note, value.by]
+}
+
 function writeStoredResultRecord(value: StoredResultRecord): unknown[] {
   if (value.user === '' && value.run === 0 && value.description === '')
     return [7, value.id, value.name, value.untilAt, value.token, value.fingerprint, value.data]
@@ -1069,6 +1081,60 @@ function writeAccessRecord(value: AccessRecord): unknown[] {
   ]
 }
 
+function writeScheduleRecord(value: ScheduleRecord): unknown[] {
+  if (value.oldHostTimesMs.length === 0 && value.afterRepeat === undefined)
+    return [
+      15,
+      value.id,
+      value.name,
+      value.user,
+      value.times.map(writeOfferedTime),
+      value.atLeastMs,
+      value.queues,
+      value.lastDueMs,
+      value.period === undefined ? null : writeCurrentPeriod(value.period),
+      value.pending === undefined ? null : writePendingRun(value.pending),
+      value.reservation === undefined ? null : writeRunReservation(value.reservation),
+      value.isOpenToAll,
+      value.begun === undefined ? null : writeBegunRun(value.begun),
+      value.runs.map(writeEndedRun),
+      value.reports.map(writeOwedReport),
+      value.isClockReported,
+      value.hasFailed,
+      value.lastSuccessMs,
+      value.owedSinceMs,
+      value.activeAt,
+      value.restoredAt ?? null,
+      value.heldKeys,
+    ]
+  return [
+    15,
+    value.id,
+    value.name,
+    value.user,
+    value.times.map(writeOfferedTime),
+    value.atLeastMs,
+    value.queues,
+    value.lastDueMs,
+    value.period === undefined ? null : writeCurrentPeriod(value.period),
+    value.pending === undefined ? null : writePendingRun(value.pending),
+    value.reservation === undefined ? null : writeRunReservation(value.reservation),
+    value.isOpenToAll,
+    value.begun === undefined ? null : writeBegunRun(value.begun),
+    value.runs.map(writeEndedRun),
+    value.reports.map(writeOwedReport),
+    value.isClockReported,
+    value.hasFailed,
+    value.lastSuccessMs,
+    value.owedSinceMs,
+    value.activeAt,
+    value.restoredAt ?? null,
+    value.heldKeys,
+    value.oldHostTimesMs,
+    value.afterRepeat === undefined ? null : writePendingRun(value.afterRepeat),
+  ]
+}
+
 export function readEviction(tuple: unknown): Eviction | undefined {
   if (!Array.isArray(tuple)) return undefined
   const kind = tuple[0]
@@ -1092,8 +1158,11 @@ export function readMoment(tuple: unknown): Moment | undefined {
   if (!Array.isArray(tuple)) return undefined
   const wallMs = tuple[0]
   const at = tuple[1]
-  if (tuple.length !== 2 || typeof wallMs !== 'number' || typeof at !== 'number') return undefined
-  return { wallMs, at }
+  if (typeof wallMs !== 'number' || typeof at !== 'number') return undefined
+  if (tuple.length === 2) return { wallMs, at, doubtMs: 0 }
+  const doubtMs = tuple[2]
+  if (tuple.length !== 3 || typeof doubtMs !== 'number') return undefined
+  return { wallMs, at, doubtMs }
 }
 
 export function readRecordedDeadline(tuple: unknown): RecordedDeadline | undefined {
@@ -1165,6 +1234,8 @@ export function readCommandReply(tuple: unknown): CommandReply | undefined {
       return readBeganReply(tuple)
     case 18:
       return readReportedReply(tuple)
+    case 19:
+      return readRunDueReply(tuple)
     default:
       return undefined
   }
@@ -1344,11 +1415,18 @@ function readReportedReply(
       reason !== 'restored' &&
       reason !== 'lost' &&
       reason !== 'released' &&
-      reason !== 'forced') ||
+      reason !== 'forced' &&
+      reason !== 'givenBack') ||
     typeof dueMs !== 'number'
   )
     return undefined
   return { kind: 'reported', about, reason, dueMs }
+}
+
+function readRunDueReply(tuple: readonly unknown[]): Extract<CommandReply, { kind: 'runDue' }> | undefined {
+  const dueMs = tuple[1]
+  if (tuple.length !== 2 || typeof dueMs !== 'number') return undefined
+  return { kind: 'runDue', dueMs }
 }
 
 export function readKeyFields(tuple: unknown): KeyFields | undefined {
@@ -1459,7 +1537,6 @@ export function readPendingRun(tuple: unknown): PendingRun | undefined {
   const obstacle = tuple[8]
   const heldUpSinceMs = tuple[9]
   if (
-    tuple.length !== 10 ||
     typeof dueMs !== 'number' ||
     typeof sinceMs !== 'number' ||
     !isTexts(times) ||
@@ -1483,11 +1560,40 @@ export function readPendingRun(tuple: unknown): PendingRun | undefined {
       obstacle !== 'restored' &&
       obstacle !== 'lost' &&
       obstacle !== 'released' &&
-      obstacle !== 'forced') ||
+      obstacle !== 'forced' &&
+      obstacle !== 'givenBack') ||
     typeof heldUpSinceMs !== 'number'
   )
     return undefined
-  return { dueMs, sinceMs, times, untilMs, waits, isManual, isRepeat, notBeforeAt, obstacle, heldUpSinceMs }
+  if (tuple.length === 10)
+    return {
+      dueMs,
+      sinceMs,
+      times,
+      untilMs,
+      waits,
+      isManual,
+      isRepeat,
+      notBeforeAt,
+      obstacle,
+      heldUpSinceMs,
+      awaitsRunUntilAt: 0,
+    }
+  const awaitsRunUntilAt = tuple[10]
+  if (tuple.length !== 11 || typeof awaitsRunUntilAt !== 'number') return undefined
+  return {
+    dueMs,
+    sinceMs,
+    times,
+    untilMs,
+    waits,
+    isManual,
+    isRepeat,
+    notBeforeAt,
+    obstacle,
+    heldUpSinceMs,
+    awaitsRunUntilAt,
+  }
 }
 
 export function readRunReservation(tuple: unknown): RunReservation | undefined {
@@ -1560,7 +1666,8 @@ export function readEndedRun(tuple: unknown): EndedRun | undefined {
       reason !== 'restored' &&
       reason !== 'lost' &&
       reason !== 'released' &&
-      reason !== 'forced') ||
+      reason !== 'forced' &&
+      reason !== 'givenBack') ||
     typeof dueMs !== 'number' ||
     typeof firstDueMs !== 'number' ||
     typeof isManual !== 'boolean' ||
@@ -1615,7 +1722,8 @@ export function readOwedReport(tuple: unknown): OwedReport | undefined {
       reason !== 'restored' &&
       reason !== 'lost' &&
       reason !== 'released' &&
-      reason !== 'forced') ||
+      reason !== 'forced' &&
+      reason !== 'givenBack') ||
     typeof dueMs !== 'number' ||
     typeof notBeforeAt !== 'number'
   )
@@ -2227,14 +2335,16 @@ function readSuspensionRecord(tuple: readonly unknown[]): SuspensionRecord | und
   const untilAt = tuple[3]
   const note = tuple[4]
   if (
-    tuple.length !== 5 ||
     typeof id !== 'number' ||
     typeof name !== 'string' ||
     (untilAt !== null && typeof untilAt !== 'number') ||
     typeof note !== 'string'
   )
     return undefined
-  return { kind: 'suspension', id, name, untilAt: untilAt ?? undefined, note }
+  if (tuple.length === 5) return { kind: 'suspension', id, name, untilAt: untilAt ?? undefined, note, by: '' }
+  const by = tuple[5]
+  if (tuple.length !== 6 || typeof by !== 'string') return undefined
+  return { kind: 'suspension', id, name, untilAt: untilAt ?? undefined, note, by }
 }
 
 function readStoredResultRecord(tuple: readonly unknown[]): StoredResultRecord | undefined {
@@ -2361,7 +2471,6 @@ function readScheduleRecord(tuple: readonly unknown[]): ScheduleRecord | undefin
   const restoredAt = tuple[20]
   const heldKeys = tuple[21]
   if (
-    tuple.length !== 22 ||
     typeof id !== 'number' ||
     typeof name !== 'string' ||
     typeof user !== 'string' ||
@@ -2384,6 +2493,37 @@ function readScheduleRecord(tuple: readonly unknown[]): ScheduleRecord | undefin
     (restoredAt !== null && typeof restoredAt !== 'number') ||
     !isTexts(heldKeys)
   )
+    return undefined
+  if (tuple.length === 22)
+    return {
+      kind: 'schedule',
+      id,
+      name,
+      user,
+      times,
+      atLeastMs,
+      queues,
+      lastDueMs,
+      period,
+      pending,
+      reservation,
+      isOpenToAll,
+      begun,
+      runs,
+      reports,
+      isClockReported,
+      hasFailed,
+      lastSuccessMs,
+      owedSinceMs,
+      activeAt,
+      restoredAt: restoredAt ?? undefined,
+      heldKeys,
+      oldHostTimesMs: [],
+      afterRepeat: undefined,
+    }
+  const oldHostTimesMs = tuple[22]
+  const afterRepeat = tuple[23] === null ? undefined : readPendingRun(tuple[23])
+  if (tuple.length !== 24 || !isNumbers(oldHostTimesMs) || (afterRepeat === undefined && tuple[23] !== null))
     return undefined
   return {
     kind: 'schedule',
@@ -2408,6 +2548,8 @@ function readScheduleRecord(tuple: readonly unknown[]): ScheduleRecord | undefin
     activeAt,
     restoredAt: restoredAt ?? undefined,
     heldKeys,
+    oldHostTimesMs,
+    afterRepeat,
   }
 }
 
@@ -2593,10 +2735,10 @@ export function textSizeOfCooldownRecord(
 }
 
 export function textSizeOfSuspensionRecord(
-  value: Pick<SuspensionRecord, 'name' | 'note'>,
+  value: Pick<SuspensionRecord, 'name' | 'note' | 'by'>,
   sizeOf: (text: string) => number,
 ): number {
-  return sizeOf(value.name) + sizeOf(value.note)
+  return sizeOf(value.name) + sizeOf(value.note) + sizeOf(value.by)
 }
 
 export function textSizeOfStoredResultRecord(
@@ -2653,7 +2795,10 @@ export function textSizeOfRevocationsRecord(
 }
 
 export function textSizeOfScheduleRecord(
-  value: Pick<ScheduleRecord, 'name' | 'user' | 'times' | 'pending' | 'begun' | 'runs' | 'heldKeys'>,
+  value: Pick<
+    ScheduleRecord,
+    'name' | 'user' | 'times' | 'pending' | 'begun' | 'runs' | 'heldKeys' | 'afterRepeat'
+  >,
   sizeOf: (text: string) => number,
 ): number {
   return (
@@ -2663,6 +2808,7 @@ export function textSizeOfScheduleRecord(
     (value.pending === undefined ? 0 : textSizeOfPendingRun(value.pending, sizeOf)) +
     (value.begun === undefined ? 0 : textSizeOfBegunRun(value.begun, sizeOf)) +
     value.runs.reduce((sum, each) => sum + textSizeOfEndedRun(each, sizeOf), 0) +
-    value.heldKeys.reduce((sum, each) => sum + sizeOf(each), 0)
+    value.heldKeys.reduce((sum, each) => sum + sizeOf(each), 0) +
+    (value.afterRepeat === undefined ? 0 : textSizeOfPendingRun(value.afterRepeat, sizeOf))
   )
 }

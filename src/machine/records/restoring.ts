@@ -2,7 +2,6 @@
 import { workOfName } from '../backlog/budget.js'
 import type { ClaimLifecycle } from '../claims/claim-lifecycle.js'
 import { restoredSchedule } from '../schedules/interventions.js'
-import { reviewHeldKeys } from '../schedules/old-hosts.js'
 import { finish, forEach, type Steps, sortedById } from '../steps.js'
 import type { SummaryRecord } from './generated.js'
 import type { RecordReader } from './records.js'
@@ -57,6 +56,8 @@ export function adoptBackup(restored: ClaimLifecycle, backup: ClaimLifecycle): v
     restored.nameAttributes.set(attribute)
   restored.claims.nextId = backup.claims.nextId
   restored.startCooldownsOf(backup)
-  for (const schedule of finish(sortedById([...backup.schedules.values()])))
-    reviewHeldKeys(restored, restored.schedules.create(restoredSchedule(backup, schedule)))
+  for (const schedule of finish(sortedById([...backup.schedules.values()]))) {
+    const created = restored.schedules.create(restoredSchedule(backup, schedule))
+    restored.rules.oldHosts?.reviewHeldKeys(restored, created)
+  }
 }

@@ -4,8 +4,18 @@ import type { ClaimLifecycle } from '../claims/claim-lifecycle.js'
 import type { AdvanceSchedules, ReportedReply, RunReason, ScheduleAdvance } from '../commands/command.js'
 import { LIMITS } from '../commands/limits.js'
 import { CANCELLED } from '../commands/refusals.js'
-import type { OwedReport } from '../records/generated.js'
-import { change, newPending, nowOf, remove, skip, withoutReport, withPending, withReport } from './changes.js'
+import type { OwedReport, PendingRun } from '../records/generated.js'
+import {
+  change,
+  isLate,
+  newPending,
+  nowOf,
+  remove,
+  skip,
+  withoutReport,
+  withPending,
+  withReport,
+} from './changes.js'
 import {
   type HostStep,
   hasHost,
@@ -15,11 +25,11 @@ import {
   periodLeftMs,
   type RuleStep,
 } from './next-step.js'
-import { areReplaced, PERIOD_KEY, type ScheduleEntry, timeKeyOf } from './schedules.js'
+import { areReplaced, isRunning, PERIOD_KEY, type ScheduleEntry, timeKeyOf } from './schedules.js'
 
 export function advanceSchedules(lifecycle: ClaimLifecycle, command: AdvanceSchedules): void {
   const { schedules, entryEvents, at } = lifecycle
-  schedules.clock.set({ wallMs: command.wallMs, at })
+  schedules.clock.set({ wallMs: command.wallMs, at, doubtMs: command.doubtMs })
   for (const advance of command.schedules) {
     const schedule = schedules.get(advance.name)
     if (schedule === undefined) continue
@@ -73,7 +83,8 @@ function makeDue(lifecycle: ClaimLifecycle, schedule: ScheduleEntry, advance: Sc
   const { dueMs, firstMissedMs, lastMissedMs } = advance
   const now = nowOf(lifecycle)
   const times = advance.times.filter((key) => schedule.times.some((time) => timeKeyOf(time) === key))
-  const { pending, lastDueMs, restoredAt } = schedule
+  const { pending, afterRepeat, lastDueMs, restoredAt } = schedule
+  if (dueMs === pending?.dueMs) shareTime(lifecycle, schedule, times)
   if (dueMs <= lastDueMs || dueMs > now.wallMs || times.length === 0) return
   const run = newPending(dueMs, dueMs, times)
   const hasMissed = firstMissedMs > lastDueMs
@@ -81,10 +92,11 @@ function makeDue(lifecycle: ClaimLifecycle, schedule: ScheduleEntry, advance: Sc
   change(lifecycle, schedule, { lastDueMs: dueMs, restoredAt: undefined })
   if (isRestored) return skip(lifecycle, schedule, run, 'restored', hasMissed ? firstMissedMs : 0)
   // A time that was replaced must not take the place of a run that has a host.
-  if (pending !== undefined && areReplaced(schedule, times))
+  if ((pending ?? afterRepeat) !== undefined && areReplaced(schedule, times))
     return skip(lifecycle, schedule, run, 'dropped', hasMissed ? firstMissedMs : 0)
-  if (pending !== undefined)
-    skip(lifecycle, schedule, pending, hasHost(schedule, pending) ? 'superseded' : 'noHost')
+  for (const older of [pending, afterRepeat])
+    if (older !== undefined)
+      skip(lifecycle, schedule, older, hasHost(schedule, older) ? 'superseded' : 'noHost')
   if (hasMissed) {
     const reason = restoredAt === undefined ? 'missed' : 'restored'
     skip(
@@ -95,7 +107,30 @@ function makeDue(lifecycle: ClaimLifecycle, schedule: ScheduleEntry, advance: Sc
       firstMissedMs < lastMissedMs ? firstMissedMs : 0,
     )
   }
-  change(lifecycle, schedule, withPending(schedule, run))
+  if (schedule.oldHostTimesMs.includes(dueMs)) skip(lifecycle, schedule, run, 'oldHost')
+  else makePending(lifecycle, schedule, run)
+}
+
+/** Lets the hosts of these expressions run the pending time too. A run on request is open to all hosts already. */
+function shareTime(lifecycle: ClaimLifecycle, schedule: ScheduleEntry, keys: readonly string[]): void {
+  const pending = schedule.pending!
+  if (!lifecycle.rules.newExpressionTakesTime || pending.dueMs === 0 || pending.isManual) return
+  const known = schedule.times.map(timeKeyOf)
+  const times = known.filter((key) => pending.times.includes(key) || keys.includes(key))
+  if (keys.length > 0) change(lifecycle, schedule, { pending: { ...pending, times } })
+}
+
+/** After an outage, the run in progress may have ended long ago. Within twice its TTL, its host has said so or has lost its session. */
+function makePending(lifecycle: ClaimLifecycle, schedule: ScheduleEntry, run: PendingRun): void {
+  const awaitsRun = isRunning(schedule) && !schedule.queues && isLate(lifecycle, run.dueMs)
+  const session = awaitsRun
+    ? lifecycle.sessions.get(lifecycle.claims.get(schedule.begun!.claim)!.session)
+    : undefined
+  const awaitsRunUntilAt = session === undefined ? 0 : lifecycle.at + 2 * session.ttlMs
+  change(lifecycle, schedule, {
+    ...withPending(schedule, { ...run, awaitsRunUntilAt }),
+    afterRepeat: undefined,
+  })
 }
 
 function takeRuleStep(lifecycle: ClaimLifecycle, schedule: ScheduleEntry, step: RuleStep): void {
@@ -104,6 +139,8 @@ function takeRuleStep(lifecycle: ClaimLifecycle, schedule: ScheduleEntry, step: 
       return skip(lifecycle, schedule, schedule.pending!, step.reason)
     case 'holdUp':
       return holdUp(lifecycle, schedule, step.reason)
+    case 'followRepeat':
+      return makePending(lifecycle, schedule, schedule.afterRepeat!)
     case 'noteClock':
       return noteClock(lifecycle, schedule)
     case 'beginPeriod': {

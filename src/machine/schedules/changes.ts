@@ -3,8 +3,8 @@ import type { RunReason } from '../commands/command.js'
 import { LIMITS } from '../commands/limits.js'
 import type { EndedRun, Moment, OwedReport, PendingRun } from '../records/generated.js'
 import type { ScheduleContext } from './context.js'
-import { isInterruptedOnOldHost, reviewHeldKeys } from './old-hosts.js'
-import { areReplaced, type ScheduleChanges, type ScheduleEntry, timeKeyOf } from './schedules.js'
+import { checkRecord, checkTransition } from './invariants.js'
+import { areReplaced, isRunning, type ScheduleChanges, type ScheduleEntry, timeKeyOf } from './schedules.js'
 
 /** After these, nobody is owed a run: the policy or an operator has meant it to be skipped, or another host has had it. */
 const INTENDED: ReadonlySet<RunReason> = new Set(['suspended', 'running', 'atLeast', 'oldHost'])
@@ -14,15 +14,17 @@ export function nowOf({ schedules, at }: ScheduleContext): Moment {
 }
 
 export function change(context: ScheduleContext, schedule: ScheduleEntry, changes: ScheduleChanges): void {
+  checkTransition(schedule, changes)
   context.schedules.update(schedule, changes)
+  checkRecord(schedule)
   context.entryEvents.noteSchedule(schedule.name)
-  reviewHeldKeys(context, schedule)
+  context.rules.oldHosts?.reviewHeldKeys(context, schedule)
 }
 
 export function remove(context: ScheduleContext, schedule: ScheduleEntry): void {
   context.schedules.remove(schedule)
   context.entryEvents.noteSchedule(schedule.name)
-  reviewHeldKeys(context, schedule)
+  context.rules.oldHosts?.reviewHeldKeys(context, schedule)
 }
 
 /** @param dueMs is 0 for a period, which waits without a limit */
@@ -38,6 +40,7 @@ export function newPending(dueMs: number, sinceMs: number, times: readonly strin
     notBeforeAt: 0,
     obstacle: '',
     heldUpSinceMs: 0,
+    awaitsRunUntilAt: 0,
   }
 }
 
@@ -85,6 +88,45 @@ export function skippedRun(
   }
 }
 
+/** True if this time was due before an outage or a stall had ended. */
+export function isLate(context: ScheduleContext, dueMs: number): boolean {
+  return context.rules.lateTimeAwaitsRun && dueMs > 0 && nowOf(context).wallMs - dueMs > LIMITS.punctualMsMax
+}
+
+/** Adds a skipped time to the line before it if it can, so that a long pause does not push the real runs out of the record. */
+function withSkipped(
+  { rules }: ScheduleContext,
+  schedule: ScheduleEntry,
+  line: EndedRun,
+): readonly EndedRun[] {
+  const before = schedule.runs.at(-1)
+  if (!rules.joinsSkippedTimes || before === undefined || !follows(schedule, before, line))
+    return withRun(schedule, line)
+  return schedule.runs.with(-1, { ...line, firstDueMs: before.firstDueMs || before.dueMs })
+}
+
+/** True if both lines are times that were skipped for one reason, and no time between them runs or may still run. */
+function follows(schedule: ScheduleEntry, before: EndedRun, line: EndedRun): boolean {
+  if (before.outcome !== 'skipped' || before.reason !== line.reason || before.isManual || line.isManual)
+    return false
+  if (before.dueMs === 0 || before.dueMs >= (line.firstDueMs || line.dueMs)) return false
+  const running = isRunning(schedule) ? schedule.begun : undefined
+  if (running !== undefined && running.start.wallMs > before.endMs) return false
+  const open = [schedule.pending, schedule.afterRepeat, running?.pending]
+  return !open.some((run) => run !== undefined && before.dueMs < run.dueMs && run.dueMs < line.dueMs)
+}
+
+/** A time that has waited for a run is skipped when the outage is long over. */
+function followsOutage(
+  context: ScheduleContext,
+  { lastDueMs }: ScheduleEntry,
+  run: PendingRun,
+  reason: RunReason,
+): boolean {
+  if (reason === 'missed' || reason === 'late') return true
+  return run.dueMs > 0 && !run.isManual && run.awaitsRunUntilAt === 0 && isLate(context, lastDueMs)
+}
+
 /** An offer outlasts an outage in which its host has lost the session, and would swallow a report. By this time, it has expired. */
 function afterDeadOffers(context: ScheduleContext, { offers }: ScheduleEntry): number {
   let ttlMs = 0
@@ -109,8 +151,9 @@ export function skip(
   const reason = isDropped ? 'dropped' : cause
   const isPending = run === schedule.pending
   const others = isPending ? withoutReport(schedule, 'heldUp') : schedule.reports
-  const notBeforeAt = reason === 'missed' || reason === 'late' ? afterDeadOffers(context, schedule) : 0
-  const isInterrupted = reason === 'oldHost' && isInterruptedOnOldHost(context, schedule.name, run)
+  const notBeforeAt = followsOutage(context, schedule, run, reason) ? afterDeadOffers(context, schedule) : 0
+  const isInterrupted =
+    reason === 'oldHost' && context.rules.oldHosts?.isInterrupted(context, schedule.name, run)
   const isSilent = isDropped || (reason === 'oldHost' && !isInterrupted)
   const about = isInterrupted ? 'interrupted' : 'skipped'
   const report = { about, reason, dueMs: run.dueMs, notBeforeAt } as const
@@ -118,7 +161,8 @@ export function skip(
   if (reason === 'held' || reason === 'running') context.entryEvents.noteRefusal([schedule.name])
   change(context, schedule, {
     pending: isPending ? undefined : schedule.pending,
-    runs: withRun(schedule, { ...skippedRun(run, reason, nowOf(context).wallMs), firstDueMs }),
+    afterRepeat: run === schedule.afterRepeat ? undefined : schedule.afterRepeat,
+    runs: withSkipped(context, schedule, { ...skippedRun(run, reason, nowOf(context).wallMs), firstDueMs }),
     reports: isSilent ? others : withReport({ reports: others }, report),
     owedSinceMs: isSettled ? 0 : schedule.owedSinceMs,
     times: isDropped ? schedule.times.filter((time) => !run.times.includes(timeKeyOf(time))) : schedule.times,

@@ -1,5 +1,6 @@
 /** What operators do to a schedule. To pause it is to suspend its name. */
-import type { CommandReply } from '../commands/command.js'
+import type { CommandReply, RunSchedule } from '../commands/command.js'
+import { LIMITS } from '../commands/limits.js'
 import { CLOCK_UNKNOWN, refuse } from '../commands/refusals.js'
 import type { ScheduleRecord } from '../records/generated.js'
 import {
@@ -14,8 +15,8 @@ import {
   withRun,
 } from './changes.js'
 import type { ScheduleContext } from './context.js'
-import { oldestOffer } from './next-step.js'
-import { ended } from './run-ends.js'
+import { hasLeftover, obstacleOf, oldestOffer } from './next-step.js'
+import { ended, INTERRUPTED } from './run-ends.js'
 import {
   areReplaced,
   hostCountOf,
@@ -43,27 +44,57 @@ const IS_RUNNING = refuse(
   'CONFLICT',
   'nothing was changed, because a run is in progress; wait until it has ended',
 )
+const IS_HELD = refuse(
+  'CONFLICT',
+  'no run was started, because its name is held, awaited or in cooldown; "lockkeeper why" shows who has it',
+)
+const HAS_NO_TIMES = refuse(
+  'CONFLICT',
+  'no run was started, because only a host with a cron expression runs a given time; give no time',
+)
+const IS_NOT_DUE = refuse(
+  'CONFLICT',
+  'no run was started, because this time has not come yet; give an earlier one',
+)
 
-export function runSchedule(context: ScheduleContext, name: string): CommandReply {
+export function runSchedule(context: ScheduleContext, { name, dueMs: givenMs }: RunSchedule): CommandReply {
   const schedule = context.schedules.get(name)
   if (schedule === undefined) return NO_SCHEDULE
   if (!context.schedules.clock.isCurrent) return CLOCK_UNKNOWN
   if (context.claims.queues.get(name)?.suspension !== undefined) return IS_PAUSED
   if (isRunning(schedule)) return IS_RUNNING
   if (oldestOffer(context, schedule, []) === undefined) return NO_HOST
-  const { pending } = schedule
-  if (pending !== undefined) {
-    if (!areReplaced(schedule, pending.times)) return IS_PENDING
-    skip(context, schedule, pending, 'dropped')
-  }
+  const { pending, afterRepeat } = schedule
+  if ([pending, afterRepeat].some((run) => run && !areReplaced(schedule, run.times))) return IS_PENDING
   const { wallMs } = nowOf(context)
   const hasCron = schedule.offers.keys().some((key) => key !== PERIOD_KEY)
+  if (givenMs > 0 && !hasCron) return HAS_NO_TIMES
+  if (givenMs > wallMs) return IS_NOT_DUE
+  if (hasCron && wouldMeetHolder(context, schedule)) return IS_HELD
+  for (const run of [pending, afterRepeat]) if (run !== undefined) skip(context, schedule, run, 'dropped')
+  const { runNowRepeatsFailedTime } = context.rules
+  const dueMs = hasCron ? givenMs || (runNowRepeatsFailedTime && failedTimeOf(schedule)) || wallMs : 0
+  const untilMs = hasCron ? wallMs + LIMITS.runLateMsMax : 0
   change(
     context,
     schedule,
-    withPending(schedule, { ...newPending(hasCron ? wallMs : 0, wallMs, []), isManual: true }),
+    withPending(schedule, { ...newPending(dueMs, wallMs, []), untilMs, isManual: true }),
   )
-  return { kind: 'done', count: 1 }
+  return runNowRepeatsFailedTime ? { kind: 'runDue', dueMs } : { kind: 'done', count: 1 }
+}
+
+/** True if a time of cron would be skipped now because of another claim. One that has ended is about to be removed. */
+function wouldMeetHolder(context: ScheduleContext, schedule: ScheduleEntry): boolean {
+  if (!context.rules.runNowNeedsFreeName || schedule.queues || hasLeftover(context, schedule.name))
+    return false
+  return obstacleOf(context, schedule, nowOf(context), true) === 'held'
+}
+
+/** The time of the last run that began, if that has failed or was interrupted; otherwise 0. Skipped times may have pushed out its line. */
+export function failedTimeOf({ runs, hasFailed, begun }: ScheduleEntry): number {
+  const last = runs.findLast(({ outcome }) => outcome !== 'skipped')
+  if (last === undefined) return hasFailed ? (begun?.pending?.dueMs ?? 0) : 0
+  return last.outcome === 'succeeded' ? 0 : last.dueMs
 }
 
 /** Hosts that wait would offer again at once, so their times stay, and begin now. */
@@ -93,8 +124,7 @@ export function onSteal(context: ScheduleContext, name: string): void {
 /** What a cluster that is restored from a backup has of a schedule. It repeats nothing, because the old cluster may have run it. */
 export function restoredSchedule(backup: ScheduleContext, schedule: ScheduleEntry): ScheduleRecord {
   const now = nowOf(backup)
-  const { pending, begun, period } = schedule
-  const result = { outcome: 'interrupted', message: '', exitCode: undefined } as const
+  const { pending, afterRepeat, begun, period } = schedule
   const report = {
     about: 'interrupted',
     reason: 'restored',
@@ -102,19 +132,28 @@ export function restoredSchedule(backup: ScheduleContext, schedule: ScheduleEntr
     notBeforeAt: 0,
   } as const
   const after = isRunning(schedule)
-    ? { ...schedule, ...ended(schedule, now, result, 'restored'), reports: withReport(schedule, report) }
+    ? {
+        ...schedule,
+        ...ended(backup, schedule, INTERRUPTED, 'restored'),
+        reports: withReport(schedule, report),
+      }
     : schedule
+  const waiting = [pending, afterRepeat].filter((run) => run !== undefined)
   const lengthMs = period?.lengthMs ?? schedule.times.find(({ everyMs }) => everyMs > 0)?.everyMs
   return {
     ...after,
     begun: after.begun && { ...after.begun, pending: undefined },
-    runs: pending === undefined ? after.runs : withRun(after, skippedRun(pending, 'restored', now.wallMs)),
+    runs: waiting.reduce(
+      (runs, run) => withRun({ runs }, skippedRun(run, 'restored', now.wallMs)),
+      after.runs,
+    ),
     // With a start in the far future, only the cluster time counts, and that goes on from the restore.
     period:
       lengthMs === undefined
         ? undefined
-        : { start: { wallMs: Number.MAX_SAFE_INTEGER, at: now.at }, lengthMs },
+        : { start: { wallMs: Number.MAX_SAFE_INTEGER, at: now.at, doubtMs: 0 }, lengthMs },
     pending: undefined,
+    afterRepeat: undefined,
     reservation: undefined,
     owedSinceMs: 0,
     activeAt: now.at,

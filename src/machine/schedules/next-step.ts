@@ -4,14 +4,12 @@ import { LIMITS } from '../commands/limits.js'
 import type { Claim } from '../names/queues.js'
 import type { Moment, OwedReport, PendingRun } from '../records/generated.js'
 import type { ScheduleReading } from './context.js'
-import { oldHostsUse } from './old-hosts.js'
 import { areReplaced, hasHostFor, isRunning, PERIOD_KEY, type ScheduleEntry, timeKeyOf } from './schedules.js'
-import { isClockSetBack } from './trouble.js'
 import { msSince } from './wall-clock.js'
 
 /** A step that needs no host. */
 export type RuleStep =
-  | { readonly kind: 'endReservation' | 'beginPeriod' | 'noteClock' }
+  | { readonly kind: 'endReservation' | 'followRepeat' | 'beginPeriod' | 'noteClock' }
   /** With `holdUp`, the reason is the new obstacle, or '' if it is gone. */
   | { readonly kind: 'skip' | 'holdUp'; readonly reason: RunReason }
 
@@ -58,6 +56,7 @@ export function nextRuleStep(
   const { pending, reservation } = schedule
   if (reservation !== undefined && reservation.untilAt <= now.at) return { kind: 'endReservation' }
   if (isClockSetBack(schedule, now) !== schedule.isClockReported) return { kind: 'noteClock' }
+  if (pending === undefined && schedule.afterRepeat !== undefined) return { kind: 'followRepeat' }
   const leftMs = periodLeftMs(schedule, now)
   if (pending === undefined) return leftMs <= 0 ? { kind: 'beginPeriod' } : wait(leftMs)
   const step = stepOfPending(state, schedule, pending, now)
@@ -65,6 +64,11 @@ export function nextRuleStep(
     return step
   // A time of cron that a period has replaced yields to it, as it would to a later time.
   return leftMs <= 0 ? { kind: 'skip', reason: 'dropped' } : { ...step, ms: Math.min(step.ms, leftMs) }
+}
+
+/** True if the clocks were set back after a time was due. No time runs twice, so nothing runs until they have passed it again. */
+export function isClockSetBack({ lastDueMs }: ScheduleEntry, now: Moment): boolean {
+  return lastDueMs > now.wallMs + LIMITS.dueAheadMsMax
 }
 
 /** Until a period is due. It is infinite without one, and during a run. */
@@ -80,7 +84,7 @@ function stepOfPending(
   pending: PendingRun,
   now: Moment,
 ): RuleStep | Standstill {
-  const oldUse = oldHostsUse(state, schedule.name, pending)
+  const oldUse = state.rules.oldHosts?.useOf(state, schedule.name, pending)
   if (oldUse === 'taken') return { kind: 'skip', reason: 'oldHost' }
   const leftMs = pending.untilMs === 0 || pending.obstacle !== '' ? FOR_EVER : pending.untilMs - now.wallMs
   if (leftMs <= 0) return { kind: 'skip', reason: hasHost(schedule, pending) ? 'late' : 'noHost' }
@@ -88,6 +92,8 @@ function stepOfPending(
   if (hasLeftover(state, schedule.name)) return wait(leftMs)
   const ignoresAtLeast = pending.isManual || pending.isRepeat
   const obstacle = oldUse === 'held' ? 'oldHost' : obstacleOf(state, schedule, now, ignoresAtLeast)
+  if (obstacle === 'running' && now.at < pending.awaitsRunUntilAt)
+    return wait(Math.min(leftMs, pending.awaitsRunUntilAt - now.at))
   const waits = obstacle === '' || obstacle === 'oldHost' || pending.waits || schedule.queues
   if (!waits) return { kind: 'skip', reason: obstacle }
   if (obstacle !== pending.obstacle) return { kind: 'holdUp', reason: obstacle }

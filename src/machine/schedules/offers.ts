@@ -9,6 +9,7 @@ import type { Session } from '../sessions/sessions.js'
 import { applyRules, clearName, takeReport } from './advance.js'
 import { change, nowOf, withoutReport } from './changes.js'
 import { hasLeftover, obstacleOf, oldestOffer } from './next-step.js'
+import { shortened } from './periods.js'
 import {
   hasHostFor,
   hostCountOf,
@@ -149,7 +150,14 @@ function create(
   { principal }: Session,
   name: string,
 ): ScheduleEntry {
-  const policy = { times: [], atLeastMs: 0, queues: false, reservation: undefined, heldKeys: [] }
+  const policy = {
+    times: [],
+    atLeastMs: 0,
+    queues: false,
+    reservation: undefined,
+    heldKeys: [],
+    oldHostTimesMs: [],
+  }
   return schedules.create({
     kind: 'schedule',
     id: claims.nextId++,
@@ -178,10 +186,11 @@ function register(lifecycle: ClaimLifecycle, schedule: ScheduleEntry, offered: O
       { cron, timeZone, everyMs, since: nowOf(lifecycle) },
     ]
   }
-  change(lifecycle, schedule, { times, atLeastMs, queues, activeAt: lifecycle.at })
+  const period = shortened(lifecycle, schedule, schedule.period, everyMs)
+  change(lifecycle, schedule, { times, atLeastMs, queues, period, activeAt: lifecycle.at })
 }
 
-/** The claim of a run leaves the cooldowns that hold off plain claims, and hosts of release 0.10.0. */
+/** The claim of a run leaves the cooldowns that hold off plain claims. */
 function begin(
   lifecycle: ClaimLifecycle,
   session: Session,

@@ -7,6 +7,14 @@ const TEXT = text()
 export const MOMENT = struct('Moment', {
   doc: 'A moment by both clocks.',
   common: { wallMs: [NUMBER], at: [NUMBER] },
+  later: {
+    9: {
+      doubtMs: [
+        NUMBER,
+        'The true time may be this much later than `wallMs`, because the clocks had no majority.',
+      ],
+    },
+  },
 })
 
 /** Why a run is held up, was skipped or was interrupted. */
@@ -27,6 +35,7 @@ const REASON = choice(
   'lost',
   'released',
   'forced',
+  'givenBack',
 )
 
 const TIME = struct('OfferedTime', {
@@ -52,6 +61,11 @@ const PENDING = struct('PendingRun', {
     notBeforeAt: [NUMBER, 'A repeat waits until this cluster time for a late outcome.'],
     obstacle: [REASON, 'What holds it up.'],
     heldUpSinceMs: [NUMBER],
+  },
+  later: {
+    9: {
+      awaitsRunUntilAt: [NUMBER, 'A late time waits until this cluster time for the run in progress to end.'],
+    },
   },
 })
 
@@ -132,6 +146,19 @@ export const SCHEDULE_FIELDS = {
   restoredAt: [optional(NUMBER), 'The old cluster may have run the times up to this cluster time.'],
   heldKeys: [
     list(TEXT),
-    'Old hosts wait for these keys of the running and the pending time: see `old-hosts.ts`.',
+    'Old hosts wait for these keys of the running and the pending time: see `old-levels/old-hosts.ts`.',
   ],
+} as const
+
+export const LATER_SCHEDULE_FIELDS = {
+  9: {
+    oldHostTimesMs: [
+      list(NUMBER),
+      'Old hosts had taken these times, which were not due yet, when the level rose to 9.',
+    ],
+    afterRepeat: [
+      optional(PENDING),
+      'A late time that is pending again once the repeat of an earlier one is not.',
+    ],
+  },
 } as const

@@ -3,7 +3,7 @@ import type { Finish, RunReason } from '../commands/command.js'
 import { LIMITS } from '../commands/limits.js'
 import type { EndReason } from '../names/name-change.js'
 import type { Claim } from '../names/queues.js'
-import type { BegunRun, EndedRun, Moment } from '../records/generated.js'
+import type { BegunRun, EndedRun, PendingRun } from '../records/generated.js'
 import {
   change,
   nowOf,
@@ -15,10 +15,13 @@ import {
   withRun,
 } from './changes.js'
 import type { ScheduleContext } from './context.js'
+import { shortened, shortestOfferedMs } from './periods.js'
 import type { ScheduleChanges, ScheduleEntry } from './schedules.js'
 import { msSince } from './wall-clock.js'
 
 type RunResult = Pick<EndedRun, 'outcome' | 'message' | 'exitCode'>
+
+export const INTERRUPTED: RunResult = { outcome: 'interrupted', message: '', exitCode: undefined }
 
 /** What these functions need of `ClaimLifecycle`. */
 interface RunContext extends ScheduleContext {
@@ -44,7 +47,7 @@ export function onRunLeft(context: RunContext, claim: Claim, endReason: EndReaso
   // A host that was cut off gets this long to say how its run has ended.
   const graceMs = reason === 'lost' ? context.sessions.get(claim.session)!.ttlMs : 0
   const waitMs = reason === 'lost' ? Math.max(graceMs, schedule.atLeastMs) : 0
-  const isRepeated = begun.repeatable && reason !== 'forced' && schedule.pending === undefined
+  const isRepeated = begun.repeatable && reason !== 'forced' && letsRepeatPass(schedule.pending)
   const report = {
     about: 'interrupted',
     reason,
@@ -52,14 +55,14 @@ export function onRunLeft(context: RunContext, claim: Claim, endReason: EndReaso
     notBeforeAt: context.at + graceMs,
   } as const
   change(context, schedule, {
-    ...ended(schedule, nowOf(context), { outcome: 'interrupted', message: '', exitCode: undefined }, reason),
+    ...ended(context, schedule, INTERRUPTED, reason),
     reports: begun.pending === undefined ? schedule.reports : withReport(schedule, report),
-    ...(isRepeated && repeated(schedule, begun, context.at + waitMs, waitMs)),
+    ...(isRepeated && repeated(context, schedule, begun, context.at + waitMs, waitMs)),
   })
   if (!begun.repeatable && reason !== 'forced') coolDownForPeriod(context, schedule, claim)
 }
 
-/** The rest of the period holds off plain claims, and hosts of release 0.10.0. */
+/** The rest of the period holds off plain claims. */
 function coolDownForPeriod(context: RunContext, { begun, period }: ScheduleEntry, claim: Claim): void {
   if (period === undefined || begun!.everyMs === 0) return
   context.startCooldowns(claim, context.at + period.lengthMs - msSince(period.start, nowOf(context)), true)
@@ -75,13 +78,29 @@ export function finishRun(context: RunContext, command: Finish): boolean | undef
   const claim = runningClaim()
   const result = resultOf(command)
   if (claim === undefined) return finishLate(context, schedule, command.run, result)
-  if (result === undefined) context.leave(claim, 'cancelled')
-  else {
-    change(context, schedule, ended(schedule, nowOf(context), result, ''))
+  if (result === undefined) {
+    const line = givenBack(context, schedule, { ...lineOf(schedule.begun!), endMs: nowOf(context).wallMs })
+    if (line !== undefined) change(context, schedule, { runs: withRun(schedule, line) })
+    context.leave(claim, 'cancelled')
+  } else {
+    change(context, schedule, ended(context, schedule, result, ''))
     context.leave(claim, 'released')
     coolDownForPeriod(context, schedule, claim)
   }
   return true
+}
+
+/**
+ * A repeatable run may have done part of its work before its host gave it back, so it keeps a line. That is routine in a deployment, and
+ * does not count as a failure.
+ */
+function givenBack(
+  { rules }: ScheduleContext,
+  { begun }: ScheduleEntry,
+  line: EndedRun,
+): EndedRun | undefined {
+  if (!rules.recordsGivenBackRuns || !begun!.repeatable) return undefined
+  return { ...line, ...INTERRUPTED, reason: 'givenBack', run: 0 }
 }
 
 function finishLate(
@@ -93,13 +112,13 @@ function finishLate(
   const line = schedule.runs.findLast((each) => each.run === run)
   if (line === undefined) return undefined
   if (line.outcome !== 'interrupted') return line.outcome === result?.outcome
-  const isNewest = line === schedule.runs.findLast(({ outcome }) => outcome !== 'skipped')
+  const isNewest = line === schedule.runs.findLast(isOutcome)
   const isLastBegun = schedule.begun?.run === run
   if (result === undefined && (!isLastBegun || line.reason === 'forced')) return false
-  const corrected = result && { ...line, ...result, reason: '' as const }
+  const corrected = result ? { ...line, ...result, reason: '' as const } : givenBack(context, schedule, line)
   const runs = schedule.runs.flatMap((each) => (each === line ? (corrected ?? []) : each))
   const isRepeatPending = isLastBegun && schedule.pending?.isRepeat === true
-  const lastOutcome = runs.findLast(({ outcome }) => outcome !== 'skipped')?.outcome ?? 'succeeded'
+  const lastOutcome = runs.findLast(isOutcome)?.outcome ?? 'succeeded'
   const changes: ScheduleChanges = {
     runs,
     hasFailed: isNewest ? lastOutcome !== 'succeeded' : schedule.hasFailed,
@@ -113,43 +132,57 @@ function finishLate(
   return true
 }
 
+/** True for a line that counts for whether the schedule has failed. */
+function isOutcome({ outcome, reason }: EndedRun): boolean {
+  return outcome !== 'skipped' && reason !== 'givenBack'
+}
+
 /** The run has done nothing, so it is pending again. It yields to a newer one. */
 function undo(context: ScheduleContext, schedule: ScheduleEntry, changes: ScheduleChanges = {}): void {
   const begun = schedule.begun!
-  const pending = 'pending' in changes ? undefined : schedule.pending
+  const isRepeated = 'pending' in changes || letsRepeatPass(schedule.pending)
   change(context, schedule, {
     ...changes,
     begun: undefined,
     activeAt: context.at,
-    ...(pending === undefined && repeated(schedule, begun, 0, 0)),
+    ...(isRepeated && repeated(context, schedule, begun, 0, 0)),
   })
-  if (pending !== undefined && begun.pending !== undefined)
+  if (!isRepeated && begun.pending !== undefined)
     skip(context, schedule, { ...begun.pending, times: [] }, 'superseded')
+}
+
+/** A repeat yields to a newer time, unless that has only been waiting to learn how the run would end. */
+function letsRepeatPass(pending: PendingRun | undefined): boolean {
+  return pending === undefined || pending.awaitsRunUntilAt > 0
 }
 
 /** The time for which a repeat must wait does not count toward its hour. */
 function repeated(
+  context: ScheduleContext,
   schedule: ScheduleEntry,
   { pending }: BegunRun,
   notBeforeAt: number,
   waitMs: number,
 ): ScheduleChanges {
   if (pending === undefined) return {}
-  return withPending(schedule, {
-    ...pending,
-    isRepeat: true,
-    notBeforeAt,
-    untilMs: pending.untilMs && pending.untilMs + waitMs,
-  })
+  const hourEndMs = context.rules.repeatGetsFullHour
+    ? nowOf(context).wallMs + LIMITS.runLateMsMax
+    : pending.untilMs
+  const untilMs = pending.untilMs && hourEndMs + waitMs
+  return {
+    ...withPending(schedule, { ...pending, isRepeat: true, notBeforeAt, untilMs, awaitsRunUntilAt: 0 }),
+    afterRepeat: schedule.pending?.awaitsRunUntilAt ? schedule.pending : schedule.afterRepeat,
+  }
 }
 
 /** What the end of the run in progress changes. If it has outlasted its period, `skip` waits for the next multiple. */
 export function ended(
+  context: ScheduleContext,
   schedule: ScheduleEntry,
-  now: Moment,
   result: RunResult,
   reason: RunReason,
 ): ScheduleChanges {
+  const now = nowOf(context)
   const begun = schedule.begun!
   const { start, everyMs } = begun
   const tookMs = msSince(start, now)
@@ -158,12 +191,13 @@ export function ended(
   const runs = hasOutlasted
     ? withRun(schedule, skippedRun({ dueMs: 0, isManual: false }, 'running', endMs))
     : schedule.runs
+  const period = hasOutlasted
+    ? { start, lengthMs: everyMs * (Math.floor(tookMs / everyMs) + 1) }
+    : schedule.period
   return {
     begun: { ...begun, claim: 0 },
     runs: withRun({ runs }, { ...lineOf(begun), ...result, reason, endMs }),
-    period: hasOutlasted
-      ? { start, lengthMs: everyMs * (Math.floor(tookMs / everyMs) + 1) }
-      : schedule.period,
+    period: shortened(context, schedule, period, shortestOfferedMs(schedule)),
     hasFailed: result.outcome !== 'succeeded',
     lastSuccessMs: result.outcome === 'succeeded' ? endMs : schedule.lastSuccessMs,
     activeAt: now.at,

@@ -21,6 +21,7 @@ export const NO_HISTORY = {
   lastDueMs: 0,
   period: undefined,
   pending: undefined,
+  afterRepeat: undefined,
   isOpenToAll: false,
   begun: undefined,
   runs: [],

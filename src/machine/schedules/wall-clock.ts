@@ -28,11 +28,15 @@ export class WallClock {
 
   momentAt(at: number): Moment {
     const { setting } = this
-    return { wallMs: setting === undefined ? 0 : setting.wallMs + at - setting.at, at }
+    if (setting === undefined) return { wallMs: 0, at, doubtMs: 0 }
+    return { wallMs: setting.wallMs + at - setting.at, at, doubtMs: setting.doubtMs }
   }
 }
 
-/** The wall clock counts an outage, and the cluster clock is never set back. So the greater figure is the right one. */
+/**
+ * The wall clock counts an outage, and the cluster clock is never set back. So the greater figure is the right one. The correction of a
+ * wall clock that was in doubt is not time that has passed.
+ */
 export function msSince(then: Moment, now: Moment): number {
-  return Math.max(now.wallMs - then.wallMs, now.at - then.at)
+  return Math.max(now.wallMs - then.wallMs - then.doubtMs, now.at - then.at)
 }

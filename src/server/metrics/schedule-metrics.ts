@@ -1,6 +1,6 @@
 import type { Registry } from '@prometheus-io/client'
+import { conditionOf, isOverdue } from '../../cluster/schedules/condition.js'
 import type { ScheduleEntry } from '../../machine/schedules/schedules.js'
-import { isOverdue } from '../../machine/schedules/trouble.js'
 import { addMetric } from './metric.js'
 import type { ObservedParts } from './node-state.js'
 
@@ -12,9 +12,8 @@ export function addScheduleMetrics(
 ): void {
   const hasFailed = (schedule: ScheduleEntry): boolean => schedule.hasFailed
   const isLate = (schedule: ScheduleEntry): boolean => {
-    const { claims, schedules } = replica.machine
-    const isPaused = schedule.owedSinceMs > 0 && claims.queues.get(schedule.name)?.suspension !== undefined
-    return isOverdue(schedule, isPaused, schedules.clock.momentAt(replica.clusterNow()))
+    const { scheduleReading, schedules } = replica.machine
+    return isOverdue(conditionOf(scheduleReading, schedule, schedules.clock.momentAt(replica.clusterNow())))
   }
   const count = (isCounted: (schedule: ScheduleEntry) => boolean) => (): number =>
     Iterator.from(replica.machine.schedules.values()).reduce((sum, each) => sum + Number(isCounted(each)), 0)
@@ -38,7 +37,7 @@ export function addScheduleMetrics(
     },
     {
       name: 'lockkeeper_overdue_schedules',
-      help: 'Schedules that should have begun a run more than a minute ago.',
+      help: 'Schedules that should have begun a run more than a minute ago, or whose run hangs.',
       read: count(isLate),
     },
     {

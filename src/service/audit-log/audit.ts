@@ -135,7 +135,17 @@ const REQUEST_FIELDS = [
   'prefix',
   'confirmed',
 ]
-const RESPONSE_FIELDS = ['token', 'grants', 'count', 'revision', 'leaderId', 'wasOpen', 'outcome', 'recorded']
+const RESPONSE_FIELDS = [
+  'token',
+  'grants',
+  'count',
+  'revision',
+  'leaderId',
+  'wasOpen',
+  'outcome',
+  'recorded',
+  'dueMs',
+]
 
 /** These calls may have more names than one claim. */
 const NAMES_MAX: { readonly [M in AuditedMethod]?: number } = {
@@ -273,12 +283,14 @@ export class Audit {
   #namesIn(request: {
     names?: readonly string[]
     name?: string
+    earlier?: { name: string }
     /** The number that opens a session is secret. */
     key?: string | number
     token?: number
     keys?: readonly KeyId[]
   }): readonly string[] {
-    const { names, name, key, token, keys } = request
+    const { names, key, token, keys } = request
+    const name = request.earlier?.name ?? request.name
     if (keys !== undefined) return keys.map((each) => each.name)
     if (names !== undefined) return names
     if (name !== undefined) return [name]

@@ -163,6 +163,7 @@ export class Inspection {
       leaderPriority: this.#servedClients.context.leaderPriority,
       slowWriteMs: replica.slowWriteMs,
       clockAheadMs: this.#clockAheadMs(),
+      zoneData: process.versions.tz,
       fenceReason: fencedOff(),
       shortage: reserves.shortage ?? '',
       reserves: reserves.readings.map(({ resource, freeBytes, reserveBytes }) => ({

@@ -18,6 +18,7 @@ import type {
 } from '../../protocol/operations.js'
 import { RefusalError, toRefusal } from '../../protocol/refusal.js'
 import { toAcquire, toAcquireResponse } from './acquire-messages.js'
+import { toRunSchedule } from './schedule-messages.js'
 
 /** The reply to a command, after it has waited in a queue if it had to. */
 export type FinalReply = Exclude<CommandReply, { kind: 'queued' }>
@@ -96,8 +97,9 @@ const CONVERSIONS: {
     toResponse: (reply) => (reply.kind === 'done' ? { recorded: reply.count > 0 } : undefined),
   },
   runSchedule: {
-    toCommand: (numbers, { name }) => ({ op: 'runSchedule', ...numbers, name }),
-    toResponse: (reply) => emptyIf(reply, 'done'),
+    toCommand: toRunSchedule,
+    toResponse: (reply) =>
+      reply.kind === 'runDue' ? { dueMs: reply.dueMs } : reply.kind === 'done' ? { dueMs: 0 } : undefined,
   },
   forgetSchedule: {
     toCommand: (numbers, { name }) => ({ op: 'forgetSchedule', ...numbers, name }),

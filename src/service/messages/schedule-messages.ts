@@ -1,11 +1,19 @@
 /** Converts the offers of hosts, and the reports that they get. */
-import type { Offer, Refused, ReportedReply, RunReason } from '../../machine/commands/command.js'
+import type {
+  Offer,
+  Refused,
+  ReportedReply,
+  RequestId,
+  RunReason,
+  RunSchedule,
+} from '../../machine/commands/command.js'
 import { LIMITS } from '../../machine/commands/limits.js'
 import { refuse } from '../../machine/commands/refusals.js'
 import { ownSpellingOf } from '../../platform/cron/cron-spelling.js'
 import { InputError } from '../../platform/input/input-error.js'
 import {
   type AcquireRequest,
+  type RunScheduleRequest,
   type ScheduleReport,
   ScheduleReportKind,
 } from '../../protocol/lockkeeper/v1/lockkeeper.js'
@@ -27,6 +35,15 @@ export function toOffer({ schedule, run = 0, repeatable = false }: AcquireReques
   }
 }
 
+export function toRunSchedule(
+  numbers: RequestId,
+  { name, earlier }: RunScheduleRequest,
+): RunSchedule | Refused {
+  if (earlier === undefined) return { op: 'runSchedule', ...numbers, name, dueMs: 0 }
+  if (name === '' && earlier.dueMs > 0) return { op: 'runSchedule', ...numbers, ...earlier }
+  return refuse('INVALID', 'no run was started; give either name, or earlier with its own name and due_ms')
+}
+
 /** What has happened, for the line of a run, a report or an obstacle. None of them shows more than a host may know. */
 export const CAUSES: Readonly<Record<RunReason, string>> = {
   '': '',
@@ -45,9 +62,14 @@ export const CAUSES: Readonly<Record<RunReason, string>> = {
   lost: 'its host lost its session',
   released: 'its host released the lock without an outcome',
   forced: 'its lock was taken by force',
+  givenBack: 'its host stopped it early, and left it to be repeated',
 }
 
-const START_IT = 'start it with "lockkeeper schedules run" if it is still needed'
+/** Without its time, a new run would have other keys of `once` than the one that it makes up for. */
+function startIt(dueMs: number): string {
+  const due = dueMs === 0 ? '' : ` --due ${new Date(dueMs).toISOString()}`
+  return `start it with "lockkeeper schedules run NAME${due}" if it is still needed`
+}
 
 const REMEDIES: Readonly<Partial<Record<RunReason, string>>> = {
   suspended: 'end that with "lockkeeper resume"',
@@ -66,12 +88,12 @@ const REPORT_KINDS = {
 export function toReport({ about, reason, dueMs }: ReportedReply): ScheduleReport {
   const message =
     about === 'interrupted'
-      ? `${CAUSES[reason]}; check what it has done. Unless the job may repeat, no host starts it again, so ${START_IT}`
-      : explanationOf(about, reason)
+      ? `${CAUSES[reason]}; check what it has done. Unless the job may repeat, no host starts it again, so ${startIt(dueMs)}`
+      : explanationOf(about, reason, dueMs)
   return { kind: REPORT_KINDS[about], dueMs, message }
 }
 
-export function explanationOf(about: 'skipped' | 'heldUp', reason: RunReason): string {
+export function explanationOf(about: 'skipped' | 'heldUp', reason: RunReason, dueMs = 0): string {
   if (about === 'heldUp' && ['running', 'atLeast', 'oldHost'].includes(reason)) return CAUSES[reason]
-  return `${CAUSES[reason]}; ${REMEDIES[reason] ?? START_IT}`
+  return `${CAUSES[reason]}; ${REMEDIES[reason] ?? startIt(dueMs)}`
 }

@@ -1,18 +1,32 @@
 /** A schedule in the messages of the contract. */
+import {
+  type ConditionName,
+  conditionOf,
+  isOverdue,
+  waitingRunOf,
+} from '../../cluster/schedules/condition.js'
 import { ScheduleTimes } from '../../cluster/schedules/due-times.js'
 import type { ReadonlyMachine } from '../../machine/readonly-machine.js'
 import type { EndedRun, Moment } from '../../machine/records/generated.js'
-import { hasHost, periodLeftMs } from '../../machine/schedules/next-step.js'
+import type { ScheduleReading } from '../../machine/schedules/context.js'
+import { hasHost, isClockSetBack, periodLeftMs } from '../../machine/schedules/next-step.js'
 import { lineOf } from '../../machine/schedules/run-ends.js'
 import {
+  areReplaced,
   hasHostFor,
   hostCountOf,
   isRunning,
+  PERIOD_KEY,
   type ScheduleEntry,
   timeKeyOf,
 } from '../../machine/schedules/schedules.js'
-import { isClockSetBack, isOverdue } from '../../machine/schedules/trouble.js'
-import { RunOutcome, type ScheduleRun, type ScheduleState } from '../../protocol/lockkeeper/v1/lockkeeper.js'
+import { problemOfDayFields } from '../../platform/cron/cron-spelling.js'
+import {
+  RunOutcome,
+  ScheduleCondition,
+  type ScheduleRun,
+  type ScheduleState,
+} from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import { CAUSES, explanationOf } from './schedule-messages.js'
 
 const HOSTS_SHOWN_MAX = 20
@@ -24,34 +38,58 @@ const OUTCOMES = {
   skipped: RunOutcome.SKIPPED,
 } as const
 
+const CONDITIONS: Readonly<Record<ConditionName, ScheduleCondition>> = {
+  clockSetBack: ScheduleCondition.CLOCK_SET_BACK,
+  paused: ScheduleCondition.PAUSED,
+  hanging: ScheduleCondition.HANGING,
+  running: ScheduleCondition.RUNNING,
+  overdue: ScheduleCondition.OVERDUE,
+  failed: ScheduleCondition.FAILED,
+  noHost: ScheduleCondition.NO_HOST,
+  due: ScheduleCondition.DUE,
+  ok: ScheduleCondition.OK,
+}
+
 /** `at` is the cluster time. */
 export function scheduleState(schedule: ScheduleEntry, machine: ReadonlyMachine, at: number): ScheduleState {
-  const { name, atLeastMs, lastSuccessMs, pending, begun } = schedule
+  const { name, atLeastMs, lastSuccessMs, begun } = schedule
+  const state = machine.scheduleReading
   const now = machine.schedules.clock.momentAt(at)
-  const paused = machine.claims.queues.get(name)?.suspension !== undefined
-  const cronMs = new ScheduleTimes(machine.scheduleReading, schedule, now).nextMs
-  const nextMs = Math.min(cronMs, pending === undefined ? now.wallMs + periodLeftMs(schedule, now) : cronMs)
+  const pause = state.claims.queues.get(name)?.suspension
+  const condition = conditionOf(state, schedule, now)
   return {
     name,
     times: schedule.times.map((time) => {
       const { cron, timeZone, everyMs } = time
-      return { cron, timeZone, everyMs, hasHost: hasHostFor(schedule, timeKeyOf(time)) }
+      const problem = (cron !== '' && problemOfDayFields(cron)) || ''
+      return { cron, timeZone, everyMs, hasHost: hasHostFor(schedule, timeKeyOf(time)), problem }
     }),
     atLeastMs,
     queueWhenLate: schedule.queues,
     runs: schedule.runs.map(toRun).reverse(),
     running: isRunning(schedule) ? { ...toRun(lineOf(begun!)), outcome: RunOutcome.UNSPECIFIED } : undefined,
-    pendingMs: pending?.sinceMs ?? 0,
-    nextMs: Number.isFinite(nextMs) ? Math.max(0, nextMs) : 0,
+    pendingMs: waitingRunOf(schedule)?.sinceMs ?? 0,
+    nextMs: pause === undefined ? nextTimeOf(state, schedule, now) : 0,
     lastSuccessMs,
     hosts: [...hostsOf(schedule, machine).take(HOSTS_SHOWN_MAX)],
     hostCount: hostCountOf(schedule),
-    paused,
+    paused: pause !== undefined,
     failed: schedule.hasFailed,
-    overdue: isOverdue(schedule, paused, now),
+    overdue: isOverdue(condition),
     obstacle: obstacleOf(schedule, now),
     nowMs: now.wallMs,
+    condition: CONDITIONS[condition],
+    pausedBy: pause?.by ?? '',
+    pauseNote: pause?.note ?? '',
   }
+}
+
+/** Returns 0 if there is none. */
+function nextTimeOf(state: ScheduleReading, schedule: ScheduleEntry, now: Moment): number {
+  const awaitsPeriod = waitingRunOf(schedule) === undefined && !areReplaced(schedule, [PERIOD_KEY])
+  const periodMs = awaitsPeriod ? now.wallMs + periodLeftMs(schedule, now) : Number.POSITIVE_INFINITY
+  const nextMs = Math.min(new ScheduleTimes(state, schedule, now).nextOfferedMs, periodMs)
+  return Number.isFinite(nextMs) ? Math.max(0, nextMs) : 0
 }
 
 function toRun(run: EndedRun): ScheduleRun {
@@ -79,7 +117,7 @@ function* hostsOf(schedule: ScheduleEntry, { sessions }: ReadonlyMachine): Gener
 }
 
 function obstacleOf(schedule: ScheduleEntry, now: Moment): string {
-  const { pending } = schedule
+  const pending = waitingRunOf(schedule)
   if (isClockSetBack(schedule, now)) return explanationOf('heldUp', 'clockSetBack')
   if (pending === undefined) return ''
   if (pending.obstacle !== '') return explanationOf('heldUp', pending.obstacle)

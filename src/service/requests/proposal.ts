@@ -4,7 +4,7 @@ import { validateCommand } from '../../machine/commands/validate.js'
 import { wasNotDone } from '../../protocol/key-calls.js'
 import { noLeader, RefusalError } from '../../protocol/refusal.js'
 import type { Caller } from '../access/caller.js'
-import { expressionRefusal } from '../admission/offered-expressions.js'
+import { scheduleRefusal } from '../admission/schedule-times.js'
 import { submit } from '../admission/submit.js'
 import type { FinalReply } from '../messages/operations.js'
 import type { ServedClients } from '../served-clients.js'
@@ -41,7 +41,7 @@ export function propose(
   return new Promise((resolve, reject) => {
     const { context } = servedClients
     const { machine } = context.replica
-    const problem = validateCommand(command) ?? expressionRefusal(command, caller.principal, machine)
+    const problem = validateCommand(command) ?? scheduleRefusal(command, caller.principal, machine)
     if (problem !== undefined) throw RefusalError.of(problem)
     let isProposed = false
     const request: PendingRequest = new PendingRequest(context.attachments, {

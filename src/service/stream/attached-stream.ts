@@ -12,8 +12,8 @@ import { RequestReader } from '../../protocol/request-reader.js'
 import type { ClientIdentity } from '../access/client-identity.js'
 import { boundKey } from '../access/session-key.js'
 import type { NodeBuffer } from '../admission/buffered-bytes.js'
-import { expressionRefusal } from '../admission/offered-expressions.js'
 import type { RequestRates } from '../admission/request-rates.js'
+import { scheduleRefusal } from '../admission/schedule-times.js'
 import { submit } from '../admission/submit.js'
 import type { Charge } from '../link/charge.js'
 import { malformedRefusal } from '../messages/malformed.js'
@@ -208,7 +208,7 @@ export class AttachedStream implements RequestSource, GreetedStream, SendingStre
     if (problem !== undefined) return this.#refuse(request, problem)
     const refusal =
       this.#parts.rates.refusalOf(operation.$case, this.principal) ??
-      expressionRefusal(command, this.principal, this.#context.replica.machine) ??
+      scheduleRefusal(command, this.principal, this.#context.replica.machine) ??
       submit(this.#context, command, request, Number.POSITIVE_INFINITY)
     if (refusal !== undefined) return this.#refuse(request, refusal)
     request.charge = charge.hold()

@@ -170,6 +170,14 @@ const WITH_SCHEDULES = [
   'an old host found a run',
   'forgetSchedule: done',
   'work met a schedule',
+  'a time was left to an old host',
+  'an old host was refused',
+  'a new expression took a time',
+  'a period was shortened',
+  'a repeat came before a late time',
+  'a failed time was run on request',
+  'skipped times were joined',
+  'run interrupted givenBack',
 ]
 
 const WITH_USERS = [

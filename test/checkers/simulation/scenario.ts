@@ -35,8 +35,9 @@ export interface Scenario {
   readonly busyness: number
   readonly syncMs: SyncMs
   readonly tuning: NodeTuning
-  /** The part of the faults for which the cluster stays at feature level 1: see `Upgrade`. */
-  readonly level1Share: number
+  /** The part of the faults for which the cluster stays at an old feature level: see `Upgrade`. */
+  readonly oldLevelShare: number
+  readonly oldLevel: number
   readonly hasPriorities: boolean
   /** The cluster time at which the log begins. */
   readonly firstAt: number
@@ -98,15 +99,16 @@ export function drawScenario(random: Random, company: Random, machine: Random): 
   const proposalLimits = isReplicationSlow(scenario) ? SMALL_LIMITS : drawnLimits
   const heapBytes = company.pick([SMALL_HEAP_BYTES, Number.MAX_SAFE_INTEGER])
   const workMax = machine.pick(WORK_BUDGETS)
-  const level1Share = machine.chance(0.25) ? machine.between(0.1, 0.7) : 0
+  const oldLevelShare = machine.chance(0.45) ? machine.between(0.1, 0.7) : 0
   const keyClients = machine.pick([0, 1, 2])
   return {
     ...scenario,
-    level1Share,
+    oldLevelShare,
     keyClients,
     etcdClients: machine.pick([0, 3]),
     hasPriorities: machine.chance(0.25),
     firstAt: machine.chance(0.25) ? FIFTY_DAYS_MS - machine.integer(1, 5_000) : 0,
+    oldLevel: machine.pick([1, 8]),
     tuning: { ...scenario.tuning, proposalLimits, heapBytes, workMax },
   }
 }

@@ -107,7 +107,7 @@ export class Simulation {
     const [random, company, history] = [this.#random, new Random(options.seed, 1), this.#history]
     const scenario = drawScenario(random, company, new Random(options.seed, 3))
     this.#scenario = scenario
-    this.#upgrade = new Upgrade(scenario.level1Share * options.troubleMs)
+    this.#upgrade = new Upgrade(scenario.oldLevel, scenario.oldLevelShare * options.troubleMs)
     this.#log = new LogModel(scenario.tuning.workMax, this.#history.broken.bind(this.#history))
     this.#checks = new ClientChecks(this.#world, this.#log, this.#history)
     this.#payments = new Payments(this.#log, this.#history)

@@ -3,20 +3,22 @@ import type { Clock } from '../../../src/platform/clock.js'
 import type { Node } from '../../../src/server/node.js'
 
 /**
- * Keeps a cluster at feature level 1, as a member with the first release would. From `earliestMs` on, it lets the level
- * rise as soon as an entry leaves work to the next. 0: it holds nothing back.
+ * Keeps a cluster at an old feature level, as a member with that release would. From `earliestMs` on, it lets the level rise, and from
+ * level 1 only when an entry leaves work to the next. 0: it holds nothing back.
  */
 export class Upgrade {
+  readonly #level: number
   readonly #earliestMs: number
   #isPending: boolean
 
-  constructor(earliestMs: number) {
+  constructor(level: number, earliestMs: number) {
+    this.#level = level
     this.#earliestMs = earliestMs
     this.#isPending = earliestMs > 0
   }
 
   applied(nowMs: number, log: { hasWorkLeft(): boolean }): void {
-    if (this.#isPending && nowMs >= this.#earliestMs && log.hasWorkLeft()) this.finish()
+    if (this.#isPending && nowMs >= this.#earliestMs && (this.#level > 1 || log.hasWorkLeft())) this.finish()
   }
 
   finish(): void {
@@ -28,8 +30,11 @@ export class Upgrade {
     const proposeOnce = proposals.proposeOnce.bind(proposals)
     let hasWithheld = false
     proposals.proposeOnce = (commands) => {
-      const allowed = commands.filter(({ op }) => op !== 'raiseFeatureLevel' || !this.#isPending)
-      hasWithheld ||= allowed.length < commands.length
+      const allowed = commands.flatMap((command) => {
+        if (command.op !== 'raiseFeatureLevel' || !this.#isPending) return command
+        hasWithheld = true
+        return replica.machine.level < this.#level ? { ...command, level: this.#level } : []
+      })
       if (allowed.length > 0) proposeOnce(allowed)
     }
     const raise = (): void => {

@@ -124,7 +124,7 @@ function appendSchedules(log: LogWriter): void {
   log.append([
     finishRun(host.next(), 'schedule/failed', true),
     { op: 'forgetSchedule', ...operator.next(), name: 'schedule/waiting' },
-    { op: 'runSchedule', ...operator.next(), name: 'schedule/started' },
+    { op: 'runSchedule', ...operator.next(), name: 'schedule/started', dueMs: 0 },
   ])
 }
 

@@ -21,10 +21,22 @@ export function advance(
 ): Command {
   const times = found.dueMs === undefined ? [] : [`${HOURLY.cron} ${HOURLY.timeZone}`]
   const usual = { dueMs: 0, times, firstMissedMs: 0, lastMissedMs: 0, isAbandoned: false }
-  return { op: 'advanceSchedules', wallMs, schedules: names.map((name) => ({ name, ...usual, ...found })) }
+  return {
+    op: 'advanceSchedules',
+    wallMs,
+    doubtMs: 0,
+    schedules: names.map((name) => ({ name, ...usual, ...found })),
+  }
 }
 
 export function finishRun(request: RequestId, name: string, failed = false): Command {
-  const unused = { ttlMs: 0, afterSession: 0, repeatable: false, fingerprint: '', notDone: false }
+  const unused = {
+    ttlMs: 0,
+    afterSession: 0,
+    repeatable: false,
+    fingerprint: '',
+    notDone: false,
+    dropsResult: false,
+  }
   return { op: 'finish', ...request, ...unused, name, run: 1, result: '', failed, exitCode: undefined }
 }

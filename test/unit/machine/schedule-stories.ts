@@ -48,12 +48,13 @@ const offers = fc
 const advances = fc
   .record({
     jumpMs: often(0, 0, 0, 0, 1_000, 1_000, 4_000_000, -5_000),
-    backMs: often(0, 0, 1_000, -1_000),
+    backMs: often(0, 0, 1_000, 1_000, -1_000),
     time: often(0, 0, 1),
     missed: often(0, 0, 1, 3),
+    doubtMs: often(0, 5_000),
   })
   .map(
-    ({ jumpMs, backMs, time, missed }): Wish =>
+    ({ jumpMs, backMs, time, missed, doubtMs }): Wish =>
       (twin) => {
         const wallMs = (twin.clock ? twin.now.wallMs : FIRST_MS) + jumpMs
         const dueMs = wallMs - (wallMs % 1_000) - backMs
@@ -66,6 +67,7 @@ const advances = fc
         return {
           op: 'advanceSchedules',
           wallMs,
+          doubtMs: twin.level >= 9 ? doubtMs : 0,
           schedules: [{ name: NAME, ...due, isAbandoned: missed === 3 }],
         }
       },
@@ -88,6 +90,7 @@ function finish(request: RequestId, name: string, run: number, end: string): Com
     repeatable: false,
     fingerprint: '',
     exitCode: undefined,
+    dropsResult: false,
   }
 }
 
@@ -111,6 +114,7 @@ const troubles = fc.record({ by: requester, what: fc.nat(9), pick: fc.nat(100) }
       const request = requestOf(ofSession(by, host, twin), twin)
       const asked = twin.answers.find(({ claim }) => claim === host?.id && claim !== undefined)
       const named = { ...request, name: NAME, note: '' }
+      const dueMs = twin.level >= 9 ? FIRST_MS + 100 * pick : 0
       const commands: Command[] = [
         { op: 'endSession', id: request.session, by: DEFAULT_PRINCIPAL },
         {
@@ -125,8 +129,10 @@ const troubles = fc.record({ by: requester, what: fc.nat(9), pick: fc.nat(100) }
         { op: 'cancel', ...request, ...(asked && { slot: asked.slot, seq: asked.seq }) },
         { op: 'suspend', ...named, forMs: 300 },
         claim(request, NAME, { waitMs: 100, options: options({ steal: pick % 2 === 0, minHoldMs: pick }) }),
-        { op: 'runSchedule', ...request, name: NAME },
-        { op: pick % 3 === 0 ? 'forgetSchedule' : 'runSchedule', ...request, name: NAME },
+        { op: 'runSchedule', ...request, name: NAME, dueMs: 0 },
+        pick % 3 === 0
+          ? { op: 'forgetSchedule', ...request, name: NAME }
+          : { op: 'runSchedule', ...request, name: NAME, dueMs },
         { op: 'openSession', key: 101 + (pick % 5), ttlMs: 3_000, label: '', principal: DEFAULT_PRINCIPAL },
         { op: 'keepAliveSessions', sessions: [{ session: request.session, key: request.key }] },
       ]
@@ -177,4 +183,4 @@ const step = fc.record({
 })
 
 export const scheduleEntriesWith = (workMax: number): ReturnType<typeof entriesWith> =>
-  entriesWith(workMax, fc.array(step, { minLength: 10, maxLength: 60 }), [8])
+  entriesWith(workMax, fc.array(step, { minLength: 10, maxLength: 60 }), [8, 8, 9])

@@ -1,12 +1,12 @@
 /** The cases that the random stories of the model's test meet rarely or never. */
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { conditionOf } from '../../../src/cluster/schedules/condition.js'
 import { FEATURE_LEVEL } from '../../../src/machine/cluster/feature-level.js'
 import type { Command } from '../../../src/machine/commands/command.js'
 import { DEFAULT_USER_QUOTA } from '../../../src/machine/commands/generated.js'
 import { Machine } from '../../../src/machine/machine.js'
 import { nextStep } from '../../../src/machine/schedules/next-step.js'
-import { isOverdue } from '../../../src/machine/schedules/trouble.js'
 import { DAY_MS, LogWriter, type RequestWriter } from '../../releases/record/log-writer.js'
 import { outcome } from './commands.js'
 import { advance, finishRun, offer } from './schedule-commands.js'
@@ -16,9 +16,9 @@ const NOON = Date.UTC(2028, 1, 29, 12)
 const JOB = 'team/job'
 
 /** A host waits for the hourly job, a second before noon. */
-function beforeNoon(): { log: LogWriter; host: RequestWriter } {
+function beforeNoon(level = FEATURE_LEVEL): { log: LogWriter; host: RequestWriter } {
   const log = new LogWriter()
-  log.append([{ op: 'raiseFeatureLevel', level: FEATURE_LEVEL }])
+  log.append([{ op: 'raiseFeatureLevel', level }])
   log.append([advance(NOON - 1_000, [])])
   const host = log.open()
   log.append([offer(host.next(), JOB)])
@@ -29,7 +29,8 @@ const close = ({ session, key }: RequestWriter) => ({ op: 'closeSession', sessio
 const linesOf = ({ machine }: LogWriter) =>
   machine.schedules.get(JOB)!.runs.map((run) => [(run.dueMs - NOON) / HOUR_MS, run.outcome, run.reason])
 const momentOf = ({ machine }: LogWriter) => machine.schedules.clock.momentAt(machine.at)
-const isLate = (log: LogWriter) => isOverdue(log.machine.schedules.get(JOB)!, false, momentOf(log))
+const isLate = (log: LogWriter) =>
+  conditionOf(log.machine.scheduleReading, log.machine.schedules.get(JOB)!, momentOf(log)) === 'overdue'
 
 describe('the name of a schedule', () => {
   it('gets no record of once in any way, so its next run begins', () => {
@@ -50,7 +51,7 @@ describe('the name of a schedule', () => {
         ttlMs: DAY_MS,
       },
       late,
-      other.acquire(`${JOB}@2028-02-29T11:00:00.000Z`, { fingerprint: '' }, { work }),
+      other.acquire(`${JOB}/2028-02-29T11:00:00.000Z`, { fingerprint: '' }, { work }),
     ])
     assert.deepEqual(replies.map(outcome), ['CONFLICT', 'CONFLICT', 'done', 'granted'])
     assert.deepEqual(replies[2], { kind: 'done', count: 0 })
@@ -59,10 +60,10 @@ describe('the name of a schedule', () => {
   })
 })
 
-describe('hosts of 0.10.0 that wait for the running and for the pending time', () => {
+describe('hosts of 0.10.0 that wait for the running and for the pending time at level 8', () => {
   it('leave no cooldown on the first key when its run has ended', () => {
     const log = new LogWriter()
-    log.append([{ op: 'raiseFeatureLevel', level: FEATURE_LEVEL }])
+    log.append([{ op: 'raiseFeatureLevel', level: 8 }])
     log.append([advance(NOON - 1_000, [])])
     const [slow, next, runner, old] = [log.open(), log.open(), log.open(), log.open()]
     log.append([slow, next].map((host) => offer(host.next(), JOB, { queues: true })))
@@ -81,10 +82,10 @@ describe('hosts of 0.10.0 that wait for the running and for the pending time', (
   })
 })
 
-describe('a time that a host of 0.10.0 has begun', () => {
+describe('a time that a host of 0.10.0 has begun at level 8', () => {
   /** Returns what a new host hears when it offers after noon. */
   function replyAfter(end: (old: RequestWriter, key: string) => Command) {
-    const { log, host } = beforeNoon()
+    const { log, host } = beforeNoon(8)
     const [old, key] = [log.open(), `${JOB}@${new Date(NOON).toISOString()}`]
     const work = { run: 1, ttlMs: DAY_MS, description: '', repeatable: false }
     assert.equal(outcome(log.append([old.acquire(key, { fingerprint: '' }, { work })])[0]!), 'granted')
@@ -160,7 +161,7 @@ describe('a schedule whose times were replaced', () => {
     log.append([offer(old.next(), JOB, PERIOD), finishRun(old.next(), JOB), close(old)])
     log.append([advance(NOON + 59_000, [JOB])], 60_000)
     assert.equal(log.machine.schedules.get(JOB)!.pending?.dueMs, 0)
-    assert.equal(kindOf(log, { op: 'runSchedule', ...log.open().next(), name: JOB }), 'done')
+    assert.equal(kindOf(log, { op: 'runSchedule', ...log.open().next(), name: JOB, dueMs: 0 }), 'runDue')
     log.append([advance(NOON + 59_000, [JOB])])
     assert.equal(kindOf(log, offer(host.next(), JOB)), 'began')
   })
@@ -209,7 +210,7 @@ describe('with access control', () => {
     const log = guarded()
     const member = log.open(DAY_MS, { name: 'ann', roles: ['team'] })
     const replies = log.append([
-      { op: 'runSchedule', ...member.next(), name: JOB },
+      { op: 'runSchedule', ...member.next(), name: JOB, dueMs: 0 },
       { op: 'forgetSchedule', ...member.next(), name: JOB },
     ])
     assert.deepEqual(codes(replies), ['PERMISSION_DENIED', 'PERMISSION_DENIED'])

@@ -1,7 +1,7 @@
 /** The part of the naive model that knows how offers and scheduled runs end. */
 import type { Acquire, Finish, Settle } from '../../../src/machine/commands/command.js'
 import type { TwinClaim } from './twin-names.js'
-import { type TwinSchedule, TwinScheduleRecords } from './twin-schedule-records.js'
+import { type TwinDue, type TwinSchedule, TwinScheduleRecords } from './twin-schedule-records.js'
 
 export class TwinScheduleEnds extends TwinScheduleRecords {
   override costOf(claim: TwinClaim): number {
@@ -54,13 +54,24 @@ export class TwinScheduleEnds extends TwinScheduleRecords {
     this.endRun(schedule, 'interrupted', reason)
     if (due === undefined) return
     this.addReport(schedule, 'interrupted', reason, due.dueMs, this.at + graceMs)
-    if (!offer.repeatable || reason === 'forced' || schedule.pending) return
-    schedule.pending = {
-      ...due,
-      isRepeat: true,
-      notBeforeAt: this.at + waitMs,
-      untilMs: due.untilMs && due.untilMs + waitMs,
-    }
+    if (offer.repeatable && reason !== 'forced') this.repeatRun(schedule, due, this.at + waitMs, waitMs)
+  }
+
+  /** Returns false if it yields to a later time. */
+  repeatRun(schedule: TwinSchedule, due: TwinDue, notBeforeAt: number, waitMs: number): boolean {
+    if (schedule.pending && !schedule.pending.awaitsUntilAt) return false
+    if (schedule.pending) this.saw('a repeat came before a late time')
+    schedule.afterRepeat = schedule.pending ?? schedule.afterRepeat
+    const untilMs = due.untilMs && (this.level >= 9 ? this.now.wallMs + 3_600_000 : due.untilMs) + waitMs
+    schedule.pending = { ...due, isRepeat: true, notBeforeAt, untilMs, awaitsUntilAt: 0 }
+    return true
+  }
+
+  shortenPeriod({ period, begun }: TwinSchedule, everyMs: number): void {
+    if (this.level < 9 || !period || everyMs === 0 || everyMs >= period.lengthMs) return
+    if (begun?.offer.everyMs && everyMs >= begun.offer.everyMs) return
+    this.saw('a period was shortened')
+    period.lengthMs = everyMs
   }
 
   endRun(schedule: TwinSchedule, outcome: string, reason: string): void {
@@ -72,6 +83,7 @@ export class TwinScheduleEnds extends TwinScheduleRecords {
       this.addLine(schedule, { outcome: 'skipped', reason: 'running', dueMs: 0, endMs })
       schedule.period = { start, lengthMs: tookMs - (tookMs % offer.everyMs) + offer.everyMs }
     }
+    for (const waiting of this.offersOf(schedule)) this.shortenPeriod(schedule, waiting.offer!.everyMs)
     this.addLine(schedule, {
       outcome,
       reason,
@@ -88,8 +100,7 @@ export class TwinScheduleEnds extends TwinScheduleRecords {
     this.saw('run not done')
     schedule.begun = undefined
     schedule.activeAt = this.at
-    if (due && schedule.pending) this.skip(schedule, { ...due, times: [] }, 'superseded')
-    else if (due) schedule.pending = { ...due, isRepeat: true, notBeforeAt: 0 }
+    if (due && !this.repeatRun(schedule, due, 0, 0)) this.skip(schedule, { ...due, times: [] }, 'superseded')
   }
 
   override recordOutcome(command: Finish | Settle): string {
@@ -109,8 +120,20 @@ export class TwinScheduleEnds extends TwinScheduleRecords {
     this.removeIfEnded(own()?.claim)
     const claim = own()?.claim
     const outcome = failed ? 'failed' : 'succeeded'
-    if (claim !== undefined && notDone) this.leave(claim, 'cancelled')
-    else if (claim !== undefined) {
+    const keepsLine = notDone && this.level >= 9 && own()?.offer.repeatable
+    const givenBack = { outcome: 'interrupted', reason: 'givenBack', run: 0 }
+    if (claim !== undefined && notDone) {
+      const { due, token } = schedule.begun!
+      if (keepsLine)
+        this.addLine(schedule, {
+          ...givenBack,
+          dueMs: due?.dueMs ?? 0,
+          isManual: due?.isManual,
+          token,
+          endMs: this.now.wallMs,
+        })
+      this.leave(claim, 'cancelled')
+    } else if (claim !== undefined) {
       this.endRun(schedule, outcome, '')
       this.reviewKey(schedule)
       this.leave(claim, 'released')
@@ -121,12 +144,13 @@ export class TwinScheduleEnds extends TwinScheduleRecords {
     if (line?.outcome !== 'interrupted') return line && !notDone && line.outcome === outcome
     if (notDone && (!own() || line.reason === 'forced')) return false
     this.saw('run corrected')
-    if (line === schedule.lines.findLast((each) => each.outcome !== 'skipped'))
+    if (line === schedule.lines.findLast((each) => each.outcome !== 'skipped' && each.reason !== 'givenBack'))
       this.dropReport(schedule, 'interrupted')
     if (own() && schedule.pending?.isRepeat) schedule.pending = undefined
     Object.assign(line, { outcome, reason: '' })
     if (!notDone) return true
-    schedule.lines = schedule.lines.filter((each) => each !== line)
+    if (keepsLine) Object.assign(line, givenBack)
+    else schedule.lines = schedule.lines.filter((each) => each !== line)
     this.undo(schedule)
     return true
   }

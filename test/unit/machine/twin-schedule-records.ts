@@ -6,6 +6,7 @@ import { TwinOnce } from './twin-once.js'
 export interface TwinMoment {
   wallMs: number
   at: number
+  doubtMs: number
 }
 
 export interface TwinDue {
@@ -19,6 +20,8 @@ export interface TwinDue {
   notBeforeAt?: number
   obstacle?: string
   heldSinceMs?: number
+  /** It has come late, and waits until this cluster time for the run in progress. */
+  awaitsUntilAt?: number
 }
 
 export interface TwinLine {
@@ -45,6 +48,8 @@ export interface TwinSchedule {
   reports: { about: string; reason: string; dueMs: number; notBeforeAt: number }[]
   period?: { start: TwinMoment; lengthMs: number }
   pending?: TwinDue
+  afterRepeat?: TwinDue
+  oldTimes?: number[]
   reserved?: { offer: TwinClaim; untilAt: number }
   /** `claim` is undefined once it has ended. */
   begun?: { claim?: TwinClaim; offer: Offer; token: number; start: TwinMoment; due?: TwinDue }
@@ -63,11 +68,12 @@ export class TwinScheduleRecords extends TwinOnce {
   clock: (TwinMoment & { term: number }) | undefined
 
   get now(): TwinMoment {
-    return { wallMs: this.clock ? this.clock.wallMs + this.at - this.clock.at : 0, at: this.at }
+    const wallMs = this.clock ? this.clock.wallMs + this.at - this.clock.at : 0
+    return { wallMs, at: this.at, doubtMs: this.clock?.doubtMs ?? 0 }
   }
 
-  msSince({ wallMs, at }: TwinMoment): number {
-    return Math.max(this.now.wallMs - wallMs, this.at - at)
+  msSince({ wallMs, at, doubtMs }: TwinMoment): number {
+    return Math.max(this.now.wallMs - wallMs - doubtMs, this.at - at)
   }
 
   scheduleOf(name: string | undefined): TwinSchedule | undefined {
@@ -115,12 +121,14 @@ export class TwinScheduleRecords extends TwinOnce {
       schedule.pending = undefined
       this.dropReport(schedule, 'heldUp')
     }
+    if (due === schedule.afterRepeat) schedule.afterRepeat = undefined
     const { dueMs, isManual } = due
+    const joined = this.joinsLastLine(schedule, due, reason, firstDueMs) ? schedule.lines.pop()! : undefined
     this.addLine(schedule, {
       outcome: 'skipped',
       reason,
       dueMs,
-      firstDueMs,
+      firstDueMs: joined ? joined.firstDueMs || joined.dueMs : firstDueMs,
       isManual,
       endMs: this.now.wallMs,
     })
@@ -128,21 +136,78 @@ export class TwinScheduleRecords extends TwinOnce {
     else if (reason !== 'oldHost') {
       const living = this.offersOf(schedule).filter((each) => !this.isOver(each))
       const ttls = living.map(({ session }) => this.sessions.find(({ id }) => id === session)!.ttlMs)
-      const isOfOutage = reason === 'missed' || reason === 'late'
+      const isAtOnce = dueMs > 0 && !isManual && !due.awaitsUntilAt
+      const isOfOutage =
+        reason === 'missed' || reason === 'late' || (isAtOnce && this.isLate(schedule.lastDueMs))
       this.addReport(schedule, 'skipped', reason, dueMs, isOfOutage ? this.at + 2 * Math.max(0, ...ttls) : 0)
-    } else if (this.found(this.oldKey(schedule, due)!, 'storedResult')?.data === '(unknown)')
+    } else if (
+      this.level < 9 &&
+      this.found(this.oldKey(schedule, due)!, 'storedResult')?.data === '(unknown)'
+    )
       this.addReport(schedule, 'interrupted', reason, dueMs, 0)
     this.reviewKey(schedule)
   }
 
+  isLate(dueMs: number): boolean {
+    return this.level >= 9 && dueMs > 0 && this.now.wallMs > dueMs + 1_000
+  }
+
+  joinsLastLine(schedule: TwinSchedule, due: TwinDue, reason: string, firstDueMs: number): boolean {
+    const { pending, afterRepeat, begun, lines } = schedule
+    const last = lines.at(-1)
+    if (this.level < 9 || last?.outcome !== 'skipped' || last.reason !== reason) return false
+    if (last.isManual || due.isManual || last.dueMs === 0 || last.dueMs >= (firstDueMs || due.dueMs))
+      return false
+    if (begun?.claim && begun.start.wallMs > last.endMs) return false
+    const open = [pending, afterRepeat, begun?.claim && begun.due]
+    if (open.some((each) => each && each.dueMs > last.dueMs && each.dueMs < due.dueMs)) return false
+    this.saw('skipped times were joined')
+    return true
+  }
+
   // ---- hosts of 0.10.0
+
+  /** The level is about to rise to 9. */
+  retireOldHosts(): void {
+    for (const schedule of this.schedules) {
+      const { name, pending, lastDueMs } = schedule
+      if (pending && this.oldUse(schedule, pending)) {
+        this.saw('a time was left to an old host')
+        this.skip(schedule, pending, 'oldHost')
+      }
+      for (const key of schedule.heldKeys ?? []) {
+        const cooldown = this.found(key, 'cooldown')
+        if (cooldown?.isOfRun) this.end(cooldown)
+      }
+      schedule.heldKeys = []
+      const used = [
+        ...this.claims.flatMap(({ names }) => names),
+        ...this.nameAttributes.map((each) => each.name),
+      ]
+      const times = used
+        .filter((key) => key.startsWith(`${name}@`))
+        .map((key) => Date.parse(key.split('@')[1]!))
+      schedule.oldTimes = [...new Set(times)]
+        .filter((ms) => ms > lastDueMs)
+        .sort()
+        .slice(-8)
+    }
+  }
+
+  isTimeKey(key: string): boolean {
+    const [name, time] = key.split('@')
+    const hasCron = this.scheduleOf(name)?.times.some(({ everyMs }) => everyMs === 0)
+    if (this.level < 9 || time === undefined || !hasCron) return false
+    this.saw('an old host was refused')
+    return true
+  }
 
   oldKey({ name }: TwinSchedule, due: TwinDue | undefined): string | undefined {
     return due && !due.isManual ? `${name}@${new Date(due.dueMs).toISOString()}` : undefined
   }
 
   oldUse(schedule: TwinSchedule, due: TwinDue): string | undefined {
-    const key = due.dueMs > 0 ? this.oldKey(schedule, due) : undefined
+    const key = due.dueMs > 0 && this.level < 9 ? this.oldKey(schedule, due) : undefined
     if (key === undefined) return undefined
     const [result, cooldown] = [this.found(key, 'storedResult'), this.found(key, 'cooldown')]
     if (result !== undefined) return result.data === '(unknown)' && cooldown ? 'held' : 'taken'
@@ -159,12 +224,12 @@ export class TwinScheduleRecords extends TwinOnce {
 
   override isSchedule(name: string): boolean {
     if (this.scheduleOf(name)) this.saw('work met a schedule')
-    return this.scheduleOf(name) !== undefined
+    return this.scheduleOf(name) !== undefined || this.isTimeKey(name)
   }
 
   override holdBackOldHost(key: string): void {
     const schedule = this.scheduleOf(key.split('@')[0])
-    if (schedule === undefined || this.keyHeldUntil(schedule, key) <= this.at) return
+    if (this.level >= 9 || schedule === undefined || this.keyHeldUntil(schedule, key) <= this.at) return
     if (this.holders(key).length > 0 || this.found(key, 'cooldown') || this.found(key, 'storedResult')) return
     this.saw('an old host waits')
     schedule.heldKeys = [...(schedule.heldKeys ?? []).filter((each) => each !== key), key]
@@ -188,6 +253,7 @@ export class TwinScheduleRecords extends TwinOnce {
     const { fingerprint, priority } = claim.options
     if (answer !== undefined || fingerprint === undefined || this.recordOf(claim.names[0]!, priority))
       return answer
+    if (this.level >= 9) return this.isTimeKey(claim.names[0]!) ? 'CONFLICT' : undefined
     const [name, time] = claim.names[0]!.split('@')
     const schedule = this.scheduleOf(name)
     if (schedule === undefined || time === undefined) return undefined

@@ -2,7 +2,9 @@
 import type {
   Acquire,
   AdvanceSchedules,
+  ForgetSchedule,
   Offer,
+  RunSchedule,
   ScheduleAdvance,
 } from '../../../src/machine/commands/command.js'
 import { isAllowed } from './twin-access.js'
@@ -21,10 +23,10 @@ export class TwinSchedules extends TwinScheduleEnds {
     return this.clock?.term === this.term
   }
 
-  advanceSchedules({ wallMs, schedules }: AdvanceSchedules): string {
+  advanceSchedules({ wallMs, doubtMs, schedules }: AdvanceSchedules): string {
     if (this.level < 8) return 'UNSUPPORTED'
     if (!this.knowsTime || wallMs !== this.clock!.wallMs)
-      this.clock = { wallMs, at: this.at, term: this.term }
+      this.clock = { wallMs, at: this.at, doubtMs, term: this.term }
     for (const advance of schedules) {
       const schedule = this.scheduleOf(advance.name)
       if (schedule === undefined) continue
@@ -53,17 +55,32 @@ export class TwinSchedules extends TwinScheduleEnds {
 
   makeDue(schedule: TwinSchedule, { dueMs, firstMissedMs, lastMissedMs, ...advance }: ScheduleAdvance): void {
     const times = advance.times.filter((key) => schedule.times.some((time) => time.key === key))
+    const { pending, afterRepeat } = schedule
+    if (this.level >= 9 && dueMs > 0 && pending?.dueMs === dueMs && !pending.isManual && times.length > 0) {
+      if (times.some((key) => !pending.times.includes(key))) this.saw('a new expression took a time')
+      pending.times = schedule.times
+        .map(({ key }) => key)
+        .filter((key) => [...times, ...pending.times].includes(key))
+    }
     if (times.length === 0 || dueMs <= schedule.lastDueMs || dueMs > this.now.wallMs) return
     const hasMissed = firstMissedMs > schedule.lastDueMs
-    const { pending } = schedule
     schedule.lastDueMs = dueMs
-    if (pending && this.isReplaced(schedule, times))
+    if ((pending || afterRepeat) && this.isReplaced(schedule, times))
       return this.skip(schedule, dueAt(dueMs, times), 'dropped', hasMissed ? firstMissedMs : 0)
-    if (pending) this.skip(schedule, pending, this.hasHost(schedule, pending) ? 'superseded' : 'noHost')
+    for (const older of [pending, afterRepeat])
+      if (older) this.skip(schedule, older, this.hasHost(schedule, older) ? 'superseded' : 'noHost')
     if (hasMissed)
       this.skip(schedule, dueAt(lastMissedMs, []), 'missed', firstMissedMs < lastMissedMs ? firstMissedMs : 0)
-    schedule.pending = dueAt(dueMs, times)
+    if (schedule.oldTimes?.includes(dueMs)) this.skip(schedule, dueAt(dueMs, times), 'oldHost')
+    else this.makePending(schedule, dueAt(dueMs, times))
     this.reviewKey(schedule)
+  }
+
+  makePending(schedule: TwinSchedule, due: TwinDue): void {
+    const running = !schedule.queues && this.isLate(due.dueMs) ? schedule.begun?.claim : undefined
+    const ttlMs = this.sessions.find(({ id }) => id === running?.session)?.ttlMs
+    schedule.pending = { ...due, awaitsUntilAt: ttlMs ? this.at + 2 * ttlMs : 0 }
+    schedule.afterRepeat = undefined
   }
 
   hasHost(schedule: TwinSchedule, { times }: TwinDue): boolean {
@@ -95,6 +112,7 @@ export class TwinSchedules extends TwinScheduleEnds {
       if (isSetBack) this.addReport(schedule, 'heldUp', 'clockSetBack', schedule.lastDueMs)
       else schedule.reports = schedule.reports.filter(({ reason }) => reason !== 'clockSetBack')
     } else if (pending) return this.pendingStep(schedule, pending) || this.yieldsToPeriod(schedule, pending)
+    else if (schedule.afterRepeat) this.makePending(schedule, schedule.afterRepeat)
     else if (schedule.begun?.claim || !schedule.times.some(({ key }) => key === 'every')) return false
     else if (period && this.msSince(period.start) < period.lengthMs) return false
     else schedule.pending = dueAt(0, ['every'])
@@ -118,6 +136,7 @@ export class TwinSchedules extends TwinScheduleEnds {
     else if (due.untilMs > 0 && !due.obstacle && wallMs >= due.untilMs)
       this.skip(schedule, due, this.hasHost(schedule, due) ? 'late' : 'noHost')
     else if (this.hasLeftoverFirst(schedule.name)) return false
+    else if (obstacle === 'running' && this.at < (due.awaitsUntilAt ?? 0)) return false
     else if (obstacle && obstacle !== 'oldHost' && !due.waits && !schedule.queues)
       this.skip(schedule, due, obstacle)
     else if (obstacle === (due.obstacle ?? '')) return false
@@ -139,10 +158,11 @@ export class TwinSchedules extends TwinScheduleEnds {
   }
 
   /** To be asked when no rule applies. */
-  isReady({ pending, name }: TwinSchedule): boolean {
+  isReady({ pending, name, begun }: TwinSchedule): boolean {
     return (
       pending !== undefined &&
       !pending.obstacle &&
+      !begun?.claim &&
       !this.hasLeftoverFirst(name) &&
       (pending.notBeforeAt ?? 0) <= this.at
     )
@@ -251,6 +271,7 @@ export class TwinSchedules extends TwinScheduleEnds {
   register(schedule: TwinSchedule, offer: Offer): void {
     const known = schedule.times.find(({ key }) => key === keyOfTime(offer))
     schedule.queues = offer.queues
+    this.shortenPeriod(schedule, offer.everyMs)
     if (known) return void Object.assign(known, { everyMs: offer.everyMs })
     const unhosted = schedule.times.findIndex(({ key }) => !this.hostedTimes(schedule).includes(key))
     if (schedule.times.length === 8) schedule.times.splice(unhosted, 1)
@@ -282,7 +303,8 @@ export class TwinSchedules extends TwinScheduleEnds {
     return `began ${claim.id} token ${claim.token} due ${cron ? due!.dueMs : 0}`
   }
 
-  operate(op: 'runSchedule' | 'forgetSchedule', name: string): string {
+  operate(command: RunSchedule | ForgetSchedule): string {
+    const { op, name } = command
     if (this.level < 8) return 'UNSUPPORTED'
     const schedule = this.scheduleOf(name)
     if (schedule === undefined) return 'NOT_HELD'
@@ -290,9 +312,9 @@ export class TwinSchedules extends TwinScheduleEnds {
     if (schedule.begun?.claim) return 'CONFLICT'
     const hosted = this.hostedTimes(schedule)
     if (op === 'forgetSchedule') {
-      const { atLeastMs, queues, activeAt, reserved, heldKeys } = schedule
+      const { atLeastMs, queues, activeAt, reserved, heldKeys, oldTimes } = schedule
       const times = schedule.times.filter(({ key }) => hosted.includes(key))
-      const kept = { name, times, atLeastMs, queues, activeAt, reserved, heldKeys }
+      const kept = { name, times, atLeastMs, queues, activeAt, reserved, heldKeys, oldTimes }
       if (hosted.length === 0) this.removeSchedule(schedule)
       else
         this.schedules[this.schedules.indexOf(schedule)] = { ...kept, lastDueMs: 0, lines: [], reports: [] }
@@ -301,12 +323,21 @@ export class TwinSchedules extends TwinScheduleEnds {
     }
     if (this.found(name, 'suspension')) return 'CONFLICT'
     if (!this.nextOffer(schedule, [])) return 'NOT_HELD'
-    if (schedule.pending && !this.isReplaced(schedule, schedule.pending.times)) return 'CONFLICT'
-    if (schedule.pending) this.skip(schedule, schedule.pending, 'dropped')
-    schedule.pending = {
-      ...dueAt(hosted.some((key) => key !== 'every') ? this.now.wallMs : 0, []),
-      isManual: true,
-    }
-    return 'done 1'
+    const waiting = [schedule.pending, schedule.afterRepeat].filter((due) => due !== undefined)
+    if (waiting.some(({ times }) => !this.isReplaced(schedule, times))) return 'CONFLICT'
+    const { wallMs } = this.now
+    const hasCron = hosted.some((key) => key !== 'every')
+    if (command.dueMs > (hasCron ? wallMs : 0)) return 'CONFLICT'
+    const isHeld =
+      !schedule.queues && !this.hasLeftoverFirst(name) && this.obstacle(schedule, true) === 'held'
+    if (this.level >= 9 && hasCron && isHeld) return 'CONFLICT'
+    for (const due of waiting) this.skip(schedule, due, 'dropped')
+    const last = schedule.lines.findLast(({ outcome }) => outcome !== 'skipped')
+    const isKnown = !last?.isOld || (last.reason !== 'givenBack' && schedule.begun?.token === last.token)
+    const failedMs = this.level >= 9 && last && isKnown && last.outcome !== 'succeeded' ? last.dueMs : 0
+    if (hasCron && failedMs > 0) this.saw('a failed time was run on request')
+    const dueMs = hasCron ? command.dueMs || failedMs || wallMs : 0
+    schedule.pending = { ...dueAt(dueMs, []), untilMs: dueMs && wallMs + HOUR_MS, isManual: true }
+    return this.level >= 9 ? `runDue ${dueMs}` : 'done 1'
   }
 }

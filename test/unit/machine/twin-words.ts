@@ -38,6 +38,8 @@ function replyInWords(reply: CommandReply): string {
       return `began ${reply.claim} token ${reply.token} due ${reply.dueMs}`
     case 'reported':
       return `reported ${reply.about} ${reply.reason} ${reply.dueMs}`
+    case 'runDue':
+      return `runDue ${reply.dueMs}`
     case 'queued':
     case 'askAgain':
       return `${reply.kind} ${reply.claim}`

@@ -82,6 +82,7 @@ export class Twin extends TwinSchedules {
         return 'accepted'
       case 'raiseFeatureLevel':
         if (command.level > this.level && this.hasWorkLeft()) this.saw('level rose with work left')
+        if (this.level < 9 && command.level >= 9) this.retireOldHosts()
         this.level = Math.max(this.level, command.level)
         return 'accepted'
       case 'registerDisk':
@@ -197,7 +198,7 @@ export class Twin extends TwinSchedules {
     // A run, and work on the name of a schedule, may be refused although the name is free.
     const isOffer = command.op === 'acquire' && command.offer !== undefined
     const isOfSchedule =
-      isOffer || (command.op === 'acquire' && command.work && this.scheduleOf(command.names[0]))
+      isOffer || (command.op === 'acquire' && command.work && this.isSchedule(command.names[0]!))
     const promise = isOfSchedule ? undefined : brokenPromise(command, answer, { ended, awaited }, this)
     if (promise !== undefined) this.broken(promise, { command, answer })
     return answer === 'LIMIT' && this.isBehind() ? 'BUSY' : answer
@@ -238,8 +239,7 @@ export class Twin extends TwinSchedules {
   answerTo(command: Exclude<Spoken, Cancel>): string {
     if (this.level < 4 && (command.op === 'acquireAny' || command.op === 'resize')) return 'UNSUPPORTED'
     if (command.op === 'finish' || command.op === 'settle') return this.recordOutcome(command)
-    if (command.op === 'runSchedule' || command.op === 'forgetSchedule')
-      return this.operate(command.op, command.name)
+    if (command.op === 'runSchedule' || command.op === 'forgetSchedule') return this.operate(command)
     if ('name' in command) {
       this.clearNames([command.name])
       this.grantOwn()

@@ -442,6 +442,76 @@ func (ClaimRole) EnumDescriptor() ([]byte, []int) {
 	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{6}
 }
 
+type ScheduleCondition int32
+
+const (
+	ScheduleCondition_SCHEDULE_CONDITION_UNSPECIFIED    ScheduleCondition = 0
+	ScheduleCondition_SCHEDULE_CONDITION_CLOCK_SET_BACK ScheduleCondition = 1
+	ScheduleCondition_SCHEDULE_CONDITION_PAUSED         ScheduleCondition = 2
+	ScheduleCondition_SCHEDULE_CONDITION_HANGING        ScheduleCondition = 3
+	ScheduleCondition_SCHEDULE_CONDITION_RUNNING        ScheduleCondition = 4
+	ScheduleCondition_SCHEDULE_CONDITION_OVERDUE        ScheduleCondition = 5
+	ScheduleCondition_SCHEDULE_CONDITION_FAILED         ScheduleCondition = 6
+	ScheduleCondition_SCHEDULE_CONDITION_NO_HOST        ScheduleCondition = 7
+	ScheduleCondition_SCHEDULE_CONDITION_DUE            ScheduleCondition = 8
+	ScheduleCondition_SCHEDULE_CONDITION_OK             ScheduleCondition = 9
+)
+
+// Enum value maps for ScheduleCondition.
+var (
+	ScheduleCondition_name = map[int32]string{
+		0: "SCHEDULE_CONDITION_UNSPECIFIED",
+		1: "SCHEDULE_CONDITION_CLOCK_SET_BACK",
+		2: "SCHEDULE_CONDITION_PAUSED",
+		3: "SCHEDULE_CONDITION_HANGING",
+		4: "SCHEDULE_CONDITION_RUNNING",
+		5: "SCHEDULE_CONDITION_OVERDUE",
+		6: "SCHEDULE_CONDITION_FAILED",
+		7: "SCHEDULE_CONDITION_NO_HOST",
+		8: "SCHEDULE_CONDITION_DUE",
+		9: "SCHEDULE_CONDITION_OK",
+	}
+	ScheduleCondition_value = map[string]int32{
+		"SCHEDULE_CONDITION_UNSPECIFIED":    0,
+		"SCHEDULE_CONDITION_CLOCK_SET_BACK": 1,
+		"SCHEDULE_CONDITION_PAUSED":         2,
+		"SCHEDULE_CONDITION_HANGING":        3,
+		"SCHEDULE_CONDITION_RUNNING":        4,
+		"SCHEDULE_CONDITION_OVERDUE":        5,
+		"SCHEDULE_CONDITION_FAILED":         6,
+		"SCHEDULE_CONDITION_NO_HOST":        7,
+		"SCHEDULE_CONDITION_DUE":            8,
+		"SCHEDULE_CONDITION_OK":             9,
+	}
+)
+
+func (x ScheduleCondition) Enum() *ScheduleCondition {
+	p := new(ScheduleCondition)
+	*p = x
+	return p
+}
+
+func (x ScheduleCondition) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (ScheduleCondition) Descriptor() protoreflect.EnumDescriptor {
+	return file_lockkeeper__wire_proto_enumTypes[7].Descriptor()
+}
+
+func (ScheduleCondition) Type() protoreflect.EnumType {
+	return &file_lockkeeper__wire_proto_enumTypes[7]
+}
+
+func (x ScheduleCondition) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use ScheduleCondition.Descriptor instead.
+func (ScheduleCondition) EnumDescriptor() ([]byte, []int) {
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{7}
+}
+
 type RunOutcome int32
 
 const (
@@ -481,11 +551,11 @@ func (x RunOutcome) String() string {
 }
 
 func (RunOutcome) Descriptor() protoreflect.EnumDescriptor {
-	return file_lockkeeper__wire_proto_enumTypes[7].Descriptor()
+	return file_lockkeeper__wire_proto_enumTypes[8].Descriptor()
 }
 
 func (RunOutcome) Type() protoreflect.EnumType {
-	return &file_lockkeeper__wire_proto_enumTypes[7]
+	return &file_lockkeeper__wire_proto_enumTypes[8]
 }
 
 func (x RunOutcome) Number() protoreflect.EnumNumber {
@@ -494,7 +564,7 @@ func (x RunOutcome) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use RunOutcome.Descriptor instead.
 func (RunOutcome) EnumDescriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{7}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{8}
 }
 
 type InterventionKind int32
@@ -539,11 +609,11 @@ func (x InterventionKind) String() string {
 }
 
 func (InterventionKind) Descriptor() protoreflect.EnumDescriptor {
-	return file_lockkeeper__wire_proto_enumTypes[8].Descriptor()
+	return file_lockkeeper__wire_proto_enumTypes[9].Descriptor()
 }
 
 func (InterventionKind) Type() protoreflect.EnumType {
-	return &file_lockkeeper__wire_proto_enumTypes[8]
+	return &file_lockkeeper__wire_proto_enumTypes[9]
 }
 
 func (x InterventionKind) Number() protoreflect.EnumNumber {
@@ -552,7 +622,7 @@ func (x InterventionKind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use InterventionKind.Descriptor instead.
 func (InterventionKind) EnumDescriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{8}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{9}
 }
 
 type ChangeKind int32
@@ -594,11 +664,11 @@ func (x ChangeKind) String() string {
 }
 
 func (ChangeKind) Descriptor() protoreflect.EnumDescriptor {
-	return file_lockkeeper__wire_proto_enumTypes[9].Descriptor()
+	return file_lockkeeper__wire_proto_enumTypes[10].Descriptor()
 }
 
 func (ChangeKind) Type() protoreflect.EnumType {
-	return &file_lockkeeper__wire_proto_enumTypes[9]
+	return &file_lockkeeper__wire_proto_enumTypes[10]
 }
 
 func (x ChangeKind) Number() protoreflect.EnumNumber {
@@ -607,7 +677,7 @@ func (x ChangeKind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use ChangeKind.Descriptor instead.
 func (ChangeKind) EnumDescriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{9}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{10}
 }
 
 type LeaveReason int32
@@ -661,11 +731,11 @@ func (x LeaveReason) String() string {
 }
 
 func (LeaveReason) Descriptor() protoreflect.EnumDescriptor {
-	return file_lockkeeper__wire_proto_enumTypes[10].Descriptor()
+	return file_lockkeeper__wire_proto_enumTypes[11].Descriptor()
 }
 
 func (LeaveReason) Type() protoreflect.EnumType {
-	return &file_lockkeeper__wire_proto_enumTypes[10]
+	return &file_lockkeeper__wire_proto_enumTypes[11]
 }
 
 func (x LeaveReason) Number() protoreflect.EnumNumber {
@@ -674,7 +744,7 @@ func (x LeaveReason) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use LeaveReason.Descriptor instead.
 func (LeaveReason) EnumDescriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{10}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{11}
 }
 
 type NodeRole int32
@@ -716,11 +786,11 @@ func (x NodeRole) String() string {
 }
 
 func (NodeRole) Descriptor() protoreflect.EnumDescriptor {
-	return file_lockkeeper__wire_proto_enumTypes[11].Descriptor()
+	return file_lockkeeper__wire_proto_enumTypes[12].Descriptor()
 }
 
 func (NodeRole) Type() protoreflect.EnumType {
-	return &file_lockkeeper__wire_proto_enumTypes[11]
+	return &file_lockkeeper__wire_proto_enumTypes[12]
 }
 
 func (x NodeRole) Number() protoreflect.EnumNumber {
@@ -729,7 +799,7 @@ func (x NodeRole) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use NodeRole.Descriptor instead.
 func (NodeRole) EnumDescriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{11}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{12}
 }
 
 type ResourceKind int32
@@ -765,11 +835,11 @@ func (x ResourceKind) String() string {
 }
 
 func (ResourceKind) Descriptor() protoreflect.EnumDescriptor {
-	return file_lockkeeper__wire_proto_enumTypes[12].Descriptor()
+	return file_lockkeeper__wire_proto_enumTypes[13].Descriptor()
 }
 
 func (ResourceKind) Type() protoreflect.EnumType {
-	return &file_lockkeeper__wire_proto_enumTypes[12]
+	return &file_lockkeeper__wire_proto_enumTypes[13]
 }
 
 func (x ResourceKind) Number() protoreflect.EnumNumber {
@@ -778,7 +848,7 @@ func (x ResourceKind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use ResourceKind.Descriptor instead.
 func (ResourceKind) EnumDescriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{12}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{13}
 }
 
 type SessionCredentials struct {
@@ -3187,6 +3257,7 @@ type RunScheduleRequest struct {
 	Slot          uint32                 `protobuf:"varint,2,opt,name=slot,proto3" json:"slot,omitempty"`
 	Seq           uint64                 `protobuf:"varint,3,opt,name=seq,proto3" json:"seq,omitempty"`
 	Name          string                 `protobuf:"bytes,4,opt,name=name,proto3" json:"name,omitempty"`
+	Earlier       *EarlierRun            `protobuf:"bytes,5,opt,name=earlier,proto3,oneof" json:"earlier,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3249,15 +3320,75 @@ func (x *RunScheduleRequest) GetName() string {
 	return ""
 }
 
+func (x *RunScheduleRequest) GetEarlier() *EarlierRun {
+	if x != nil {
+		return x.Earlier
+	}
+	return nil
+}
+
+type EarlierRun struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	DueMs         uint64                 `protobuf:"varint,2,opt,name=due_ms,json=dueMs,proto3" json:"due_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *EarlierRun) Reset() {
+	*x = EarlierRun{}
+	mi := &file_lockkeeper__wire_proto_msgTypes[37]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *EarlierRun) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*EarlierRun) ProtoMessage() {}
+
+func (x *EarlierRun) ProtoReflect() protoreflect.Message {
+	mi := &file_lockkeeper__wire_proto_msgTypes[37]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use EarlierRun.ProtoReflect.Descriptor instead.
+func (*EarlierRun) Descriptor() ([]byte, []int) {
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{37}
+}
+
+func (x *EarlierRun) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *EarlierRun) GetDueMs() uint64 {
+	if x != nil {
+		return x.DueMs
+	}
+	return 0
+}
+
 type RunScheduleResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
+	DueMs         uint64                 `protobuf:"varint,1,opt,name=due_ms,json=dueMs,proto3" json:"due_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *RunScheduleResponse) Reset() {
 	*x = RunScheduleResponse{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[37]
+	mi := &file_lockkeeper__wire_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3269,7 +3400,7 @@ func (x *RunScheduleResponse) String() string {
 func (*RunScheduleResponse) ProtoMessage() {}
 
 func (x *RunScheduleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[37]
+	mi := &file_lockkeeper__wire_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3282,7 +3413,14 @@ func (x *RunScheduleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunScheduleResponse.ProtoReflect.Descriptor instead.
 func (*RunScheduleResponse) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{37}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{38}
+}
+
+func (x *RunScheduleResponse) GetDueMs() uint64 {
+	if x != nil {
+		return x.DueMs
+	}
+	return 0
 }
 
 type ForgetScheduleRequest struct {
@@ -3297,7 +3435,7 @@ type ForgetScheduleRequest struct {
 
 func (x *ForgetScheduleRequest) Reset() {
 	*x = ForgetScheduleRequest{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[38]
+	mi := &file_lockkeeper__wire_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3309,7 +3447,7 @@ func (x *ForgetScheduleRequest) String() string {
 func (*ForgetScheduleRequest) ProtoMessage() {}
 
 func (x *ForgetScheduleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[38]
+	mi := &file_lockkeeper__wire_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3322,7 +3460,7 @@ func (x *ForgetScheduleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForgetScheduleRequest.ProtoReflect.Descriptor instead.
 func (*ForgetScheduleRequest) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{38}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *ForgetScheduleRequest) GetSession() *SessionCredentials {
@@ -3362,7 +3500,7 @@ type ForgetScheduleResponse struct {
 
 func (x *ForgetScheduleResponse) Reset() {
 	*x = ForgetScheduleResponse{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[39]
+	mi := &file_lockkeeper__wire_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3374,7 +3512,7 @@ func (x *ForgetScheduleResponse) String() string {
 func (*ForgetScheduleResponse) ProtoMessage() {}
 
 func (x *ForgetScheduleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[39]
+	mi := &file_lockkeeper__wire_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3387,7 +3525,7 @@ func (x *ForgetScheduleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForgetScheduleResponse.ProtoReflect.Descriptor instead.
 func (*ForgetScheduleResponse) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{39}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *ForgetScheduleResponse) GetHostCount() uint32 {
@@ -3407,7 +3545,7 @@ type AttachRequest struct {
 
 func (x *AttachRequest) Reset() {
 	*x = AttachRequest{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[40]
+	mi := &file_lockkeeper__wire_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3419,7 +3557,7 @@ func (x *AttachRequest) String() string {
 func (*AttachRequest) ProtoMessage() {}
 
 func (x *AttachRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[40]
+	mi := &file_lockkeeper__wire_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3432,7 +3570,7 @@ func (x *AttachRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachRequest.ProtoReflect.Descriptor instead.
 func (*AttachRequest) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{40}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *AttachRequest) GetHello() *ClientHello {
@@ -3462,7 +3600,7 @@ type ClientHello struct {
 
 func (x *ClientHello) Reset() {
 	*x = ClientHello{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[41]
+	mi := &file_lockkeeper__wire_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3474,7 +3612,7 @@ func (x *ClientHello) String() string {
 func (*ClientHello) ProtoMessage() {}
 
 func (x *ClientHello) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[41]
+	mi := &file_lockkeeper__wire_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3487,7 +3625,7 @@ func (x *ClientHello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClientHello.ProtoReflect.Descriptor instead.
 func (*ClientHello) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{41}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *ClientHello) GetSession() *SessionCredentials {
@@ -3555,7 +3693,7 @@ type NumberedRequest struct {
 
 func (x *NumberedRequest) Reset() {
 	*x = NumberedRequest{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[42]
+	mi := &file_lockkeeper__wire_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3567,7 +3705,7 @@ func (x *NumberedRequest) String() string {
 func (*NumberedRequest) ProtoMessage() {}
 
 func (x *NumberedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[42]
+	mi := &file_lockkeeper__wire_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3580,7 +3718,7 @@ func (x *NumberedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NumberedRequest.ProtoReflect.Descriptor instead.
 func (*NumberedRequest) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{42}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *NumberedRequest) GetSlot() uint32 {
@@ -3876,7 +4014,7 @@ type AttachResponse struct {
 
 func (x *AttachResponse) Reset() {
 	*x = AttachResponse{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[43]
+	mi := &file_lockkeeper__wire_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3888,7 +4026,7 @@ func (x *AttachResponse) String() string {
 func (*AttachResponse) ProtoMessage() {}
 
 func (x *AttachResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[43]
+	mi := &file_lockkeeper__wire_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3901,7 +4039,7 @@ func (x *AttachResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachResponse.ProtoReflect.Descriptor instead.
 func (*AttachResponse) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{43}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *AttachResponse) GetWelcome() *Welcome {
@@ -3952,7 +4090,7 @@ type Welcome struct {
 
 func (x *Welcome) Reset() {
 	*x = Welcome{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[44]
+	mi := &file_lockkeeper__wire_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3964,7 +4102,7 @@ func (x *Welcome) String() string {
 func (*Welcome) ProtoMessage() {}
 
 func (x *Welcome) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[44]
+	mi := &file_lockkeeper__wire_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3977,7 +4115,7 @@ func (x *Welcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Welcome.ProtoReflect.Descriptor instead.
 func (*Welcome) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{44}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Welcome) GetSession() *SessionCredentials {
@@ -4046,7 +4184,7 @@ type NumberedReply struct {
 
 func (x *NumberedReply) Reset() {
 	*x = NumberedReply{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[45]
+	mi := &file_lockkeeper__wire_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4058,7 +4196,7 @@ func (x *NumberedReply) String() string {
 func (*NumberedReply) ProtoMessage() {}
 
 func (x *NumberedReply) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[45]
+	mi := &file_lockkeeper__wire_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4071,7 +4209,7 @@ func (x *NumberedReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NumberedReply.ProtoReflect.Descriptor instead.
 func (*NumberedReply) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{45}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *NumberedReply) GetSlot() uint32 {
@@ -4378,7 +4516,7 @@ type SessionEnded struct {
 
 func (x *SessionEnded) Reset() {
 	*x = SessionEnded{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[46]
+	mi := &file_lockkeeper__wire_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4390,7 +4528,7 @@ func (x *SessionEnded) String() string {
 func (*SessionEnded) ProtoMessage() {}
 
 func (x *SessionEnded) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[46]
+	mi := &file_lockkeeper__wire_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4403,7 +4541,7 @@ func (x *SessionEnded) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SessionEnded.ProtoReflect.Descriptor instead.
 func (*SessionEnded) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{46}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *SessionEnded) GetReason() SessionEndReason {
@@ -4427,7 +4565,7 @@ type Refusal struct {
 
 func (x *Refusal) Reset() {
 	*x = Refusal{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[47]
+	mi := &file_lockkeeper__wire_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4439,7 +4577,7 @@ func (x *Refusal) String() string {
 func (*Refusal) ProtoMessage() {}
 
 func (x *Refusal) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[47]
+	mi := &file_lockkeeper__wire_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4452,7 +4590,7 @@ func (x *Refusal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refusal.ProtoReflect.Descriptor instead.
 func (*Refusal) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{47}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Refusal) GetCode() RefusalCode {
@@ -4507,7 +4645,7 @@ type GetNameRequest struct {
 
 func (x *GetNameRequest) Reset() {
 	*x = GetNameRequest{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[48]
+	mi := &file_lockkeeper__wire_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4519,7 +4657,7 @@ func (x *GetNameRequest) String() string {
 func (*GetNameRequest) ProtoMessage() {}
 
 func (x *GetNameRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[48]
+	mi := &file_lockkeeper__wire_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4532,7 +4670,7 @@ func (x *GetNameRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetNameRequest.ProtoReflect.Descriptor instead.
 func (*GetNameRequest) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{48}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *GetNameRequest) GetName() string {
@@ -4559,7 +4697,7 @@ type GetNameResponse struct {
 
 func (x *GetNameResponse) Reset() {
 	*x = GetNameResponse{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[49]
+	mi := &file_lockkeeper__wire_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4571,7 +4709,7 @@ func (x *GetNameResponse) String() string {
 func (*GetNameResponse) ProtoMessage() {}
 
 func (x *GetNameResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[49]
+	mi := &file_lockkeeper__wire_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4584,7 +4722,7 @@ func (x *GetNameResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetNameResponse.ProtoReflect.Descriptor instead.
 func (*GetNameResponse) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{49}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *GetNameResponse) GetName() *NameState {
@@ -4612,7 +4750,7 @@ type ListNamesRequest struct {
 
 func (x *ListNamesRequest) Reset() {
 	*x = ListNamesRequest{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[50]
+	mi := &file_lockkeeper__wire_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4624,7 +4762,7 @@ func (x *ListNamesRequest) String() string {
 func (*ListNamesRequest) ProtoMessage() {}
 
 func (x *ListNamesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[50]
+	mi := &file_lockkeeper__wire_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4637,7 +4775,7 @@ func (x *ListNamesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListNamesRequest.ProtoReflect.Descriptor instead.
 func (*ListNamesRequest) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{50}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *ListNamesRequest) GetPrefix() string {
@@ -4672,7 +4810,7 @@ type ListNamesResponse struct {
 
 func (x *ListNamesResponse) Reset() {
 	*x = ListNamesResponse{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[51]
+	mi := &file_lockkeeper__wire_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4684,7 +4822,7 @@ func (x *ListNamesResponse) String() string {
 func (*ListNamesResponse) ProtoMessage() {}
 
 func (x *ListNamesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[51]
+	mi := &file_lockkeeper__wire_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4697,7 +4835,7 @@ func (x *ListNamesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListNamesResponse.ProtoReflect.Descriptor instead.
 func (*ListNamesResponse) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{51}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *ListNamesResponse) GetNames() []*NameState {
@@ -4733,7 +4871,7 @@ type ListClaimsRequest struct {
 
 func (x *ListClaimsRequest) Reset() {
 	*x = ListClaimsRequest{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[52]
+	mi := &file_lockkeeper__wire_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4745,7 +4883,7 @@ func (x *ListClaimsRequest) String() string {
 func (*ListClaimsRequest) ProtoMessage() {}
 
 func (x *ListClaimsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[52]
+	mi := &file_lockkeeper__wire_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4758,7 +4896,7 @@ func (x *ListClaimsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListClaimsRequest.ProtoReflect.Descriptor instead.
 func (*ListClaimsRequest) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{52}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *ListClaimsRequest) GetName() string {
@@ -4799,7 +4937,7 @@ type ListClaimsResponse struct {
 
 func (x *ListClaimsResponse) Reset() {
 	*x = ListClaimsResponse{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[53]
+	mi := &file_lockkeeper__wire_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4811,7 +4949,7 @@ func (x *ListClaimsResponse) String() string {
 func (*ListClaimsResponse) ProtoMessage() {}
 
 func (x *ListClaimsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[53]
+	mi := &file_lockkeeper__wire_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4824,7 +4962,7 @@ func (x *ListClaimsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListClaimsResponse.ProtoReflect.Descriptor instead.
 func (*ListClaimsResponse) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{53}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *ListClaimsResponse) GetClaims() []*ClaimState {
@@ -4859,13 +4997,16 @@ type ScheduleState struct {
 	Overdue       bool                   `protobuf:"varint,14,opt,name=overdue,proto3" json:"overdue,omitempty"`
 	Obstacle      string                 `protobuf:"bytes,15,opt,name=obstacle,proto3" json:"obstacle,omitempty"`
 	NowMs         uint64                 `protobuf:"varint,16,opt,name=now_ms,json=nowMs,proto3" json:"now_ms,omitempty"`
+	Condition     ScheduleCondition      `protobuf:"varint,17,opt,name=condition,proto3,enum=lockkeeper.wire.ScheduleCondition" json:"condition,omitempty"`
+	PausedBy      string                 `protobuf:"bytes,18,opt,name=paused_by,json=pausedBy,proto3" json:"paused_by,omitempty"`
+	PauseNote     string                 `protobuf:"bytes,19,opt,name=pause_note,json=pauseNote,proto3" json:"pause_note,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ScheduleState) Reset() {
 	*x = ScheduleState{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[54]
+	mi := &file_lockkeeper__wire_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4877,7 +5018,7 @@ func (x *ScheduleState) String() string {
 func (*ScheduleState) ProtoMessage() {}
 
 func (x *ScheduleState) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[54]
+	mi := &file_lockkeeper__wire_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4890,7 +5031,7 @@ func (x *ScheduleState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleState.ProtoReflect.Descriptor instead.
 func (*ScheduleState) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{54}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *ScheduleState) GetName() string {
@@ -5005,19 +5146,41 @@ func (x *ScheduleState) GetNowMs() uint64 {
 	return 0
 }
 
+func (x *ScheduleState) GetCondition() ScheduleCondition {
+	if x != nil {
+		return x.Condition
+	}
+	return ScheduleCondition_SCHEDULE_CONDITION_UNSPECIFIED
+}
+
+func (x *ScheduleState) GetPausedBy() string {
+	if x != nil {
+		return x.PausedBy
+	}
+	return ""
+}
+
+func (x *ScheduleState) GetPauseNote() string {
+	if x != nil {
+		return x.PauseNote
+	}
+	return ""
+}
+
 type ScheduleTime struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Cron          string                 `protobuf:"bytes,1,opt,name=cron,proto3" json:"cron,omitempty"`
 	TimeZone      string                 `protobuf:"bytes,2,opt,name=time_zone,json=timeZone,proto3" json:"time_zone,omitempty"`
 	EveryMs       uint64                 `protobuf:"varint,3,opt,name=every_ms,json=everyMs,proto3" json:"every_ms,omitempty"`
 	HasHost       bool                   `protobuf:"varint,4,opt,name=has_host,json=hasHost,proto3" json:"has_host,omitempty"`
+	Problem       string                 `protobuf:"bytes,5,opt,name=problem,proto3" json:"problem,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ScheduleTime) Reset() {
 	*x = ScheduleTime{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[55]
+	mi := &file_lockkeeper__wire_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5029,7 +5192,7 @@ func (x *ScheduleTime) String() string {
 func (*ScheduleTime) ProtoMessage() {}
 
 func (x *ScheduleTime) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[55]
+	mi := &file_lockkeeper__wire_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5042,7 +5205,7 @@ func (x *ScheduleTime) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleTime.ProtoReflect.Descriptor instead.
 func (*ScheduleTime) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{55}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *ScheduleTime) GetCron() string {
@@ -5073,6 +5236,13 @@ func (x *ScheduleTime) GetHasHost() bool {
 	return false
 }
 
+func (x *ScheduleTime) GetProblem() string {
+	if x != nil {
+		return x.Problem
+	}
+	return ""
+}
+
 type ScheduleRun struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Outcome       RunOutcome             `protobuf:"varint,1,opt,name=outcome,proto3,enum=lockkeeper.wire.RunOutcome" json:"outcome,omitempty"`
@@ -5092,7 +5262,7 @@ type ScheduleRun struct {
 
 func (x *ScheduleRun) Reset() {
 	*x = ScheduleRun{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[56]
+	mi := &file_lockkeeper__wire_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5104,7 +5274,7 @@ func (x *ScheduleRun) String() string {
 func (*ScheduleRun) ProtoMessage() {}
 
 func (x *ScheduleRun) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[56]
+	mi := &file_lockkeeper__wire_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5117,7 +5287,7 @@ func (x *ScheduleRun) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleRun.ProtoReflect.Descriptor instead.
 func (*ScheduleRun) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{56}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *ScheduleRun) GetOutcome() RunOutcome {
@@ -5208,7 +5378,7 @@ type ResultUsage struct {
 
 func (x *ResultUsage) Reset() {
 	*x = ResultUsage{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[57]
+	mi := &file_lockkeeper__wire_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5220,7 +5390,7 @@ func (x *ResultUsage) String() string {
 func (*ResultUsage) ProtoMessage() {}
 
 func (x *ResultUsage) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[57]
+	mi := &file_lockkeeper__wire_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5233,7 +5403,7 @@ func (x *ResultUsage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResultUsage.ProtoReflect.Descriptor instead.
 func (*ResultUsage) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{57}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *ResultUsage) GetCount() uint32 {
@@ -5283,7 +5453,7 @@ type NameState struct {
 
 func (x *NameState) Reset() {
 	*x = NameState{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[58]
+	mi := &file_lockkeeper__wire_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5295,7 +5465,7 @@ func (x *NameState) String() string {
 func (*NameState) ProtoMessage() {}
 
 func (x *NameState) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[58]
+	mi := &file_lockkeeper__wire_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5308,7 +5478,7 @@ func (x *NameState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NameState.ProtoReflect.Descriptor instead.
 func (*NameState) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{58}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *NameState) GetName() string {
@@ -5448,7 +5618,7 @@ type WaitReason struct {
 
 func (x *WaitReason) Reset() {
 	*x = WaitReason{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[59]
+	mi := &file_lockkeeper__wire_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5460,7 +5630,7 @@ func (x *WaitReason) String() string {
 func (*WaitReason) ProtoMessage() {}
 
 func (x *WaitReason) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[59]
+	mi := &file_lockkeeper__wire_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5473,7 +5643,7 @@ func (x *WaitReason) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WaitReason.ProtoReflect.Descriptor instead.
 func (*WaitReason) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{59}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *WaitReason) GetName() string {
@@ -5523,7 +5693,7 @@ type ClaimState struct {
 
 func (x *ClaimState) Reset() {
 	*x = ClaimState{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[60]
+	mi := &file_lockkeeper__wire_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5535,7 +5705,7 @@ func (x *ClaimState) String() string {
 func (*ClaimState) ProtoMessage() {}
 
 func (x *ClaimState) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[60]
+	mi := &file_lockkeeper__wire_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5548,7 +5718,7 @@ func (x *ClaimState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClaimState.ProtoReflect.Descriptor instead.
 func (*ClaimState) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{60}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *ClaimState) GetId() uint64 {
@@ -5687,7 +5857,7 @@ type NameSuspension struct {
 
 func (x *NameSuspension) Reset() {
 	*x = NameSuspension{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[61]
+	mi := &file_lockkeeper__wire_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5699,7 +5869,7 @@ func (x *NameSuspension) String() string {
 func (*NameSuspension) ProtoMessage() {}
 
 func (x *NameSuspension) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[61]
+	mi := &file_lockkeeper__wire_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5712,7 +5882,7 @@ func (x *NameSuspension) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NameSuspension.ProtoReflect.Descriptor instead.
 func (*NameSuspension) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{61}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *NameSuspension) GetLeftMs() uint64 {
@@ -5742,7 +5912,7 @@ type NameIntervention struct {
 
 func (x *NameIntervention) Reset() {
 	*x = NameIntervention{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[62]
+	mi := &file_lockkeeper__wire_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5754,7 +5924,7 @@ func (x *NameIntervention) String() string {
 func (*NameIntervention) ProtoMessage() {}
 
 func (x *NameIntervention) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[62]
+	mi := &file_lockkeeper__wire_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5767,7 +5937,7 @@ func (x *NameIntervention) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NameIntervention.ProtoReflect.Descriptor instead.
 func (*NameIntervention) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{62}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *NameIntervention) GetKind() InterventionKind {
@@ -5820,7 +5990,7 @@ type NameUsage struct {
 
 func (x *NameUsage) Reset() {
 	*x = NameUsage{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[63]
+	mi := &file_lockkeeper__wire_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5832,7 +6002,7 @@ func (x *NameUsage) String() string {
 func (*NameUsage) ProtoMessage() {}
 
 func (x *NameUsage) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[63]
+	mi := &file_lockkeeper__wire_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5845,7 +6015,7 @@ func (x *NameUsage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NameUsage.ProtoReflect.Descriptor instead.
 func (*NameUsage) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{63}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *NameUsage) GetGrants() uint64 {
@@ -5907,7 +6077,7 @@ type WatchRequest struct {
 
 func (x *WatchRequest) Reset() {
 	*x = WatchRequest{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[64]
+	mi := &file_lockkeeper__wire_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5919,7 +6089,7 @@ func (x *WatchRequest) String() string {
 func (*WatchRequest) ProtoMessage() {}
 
 func (x *WatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[64]
+	mi := &file_lockkeeper__wire_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5932,7 +6102,7 @@ func (x *WatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
 func (*WatchRequest) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{64}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *WatchRequest) GetName() string {
@@ -5960,7 +6130,7 @@ type WatchResponse struct {
 
 func (x *WatchResponse) Reset() {
 	*x = WatchResponse{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[65]
+	mi := &file_lockkeeper__wire_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5972,7 +6142,7 @@ func (x *WatchResponse) String() string {
 func (*WatchResponse) ProtoMessage() {}
 
 func (x *WatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[65]
+	mi := &file_lockkeeper__wire_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5985,7 +6155,7 @@ func (x *WatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchResponse.ProtoReflect.Descriptor instead.
 func (*WatchResponse) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{65}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *WatchResponse) GetState() *NameState {
@@ -6021,7 +6191,7 @@ type ClaimChange struct {
 
 func (x *ClaimChange) Reset() {
 	*x = ClaimChange{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[66]
+	mi := &file_lockkeeper__wire_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6033,7 +6203,7 @@ func (x *ClaimChange) String() string {
 func (*ClaimChange) ProtoMessage() {}
 
 func (x *ClaimChange) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[66]
+	mi := &file_lockkeeper__wire_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6046,7 +6216,7 @@ func (x *ClaimChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClaimChange.ProtoReflect.Descriptor instead.
 func (*ClaimChange) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{66}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *ClaimChange) GetRevision() uint64 {
@@ -6088,7 +6258,7 @@ type Topology struct {
 
 func (x *Topology) Reset() {
 	*x = Topology{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[67]
+	mi := &file_lockkeeper__wire_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6100,7 +6270,7 @@ func (x *Topology) String() string {
 func (*Topology) ProtoMessage() {}
 
 func (x *Topology) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[67]
+	mi := &file_lockkeeper__wire_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6113,7 +6283,7 @@ func (x *Topology) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Topology.ProtoReflect.Descriptor instead.
 func (*Topology) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{67}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *Topology) GetLeaderId() uint32 {
@@ -6149,7 +6319,7 @@ type TopologyMember struct {
 
 func (x *TopologyMember) Reset() {
 	*x = TopologyMember{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[68]
+	mi := &file_lockkeeper__wire_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6161,7 +6331,7 @@ func (x *TopologyMember) String() string {
 func (*TopologyMember) ProtoMessage() {}
 
 func (x *TopologyMember) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[68]
+	mi := &file_lockkeeper__wire_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6174,7 +6344,7 @@ func (x *TopologyMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TopologyMember.ProtoReflect.Descriptor instead.
 func (*TopologyMember) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{68}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *TopologyMember) GetId() uint32 {
@@ -6213,7 +6383,7 @@ type GetStatusRequest struct {
 
 func (x *GetStatusRequest) Reset() {
 	*x = GetStatusRequest{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[69]
+	mi := &file_lockkeeper__wire_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6225,7 +6395,7 @@ func (x *GetStatusRequest) String() string {
 func (*GetStatusRequest) ProtoMessage() {}
 
 func (x *GetStatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[69]
+	mi := &file_lockkeeper__wire_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6238,7 +6408,7 @@ func (x *GetStatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetStatusRequest.ProtoReflect.Descriptor instead.
 func (*GetStatusRequest) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{69}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{70}
 }
 
 type GetStatusResponse struct {
@@ -6265,13 +6435,14 @@ type GetStatusResponse struct {
 	LeaderPriority       *uint32                `protobuf:"varint,20,opt,name=leader_priority,json=leaderPriority,proto3,oneof" json:"leader_priority,omitempty"`
 	SlowWriteMs          *uint64                `protobuf:"varint,22,opt,name=slow_write_ms,json=slowWriteMs,proto3,oneof" json:"slow_write_ms,omitempty"`
 	ClockAheadMs         *int64                 `protobuf:"zigzag64,23,opt,name=clock_ahead_ms,json=clockAheadMs,proto3,oneof" json:"clock_ahead_ms,omitempty"`
+	ZoneData             *string                `protobuf:"bytes,24,opt,name=zone_data,json=zoneData,proto3,oneof" json:"zone_data,omitempty"`
 	unknownFields        protoimpl.UnknownFields
 	sizeCache            protoimpl.SizeCache
 }
 
 func (x *GetStatusResponse) Reset() {
 	*x = GetStatusResponse{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[70]
+	mi := &file_lockkeeper__wire_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6283,7 +6454,7 @@ func (x *GetStatusResponse) String() string {
 func (*GetStatusResponse) ProtoMessage() {}
 
 func (x *GetStatusResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[70]
+	mi := &file_lockkeeper__wire_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6296,7 +6467,7 @@ func (x *GetStatusResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetStatusResponse.ProtoReflect.Descriptor instead.
 func (*GetStatusResponse) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{70}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *GetStatusResponse) GetClusterId() string {
@@ -6453,6 +6624,13 @@ func (x *GetStatusResponse) GetClockAheadMs() int64 {
 	return 0
 }
 
+func (x *GetStatusResponse) GetZoneData() string {
+	if x != nil && x.ZoneData != nil {
+		return *x.ZoneData
+	}
+	return ""
+}
+
 type ResourceReserve struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Resource      ResourceKind           `protobuf:"varint,1,opt,name=resource,proto3,enum=lockkeeper.wire.ResourceKind" json:"resource,omitempty"`
@@ -6464,7 +6642,7 @@ type ResourceReserve struct {
 
 func (x *ResourceReserve) Reset() {
 	*x = ResourceReserve{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[71]
+	mi := &file_lockkeeper__wire_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6476,7 +6654,7 @@ func (x *ResourceReserve) String() string {
 func (*ResourceReserve) ProtoMessage() {}
 
 func (x *ResourceReserve) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[71]
+	mi := &file_lockkeeper__wire_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6489,7 +6667,7 @@ func (x *ResourceReserve) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceReserve.ProtoReflect.Descriptor instead.
 func (*ResourceReserve) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{71}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *ResourceReserve) GetResource() ResourceKind {
@@ -6533,7 +6711,7 @@ type PortStatus struct {
 
 func (x *PortStatus) Reset() {
 	*x = PortStatus{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[72]
+	mi := &file_lockkeeper__wire_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6545,7 +6723,7 @@ func (x *PortStatus) String() string {
 func (*PortStatus) ProtoMessage() {}
 
 func (x *PortStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[72]
+	mi := &file_lockkeeper__wire_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6558,7 +6736,7 @@ func (x *PortStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PortStatus.ProtoReflect.Descriptor instead.
 func (*PortStatus) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{72}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *PortStatus) GetConnections() uint32 {
@@ -6657,7 +6835,7 @@ type CallStart struct {
 
 func (x *CallStart) Reset() {
 	*x = CallStart{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[73]
+	mi := &file_lockkeeper__wire_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6669,7 +6847,7 @@ func (x *CallStart) String() string {
 func (*CallStart) ProtoMessage() {}
 
 func (x *CallStart) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[73]
+	mi := &file_lockkeeper__wire_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6682,7 +6860,7 @@ func (x *CallStart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CallStart.ProtoReflect.Descriptor instead.
 func (*CallStart) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{73}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *CallStart) GetMethod() string {
@@ -6913,13 +7091,21 @@ const file_lockkeeper__wire_proto_rawDesc = "" +
 	"\x05token\x18\b \x01(\x04R\x05token\x12\x15\n" +
 	"\x06ttl_ms\x18\t \x01(\x04R\x05ttlMsB\t\n" +
 	"\a_result\"\x10\n" +
-	"\x0eSettleResponse\"\x8d\x01\n" +
+	"\x0eSettleResponse\"\xd5\x01\n" +
 	"\x12RunScheduleRequest\x12=\n" +
 	"\asession\x18\x01 \x01(\v2#.lockkeeper.wire.SessionCredentialsR\asession\x12\x12\n" +
 	"\x04slot\x18\x02 \x01(\rR\x04slot\x12\x10\n" +
 	"\x03seq\x18\x03 \x01(\x04R\x03seq\x12\x12\n" +
-	"\x04name\x18\x04 \x01(\tR\x04name\"\x15\n" +
-	"\x13RunScheduleResponse\"\x90\x01\n" +
+	"\x04name\x18\x04 \x01(\tR\x04name\x12:\n" +
+	"\aearlier\x18\x05 \x01(\v2\x1b.lockkeeper.wire.EarlierRunH\x00R\aearlier\x88\x01\x01B\n" +
+	"\n" +
+	"\b_earlier\"7\n" +
+	"\n" +
+	"EarlierRun\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x15\n" +
+	"\x06due_ms\x18\x02 \x01(\x04R\x05dueMs\",\n" +
+	"\x13RunScheduleResponse\x12\x15\n" +
+	"\x06due_ms\x18\x01 \x01(\x04R\x05dueMs\"\x90\x01\n" +
 	"\x15ForgetScheduleRequest\x12=\n" +
 	"\asession\x18\x01 \x01(\v2#.lockkeeper.wire.SessionCredentialsR\asession\x12\x12\n" +
 	"\x04slot\x18\x02 \x01(\rR\x04slot\x12\x10\n" +
@@ -7036,7 +7222,7 @@ const file_lockkeeper__wire_proto_rawDesc = "" +
 	"\tpage_size\x18\x04 \x01(\rR\bpageSize\"d\n" +
 	"\x12ListClaimsResponse\x123\n" +
 	"\x06claims\x18\x01 \x03(\v2\x1b.lockkeeper.wire.ClaimStateR\x06claims\x12\x19\n" +
-	"\bhas_more\x18\x02 \x01(\bR\ahasMore\"\xad\x04\n" +
+	"\bhas_more\x18\x02 \x01(\bR\ahasMore\"\xab\x05\n" +
 	"\rScheduleState\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x123\n" +
 	"\x05times\x18\x02 \x03(\v2\x1d.lockkeeper.wire.ScheduleTimeR\x05times\x12\x1e\n" +
@@ -7056,14 +7242,19 @@ const file_lockkeeper__wire_proto_rawDesc = "" +
 	"\x06failed\x18\r \x01(\bR\x06failed\x12\x18\n" +
 	"\aoverdue\x18\x0e \x01(\bR\aoverdue\x12\x1a\n" +
 	"\bobstacle\x18\x0f \x01(\tR\bobstacle\x12\x15\n" +
-	"\x06now_ms\x18\x10 \x01(\x04R\x05nowMsB\n" +
+	"\x06now_ms\x18\x10 \x01(\x04R\x05nowMs\x12@\n" +
+	"\tcondition\x18\x11 \x01(\x0e2\".lockkeeper.wire.ScheduleConditionR\tcondition\x12\x1b\n" +
+	"\tpaused_by\x18\x12 \x01(\tR\bpausedBy\x12\x1d\n" +
 	"\n" +
-	"\b_running\"u\n" +
+	"pause_note\x18\x13 \x01(\tR\tpauseNoteB\n" +
+	"\n" +
+	"\b_running\"\x8f\x01\n" +
 	"\fScheduleTime\x12\x12\n" +
 	"\x04cron\x18\x01 \x01(\tR\x04cron\x12\x1b\n" +
 	"\ttime_zone\x18\x02 \x01(\tR\btimeZone\x12\x19\n" +
 	"\bevery_ms\x18\x03 \x01(\x04R\aeveryMs\x12\x19\n" +
-	"\bhas_host\x18\x04 \x01(\bR\ahasHost\"\xcf\x02\n" +
+	"\bhas_host\x18\x04 \x01(\bR\ahasHost\x12\x18\n" +
+	"\aproblem\x18\x05 \x01(\tR\aproblem\"\xcf\x02\n" +
 	"\vScheduleRun\x125\n" +
 	"\aoutcome\x18\x01 \x01(\x0e2\x1b.lockkeeper.wire.RunOutcomeR\aoutcome\x12\x15\n" +
 	"\x06due_ms\x18\x02 \x01(\x04R\x05dueMs\x12 \n" +
@@ -7186,7 +7377,7 @@ const file_lockkeeper__wire_proto_rawDesc = "" +
 	"\x0eclient_address\x18\x02 \x01(\tR\rclientAddress\x12!\n" +
 	"\fpeer_address\x18\x03 \x01(\tR\vpeerAddress\x12\x1c\n" +
 	"\tconnected\x18\x04 \x01(\bR\tconnected\"\x12\n" +
-	"\x10GetStatusRequest\"\xf3\a\n" +
+	"\x10GetStatusRequest\"\xa3\b\n" +
 	"\x11GetStatusResponse\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x17\n" +
@@ -7213,10 +7404,13 @@ const file_lockkeeper__wire_proto_rawDesc = "" +
 	"\aresults\x18\x13 \x01(\v2\x1c.lockkeeper.wire.ResultUsageR\aresults\x12,\n" +
 	"\x0fleader_priority\x18\x14 \x01(\rH\x00R\x0eleaderPriority\x88\x01\x01\x12'\n" +
 	"\rslow_write_ms\x18\x16 \x01(\x04H\x01R\vslowWriteMs\x88\x01\x01\x12)\n" +
-	"\x0eclock_ahead_ms\x18\x17 \x01(\x12H\x02R\fclockAheadMs\x88\x01\x01B\x12\n" +
+	"\x0eclock_ahead_ms\x18\x17 \x01(\x12H\x02R\fclockAheadMs\x88\x01\x01\x12 \n" +
+	"\tzone_data\x18\x18 \x01(\tH\x03R\bzoneData\x88\x01\x01B\x12\n" +
 	"\x10_leader_priorityB\x10\n" +
 	"\x0e_slow_write_msB\x11\n" +
-	"\x0f_clock_ahead_msJ\x04\b\x15\x10\x16R\x14would_create_cluster\"\x90\x01\n" +
+	"\x0f_clock_ahead_msB\f\n" +
+	"\n" +
+	"_zone_dataJ\x04\b\x15\x10\x16R\x14would_create_cluster\"\x90\x01\n" +
 	"\x0fResourceReserve\x129\n" +
 	"\bresource\x18\x01 \x01(\x0e2\x1d.lockkeeper.wire.ResourceKindR\bresource\x12\x1d\n" +
 	"\n" +
@@ -7298,7 +7492,18 @@ const file_lockkeeper__wire_proto_rawDesc = "" +
 	"\x16CLAIM_ROLE_UNSPECIFIED\x10\x00\x12\x15\n" +
 	"\x11CLAIM_ROLE_HOLDER\x10\x01\x12\x15\n" +
 	"\x11CLAIM_ROLE_WAITER\x10\x02\x12\x15\n" +
-	"\x11CLAIM_ROLE_MEMBER\x10\x03*\x92\x01\n" +
+	"\x11CLAIM_ROLE_MEMBER\x10\x03*\xd3\x02\n" +
+	"\x11ScheduleCondition\x12\"\n" +
+	"\x1eSCHEDULE_CONDITION_UNSPECIFIED\x10\x00\x12%\n" +
+	"!SCHEDULE_CONDITION_CLOCK_SET_BACK\x10\x01\x12\x1d\n" +
+	"\x19SCHEDULE_CONDITION_PAUSED\x10\x02\x12\x1e\n" +
+	"\x1aSCHEDULE_CONDITION_HANGING\x10\x03\x12\x1e\n" +
+	"\x1aSCHEDULE_CONDITION_RUNNING\x10\x04\x12\x1e\n" +
+	"\x1aSCHEDULE_CONDITION_OVERDUE\x10\x05\x12\x1d\n" +
+	"\x19SCHEDULE_CONDITION_FAILED\x10\x06\x12\x1e\n" +
+	"\x1aSCHEDULE_CONDITION_NO_HOST\x10\a\x12\x1a\n" +
+	"\x16SCHEDULE_CONDITION_DUE\x10\b\x12\x19\n" +
+	"\x15SCHEDULE_CONDITION_OK\x10\t*\x92\x01\n" +
 	"\n" +
 	"RunOutcome\x12\x1b\n" +
 	"\x17RUN_OUTCOME_UNSPECIFIED\x10\x00\x12\x19\n" +
@@ -7353,8 +7558,8 @@ func file_lockkeeper__wire_proto_rawDescGZIP() []byte {
 	return file_lockkeeper__wire_proto_rawDescData
 }
 
-var file_lockkeeper__wire_proto_enumTypes = make([]protoimpl.EnumInfo, 13)
-var file_lockkeeper__wire_proto_msgTypes = make([]protoimpl.MessageInfo, 74)
+var file_lockkeeper__wire_proto_enumTypes = make([]protoimpl.EnumInfo, 14)
+var file_lockkeeper__wire_proto_msgTypes = make([]protoimpl.MessageInfo, 75)
 var file_lockkeeper__wire_proto_goTypes = []any{
 	(NoticeKind)(0),                // 0: lockkeeper.wire.NoticeKind
 	(ClaimMode)(0),                 // 1: lockkeeper.wire.ClaimMode
@@ -7363,198 +7568,202 @@ var file_lockkeeper__wire_proto_goTypes = []any{
 	(RefusalCode)(0),               // 4: lockkeeper.wire.RefusalCode
 	(HiddenNames)(0),               // 5: lockkeeper.wire.HiddenNames
 	(ClaimRole)(0),                 // 6: lockkeeper.wire.ClaimRole
-	(RunOutcome)(0),                // 7: lockkeeper.wire.RunOutcome
-	(InterventionKind)(0),          // 8: lockkeeper.wire.InterventionKind
-	(ChangeKind)(0),                // 9: lockkeeper.wire.ChangeKind
-	(LeaveReason)(0),               // 10: lockkeeper.wire.LeaveReason
-	(NodeRole)(0),                  // 11: lockkeeper.wire.NodeRole
-	(ResourceKind)(0),              // 12: lockkeeper.wire.ResourceKind
-	(*SessionCredentials)(nil),     // 13: lockkeeper.wire.SessionCredentials
-	(*KeepAliveRequest)(nil),       // 14: lockkeeper.wire.KeepAliveRequest
-	(*KeepAliveResponse)(nil),      // 15: lockkeeper.wire.KeepAliveResponse
-	(*CloseSessionRequest)(nil),    // 16: lockkeeper.wire.CloseSessionRequest
-	(*CloseSessionResponse)(nil),   // 17: lockkeeper.wire.CloseSessionResponse
-	(*ClaimNotice)(nil),            // 18: lockkeeper.wire.ClaimNotice
-	(*AcquireRequest)(nil),         // 19: lockkeeper.wire.AcquireRequest
-	(*ScheduleOffer)(nil),          // 20: lockkeeper.wire.ScheduleOffer
-	(*AcquireResponse)(nil),        // 21: lockkeeper.wire.AcquireResponse
-	(*ScheduleReport)(nil),         // 22: lockkeeper.wire.ScheduleReport
-	(*AcquireAnyRequest)(nil),      // 23: lockkeeper.wire.AcquireAnyRequest
-	(*AcquireAnyResponse)(nil),     // 24: lockkeeper.wire.AcquireAnyResponse
-	(*NameGrant)(nil),              // 25: lockkeeper.wire.NameGrant
-	(*StoredResult)(nil),           // 26: lockkeeper.wire.StoredResult
-	(*ReleaseRequest)(nil),         // 27: lockkeeper.wire.ReleaseRequest
-	(*ReleaseResponse)(nil),        // 28: lockkeeper.wire.ReleaseResponse
-	(*CancelRequest)(nil),          // 29: lockkeeper.wire.CancelRequest
-	(*CancelResponse)(nil),         // 30: lockkeeper.wire.CancelResponse
-	(*UpdateRequest)(nil),          // 31: lockkeeper.wire.UpdateRequest
-	(*UpdateResponse)(nil),         // 32: lockkeeper.wire.UpdateResponse
-	(*DowngradeRequest)(nil),       // 33: lockkeeper.wire.DowngradeRequest
-	(*DowngradeResponse)(nil),      // 34: lockkeeper.wire.DowngradeResponse
-	(*FinishRequest)(nil),          // 35: lockkeeper.wire.FinishRequest
-	(*FinishResponse)(nil),         // 36: lockkeeper.wire.FinishResponse
-	(*ForceReleaseRequest)(nil),    // 37: lockkeeper.wire.ForceReleaseRequest
-	(*ForceReleaseResponse)(nil),   // 38: lockkeeper.wire.ForceReleaseResponse
-	(*RequestReleaseRequest)(nil),  // 39: lockkeeper.wire.RequestReleaseRequest
-	(*RequestReleaseResponse)(nil), // 40: lockkeeper.wire.RequestReleaseResponse
-	(*SuspendRequest)(nil),         // 41: lockkeeper.wire.SuspendRequest
-	(*SuspendResponse)(nil),        // 42: lockkeeper.wire.SuspendResponse
-	(*ResumeRequest)(nil),          // 43: lockkeeper.wire.ResumeRequest
-	(*ResumeResponse)(nil),         // 44: lockkeeper.wire.ResumeResponse
-	(*ResizeRequest)(nil),          // 45: lockkeeper.wire.ResizeRequest
-	(*ResizeResponse)(nil),         // 46: lockkeeper.wire.ResizeResponse
-	(*SettleRequest)(nil),          // 47: lockkeeper.wire.SettleRequest
-	(*SettleResponse)(nil),         // 48: lockkeeper.wire.SettleResponse
-	(*RunScheduleRequest)(nil),     // 49: lockkeeper.wire.RunScheduleRequest
-	(*RunScheduleResponse)(nil),    // 50: lockkeeper.wire.RunScheduleResponse
-	(*ForgetScheduleRequest)(nil),  // 51: lockkeeper.wire.ForgetScheduleRequest
-	(*ForgetScheduleResponse)(nil), // 52: lockkeeper.wire.ForgetScheduleResponse
-	(*AttachRequest)(nil),          // 53: lockkeeper.wire.AttachRequest
-	(*ClientHello)(nil),            // 54: lockkeeper.wire.ClientHello
-	(*NumberedRequest)(nil),        // 55: lockkeeper.wire.NumberedRequest
-	(*AttachResponse)(nil),         // 56: lockkeeper.wire.AttachResponse
-	(*Welcome)(nil),                // 57: lockkeeper.wire.Welcome
-	(*NumberedReply)(nil),          // 58: lockkeeper.wire.NumberedReply
-	(*SessionEnded)(nil),           // 59: lockkeeper.wire.SessionEnded
-	(*Refusal)(nil),                // 60: lockkeeper.wire.Refusal
-	(*GetNameRequest)(nil),         // 61: lockkeeper.wire.GetNameRequest
-	(*GetNameResponse)(nil),        // 62: lockkeeper.wire.GetNameResponse
-	(*ListNamesRequest)(nil),       // 63: lockkeeper.wire.ListNamesRequest
-	(*ListNamesResponse)(nil),      // 64: lockkeeper.wire.ListNamesResponse
-	(*ListClaimsRequest)(nil),      // 65: lockkeeper.wire.ListClaimsRequest
-	(*ListClaimsResponse)(nil),     // 66: lockkeeper.wire.ListClaimsResponse
-	(*ScheduleState)(nil),          // 67: lockkeeper.wire.ScheduleState
-	(*ScheduleTime)(nil),           // 68: lockkeeper.wire.ScheduleTime
-	(*ScheduleRun)(nil),            // 69: lockkeeper.wire.ScheduleRun
-	(*ResultUsage)(nil),            // 70: lockkeeper.wire.ResultUsage
-	(*NameState)(nil),              // 71: lockkeeper.wire.NameState
-	(*WaitReason)(nil),             // 72: lockkeeper.wire.WaitReason
-	(*ClaimState)(nil),             // 73: lockkeeper.wire.ClaimState
-	(*NameSuspension)(nil),         // 74: lockkeeper.wire.NameSuspension
-	(*NameIntervention)(nil),       // 75: lockkeeper.wire.NameIntervention
-	(*NameUsage)(nil),              // 76: lockkeeper.wire.NameUsage
-	(*WatchRequest)(nil),           // 77: lockkeeper.wire.WatchRequest
-	(*WatchResponse)(nil),          // 78: lockkeeper.wire.WatchResponse
-	(*ClaimChange)(nil),            // 79: lockkeeper.wire.ClaimChange
-	(*Topology)(nil),               // 80: lockkeeper.wire.Topology
-	(*TopologyMember)(nil),         // 81: lockkeeper.wire.TopologyMember
-	(*GetStatusRequest)(nil),       // 82: lockkeeper.wire.GetStatusRequest
-	(*GetStatusResponse)(nil),      // 83: lockkeeper.wire.GetStatusResponse
-	(*ResourceReserve)(nil),        // 84: lockkeeper.wire.ResourceReserve
-	(*PortStatus)(nil),             // 85: lockkeeper.wire.PortStatus
-	(*CallStart)(nil),              // 86: lockkeeper.wire.CallStart
+	(ScheduleCondition)(0),         // 7: lockkeeper.wire.ScheduleCondition
+	(RunOutcome)(0),                // 8: lockkeeper.wire.RunOutcome
+	(InterventionKind)(0),          // 9: lockkeeper.wire.InterventionKind
+	(ChangeKind)(0),                // 10: lockkeeper.wire.ChangeKind
+	(LeaveReason)(0),               // 11: lockkeeper.wire.LeaveReason
+	(NodeRole)(0),                  // 12: lockkeeper.wire.NodeRole
+	(ResourceKind)(0),              // 13: lockkeeper.wire.ResourceKind
+	(*SessionCredentials)(nil),     // 14: lockkeeper.wire.SessionCredentials
+	(*KeepAliveRequest)(nil),       // 15: lockkeeper.wire.KeepAliveRequest
+	(*KeepAliveResponse)(nil),      // 16: lockkeeper.wire.KeepAliveResponse
+	(*CloseSessionRequest)(nil),    // 17: lockkeeper.wire.CloseSessionRequest
+	(*CloseSessionResponse)(nil),   // 18: lockkeeper.wire.CloseSessionResponse
+	(*ClaimNotice)(nil),            // 19: lockkeeper.wire.ClaimNotice
+	(*AcquireRequest)(nil),         // 20: lockkeeper.wire.AcquireRequest
+	(*ScheduleOffer)(nil),          // 21: lockkeeper.wire.ScheduleOffer
+	(*AcquireResponse)(nil),        // 22: lockkeeper.wire.AcquireResponse
+	(*ScheduleReport)(nil),         // 23: lockkeeper.wire.ScheduleReport
+	(*AcquireAnyRequest)(nil),      // 24: lockkeeper.wire.AcquireAnyRequest
+	(*AcquireAnyResponse)(nil),     // 25: lockkeeper.wire.AcquireAnyResponse
+	(*NameGrant)(nil),              // 26: lockkeeper.wire.NameGrant
+	(*StoredResult)(nil),           // 27: lockkeeper.wire.StoredResult
+	(*ReleaseRequest)(nil),         // 28: lockkeeper.wire.ReleaseRequest
+	(*ReleaseResponse)(nil),        // 29: lockkeeper.wire.ReleaseResponse
+	(*CancelRequest)(nil),          // 30: lockkeeper.wire.CancelRequest
+	(*CancelResponse)(nil),         // 31: lockkeeper.wire.CancelResponse
+	(*UpdateRequest)(nil),          // 32: lockkeeper.wire.UpdateRequest
+	(*UpdateResponse)(nil),         // 33: lockkeeper.wire.UpdateResponse
+	(*DowngradeRequest)(nil),       // 34: lockkeeper.wire.DowngradeRequest
+	(*DowngradeResponse)(nil),      // 35: lockkeeper.wire.DowngradeResponse
+	(*FinishRequest)(nil),          // 36: lockkeeper.wire.FinishRequest
+	(*FinishResponse)(nil),         // 37: lockkeeper.wire.FinishResponse
+	(*ForceReleaseRequest)(nil),    // 38: lockkeeper.wire.ForceReleaseRequest
+	(*ForceReleaseResponse)(nil),   // 39: lockkeeper.wire.ForceReleaseResponse
+	(*RequestReleaseRequest)(nil),  // 40: lockkeeper.wire.RequestReleaseRequest
+	(*RequestReleaseResponse)(nil), // 41: lockkeeper.wire.RequestReleaseResponse
+	(*SuspendRequest)(nil),         // 42: lockkeeper.wire.SuspendRequest
+	(*SuspendResponse)(nil),        // 43: lockkeeper.wire.SuspendResponse
+	(*ResumeRequest)(nil),          // 44: lockkeeper.wire.ResumeRequest
+	(*ResumeResponse)(nil),         // 45: lockkeeper.wire.ResumeResponse
+	(*ResizeRequest)(nil),          // 46: lockkeeper.wire.ResizeRequest
+	(*ResizeResponse)(nil),         // 47: lockkeeper.wire.ResizeResponse
+	(*SettleRequest)(nil),          // 48: lockkeeper.wire.SettleRequest
+	(*SettleResponse)(nil),         // 49: lockkeeper.wire.SettleResponse
+	(*RunScheduleRequest)(nil),     // 50: lockkeeper.wire.RunScheduleRequest
+	(*EarlierRun)(nil),             // 51: lockkeeper.wire.EarlierRun
+	(*RunScheduleResponse)(nil),    // 52: lockkeeper.wire.RunScheduleResponse
+	(*ForgetScheduleRequest)(nil),  // 53: lockkeeper.wire.ForgetScheduleRequest
+	(*ForgetScheduleResponse)(nil), // 54: lockkeeper.wire.ForgetScheduleResponse
+	(*AttachRequest)(nil),          // 55: lockkeeper.wire.AttachRequest
+	(*ClientHello)(nil),            // 56: lockkeeper.wire.ClientHello
+	(*NumberedRequest)(nil),        // 57: lockkeeper.wire.NumberedRequest
+	(*AttachResponse)(nil),         // 58: lockkeeper.wire.AttachResponse
+	(*Welcome)(nil),                // 59: lockkeeper.wire.Welcome
+	(*NumberedReply)(nil),          // 60: lockkeeper.wire.NumberedReply
+	(*SessionEnded)(nil),           // 61: lockkeeper.wire.SessionEnded
+	(*Refusal)(nil),                // 62: lockkeeper.wire.Refusal
+	(*GetNameRequest)(nil),         // 63: lockkeeper.wire.GetNameRequest
+	(*GetNameResponse)(nil),        // 64: lockkeeper.wire.GetNameResponse
+	(*ListNamesRequest)(nil),       // 65: lockkeeper.wire.ListNamesRequest
+	(*ListNamesResponse)(nil),      // 66: lockkeeper.wire.ListNamesResponse
+	(*ListClaimsRequest)(nil),      // 67: lockkeeper.wire.ListClaimsRequest
+	(*ListClaimsResponse)(nil),     // 68: lockkeeper.wire.ListClaimsResponse
+	(*ScheduleState)(nil),          // 69: lockkeeper.wire.ScheduleState
+	(*ScheduleTime)(nil),           // 70: lockkeeper.wire.ScheduleTime
+	(*ScheduleRun)(nil),            // 71: lockkeeper.wire.ScheduleRun
+	(*ResultUsage)(nil),            // 72: lockkeeper.wire.ResultUsage
+	(*NameState)(nil),              // 73: lockkeeper.wire.NameState
+	(*WaitReason)(nil),             // 74: lockkeeper.wire.WaitReason
+	(*ClaimState)(nil),             // 75: lockkeeper.wire.ClaimState
+	(*NameSuspension)(nil),         // 76: lockkeeper.wire.NameSuspension
+	(*NameIntervention)(nil),       // 77: lockkeeper.wire.NameIntervention
+	(*NameUsage)(nil),              // 78: lockkeeper.wire.NameUsage
+	(*WatchRequest)(nil),           // 79: lockkeeper.wire.WatchRequest
+	(*WatchResponse)(nil),          // 80: lockkeeper.wire.WatchResponse
+	(*ClaimChange)(nil),            // 81: lockkeeper.wire.ClaimChange
+	(*Topology)(nil),               // 82: lockkeeper.wire.Topology
+	(*TopologyMember)(nil),         // 83: lockkeeper.wire.TopologyMember
+	(*GetStatusRequest)(nil),       // 84: lockkeeper.wire.GetStatusRequest
+	(*GetStatusResponse)(nil),      // 85: lockkeeper.wire.GetStatusResponse
+	(*ResourceReserve)(nil),        // 86: lockkeeper.wire.ResourceReserve
+	(*PortStatus)(nil),             // 87: lockkeeper.wire.PortStatus
+	(*CallStart)(nil),              // 88: lockkeeper.wire.CallStart
 }
 var file_lockkeeper__wire_proto_depIdxs = []int32{
-	13,  // 0: lockkeeper.wire.KeepAliveRequest.session:type_name -> lockkeeper.wire.SessionCredentials
-	18,  // 1: lockkeeper.wire.KeepAliveResponse.notices:type_name -> lockkeeper.wire.ClaimNotice
-	13,  // 2: lockkeeper.wire.CloseSessionRequest.session:type_name -> lockkeeper.wire.SessionCredentials
+	14,  // 0: lockkeeper.wire.KeepAliveRequest.session:type_name -> lockkeeper.wire.SessionCredentials
+	19,  // 1: lockkeeper.wire.KeepAliveResponse.notices:type_name -> lockkeeper.wire.ClaimNotice
+	14,  // 2: lockkeeper.wire.CloseSessionRequest.session:type_name -> lockkeeper.wire.SessionCredentials
 	0,   // 3: lockkeeper.wire.ClaimNotice.kind:type_name -> lockkeeper.wire.NoticeKind
-	13,  // 4: lockkeeper.wire.AcquireRequest.session:type_name -> lockkeeper.wire.SessionCredentials
+	14,  // 4: lockkeeper.wire.AcquireRequest.session:type_name -> lockkeeper.wire.SessionCredentials
 	1,   // 5: lockkeeper.wire.AcquireRequest.mode:type_name -> lockkeeper.wire.ClaimMode
-	20,  // 6: lockkeeper.wire.AcquireRequest.schedule:type_name -> lockkeeper.wire.ScheduleOffer
-	26,  // 7: lockkeeper.wire.AcquireResponse.stored_result:type_name -> lockkeeper.wire.StoredResult
-	22,  // 8: lockkeeper.wire.AcquireResponse.report:type_name -> lockkeeper.wire.ScheduleReport
+	21,  // 6: lockkeeper.wire.AcquireRequest.schedule:type_name -> lockkeeper.wire.ScheduleOffer
+	27,  // 7: lockkeeper.wire.AcquireResponse.stored_result:type_name -> lockkeeper.wire.StoredResult
+	23,  // 8: lockkeeper.wire.AcquireResponse.report:type_name -> lockkeeper.wire.ScheduleReport
 	2,   // 9: lockkeeper.wire.ScheduleReport.kind:type_name -> lockkeeper.wire.ScheduleReportKind
-	13,  // 10: lockkeeper.wire.AcquireAnyRequest.session:type_name -> lockkeeper.wire.SessionCredentials
-	25,  // 11: lockkeeper.wire.AcquireAnyResponse.grants:type_name -> lockkeeper.wire.NameGrant
-	13,  // 12: lockkeeper.wire.ReleaseRequest.session:type_name -> lockkeeper.wire.SessionCredentials
-	13,  // 13: lockkeeper.wire.CancelRequest.session:type_name -> lockkeeper.wire.SessionCredentials
-	13,  // 14: lockkeeper.wire.UpdateRequest.session:type_name -> lockkeeper.wire.SessionCredentials
-	13,  // 15: lockkeeper.wire.DowngradeRequest.session:type_name -> lockkeeper.wire.SessionCredentials
-	13,  // 16: lockkeeper.wire.FinishRequest.session:type_name -> lockkeeper.wire.SessionCredentials
-	13,  // 17: lockkeeper.wire.ForceReleaseRequest.session:type_name -> lockkeeper.wire.SessionCredentials
-	13,  // 18: lockkeeper.wire.RequestReleaseRequest.session:type_name -> lockkeeper.wire.SessionCredentials
-	13,  // 19: lockkeeper.wire.SuspendRequest.session:type_name -> lockkeeper.wire.SessionCredentials
-	13,  // 20: lockkeeper.wire.ResumeRequest.session:type_name -> lockkeeper.wire.SessionCredentials
-	13,  // 21: lockkeeper.wire.ResizeRequest.session:type_name -> lockkeeper.wire.SessionCredentials
-	13,  // 22: lockkeeper.wire.SettleRequest.session:type_name -> lockkeeper.wire.SessionCredentials
-	13,  // 23: lockkeeper.wire.RunScheduleRequest.session:type_name -> lockkeeper.wire.SessionCredentials
-	13,  // 24: lockkeeper.wire.ForgetScheduleRequest.session:type_name -> lockkeeper.wire.SessionCredentials
-	54,  // 25: lockkeeper.wire.AttachRequest.hello:type_name -> lockkeeper.wire.ClientHello
-	55,  // 26: lockkeeper.wire.AttachRequest.requests:type_name -> lockkeeper.wire.NumberedRequest
-	13,  // 27: lockkeeper.wire.ClientHello.session:type_name -> lockkeeper.wire.SessionCredentials
-	19,  // 28: lockkeeper.wire.NumberedRequest.acquire:type_name -> lockkeeper.wire.AcquireRequest
-	27,  // 29: lockkeeper.wire.NumberedRequest.release:type_name -> lockkeeper.wire.ReleaseRequest
-	29,  // 30: lockkeeper.wire.NumberedRequest.cancel:type_name -> lockkeeper.wire.CancelRequest
-	14,  // 31: lockkeeper.wire.NumberedRequest.keep_alive:type_name -> lockkeeper.wire.KeepAliveRequest
-	16,  // 32: lockkeeper.wire.NumberedRequest.close_session:type_name -> lockkeeper.wire.CloseSessionRequest
-	31,  // 33: lockkeeper.wire.NumberedRequest.update:type_name -> lockkeeper.wire.UpdateRequest
-	33,  // 34: lockkeeper.wire.NumberedRequest.downgrade:type_name -> lockkeeper.wire.DowngradeRequest
-	37,  // 35: lockkeeper.wire.NumberedRequest.force_release:type_name -> lockkeeper.wire.ForceReleaseRequest
-	39,  // 36: lockkeeper.wire.NumberedRequest.request_release:type_name -> lockkeeper.wire.RequestReleaseRequest
-	41,  // 37: lockkeeper.wire.NumberedRequest.suspend:type_name -> lockkeeper.wire.SuspendRequest
-	43,  // 38: lockkeeper.wire.NumberedRequest.resume:type_name -> lockkeeper.wire.ResumeRequest
-	23,  // 39: lockkeeper.wire.NumberedRequest.acquire_any:type_name -> lockkeeper.wire.AcquireAnyRequest
-	45,  // 40: lockkeeper.wire.NumberedRequest.resize:type_name -> lockkeeper.wire.ResizeRequest
-	35,  // 41: lockkeeper.wire.NumberedRequest.finish:type_name -> lockkeeper.wire.FinishRequest
-	47,  // 42: lockkeeper.wire.NumberedRequest.settle:type_name -> lockkeeper.wire.SettleRequest
-	49,  // 43: lockkeeper.wire.NumberedRequest.run_schedule:type_name -> lockkeeper.wire.RunScheduleRequest
-	51,  // 44: lockkeeper.wire.NumberedRequest.forget_schedule:type_name -> lockkeeper.wire.ForgetScheduleRequest
-	57,  // 45: lockkeeper.wire.AttachResponse.welcome:type_name -> lockkeeper.wire.Welcome
-	58,  // 46: lockkeeper.wire.AttachResponse.replies:type_name -> lockkeeper.wire.NumberedReply
-	80,  // 47: lockkeeper.wire.AttachResponse.topology:type_name -> lockkeeper.wire.Topology
-	59,  // 48: lockkeeper.wire.AttachResponse.session_ended:type_name -> lockkeeper.wire.SessionEnded
-	18,  // 49: lockkeeper.wire.AttachResponse.notices:type_name -> lockkeeper.wire.ClaimNotice
-	13,  // 50: lockkeeper.wire.Welcome.session:type_name -> lockkeeper.wire.SessionCredentials
-	80,  // 51: lockkeeper.wire.Welcome.topology:type_name -> lockkeeper.wire.Topology
-	60,  // 52: lockkeeper.wire.NumberedReply.refusal:type_name -> lockkeeper.wire.Refusal
-	21,  // 53: lockkeeper.wire.NumberedReply.acquire:type_name -> lockkeeper.wire.AcquireResponse
-	28,  // 54: lockkeeper.wire.NumberedReply.release:type_name -> lockkeeper.wire.ReleaseResponse
-	30,  // 55: lockkeeper.wire.NumberedReply.cancel:type_name -> lockkeeper.wire.CancelResponse
-	15,  // 56: lockkeeper.wire.NumberedReply.keep_alive:type_name -> lockkeeper.wire.KeepAliveResponse
-	17,  // 57: lockkeeper.wire.NumberedReply.close_session:type_name -> lockkeeper.wire.CloseSessionResponse
-	32,  // 58: lockkeeper.wire.NumberedReply.update:type_name -> lockkeeper.wire.UpdateResponse
-	34,  // 59: lockkeeper.wire.NumberedReply.downgrade:type_name -> lockkeeper.wire.DowngradeResponse
-	38,  // 60: lockkeeper.wire.NumberedReply.force_release:type_name -> lockkeeper.wire.ForceReleaseResponse
-	40,  // 61: lockkeeper.wire.NumberedReply.request_release:type_name -> lockkeeper.wire.RequestReleaseResponse
-	42,  // 62: lockkeeper.wire.NumberedReply.suspend:type_name -> lockkeeper.wire.SuspendResponse
-	44,  // 63: lockkeeper.wire.NumberedReply.resume:type_name -> lockkeeper.wire.ResumeResponse
-	24,  // 64: lockkeeper.wire.NumberedReply.acquire_any:type_name -> lockkeeper.wire.AcquireAnyResponse
-	46,  // 65: lockkeeper.wire.NumberedReply.resize:type_name -> lockkeeper.wire.ResizeResponse
-	36,  // 66: lockkeeper.wire.NumberedReply.finish:type_name -> lockkeeper.wire.FinishResponse
-	48,  // 67: lockkeeper.wire.NumberedReply.settle:type_name -> lockkeeper.wire.SettleResponse
-	50,  // 68: lockkeeper.wire.NumberedReply.run_schedule:type_name -> lockkeeper.wire.RunScheduleResponse
-	52,  // 69: lockkeeper.wire.NumberedReply.forget_schedule:type_name -> lockkeeper.wire.ForgetScheduleResponse
-	3,   // 70: lockkeeper.wire.SessionEnded.reason:type_name -> lockkeeper.wire.SessionEndReason
-	4,   // 71: lockkeeper.wire.Refusal.code:type_name -> lockkeeper.wire.RefusalCode
-	71,  // 72: lockkeeper.wire.GetNameResponse.name:type_name -> lockkeeper.wire.NameState
-	67,  // 73: lockkeeper.wire.GetNameResponse.schedule:type_name -> lockkeeper.wire.ScheduleState
-	71,  // 74: lockkeeper.wire.ListNamesResponse.names:type_name -> lockkeeper.wire.NameState
-	5,   // 75: lockkeeper.wire.ListNamesResponse.hidden:type_name -> lockkeeper.wire.HiddenNames
-	6,   // 76: lockkeeper.wire.ListClaimsRequest.role:type_name -> lockkeeper.wire.ClaimRole
-	73,  // 77: lockkeeper.wire.ListClaimsResponse.claims:type_name -> lockkeeper.wire.ClaimState
-	68,  // 78: lockkeeper.wire.ScheduleState.times:type_name -> lockkeeper.wire.ScheduleTime
-	69,  // 79: lockkeeper.wire.ScheduleState.runs:type_name -> lockkeeper.wire.ScheduleRun
-	69,  // 80: lockkeeper.wire.ScheduleState.running:type_name -> lockkeeper.wire.ScheduleRun
-	7,   // 81: lockkeeper.wire.ScheduleRun.outcome:type_name -> lockkeeper.wire.RunOutcome
-	73,  // 82: lockkeeper.wire.NameState.holders:type_name -> lockkeeper.wire.ClaimState
-	73,  // 83: lockkeeper.wire.NameState.waiters:type_name -> lockkeeper.wire.ClaimState
-	73,  // 84: lockkeeper.wire.NameState.members:type_name -> lockkeeper.wire.ClaimState
-	74,  // 85: lockkeeper.wire.NameState.suspension:type_name -> lockkeeper.wire.NameSuspension
-	26,  // 86: lockkeeper.wire.NameState.stored_result:type_name -> lockkeeper.wire.StoredResult
-	75,  // 87: lockkeeper.wire.NameState.interventions:type_name -> lockkeeper.wire.NameIntervention
-	76,  // 88: lockkeeper.wire.NameState.usage:type_name -> lockkeeper.wire.NameUsage
-	72,  // 89: lockkeeper.wire.NameState.wait_reason:type_name -> lockkeeper.wire.WaitReason
-	1,   // 90: lockkeeper.wire.ClaimState.mode:type_name -> lockkeeper.wire.ClaimMode
-	8,   // 91: lockkeeper.wire.NameIntervention.kind:type_name -> lockkeeper.wire.InterventionKind
-	71,  // 92: lockkeeper.wire.WatchResponse.state:type_name -> lockkeeper.wire.NameState
-	79,  // 93: lockkeeper.wire.WatchResponse.changes:type_name -> lockkeeper.wire.ClaimChange
-	9,   // 94: lockkeeper.wire.ClaimChange.kind:type_name -> lockkeeper.wire.ChangeKind
-	73,  // 95: lockkeeper.wire.ClaimChange.claim:type_name -> lockkeeper.wire.ClaimState
-	10,  // 96: lockkeeper.wire.ClaimChange.reason:type_name -> lockkeeper.wire.LeaveReason
-	81,  // 97: lockkeeper.wire.Topology.members:type_name -> lockkeeper.wire.TopologyMember
-	11,  // 98: lockkeeper.wire.GetStatusResponse.role:type_name -> lockkeeper.wire.NodeRole
-	80,  // 99: lockkeeper.wire.GetStatusResponse.topology:type_name -> lockkeeper.wire.Topology
-	84,  // 100: lockkeeper.wire.GetStatusResponse.reserves:type_name -> lockkeeper.wire.ResourceReserve
-	85,  // 101: lockkeeper.wire.GetStatusResponse.client_port:type_name -> lockkeeper.wire.PortStatus
-	85,  // 102: lockkeeper.wire.GetStatusResponse.peer_port:type_name -> lockkeeper.wire.PortStatus
-	70,  // 103: lockkeeper.wire.GetStatusResponse.results:type_name -> lockkeeper.wire.ResultUsage
-	12,  // 104: lockkeeper.wire.ResourceReserve.resource:type_name -> lockkeeper.wire.ResourceKind
-	105, // [105:105] is the sub-list for method output_type
-	105, // [105:105] is the sub-list for method input_type
-	105, // [105:105] is the sub-list for extension type_name
-	105, // [105:105] is the sub-list for extension extendee
-	0,   // [0:105] is the sub-list for field type_name
+	14,  // 10: lockkeeper.wire.AcquireAnyRequest.session:type_name -> lockkeeper.wire.SessionCredentials
+	26,  // 11: lockkeeper.wire.AcquireAnyResponse.grants:type_name -> lockkeeper.wire.NameGrant
+	14,  // 12: lockkeeper.wire.ReleaseRequest.session:type_name -> lockkeeper.wire.SessionCredentials
+	14,  // 13: lockkeeper.wire.CancelRequest.session:type_name -> lockkeeper.wire.SessionCredentials
+	14,  // 14: lockkeeper.wire.UpdateRequest.session:type_name -> lockkeeper.wire.SessionCredentials
+	14,  // 15: lockkeeper.wire.DowngradeRequest.session:type_name -> lockkeeper.wire.SessionCredentials
+	14,  // 16: lockkeeper.wire.FinishRequest.session:type_name -> lockkeeper.wire.SessionCredentials
+	14,  // 17: lockkeeper.wire.ForceReleaseRequest.session:type_name -> lockkeeper.wire.SessionCredentials
+	14,  // 18: lockkeeper.wire.RequestReleaseRequest.session:type_name -> lockkeeper.wire.SessionCredentials
+	14,  // 19: lockkeeper.wire.SuspendRequest.session:type_name -> lockkeeper.wire.SessionCredentials
+	14,  // 20: lockkeeper.wire.ResumeRequest.session:type_name -> lockkeeper.wire.SessionCredentials
+	14,  // 21: lockkeeper.wire.ResizeRequest.session:type_name -> lockkeeper.wire.SessionCredentials
+	14,  // 22: lockkeeper.wire.SettleRequest.session:type_name -> lockkeeper.wire.SessionCredentials
+	14,  // 23: lockkeeper.wire.RunScheduleRequest.session:type_name -> lockkeeper.wire.SessionCredentials
+	51,  // 24: lockkeeper.wire.RunScheduleRequest.earlier:type_name -> lockkeeper.wire.EarlierRun
+	14,  // 25: lockkeeper.wire.ForgetScheduleRequest.session:type_name -> lockkeeper.wire.SessionCredentials
+	56,  // 26: lockkeeper.wire.AttachRequest.hello:type_name -> lockkeeper.wire.ClientHello
+	57,  // 27: lockkeeper.wire.AttachRequest.requests:type_name -> lockkeeper.wire.NumberedRequest
+	14,  // 28: lockkeeper.wire.ClientHello.session:type_name -> lockkeeper.wire.SessionCredentials
+	20,  // 29: lockkeeper.wire.NumberedRequest.acquire:type_name -> lockkeeper.wire.AcquireRequest
+	28,  // 30: lockkeeper.wire.NumberedRequest.release:type_name -> lockkeeper.wire.ReleaseRequest
+	30,  // 31: lockkeeper.wire.NumberedRequest.cancel:type_name -> lockkeeper.wire.CancelRequest
+	15,  // 32: lockkeeper.wire.NumberedRequest.keep_alive:type_name -> lockkeeper.wire.KeepAliveRequest
+	17,  // 33: lockkeeper.wire.NumberedRequest.close_session:type_name -> lockkeeper.wire.CloseSessionRequest
+	32,  // 34: lockkeeper.wire.NumberedRequest.update:type_name -> lockkeeper.wire.UpdateRequest
+	34,  // 35: lockkeeper.wire.NumberedRequest.downgrade:type_name -> lockkeeper.wire.DowngradeRequest
+	38,  // 36: lockkeeper.wire.NumberedRequest.force_release:type_name -> lockkeeper.wire.ForceReleaseRequest
+	40,  // 37: lockkeeper.wire.NumberedRequest.request_release:type_name -> lockkeeper.wire.RequestReleaseRequest
+	42,  // 38: lockkeeper.wire.NumberedRequest.suspend:type_name -> lockkeeper.wire.SuspendRequest
+	44,  // 39: lockkeeper.wire.NumberedRequest.resume:type_name -> lockkeeper.wire.ResumeRequest
+	24,  // 40: lockkeeper.wire.NumberedRequest.acquire_any:type_name -> lockkeeper.wire.AcquireAnyRequest
+	46,  // 41: lockkeeper.wire.NumberedRequest.resize:type_name -> lockkeeper.wire.ResizeRequest
+	36,  // 42: lockkeeper.wire.NumberedRequest.finish:type_name -> lockkeeper.wire.FinishRequest
+	48,  // 43: lockkeeper.wire.NumberedRequest.settle:type_name -> lockkeeper.wire.SettleRequest
+	50,  // 44: lockkeeper.wire.NumberedRequest.run_schedule:type_name -> lockkeeper.wire.RunScheduleRequest
+	53,  // 45: lockkeeper.wire.NumberedRequest.forget_schedule:type_name -> lockkeeper.wire.ForgetScheduleRequest
+	59,  // 46: lockkeeper.wire.AttachResponse.welcome:type_name -> lockkeeper.wire.Welcome
+	60,  // 47: lockkeeper.wire.AttachResponse.replies:type_name -> lockkeeper.wire.NumberedReply
+	82,  // 48: lockkeeper.wire.AttachResponse.topology:type_name -> lockkeeper.wire.Topology
+	61,  // 49: lockkeeper.wire.AttachResponse.session_ended:type_name -> lockkeeper.wire.SessionEnded
+	19,  // 50: lockkeeper.wire.AttachResponse.notices:type_name -> lockkeeper.wire.ClaimNotice
+	14,  // 51: lockkeeper.wire.Welcome.session:type_name -> lockkeeper.wire.SessionCredentials
+	82,  // 52: lockkeeper.wire.Welcome.topology:type_name -> lockkeeper.wire.Topology
+	62,  // 53: lockkeeper.wire.NumberedReply.refusal:type_name -> lockkeeper.wire.Refusal
+	22,  // 54: lockkeeper.wire.NumberedReply.acquire:type_name -> lockkeeper.wire.AcquireResponse
+	29,  // 55: lockkeeper.wire.NumberedReply.release:type_name -> lockkeeper.wire.ReleaseResponse
+	31,  // 56: lockkeeper.wire.NumberedReply.cancel:type_name -> lockkeeper.wire.CancelResponse
+	16,  // 57: lockkeeper.wire.NumberedReply.keep_alive:type_name -> lockkeeper.wire.KeepAliveResponse
+	18,  // 58: lockkeeper.wire.NumberedReply.close_session:type_name -> lockkeeper.wire.CloseSessionResponse
+	33,  // 59: lockkeeper.wire.NumberedReply.update:type_name -> lockkeeper.wire.UpdateResponse
+	35,  // 60: lockkeeper.wire.NumberedReply.downgrade:type_name -> lockkeeper.wire.DowngradeResponse
+	39,  // 61: lockkeeper.wire.NumberedReply.force_release:type_name -> lockkeeper.wire.ForceReleaseResponse
+	41,  // 62: lockkeeper.wire.NumberedReply.request_release:type_name -> lockkeeper.wire.RequestReleaseResponse
+	43,  // 63: lockkeeper.wire.NumberedReply.suspend:type_name -> lockkeeper.wire.SuspendResponse
+	45,  // 64: lockkeeper.wire.NumberedReply.resume:type_name -> lockkeeper.wire.ResumeResponse
+	25,  // 65: lockkeeper.wire.NumberedReply.acquire_any:type_name -> lockkeeper.wire.AcquireAnyResponse
+	47,  // 66: lockkeeper.wire.NumberedReply.resize:type_name -> lockkeeper.wire.ResizeResponse
+	37,  // 67: lockkeeper.wire.NumberedReply.finish:type_name -> lockkeeper.wire.FinishResponse
+	49,  // 68: lockkeeper.wire.NumberedReply.settle:type_name -> lockkeeper.wire.SettleResponse
+	52,  // 69: lockkeeper.wire.NumberedReply.run_schedule:type_name -> lockkeeper.wire.RunScheduleResponse
+	54,  // 70: lockkeeper.wire.NumberedReply.forget_schedule:type_name -> lockkeeper.wire.ForgetScheduleResponse
+	3,   // 71: lockkeeper.wire.SessionEnded.reason:type_name -> lockkeeper.wire.SessionEndReason
+	4,   // 72: lockkeeper.wire.Refusal.code:type_name -> lockkeeper.wire.RefusalCode
+	73,  // 73: lockkeeper.wire.GetNameResponse.name:type_name -> lockkeeper.wire.NameState
+	69,  // 74: lockkeeper.wire.GetNameResponse.schedule:type_name -> lockkeeper.wire.ScheduleState
+	73,  // 75: lockkeeper.wire.ListNamesResponse.names:type_name -> lockkeeper.wire.NameState
+	5,   // 76: lockkeeper.wire.ListNamesResponse.hidden:type_name -> lockkeeper.wire.HiddenNames
+	6,   // 77: lockkeeper.wire.ListClaimsRequest.role:type_name -> lockkeeper.wire.ClaimRole
+	75,  // 78: lockkeeper.wire.ListClaimsResponse.claims:type_name -> lockkeeper.wire.ClaimState
+	70,  // 79: lockkeeper.wire.ScheduleState.times:type_name -> lockkeeper.wire.ScheduleTime
+	71,  // 80: lockkeeper.wire.ScheduleState.runs:type_name -> lockkeeper.wire.ScheduleRun
+	71,  // 81: lockkeeper.wire.ScheduleState.running:type_name -> lockkeeper.wire.ScheduleRun
+	7,   // 82: lockkeeper.wire.ScheduleState.condition:type_name -> lockkeeper.wire.ScheduleCondition
+	8,   // 83: lockkeeper.wire.ScheduleRun.outcome:type_name -> lockkeeper.wire.RunOutcome
+	75,  // 84: lockkeeper.wire.NameState.holders:type_name -> lockkeeper.wire.ClaimState
+	75,  // 85: lockkeeper.wire.NameState.waiters:type_name -> lockkeeper.wire.ClaimState
+	75,  // 86: lockkeeper.wire.NameState.members:type_name -> lockkeeper.wire.ClaimState
+	76,  // 87: lockkeeper.wire.NameState.suspension:type_name -> lockkeeper.wire.NameSuspension
+	27,  // 88: lockkeeper.wire.NameState.stored_result:type_name -> lockkeeper.wire.StoredResult
+	77,  // 89: lockkeeper.wire.NameState.interventions:type_name -> lockkeeper.wire.NameIntervention
+	78,  // 90: lockkeeper.wire.NameState.usage:type_name -> lockkeeper.wire.NameUsage
+	74,  // 91: lockkeeper.wire.NameState.wait_reason:type_name -> lockkeeper.wire.WaitReason
+	1,   // 92: lockkeeper.wire.ClaimState.mode:type_name -> lockkeeper.wire.ClaimMode
+	9,   // 93: lockkeeper.wire.NameIntervention.kind:type_name -> lockkeeper.wire.InterventionKind
+	73,  // 94: lockkeeper.wire.WatchResponse.state:type_name -> lockkeeper.wire.NameState
+	81,  // 95: lockkeeper.wire.WatchResponse.changes:type_name -> lockkeeper.wire.ClaimChange
+	10,  // 96: lockkeeper.wire.ClaimChange.kind:type_name -> lockkeeper.wire.ChangeKind
+	75,  // 97: lockkeeper.wire.ClaimChange.claim:type_name -> lockkeeper.wire.ClaimState
+	11,  // 98: lockkeeper.wire.ClaimChange.reason:type_name -> lockkeeper.wire.LeaveReason
+	83,  // 99: lockkeeper.wire.Topology.members:type_name -> lockkeeper.wire.TopologyMember
+	12,  // 100: lockkeeper.wire.GetStatusResponse.role:type_name -> lockkeeper.wire.NodeRole
+	82,  // 101: lockkeeper.wire.GetStatusResponse.topology:type_name -> lockkeeper.wire.Topology
+	86,  // 102: lockkeeper.wire.GetStatusResponse.reserves:type_name -> lockkeeper.wire.ResourceReserve
+	87,  // 103: lockkeeper.wire.GetStatusResponse.client_port:type_name -> lockkeeper.wire.PortStatus
+	87,  // 104: lockkeeper.wire.GetStatusResponse.peer_port:type_name -> lockkeeper.wire.PortStatus
+	72,  // 105: lockkeeper.wire.GetStatusResponse.results:type_name -> lockkeeper.wire.ResultUsage
+	13,  // 106: lockkeeper.wire.ResourceReserve.resource:type_name -> lockkeeper.wire.ResourceKind
+	107, // [107:107] is the sub-list for method output_type
+	107, // [107:107] is the sub-list for method input_type
+	107, // [107:107] is the sub-list for extension type_name
+	107, // [107:107] is the sub-list for extension extendee
+	0,   // [0:107] is the sub-list for field type_name
 }
 
 func init() { file_lockkeeper__wire_proto_init() }
@@ -7566,8 +7775,9 @@ func file_lockkeeper__wire_proto_init() {
 	file_lockkeeper__wire_proto_msgTypes[8].OneofWrappers = []any{}
 	file_lockkeeper__wire_proto_msgTypes[22].OneofWrappers = []any{}
 	file_lockkeeper__wire_proto_msgTypes[34].OneofWrappers = []any{}
-	file_lockkeeper__wire_proto_msgTypes[41].OneofWrappers = []any{}
-	file_lockkeeper__wire_proto_msgTypes[42].OneofWrappers = []any{
+	file_lockkeeper__wire_proto_msgTypes[36].OneofWrappers = []any{}
+	file_lockkeeper__wire_proto_msgTypes[42].OneofWrappers = []any{}
+	file_lockkeeper__wire_proto_msgTypes[43].OneofWrappers = []any{
 		(*NumberedRequest_Acquire)(nil),
 		(*NumberedRequest_Release)(nil),
 		(*NumberedRequest_Cancel)(nil),
@@ -7586,7 +7796,7 @@ func file_lockkeeper__wire_proto_init() {
 		(*NumberedRequest_RunSchedule)(nil),
 		(*NumberedRequest_ForgetSchedule)(nil),
 	}
-	file_lockkeeper__wire_proto_msgTypes[45].OneofWrappers = []any{
+	file_lockkeeper__wire_proto_msgTypes[46].OneofWrappers = []any{
 		(*NumberedReply_Refusal)(nil),
 		(*NumberedReply_Acquire)(nil),
 		(*NumberedReply_Release)(nil),
@@ -7606,23 +7816,23 @@ func file_lockkeeper__wire_proto_init() {
 		(*NumberedReply_RunSchedule)(nil),
 		(*NumberedReply_ForgetSchedule)(nil),
 	}
-	file_lockkeeper__wire_proto_msgTypes[47].OneofWrappers = []any{}
 	file_lockkeeper__wire_proto_msgTypes[48].OneofWrappers = []any{}
 	file_lockkeeper__wire_proto_msgTypes[49].OneofWrappers = []any{}
-	file_lockkeeper__wire_proto_msgTypes[54].OneofWrappers = []any{}
-	file_lockkeeper__wire_proto_msgTypes[56].OneofWrappers = []any{}
-	file_lockkeeper__wire_proto_msgTypes[58].OneofWrappers = []any{}
-	file_lockkeeper__wire_proto_msgTypes[60].OneofWrappers = []any{}
-	file_lockkeeper__wire_proto_msgTypes[64].OneofWrappers = []any{}
-	file_lockkeeper__wire_proto_msgTypes[67].OneofWrappers = []any{}
-	file_lockkeeper__wire_proto_msgTypes[70].OneofWrappers = []any{}
+	file_lockkeeper__wire_proto_msgTypes[50].OneofWrappers = []any{}
+	file_lockkeeper__wire_proto_msgTypes[55].OneofWrappers = []any{}
+	file_lockkeeper__wire_proto_msgTypes[57].OneofWrappers = []any{}
+	file_lockkeeper__wire_proto_msgTypes[59].OneofWrappers = []any{}
+	file_lockkeeper__wire_proto_msgTypes[61].OneofWrappers = []any{}
+	file_lockkeeper__wire_proto_msgTypes[65].OneofWrappers = []any{}
+	file_lockkeeper__wire_proto_msgTypes[68].OneofWrappers = []any{}
+	file_lockkeeper__wire_proto_msgTypes[71].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_lockkeeper__wire_proto_rawDesc), len(file_lockkeeper__wire_proto_rawDesc)),
-			NumEnums:      13,
-			NumMessages:   74,
+			NumEnums:      14,
+			NumMessages:   75,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -75,6 +75,19 @@ class ClaimRole(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     CLAIM_ROLE_WAITER: _ClassVar[ClaimRole]
     CLAIM_ROLE_MEMBER: _ClassVar[ClaimRole]
 
+class ScheduleCondition(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
+    __slots__ = ()
+    SCHEDULE_CONDITION_UNSPECIFIED: _ClassVar[ScheduleCondition]
+    SCHEDULE_CONDITION_CLOCK_SET_BACK: _ClassVar[ScheduleCondition]
+    SCHEDULE_CONDITION_PAUSED: _ClassVar[ScheduleCondition]
+    SCHEDULE_CONDITION_HANGING: _ClassVar[ScheduleCondition]
+    SCHEDULE_CONDITION_RUNNING: _ClassVar[ScheduleCondition]
+    SCHEDULE_CONDITION_OVERDUE: _ClassVar[ScheduleCondition]
+    SCHEDULE_CONDITION_FAILED: _ClassVar[ScheduleCondition]
+    SCHEDULE_CONDITION_NO_HOST: _ClassVar[ScheduleCondition]
+    SCHEDULE_CONDITION_DUE: _ClassVar[ScheduleCondition]
+    SCHEDULE_CONDITION_OK: _ClassVar[ScheduleCondition]
+
 class RunOutcome(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     __slots__ = ()
     RUN_OUTCOME_UNSPECIFIED: _ClassVar[RunOutcome]
@@ -172,6 +185,16 @@ CLAIM_ROLE_UNSPECIFIED: ClaimRole
 CLAIM_ROLE_HOLDER: ClaimRole
 CLAIM_ROLE_WAITER: ClaimRole
 CLAIM_ROLE_MEMBER: ClaimRole
+SCHEDULE_CONDITION_UNSPECIFIED: ScheduleCondition
+SCHEDULE_CONDITION_CLOCK_SET_BACK: ScheduleCondition
+SCHEDULE_CONDITION_PAUSED: ScheduleCondition
+SCHEDULE_CONDITION_HANGING: ScheduleCondition
+SCHEDULE_CONDITION_RUNNING: ScheduleCondition
+SCHEDULE_CONDITION_OVERDUE: ScheduleCondition
+SCHEDULE_CONDITION_FAILED: ScheduleCondition
+SCHEDULE_CONDITION_NO_HOST: ScheduleCondition
+SCHEDULE_CONDITION_DUE: ScheduleCondition
+SCHEDULE_CONDITION_OK: ScheduleCondition
 RUN_OUTCOME_UNSPECIFIED: RunOutcome
 RUN_OUTCOME_SUCCEEDED: RunOutcome
 RUN_OUTCOME_FAILED: RunOutcome
@@ -627,20 +650,32 @@ class SettleResponse(_message.Message):
     def __init__(self) -> None: ...
 
 class RunScheduleRequest(_message.Message):
-    __slots__ = ("session", "slot", "seq", "name")
+    __slots__ = ("session", "slot", "seq", "name", "earlier")
     SESSION_FIELD_NUMBER: _ClassVar[int]
     SLOT_FIELD_NUMBER: _ClassVar[int]
     SEQ_FIELD_NUMBER: _ClassVar[int]
     NAME_FIELD_NUMBER: _ClassVar[int]
+    EARLIER_FIELD_NUMBER: _ClassVar[int]
     session: SessionCredentials
     slot: int
     seq: int
     name: str
-    def __init__(self, session: _Optional[_Union[SessionCredentials, _Mapping]] = ..., slot: _Optional[int] = ..., seq: _Optional[int] = ..., name: _Optional[str] = ...) -> None: ...
+    earlier: EarlierRun
+    def __init__(self, session: _Optional[_Union[SessionCredentials, _Mapping]] = ..., slot: _Optional[int] = ..., seq: _Optional[int] = ..., name: _Optional[str] = ..., earlier: _Optional[_Union[EarlierRun, _Mapping]] = ...) -> None: ...
+
+class EarlierRun(_message.Message):
+    __slots__ = ("name", "due_ms")
+    NAME_FIELD_NUMBER: _ClassVar[int]
+    DUE_MS_FIELD_NUMBER: _ClassVar[int]
+    name: str
+    due_ms: int
+    def __init__(self, name: _Optional[str] = ..., due_ms: _Optional[int] = ...) -> None: ...
 
 class RunScheduleResponse(_message.Message):
-    __slots__ = ()
-    def __init__(self) -> None: ...
+    __slots__ = ("due_ms",)
+    DUE_MS_FIELD_NUMBER: _ClassVar[int]
+    due_ms: int
+    def __init__(self, due_ms: _Optional[int] = ...) -> None: ...
 
 class ForgetScheduleRequest(_message.Message):
     __slots__ = ("session", "slot", "seq", "name")
@@ -875,7 +910,7 @@ class ListClaimsResponse(_message.Message):
     def __init__(self, claims: _Optional[_Iterable[_Union[ClaimState, _Mapping]]] = ..., has_more: _Optional[bool] = ...) -> None: ...
 
 class ScheduleState(_message.Message):
-    __slots__ = ("name", "times", "at_least_ms", "queue_when_late", "runs", "running", "pending_ms", "next_ms", "last_success_ms", "hosts", "host_count", "paused", "failed", "overdue", "obstacle", "now_ms")
+    __slots__ = ("name", "times", "at_least_ms", "queue_when_late", "runs", "running", "pending_ms", "next_ms", "last_success_ms", "hosts", "host_count", "paused", "failed", "overdue", "obstacle", "now_ms", "condition", "paused_by", "pause_note")
     NAME_FIELD_NUMBER: _ClassVar[int]
     TIMES_FIELD_NUMBER: _ClassVar[int]
     AT_LEAST_MS_FIELD_NUMBER: _ClassVar[int]
@@ -892,6 +927,9 @@ class ScheduleState(_message.Message):
     OVERDUE_FIELD_NUMBER: _ClassVar[int]
     OBSTACLE_FIELD_NUMBER: _ClassVar[int]
     NOW_MS_FIELD_NUMBER: _ClassVar[int]
+    CONDITION_FIELD_NUMBER: _ClassVar[int]
+    PAUSED_BY_FIELD_NUMBER: _ClassVar[int]
+    PAUSE_NOTE_FIELD_NUMBER: _ClassVar[int]
     name: str
     times: _containers.RepeatedCompositeFieldContainer[ScheduleTime]
     at_least_ms: int
@@ -908,19 +946,24 @@ class ScheduleState(_message.Message):
     overdue: bool
     obstacle: str
     now_ms: int
-    def __init__(self, name: _Optional[str] = ..., times: _Optional[_Iterable[_Union[ScheduleTime, _Mapping]]] = ..., at_least_ms: _Optional[int] = ..., queue_when_late: _Optional[bool] = ..., runs: _Optional[_Iterable[_Union[ScheduleRun, _Mapping]]] = ..., running: _Optional[_Union[ScheduleRun, _Mapping]] = ..., pending_ms: _Optional[int] = ..., next_ms: _Optional[int] = ..., last_success_ms: _Optional[int] = ..., hosts: _Optional[_Iterable[str]] = ..., host_count: _Optional[int] = ..., paused: _Optional[bool] = ..., failed: _Optional[bool] = ..., overdue: _Optional[bool] = ..., obstacle: _Optional[str] = ..., now_ms: _Optional[int] = ...) -> None: ...
+    condition: ScheduleCondition
+    paused_by: str
+    pause_note: str
+    def __init__(self, name: _Optional[str] = ..., times: _Optional[_Iterable[_Union[ScheduleTime, _Mapping]]] = ..., at_least_ms: _Optional[int] = ..., queue_when_late: _Optional[bool] = ..., runs: _Optional[_Iterable[_Union[ScheduleRun, _Mapping]]] = ..., running: _Optional[_Union[ScheduleRun, _Mapping]] = ..., pending_ms: _Optional[int] = ..., next_ms: _Optional[int] = ..., last_success_ms: _Optional[int] = ..., hosts: _Optional[_Iterable[str]] = ..., host_count: _Optional[int] = ..., paused: _Optional[bool] = ..., failed: _Optional[bool] = ..., overdue: _Optional[bool] = ..., obstacle: _Optional[str] = ..., now_ms: _Optional[int] = ..., condition: _Optional[_Union[ScheduleCondition, str]] = ..., paused_by: _Optional[str] = ..., pause_note: _Optional[str] = ...) -> None: ...
 
 class ScheduleTime(_message.Message):
-    __slots__ = ("cron", "time_zone", "every_ms", "has_host")
+    __slots__ = ("cron", "time_zone", "every_ms", "has_host", "problem")
     CRON_FIELD_NUMBER: _ClassVar[int]
     TIME_ZONE_FIELD_NUMBER: _ClassVar[int]
     EVERY_MS_FIELD_NUMBER: _ClassVar[int]
     HAS_HOST_FIELD_NUMBER: _ClassVar[int]
+    PROBLEM_FIELD_NUMBER: _ClassVar[int]
     cron: str
     time_zone: str
     every_ms: int
     has_host: bool
-    def __init__(self, cron: _Optional[str] = ..., time_zone: _Optional[str] = ..., every_ms: _Optional[int] = ..., has_host: _Optional[bool] = ...) -> None: ...
+    problem: str
+    def __init__(self, cron: _Optional[str] = ..., time_zone: _Optional[str] = ..., every_ms: _Optional[int] = ..., has_host: _Optional[bool] = ..., problem: _Optional[str] = ...) -> None: ...
 
 class ScheduleRun(_message.Message):
     __slots__ = ("outcome", "due_ms", "first_due_ms", "token", "host", "user", "start_ms", "end_ms", "message", "exit_code", "manual")
@@ -1145,7 +1188,7 @@ class GetStatusRequest(_message.Message):
     def __init__(self) -> None: ...
 
 class GetStatusResponse(_message.Message):
-    __slots__ = ("cluster_id", "node_id", "version", "role", "term", "topology", "commit_index", "applied_index", "session_count", "name_count", "feature_level", "fence_reason", "reserves", "client_port", "peer_port", "descriptors_max", "certificate_expires_ms", "shortage", "results", "leader_priority", "slow_write_ms", "clock_ahead_ms")
+    __slots__ = ("cluster_id", "node_id", "version", "role", "term", "topology", "commit_index", "applied_index", "session_count", "name_count", "feature_level", "fence_reason", "reserves", "client_port", "peer_port", "descriptors_max", "certificate_expires_ms", "shortage", "results", "leader_priority", "slow_write_ms", "clock_ahead_ms", "zone_data")
     CLUSTER_ID_FIELD_NUMBER: _ClassVar[int]
     NODE_ID_FIELD_NUMBER: _ClassVar[int]
     VERSION_FIELD_NUMBER: _ClassVar[int]
@@ -1168,6 +1211,7 @@ class GetStatusResponse(_message.Message):
     LEADER_PRIORITY_FIELD_NUMBER: _ClassVar[int]
     SLOW_WRITE_MS_FIELD_NUMBER: _ClassVar[int]
     CLOCK_AHEAD_MS_FIELD_NUMBER: _ClassVar[int]
+    ZONE_DATA_FIELD_NUMBER: _ClassVar[int]
     cluster_id: str
     node_id: int
     version: str
@@ -1190,7 +1234,8 @@ class GetStatusResponse(_message.Message):
     leader_priority: int
     slow_write_ms: int
     clock_ahead_ms: int
-    def __init__(self, cluster_id: _Optional[str] = ..., node_id: _Optional[int] = ..., version: _Optional[str] = ..., role: _Optional[_Union[NodeRole, str]] = ..., term: _Optional[int] = ..., topology: _Optional[_Union[Topology, _Mapping]] = ..., commit_index: _Optional[int] = ..., applied_index: _Optional[int] = ..., session_count: _Optional[int] = ..., name_count: _Optional[int] = ..., feature_level: _Optional[int] = ..., fence_reason: _Optional[str] = ..., reserves: _Optional[_Iterable[_Union[ResourceReserve, _Mapping]]] = ..., client_port: _Optional[_Union[PortStatus, _Mapping]] = ..., peer_port: _Optional[_Union[PortStatus, _Mapping]] = ..., descriptors_max: _Optional[int] = ..., certificate_expires_ms: _Optional[int] = ..., shortage: _Optional[str] = ..., results: _Optional[_Union[ResultUsage, _Mapping]] = ..., leader_priority: _Optional[int] = ..., slow_write_ms: _Optional[int] = ..., clock_ahead_ms: _Optional[int] = ...) -> None: ...
+    zone_data: str
+    def __init__(self, cluster_id: _Optional[str] = ..., node_id: _Optional[int] = ..., version: _Optional[str] = ..., role: _Optional[_Union[NodeRole, str]] = ..., term: _Optional[int] = ..., topology: _Optional[_Union[Topology, _Mapping]] = ..., commit_index: _Optional[int] = ..., applied_index: _Optional[int] = ..., session_count: _Optional[int] = ..., name_count: _Optional[int] = ..., feature_level: _Optional[int] = ..., fence_reason: _Optional[str] = ..., reserves: _Optional[_Iterable[_Union[ResourceReserve, _Mapping]]] = ..., client_port: _Optional[_Union[PortStatus, _Mapping]] = ..., peer_port: _Optional[_Union[PortStatus, _Mapping]] = ..., descriptors_max: _Optional[int] = ..., certificate_expires_ms: _Optional[int] = ..., shortage: _Optional[str] = ..., results: _Optional[_Union[ResultUsage, _Mapping]] = ..., leader_priority: _Optional[int] = ..., slow_write_ms: _Optional[int] = ..., clock_ahead_ms: _Optional[int] = ..., zone_data: _Optional[str] = ...) -> None: ...
 
 class ResourceReserve(_message.Message):
     __slots__ = ("resource", "free_bytes", "reserve_bytes")

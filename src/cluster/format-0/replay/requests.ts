@@ -120,7 +120,7 @@ function intervene(
   if (opcode === OPCODE.suspend) {
     if (state.attributes.size >= ATTRIBUTES_MAX) return refused('LIMIT')
     const untilAt = last === null ? undefined : state.counters.at + last
-    state.putAttribute({ kind: 'suspension', id: state.counters.nextClaim++, name, untilAt, note })
+    state.putAttribute({ kind: 'suspension', id: state.counters.nextClaim++, name, untilAt, note, by: '' })
     lifecycle.logIntervention({ kind: 'suspend', name, token: 0, session, note })
     return { kind: 'done', count: queue.holders.size }
   }

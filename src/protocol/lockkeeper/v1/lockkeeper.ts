@@ -134,6 +134,27 @@ export enum ClaimRole {
   MEMBER = 3,
 }
 
+/** What matters most about a schedule. It has the first of these that applies. */
+export enum ScheduleCondition {
+  UNSPECIFIED = 0,
+  /** CLOCK_SET_BACK - The last due time lies in the future, and nothing runs until then. */
+  CLOCK_SET_BACK = 1,
+  PAUSED = 2,
+  /**
+   * HANGING - The first time after the start of the run in progress has passed by a minute, and the run has taken twice as long as the longest
+   * success in `runs`. This never applies to hosts with their own scheduler.
+   */
+  HANGING = 3,
+  RUNNING = 4,
+  /** OVERDUE - A run was due more than a minute ago, and none has begun since. */
+  OVERDUE = 5,
+  FAILED = 6,
+  NO_HOST = 7,
+  /** DUE - A run waits to begin. */
+  DUE = 8,
+  OK = 9,
+}
+
 export enum RunOutcome {
   /** UNSPECIFIED - It is in progress. */
   UNSPECIFIED = 0,
@@ -664,16 +685,27 @@ export interface SettleResponse {
 
 /**
  * The run ignores `at_least_ms`, and does not move the last due time. Refused with NOT_HELD if there is no such schedule or no host waits,
- * and with CONFLICT while a run is pending or in progress, or the name is suspended.
+ * and with CONFLICT while a run is pending or in progress, or the name is suspended, or if the run would be skipped because the name is held.
  */
 export interface RunScheduleRequest {
   session: SessionCredentials | undefined;
   slot: number;
   seq: number;
+  /** With cron, the run has the time of the last one that began if that has failed or was interrupted, and otherwise the present moment. */
   name: string;
+  /** Set this in place of `name` to choose the time. It has its own name, so that a node that would ignore the time refuses the request. */
+  earlier?: EarlierRun | undefined;
+}
+
+export interface EarlierRun {
+  name: string;
+  /** In ms since 1970. It must have come, and be in the record of the schedule or a time of one of its expressions. */
+  dueMs: number;
 }
 
 export interface RunScheduleResponse {
+  /** The time that the run is for, in ms since 1970. It is 0 for a period, and below feature level 9. */
+  dueMs: number;
 }
 
 /**
@@ -897,7 +929,7 @@ export interface ScheduleState {
     | undefined;
   /** When the run became due that waits to begin; 0: none waits. */
   pendingMs: number;
-  /** When the next run becomes due; 0: that is not known. */
+  /** When the next run becomes due; 0: that is not known, or the schedule is paused. */
   nextMs: number;
   /** When the last run that succeeded has ended; 0: none has. */
   lastSuccessMs: number;
@@ -908,15 +940,16 @@ export interface ScheduleState {
   paused: boolean;
   /** The last run that has ended has failed or was interrupted. */
   failed: boolean;
-  /**
-   * A run was due more than a minute ago, and none has begun since, although the schedule is not paused. Or the last due time lies in the
-   * future.
-   */
+  /** Its condition is OVERDUE, HANGING or CLOCK_SET_BACK. */
   overdue: boolean;
   /** Why a run that is due does not begin, and what to do; empty if none is held up. */
   obstacle: string;
   /** The time of this response. */
   nowMs: number;
+  condition: ScheduleCondition;
+  /** Who has paused it, as the label of their session with its user, and their note. Both are empty unless it is paused. */
+  pausedBy: string;
+  pauseNote: string;
 }
 
 export interface ScheduleTime {
@@ -926,6 +959,8 @@ export interface ScheduleTime {
   everyMs: number;
   /** False if no host offers this time any more. */
   hasHost: boolean;
+  /** Set if a new schedule could not have this expression, because other schedulers read it differently. It has the spelling to use. */
+  problem: string;
 }
 
 export interface ScheduleRun {
@@ -1254,7 +1289,11 @@ export interface GetStatusResponse {
     | number
     | undefined;
   /** By how much the clock of this node is ahead of the wall clock of the cluster. Absent unless they differ by more than ten seconds. */
-  clockAheadMs?: number | undefined;
+  clockAheadMs?:
+    | number
+    | undefined;
+  /** The version of this node's time zone data, such as "2026e". Nodes with different versions may disagree on the times of a schedule. */
+  zoneData?: string | undefined;
 }
 
 /** What the node must have free to take anything new: see "A disk is full" and "Memory is low" in docs/operate/troubleshooting.md. */
@@ -4669,7 +4708,7 @@ export const SettleResponse: MessageFns<SettleResponse> = {
 };
 
 function createBaseRunScheduleRequest(): RunScheduleRequest {
-  return { session: undefined, slot: 0, seq: 0, name: "" };
+  return { session: undefined, slot: 0, seq: 0, name: "", earlier: undefined };
 }
 
 export const RunScheduleRequest: MessageFns<RunScheduleRequest> = {
@@ -4685,6 +4724,9 @@ export const RunScheduleRequest: MessageFns<RunScheduleRequest> = {
     }
     if (message.name !== "") {
       writer.uint32(34).string(message.name);
+    }
+    if (message.earlier !== undefined) {
+      EarlierRun.encode(message.earlier, writer.uint32(42).fork()).join();
     }
     return writer;
   },
@@ -4734,6 +4776,71 @@ export const RunScheduleRequest: MessageFns<RunScheduleRequest> = {
             message.name = reader.string();
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.earlier = EarlierRun.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseEarlierRun(): EarlierRun {
+  return { name: "", dueMs: 0 };
+}
+
+export const EarlierRun: MessageFns<EarlierRun> = {
+  encode(message: EarlierRun, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.dueMs !== 0) {
+      writer.uint32(16).uint64(message.dueMs);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): EarlierRun {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseEarlierRun();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.dueMs = longToNumber(reader.uint64());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4748,11 +4855,14 @@ export const RunScheduleRequest: MessageFns<RunScheduleRequest> = {
 };
 
 function createBaseRunScheduleResponse(): RunScheduleResponse {
-  return {};
+  return { dueMs: 0 };
 }
 
 export const RunScheduleResponse: MessageFns<RunScheduleResponse> = {
-  encode(_: RunScheduleResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: RunScheduleResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.dueMs !== 0) {
+      writer.uint32(8).uint64(message.dueMs);
+    }
     return writer;
   },
 
@@ -4769,6 +4879,14 @@ export const RunScheduleResponse: MessageFns<RunScheduleResponse> = {
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.dueMs = longToNumber(reader.uint64());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -6533,6 +6651,9 @@ function createBaseScheduleState(): ScheduleState {
     overdue: false,
     obstacle: "",
     nowMs: 0,
+    condition: 0,
+    pausedBy: "",
+    pauseNote: "",
   };
 }
 
@@ -6585,6 +6706,15 @@ export const ScheduleState: MessageFns<ScheduleState> = {
     }
     if (message.nowMs !== 0) {
       writer.uint32(128).uint64(message.nowMs);
+    }
+    if (message.condition !== 0) {
+      writer.uint32(136).int32(message.condition);
+    }
+    if (message.pausedBy !== "") {
+      writer.uint32(146).string(message.pausedBy);
+    }
+    if (message.pauseNote !== "") {
+      writer.uint32(154).string(message.pauseNote);
     }
     return writer;
   },
@@ -6730,6 +6860,30 @@ export const ScheduleState: MessageFns<ScheduleState> = {
             message.nowMs = longToNumber(reader.uint64());
             continue;
           }
+          case 17: {
+            if (tag !== 136) {
+              break;
+            }
+
+            message.condition = reader.int32() as any;
+            continue;
+          }
+          case 18: {
+            if (tag !== 146) {
+              break;
+            }
+
+            message.pausedBy = reader.string();
+            continue;
+          }
+          case 19: {
+            if (tag !== 154) {
+              break;
+            }
+
+            message.pauseNote = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -6744,7 +6898,7 @@ export const ScheduleState: MessageFns<ScheduleState> = {
 };
 
 function createBaseScheduleTime(): ScheduleTime {
-  return { cron: "", timeZone: "", everyMs: 0, hasHost: false };
+  return { cron: "", timeZone: "", everyMs: 0, hasHost: false, problem: "" };
 }
 
 export const ScheduleTime: MessageFns<ScheduleTime> = {
@@ -6760,6 +6914,9 @@ export const ScheduleTime: MessageFns<ScheduleTime> = {
     }
     if (message.hasHost !== false) {
       writer.uint32(32).bool(message.hasHost);
+    }
+    if (message.problem !== "") {
+      writer.uint32(42).string(message.problem);
     }
     return writer;
   },
@@ -6807,6 +6964,14 @@ export const ScheduleTime: MessageFns<ScheduleTime> = {
             }
 
             message.hasHost = reader.bool();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.problem = reader.string();
             continue;
           }
         }
@@ -8916,6 +9081,7 @@ function createBaseGetStatusResponse(): GetStatusResponse {
     leaderPriority: undefined,
     slowWriteMs: undefined,
     clockAheadMs: undefined,
+    zoneData: undefined,
   };
 }
 
@@ -8986,6 +9152,9 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
     }
     if (message.clockAheadMs !== undefined) {
       writer.uint32(184).sint64(message.clockAheadMs);
+    }
+    if (message.zoneData !== undefined) {
+      writer.uint32(194).string(message.zoneData);
     }
     return writer;
   },
@@ -9177,6 +9346,14 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
             }
 
             message.clockAheadMs = longToNumber(reader.sint64());
+            continue;
+          }
+          case 24: {
+            if (tag !== 194) {
+              break;
+            }
+
+            message.zoneData = reader.string();
             continue;
           }
         }

@@ -87,7 +87,7 @@ function machineWithEverything(): Machine {
     repeatable: false,
   }
   perform(
-    { op: 'advanceSchedules', wallMs: NOW_MS, schedules: [] },
+    { op: 'advanceSchedules', wallMs: NOW_MS, doubtMs: 0, schedules: [] },
     acquire(1, { names: ['nightly'], slot: 3, offer }),
   )
   for (let id = 2; id < 2 + WAITERS; id++)

@@ -1,6 +1,6 @@
 /**
- * Hosts of release 0.10.0 know nothing of schedules, and share them with new hosts in a deployment and after its rollback. Each time of
- * their cron expression is the key `NAME@TIME` of work that is done once, and `NAME@TIME#due` says that a host waits for it.
+ * At level 8, hosts of release 0.10.0 share a schedule with new hosts, although they know nothing of schedules. Each time of their
+ * cron expression is the key `NAME@TIME` of work that is done once, and `NAME@TIME#due` says that a host waits for it.
  *
  * Whichever side has a time first keeps the other one out. Old hosts with a period or their own scheduler need nothing here: a run leaves
  * the cooldown that they expect, and theirs counts as a holder.
@@ -9,24 +9,51 @@ import { MARKERS } from '../../protocol/schema/work-keys.js'
 import type { StoredResultReply } from '../commands/command.js'
 import { LIMITS } from '../commands/limits.js'
 import type { EndedRun, PendingRun } from '../records/generated.js'
-import type { ScheduleContext, ScheduleReading } from './context.js'
-import { isRunning, type ScheduleEntry, type Schedules } from './schedules.js'
+import { skip } from '../schedules/changes.js'
+import type { OldHostRules, ScheduleContext, ScheduleReading } from '../schedules/context.js'
+import { isRunning, type ScheduleEntry } from '../schedules/schedules.js'
+import { scheduleOfKey } from '../schedules/time-keys.js'
 
-const TIME_LENGTH = '2027-01-31T02:00:00.000Z'.length
 const ANNOUNCED = '#due'
 /** Old hosts leave at most this many names for one schedule. */
 const NAMES_MAX = 2_000
+const EARLY_TIMES_MAX = 8
 const DAY_MS = 86_400_000
 
-/** The schedule that this name is the key of a time for, if it is one. */
-export function scheduleOfKey(schedules: Pick<Schedules, 'get'>, key: string): ScheduleEntry | undefined {
-  const end = key.length - TIME_LENGTH - 1
-  if (key[end] !== '@' || !/^\d{4}-\d\d-\d\dT[\d:.]+Z$/.test(key.slice(end + 1))) return undefined
-  return schedules.get(key.slice(0, end))
+export const OLD_HOSTS: OldHostRules = {
+  useOf,
+  isInterrupted,
+  announcedTime,
+  resultFor,
+  holdBack,
+  reviewHeldKeys,
+  retire,
+}
+
+/** The level is about to rise, after which keys keep nobody out. So each time that an old host holds or has taken is left to it. */
+function retire(context: ScheduleContext): void {
+  for (const schedule of [...context.schedules.values()].sort((a, b) => a.id - b.id)) {
+    const { name, pending } = schedule
+    if (pending !== undefined && useOf(context, name, pending)) skip(context, schedule, pending, 'oldHost')
+    for (const key of schedule.heldKeys) freeKey(context, schedule, key)
+    const oldHostTimesMs = timesTakenEarly(context, schedule)
+    if (oldHostTimesMs.length > 0) context.schedules.update(schedule, { oldHostTimesMs })
+  }
+}
+
+/** An old host follows its own clock, so it may have a time that is not due yet. */
+function timesTakenEarly(context: ScheduleContext, { name, lastDueMs }: ScheduleEntry): number[] {
+  const keys: string[] = []
+  let left = NAMES_MAX
+  for (const key of context.claims.queues.names.from(keyOf(name, lastDueMs + 1))) {
+    if (!key.startsWith(`${name}@`) || left-- === 0) break
+    if (scheduleOfKey(context.schedules, key)?.name === name) keys.push(key)
+  }
+  return keys.slice(-EARLY_TIMES_MAX).map((key) => timeOf(name, key))
 }
 
 /** The latest time that an old host has announced and that has come, as text. A new record makes up for it. */
-export function announcedTime({ claims }: ScheduleReading, name: string, wallMs: number): string | undefined {
+function announcedTime({ claims }: ScheduleReading, name: string, wallMs: number): string | undefined {
   const last = keyOf(name, wallMs) + ANNOUNCED
   let latest: string | undefined
   let left = NAMES_MAX
@@ -43,11 +70,7 @@ export function announcedTime({ claims }: ScheduleReading, name: string, wallMs:
 }
 
 /** `held`: an old host may still run this time. `taken`: it has run or skipped it, or the outcome is unknown. */
-export function oldHostsUse(
-  { claims }: ScheduleReading,
-  name: string,
-  run: PendingRun,
-): 'held' | 'taken' | undefined {
+function useOf({ claims }: ScheduleReading, name: string, run: PendingRun): 'held' | 'taken' | undefined {
   const queue = run.dueMs === 0 || run.isManual ? undefined : claims.queues.get(keyOf(name, run.dueMs))
   if (queue === undefined) return undefined
   const { storedResult, cooldown, granted, waiting } = queue
@@ -57,12 +80,12 @@ export function oldHostsUse(
 }
 
 /** True if an old host has begun this time, and has not recorded how it ended. */
-export function isInterruptedOnOldHost({ claims }: ScheduleReading, name: string, run: PendingRun): boolean {
+function isInterrupted({ claims }: ScheduleReading, name: string, run: PendingRun): boolean {
   return claims.queues.get(keyOf(name, run.dueMs))?.storedResult?.data === MARKERS.unknown
 }
 
 /** What an old host gets for the key of a time that a new host has had. It reads a result as the end of the run. */
-export function resultForOldHost(
+function resultFor(
   { schedules }: Pick<ScheduleReading, 'schedules'>,
   key: string,
 ): StoredResultReply | undefined {
@@ -87,7 +110,7 @@ function resultOf({ outcome, reason, token, endMs }: EndedRun): StoredResultRepl
 }
 
 /** Before an acquire of work: the key of a time that a new host is about to run, or runs, gets a cooldown. */
-export function holdBackOldHost(context: ScheduleContext, key: string): void {
+function holdBack(context: ScheduleContext, key: string): void {
   const schedule = scheduleOfKey(context.schedules, key)
   if (schedule === undefined || heldUntil(schedule, key) <= context.at) return
   const queue = context.claims.queues.get(key)
@@ -101,19 +124,15 @@ export function holdBackOldHost(context: ScheduleContext, key: string): void {
 }
 
 /** Call this after each change of the schedule, so that each such cooldown lasts as long as its reason. */
-export function reviewHeldKeys(context: ScheduleContext, schedule: ScheduleEntry): void {
+function reviewHeldKeys(context: ScheduleContext, schedule: ScheduleEntry): void {
   for (const name of schedule.heldKeys) reviewCooldown(context, schedule, name)
 }
 
 function reviewCooldown(context: ScheduleContext, schedule: ScheduleEntry, name: string): void {
   const { user } = schedule
   const untilAt = schedule.isGone ? 0 : heldUntil(schedule, name)
-  const cooldown = context.claims.queues.get(name)?.cooldown
-  if (untilAt <= context.at) {
-    if (cooldown?.isOfRun) context.endAttribute(cooldown)
-    const heldKeys = schedule.heldKeys.filter((each) => each !== name)
-    if (!schedule.isGone) context.schedules.update(schedule, { heldKeys })
-  } else if (cooldown?.untilAt !== untilAt)
+  if (untilAt <= context.at) freeKey(context, schedule, name)
+  else if (context.claims.queues.get(name)?.cooldown?.untilAt !== untilAt)
     context.nameAttributes.set({
       kind: 'cooldown',
       id: context.claims.nextId++,
@@ -122,6 +141,13 @@ function reviewCooldown(context: ScheduleContext, schedule: ScheduleEntry, name:
       user,
       isOfRun: true,
     })
+}
+
+function freeKey(context: ScheduleContext, schedule: ScheduleEntry, key: string): void {
+  const cooldown = context.claims.queues.get(key)?.cooldown
+  if (cooldown?.isOfRun) context.endAttribute(cooldown)
+  const heldKeys = schedule.heldKeys.filter((each) => each !== key)
+  if (!schedule.isGone) context.schedules.update(schedule, { heldKeys })
 }
 
 /** A cluster time; 0 if an old host may have the key. */
@@ -141,6 +167,14 @@ function isOpen(schedule: ScheduleEntry, key: string): boolean {
 
 function isFor(name: string, run: PendingRun | undefined, key: string): boolean {
   return run !== undefined && !run.isManual && keyOf(name, run.dueMs) === key
+}
+
+/** Inverts `keyOf` by bisection, because the machine has no `Date`. */
+function timeOf(name: string, key: string): number {
+  let timeMs = 0
+  for (let stepMs = 2 ** 46; stepMs >= 1; stepMs /= 2)
+    if (keyOf(name, timeMs + stepMs) <= key) timeMs += stepMs
+  return timeMs
 }
 
 /** The time is written as `toISOString` does, so the keys of a name are ordered by time. */

@@ -1,0 +1,62 @@
+/** The machine reads no cron expression, so a node checks what depends on one before it proposes a command. */
+import { ScheduleTimes } from '../../cluster/schedules/due-times.js'
+import type { Command, Offer, Principal, Refused, RunSchedule } from '../../machine/commands/command.js'
+import { refuse } from '../../machine/commands/refusals.js'
+import type { ReadonlyMachine } from '../../machine/readonly-machine.js'
+import { timeKeyOf } from '../../machine/schedules/schedules.js'
+import { problemOfDayFields } from '../../platform/cron/cron-spelling.js'
+import { CronTimes } from '../../platform/cron/cron-times.js'
+import { InputError } from '../../platform/input/input-error.js'
+import { isNew } from '../../replica/command-traits/growth.js'
+
+const DATE_MS_MAX = Date.UTC(9999, 0)
+const UNKNOWN_TIME = refuse(
+  'CONFLICT',
+  'no run was started, because the schedule has no such time; copy one from "lockkeeper schedules NAME"',
+)
+
+/** The permission comes first, so that a stranger costs no search, and learns nothing about the schedule. */
+export function scheduleRefusal(
+  command: Command,
+  principal: Principal,
+  machine: ReadonlyMachine,
+): Refused | undefined {
+  const { rules } = machine.access
+  if (command.op === 'acquire' && command.offer?.cron && isNew(command, machine))
+    return (
+      rules.check(principal, 'acquire', command.names) ??
+      checkExpression(command.names[0]!, command.offer, machine)
+    )
+  if (command.op === 'runSchedule' && command.dueMs > 0 && isNew(command, machine))
+    return rules.check(principal, 'force', [command.name]) ?? checkEarlierTime(command, machine)
+  return undefined
+}
+
+/** Each run needs a new offer, so an ambiguous expression that the schedule already has stays allowed. */
+function checkExpression(
+  name: string,
+  offer: Offer,
+  { schedules, rules }: ReadonlyMachine,
+): Refused | undefined {
+  try {
+    CronTimes.of(offer.cron, offer.timeZone)
+  } catch (error) {
+    if (!(error instanceof InputError)) throw error
+    return refuse('INVALID', error.message)
+  }
+  const isStored = schedules.get(name)?.times.some((time) => timeKeyOf(time) === timeKeyOf(offer))
+  const problem = isStored || !rules.refusesAmbiguousDays ? undefined : problemOfDayFields(offer.cron)
+  return problem === undefined ? undefined : refuse('INVALID', `cron '${offer.cron}' ${problem}`)
+}
+
+/** A mistyped time would give the run new keys of `once`, and so repeat what the failed run has done. */
+function checkEarlierTime({ name, dueMs }: RunSchedule, machine: ReadonlyMachine): Refused | undefined {
+  const schedule = machine.schedules.get(name)
+  if (schedule === undefined || schedule.runs.some((run) => run.dueMs === dueMs || run.firstDueMs === dueMs))
+    return undefined
+  const now = machine.schedules.clock.momentAt(machine.at)
+  const isNamed =
+    dueMs <= DATE_MS_MAX &&
+    new ScheduleTimes(machine.scheduleReading, schedule, now).keysNaming(dueMs).length > 0
+  return isNamed ? undefined : UNKNOWN_TIME
+}
