@@ -1,6 +1,7 @@
 import type {
   ListSchedulesResponse,
   OpenSessionResponse,
+  RunScheduleResponse,
   ScheduleState,
 } from '../protocol/lockkeeper/v1/lockkeeper.js'
 import type { UnaryMethod } from '../protocol/methods.js'
@@ -31,7 +32,8 @@ export class ScheduleOperator {
 
   /** Resolves with the time that runs, if the reply has one. */
   async runNow(name: string, dueMs?: number): Promise<number | undefined> {
-    return (await this.#intervene<{ dueMs?: number }>('runSchedule', { name, dueMs })).dueMs || undefined
+    const fields = dueMs === undefined ? { name } : { name: '', earlier: { name, dueMs } }
+    return (await this.#intervene<RunScheduleResponse>('runSchedule', fields)).dueMs || undefined
   }
 
   async suspend(name: string): Promise<void> {

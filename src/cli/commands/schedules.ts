@@ -39,7 +39,7 @@ skipped. It needs the permission "force".
 
 ${exitCodesOfConnecting({
   0: 'a run is due',
-  73: 'there is no such schedule, host or time, or it is paused, held, due or running',
+  73: 'no such schedule, host or time, or it is paused, held, due or running',
 })}`
 
 const FORGET_HELP = `

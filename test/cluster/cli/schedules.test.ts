@@ -29,8 +29,9 @@ describe('"lockkeeper schedules"', { timeout: 120_000 }, () => {
     keeper.schedule('payout', LEAP_DAY, () => Promise.reject(new Error('the bank\u001b is closed')))
     for (const name of ['a-report', 'payout']) {
       await until(name, ({ hostCount }) => hostCount === 1)
-      assert.equal((await lockkeeper('schedules', 'run', name, '--json')).stdout, `{"name":"${name}"}\n`)
-      await until(name, ({ runs, hostCount }) => runs.length === 1 && hostCount === 1)
+      const reply = JSON.parse((await lockkeeper('schedules', 'run', name, '--json')).stdout)
+      const { runs } = await until(name, ({ runs, hostCount }) => runs.length === 1 && hostCount === 1)
+      assert.deepEqual(reply, { name, dueMs: runs[0].dueMs })
     }
     const leader = await cluster.leader()
     await leader.kill()
@@ -48,12 +49,45 @@ describe('"lockkeeper schedules"', { timeout: 120_000 }, () => {
     await leader.start()
   })
 
+  it('repeats a failed time with the command that it shows, and refuses a time that the schedule never had', async () => {
+    await using keeper = await connect(cluster.addresses)
+    const dues: string[] = []
+    keeper.schedule('invoices', LEAP_DAY, ({ due }) => {
+      if (dues.push(due!.toISOString()) < 3) throw new Error('\u009b2J \u202e')
+    })
+    const runs = async (count: number, ...args: string[]) => {
+      await until('invoices', ({ runs, hostCount }) => runs.length === count - 1 && hostCount === 1)
+      const { code, stderr } = await lockkeeper(...args)
+      assert.equal(code, 0, stderr)
+      await until('invoices', ({ runs, hostCount }) => runs.length === count && hostCount === 1)
+    }
+    await runs(1, 'schedules', 'run', 'invoices')
+    assert.match((await lockkeeper('schedules', '--json')).stdout, /\\u009b2J \\u202e/)
+    await runs(2, 'schedules', 'run', 'invoices')
+    const [, shown] = /\(lockkeeper (schedules run invoices --due \S+)\)/.exec(
+      (await lockkeeper('schedules', 'invoices')).stdout,
+    )!
+    await runs(3, ...shown!.split(' '))
+    await runs(4, 'schedules', 'run', 'invoices', '--due', '2024-02-29 04:00+01:00')
+    assert.deepEqual(dues, [dues[0], dues[0], dues[0], '2024-02-29T03:00:00.000Z'])
+    for (const [due, code] of [
+      ['2024-02-29T04:00:00Z', 73],
+      ['2096-02-29T03:00:00Z', 73],
+      ['2024-02-29T03:00:00', 64],
+      ['2023-02-29T03:00:00Z', 64],
+    ] as const)
+      assert.equal((await lockkeeper('schedules', 'run', 'invoices', '--due', due)).code, code, due)
+  })
+
   it('refuses a run without a host or during a pause, and forgets a schedule', async () => {
     await using keeper = await connect(cluster.addresses)
     const schedule = keeper.schedule('retired', LEAP_DAY, () => assert.fail('it has run'))
     await until('retired', ({ hostCount }) => hostCount === 1)
     assert.match((await lockkeeper('schedules', 'forget', 'retired')).stderr, /1 host.*may run again/)
-    await keeper.suspend('retired')
+    await lockkeeper('suspend', 'retired', '--note', 'until the audit')
+    const { stdout: shown } = await lockkeeper('schedules', 'retired')
+    assert.match(shown, /It was paused by \S+@\S+ pid \d+: until the audit\./)
+    assert.doesNotMatch(shown, /Next time/)
     const paused = await lockkeeper('schedules', 'run', 'retired')
     assert.deepEqual([paused.code, /is paused/.test(paused.stderr)], [73, true])
     await keeper.resume('retired')

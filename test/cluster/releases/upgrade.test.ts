@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { EXIT } from '../../../src/cli/exit-codes.js'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
+import type { Keeper } from '../../../src/client/index.js'
 import { FEATURE_LEVEL } from '../../../src/machine/cluster/feature-level.js'
 import { memberName } from '../../../src/platform/member-id.js'
 import { version } from '../../../src/platform/version.js'
@@ -13,6 +14,7 @@ import { needsCommit, PREVIOUS, ReleasedBuild } from '../../support/harness/rele
 
 const WITHIN_MS = 60_000
 const IDLE_TTL_MS = 10_000
+const JOB_PERIOD_MS = 10_000
 
 test(
   `a cluster of ${PREVIOUS.version} is upgraded node by node, and its clients notice nothing`,
@@ -51,6 +53,7 @@ async function upgrade(t: TestContext, from: typeof PREVIOUS): Promise<void> {
       return await keeper.lock(`idle/${k}`)
     }),
   )
+  const jobs = hostJobs([first, second])
   await using load = new MixedVersionLoad(cluster, [first, second])
 
   const statusOf = (id: number) => eventually(`node ${id} replies`, WITHIN_MS, () => cluster.status(id))
@@ -116,4 +119,35 @@ async function upgrade(t: TestContext, from: typeof PREVIOUS): Promise<void> {
   await held.release()
   assert.ok((await waiting).token > cliToken)
   for (const node of cluster.nodes) assert.ok(node.isRunning, node.output())
+  await jobs.assertEachTimeRanOnce()
+}
+
+/**
+ * Starts ten jobs on each host, so that one of them is due in each second. Their expressions restrict both day fields, which level 9
+ * allows only for those that are stored.
+ */
+function hostJobs(hosts: readonly Keeper[]) {
+  const errors: unknown[] = []
+  const duesByJob = Array.from({ length: JOB_PERIOD_MS / 1_000 }, (_, second) => {
+    const dues: number[] = []
+    const options = { cron: `${second}-59/10 * * 1-31 * MON`, onError: (error) => errors.push(error) }
+    for (const host of hosts) host.schedule(`job/${second}`, options, ({ due }) => dues.push(due!.getTime()))
+    return dues
+  })
+  return {
+    async assertEachTimeRanOnce(): Promise<void> {
+      const nowMs = Date.now()
+      await eventually(
+        'each job runs again',
+        WITHIN_MS,
+        () => duesByJob.every((dues) => dues.at(-1)! > nowMs) || undefined,
+      )
+      for (const dues of duesByJob)
+        assert.deepEqual(
+          dues,
+          dues.map((_, k) => dues[0]! + k * JOB_PERIOD_MS),
+        )
+      assert.deepEqual(errors, [])
+    },
+  }
 }

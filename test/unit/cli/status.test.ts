@@ -288,6 +288,18 @@ describe('lockkeeper status', () => {
     ])
   })
 
+  it('names a node whose time zone data is older', () => {
+    const withData = (...versions: string[]) =>
+      statusText(
+        versions.map((zoneData, k) => replied(k + 1, k === 0 ? 'leader' : 'follower', 8, { zoneData })),
+      )
+    assert.match(
+      withData('2026e', '2026b', '2026e'),
+      /^Node 2 has the time zone data 2026b, and another has 2026e\./m,
+    )
+    assert.doesNotMatch(withData('2026e', '2026e'), /time zone/)
+  })
+
   it('says what to do when there is no leader, and when no node answers', () => {
     const noLeader = statusText([replied(1, 'candidate', 8), silent(2)])
     assert.match(noLeader, /^There is no leader: locks cannot be acquired or released\.\nStart nodes until/)

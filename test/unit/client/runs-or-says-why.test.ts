@@ -153,14 +153,25 @@ describe('a time of cron', () => {
     assert.deepEqual([w.completed, w.errors], [[], []])
   })
 
-  it('has the key under which a host of any version runs it', async () => {
+  it('is not taken by a key of once that looks like it', async () => {
     await using w = await world()
     await deployAcrossIt(w)
-    const old = await w.t.connect()
-    await old.once(`job@${DUE}`, () => undefined, { ttl: '70m' })
+    const other = await w.t.connect()
+    await assert.rejects(other.once(`job@${DUE}`, assert.fail, { ttl: '70m' }), {
+      code: 'CONFLICT',
+      outcome: 'notDone',
+    })
     await w.host(CRON)
     await w.t.advance('5s')
-    assert.deepEqual([w.completed, w.errors], [[], []])
+    assert.deepEqual([w.completed.length, w.errors], [1, []])
+  })
+
+  it('runs on a host whose edited expression also names it', async () => {
+    await using w = await world()
+    await deployAcrossIt(w)
+    await w.host({ cron: '0 16,17 * * *' })
+    await w.t.advance('5s')
+    assert.deepEqual([w.completed.length, w.errors], [1, []])
   })
 
   it('is reported by one host if it comes during a run', async () => {
