@@ -164,8 +164,10 @@ const NAME_FIELDS = ['name', 'prefix', 'after', 'resource', 'user'] as const
 
 /** Reads have no command that `validateCommand` checks, and keep their request while they wait. Throws a `RefusalError`. */
 function checkRequestNames(request: object): void {
+  // A request for an earlier run has its name in that field.
+  const named = (request as { earlier?: object }).earlier ?? request
   for (const field of NAME_FIELDS) {
-    const value = (request as Record<string, unknown>)[field]
+    const value = (named as Record<string, unknown>)[field]
     if (typeof value !== 'string') continue
     const refused = checkText(field, value, field === 'name' ? 1 : 0, LIMITS.nameBytesMax)
     if (refused !== undefined) throw RefusalError.of(refused)

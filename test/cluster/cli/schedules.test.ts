@@ -64,10 +64,10 @@ describe('"lockkeeper schedules"', { timeout: 120_000 }, () => {
     await runs(1, 'schedules', 'run', 'invoices')
     assert.match((await lockkeeper('schedules', '--json')).stdout, /\\u009b2J \\u202e/)
     await runs(2, 'schedules', 'run', 'invoices')
-    const [, shown] = /\(lockkeeper (schedules run invoices --due \S+)\)/.exec(
+    const [, shown] = /\(lockkeeper (schedules run 'invoices' --due \S+)\)/.exec(
       (await lockkeeper('schedules', 'invoices')).stdout,
     )!
-    await runs(3, ...shown!.split(' '))
+    await runs(3, ...shown!.replaceAll("'", '').split(' '))
     await runs(4, 'schedules', 'run', 'invoices', '--due', '2024-02-29 04:00+01:00')
     assert.deepEqual(dues, [dues[0], dues[0], dues[0], '2024-02-29T03:00:00.000Z'])
     for (const [due, code] of [

@@ -110,6 +110,7 @@ async function upgrade(t: TestContext, from: typeof PREVIOUS): Promise<void> {
     )
     assert.equal(signal.aborted, false)
   }
+  await Promise.all(idle.map((lock) => lock.release()))
   assert.equal(await second.once('charge', () => 'charged again', { ttl: '1h' }), 'charged')
   assert.equal(JSON.parse(await run('show', 'held-by-cli', '--json')).holders[0].token, cliToken)
   holder.signal('SIGTERM')
@@ -117,7 +118,8 @@ async function upgrade(t: TestContext, from: typeof PREVIOUS): Promise<void> {
   assert.equal(held.signal.aborted, false)
   assert.equal((await second.get('held')).holders[0]?.token, held.token)
   await held.release()
-  assert.ok((await waiting).token > cliToken)
+  await using next = await waiting
+  assert.ok(next.token > cliToken)
   for (const node of cluster.nodes) assert.ok(node.isRunning, node.output())
   await jobs.assertEachTimeRanOnce()
 }
@@ -131,7 +133,7 @@ function hostJobs(hosts: readonly Keeper[]) {
   const duesByJob = Array.from({ length: JOB_PERIOD_MS / 1_000 }, (_, second) => {
     const dues: number[] = []
     const options = { cron: `${second}-59/10 * * 1-31 * MON`, onError: (error) => errors.push(error) }
-    for (const host of hosts) host.schedule(`job/${second}`, options, ({ due }) => dues.push(due!.getTime()))
+    for (const host of hosts) host.schedule(`cron/${second}`, options, ({ due }) => dues.push(due!.getTime()))
     return dues
   })
   return {
