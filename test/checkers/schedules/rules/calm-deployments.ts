@@ -1,12 +1,6 @@
 import type { JobHistory } from '../history.js'
-import {
-  clusterTrouble,
-  cooldowns,
-  inProgress,
-  interventions,
-  SLACK_MS,
-  withinAtLeast,
-} from '../obstacles.js'
+import { timeAfter } from '../jobs.js'
+import { clusterTrouble, cooldowns, inProgress, interventions, withinAtLeast } from '../obstacles.js'
 import { owedTimes, wasInterrupted } from '../owed-runs.js'
 import { MINUTE, SECOND, type TimeSpan, timeText, touches } from '../spans.js'
 import type { RuleBreach } from '../violation.js'
@@ -53,12 +47,10 @@ function isRoutine(job: JobHistory, { fromMs, toMs }: TimeSpan): boolean {
     return false
   if (job.errors.some(({ atMs }) => fromMs - MINUTE <= atMs && atMs < fromMs)) return false
   const runs = job.runs.filter((run) => touches([inProgress(job, run)], fromMs - MINUTE, toMs))
-  const periodMs = Math.min(
-    ...job.offers.filter((offer) => touches([offer], fromMs, toMs)).map(({ timing }) => timing.periodMs),
-  )
+  const offers = job.offers.filter((offer) => touches([offer], fromMs, toMs))
   return runs.every((run) => {
-    const meetsTime = Math.floor((run.toMs + SECOND) / MINUTE) > Math.floor(run.fromMs / MINUTE)
-    const isInTheWay = run.timing.cron === undefined ? run.toMs - run.fromMs > periodMs - SLACK_MS : meetsTime
+    const timings = [run, ...offers].map(({ timing }) => timing)
+    const isInTheWay = timings.some((timing) => timeAfter(timing, run.fromMs) <= run.toMs + SECOND)
     return run.end === 'returned' && !wasInterrupted(run) && !isInTheWay
   })
 }
