@@ -39,20 +39,31 @@ export function isReasonTrue(skip: SkippedTime): boolean {
   const { job, line, dueMs } = skip
   const isTrue = REASONS.find(([words]) => words.test(line.message))?.[1]
   const decidedMs = Math.min(skip.seenMs, line.endMs)
-  return isTrue?.(skip) === true && chanceBetween(job, dueMs, decidedMs) === undefined
+  const hadChance = job.offers.some(
+    ({ timing, fromMs, toMs }) =>
+      isTimeOf(timing, dueMs) && chanceBetween(job, Math.max(dueMs, fromMs), Math.min(decidedMs, toMs)),
+  )
+  return isTrue?.(skip) === true && !hadChance
 }
 
 function met({ dueMs, seenMs }: SkippedTime, spans: readonly TimeSpan[]): boolean {
   return touches(spans, dueMs - SECOND, seenMs)
 }
 
-/** A host that has ended its run during an outage needs a moment afterwards to say so. That excuses only a time in that moment. */
+/**
+ * A host that has ended its run during an outage needs a moment afterwards to say so. A run that gave up has no result, so it lasts until
+ * its session expires. That excuses only a time in that moment, and none that was due during the outage.
+ */
 function runsBefore({ job, dueMs }: SkippedTime): TimeSpan[] {
   const before = job.runs.filter((run) => (run.dueMs ?? 0) < dueMs || requestOf(job, run) !== undefined)
-  const returns = job.shared.outages
-    .filter(({ toMs }) => toMs - SECOND <= dueMs && dueMs <= toMs + SLACK_MS)
-    .filter((outage) => before.some(({ toMs }) => touches([outage], toMs, toMs + SECOND)))
-    .map(() => span(dueMs, dueMs))
+  const returns = job.shared.outages.flatMap((outage) =>
+    before
+      .filter(({ toMs }) => touches([outage], toMs, toMs + SECOND))
+      .map(({ end }) =>
+        span(outage.toMs - SECOND, outage.toMs + SLACK_MS + (end === 'gave up' ? job.shared.ttlMs : 0)),
+      )
+      .filter((moment) => touches([moment], dueMs)),
+  )
   return [...before.map((run) => inProgress(job, run)), ...returns]
 }
 

@@ -48,7 +48,8 @@ function mayLackLine(job: JobHistory, dueMs: number): boolean {
   const nextMs = job.runs.find((run) => run.fromMs > dueMs && (run.dueMs ?? NEVER) > dueMs)?.fromMs ?? NEVER
   const untilMs = Math.min(endMs, nextMs)
   if (isForgottenBetween(job, dueMs, untilMs)) return true
-  if (untilMs === NEVER && job.sights.at(-1)?.state.pendingMs === dueMs) return true
+  // The state shows only the first of the runs that wait, which may be a repeat.
+  if (untilMs === NEVER && job.sights.at(-1)?.state.pendingMs) return true
   return job.offers.some(
     ({ fromMs, timing }) => dueMs < fromMs && fromMs <= untilMs && !isTimeOf(timing, dueMs),
   )
@@ -92,9 +93,10 @@ function* repeats(job: JobHistory): Generator<RuleBreach> {
     const { dueMs, timing, toMs: endedMs } = run
     const next = job.runs[k + 1]
     const lostMs = Math.min(endedMs, run.abort?.atMs ?? NEVER)
+    const queuesSinceMs = job.plan.whenLate === 'queue' ? run.fromMs : lostMs
     const untilMs = Math.min(
       next?.fromMs ?? NEVER,
-      timing.cron === undefined ? NEVER : Math.min(timeAfter(timing, lostMs), lostMs + HOUR),
+      timing.cron === undefined ? NEVER : Math.min(timeAfter(timing, queuesSinceMs), lostMs + HOUR),
       job.offers.find(
         (offer) =>
           offer.toMs > endedMs && offer.timing.cron !== timing.cron && !isTimeOf(offer.timing, dueMs ?? 1),
@@ -107,7 +109,7 @@ function* repeats(job: JobHistory): Generator<RuleBreach> {
     yield {
       fault: `${isLong ? 'a long' : 'an interrupted'} run is not repeated`,
       atMs: endedMs,
-      facts: `${runText(run)} may be repeated, and ${chanceText(chance)}`,
+      facts: `${runText(run)} may be repeated, and ${chanceText(chance)}; atLeast is ${job.plan.atLeastMs} ms`,
     }
   }
 }
