@@ -3,7 +3,7 @@ import { InputError } from '../../../platform/input/input-error.js'
 import { callSafely } from '../../call-safely.js'
 import { RefusedError } from '../../errors.js'
 import { assertKnown } from '../../known-options.js'
-import { KEPT_MS_MAX, toKeptMs, toWholeMs } from '../../options.js'
+import { toKeptMs, toWholeMs } from '../../options.js'
 import { AnySignal } from '../../time/any-signal.js'
 import type { Duration } from '../../time/durations.js'
 import type { ClientContext } from '../context.js'
@@ -95,7 +95,6 @@ export class Schedule implements AsyncDisposable {
     const job = new ScheduledJob(context, {
       offer,
       atMostMs,
-      periodMs: (dueMs = 0) => when.everyMs || Math.min(cron!.times.after(dueMs) - dueMs, KEPT_MS_MAX),
       work,
       report,
       over: over.signal,

@@ -1,22 +1,16 @@
 import { untilAborted } from '../../../platform/pause.js'
-import {
-  KeeperClosedError,
-  LockLostError,
-  quote,
-  ScheduleMissedError,
-  ScheduleOverrunError,
-} from '../../errors.js'
+import { KeeperClosedError, LockLostError, quote, ScheduleOverrunError } from '../../errors.js'
 import { type CurrentLock, runInLockContext, toCurrentLock } from '../../handles/lock-context.js'
 import { mayHaveTakenEffect, thrownByWork, withOutcome } from '../../outcome.js'
-import { roughly, troubleReport } from '../../reports/report.js'
+import { troubleReport } from '../../reports/report.js'
 import { AnySignal } from '../../time/any-signal.js'
-import { atGrowingIntervals } from '../../time/cadence.js'
 import type { ClientContext } from '../context.js'
 import { acceptDeclaration } from '../once/not-done.js'
 import { isAbort, isClosed } from '../repeat.js'
 import { type HostOffer, OfferedRun } from './offered-run.js'
 import type { RunClaim } from './run-claim.js'
 import { endAfter, failureOf, type RunEnd, SUCCESS } from './run-end.js'
+import { reportSkippedRuns } from './skipped-runs.js'
 
 /** One run. `signal` is aborted when the claim is lost, and when the run has taken too long. */
 export type ScheduledRun = CurrentLock & {
@@ -30,8 +24,6 @@ export type ScheduledRun = CurrentLock & {
 interface JobSettings {
   readonly offer: HostOffer
   readonly atMostMs: number | undefined
-  /** The time from the run that is due then until the next one. */
-  readonly periodMs: (dueMs: number | undefined) => number
   readonly work: (run: ScheduledRun) => unknown
   /** Never throws. */
   readonly report: (error: unknown) => void
@@ -125,24 +117,17 @@ export class ScheduledJob {
     }
   }
 
-  /**
-   * A host has one run at a time, so a run that hangs stops its schedule there, and it gets no report from the cluster. That is an error after
-   * `atMost`, and otherwise only a report, because a run may then take any time. This ends with the run, or with the schedule.
-   */
+  /** A skipped run is an error after `atMost`, and otherwise only a report, because a run may then take any time. */
   async #reportSkippedRuns(
     { name, dueMs }: RunClaim,
     working: Promise<unknown>,
     overrun: AbortSignal,
   ): Promise<void> {
     const context = this.#context
-    const { periodMs, atMostMs = 0, report, over } = this.#settings
-    const firstMs = Math.max(periodMs(dueMs), atMostMs) + context.ttlMs
-    using _reports = atGrowingIntervals(context.clock, firstMs, (tookMs) => {
-      const cause = `the run before it still runs here after ${roughly(tookMs)}`
-      const remedy = overrun.aborted
-        ? 'stop the work at its signal, or restart this process'
-        : 'give atMost if it hangs'
-      const error = new ScheduleMissedError(name, undefined, `${cause}; ${remedy}`)
+    const { offer, atMostMs, report, over } = this.#settings
+    const remedy = (): string =>
+      overrun.aborted ? 'stop the work at its signal, or restart this process' : 'give atMost if it hangs'
+    using _reports = reportSkippedRuns(context, { offer, dueMs, quietMs: atMostMs, remedy }, (error) => {
       if (overrun.aborted) report(error)
       context.report(troubleReport('skippedRun', [name], error.message))
     })
