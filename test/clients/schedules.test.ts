@@ -5,7 +5,7 @@ import { after, before, describe, it } from 'node:test'
 import { CLIENTS_ENVIRONMENT } from '../../scripts/cluster/client-tools.js'
 import { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
 import { connect, type Keeper } from '../../src/client/index.js'
-import { fullTest } from '../support/full-run.js'
+import { effort, fullTest } from '../support/full-run.js'
 import { eventually } from '../support/harness/eventually.js'
 import { Program } from '../support/harness/program.js'
 import { blocksOf } from '../support/pages.js'
@@ -301,25 +301,56 @@ describe('a schedule', { skip: NO_TOOLS }, () => {
     }
   })
 
-  describe('of the manual runs', { concurrency: true }, () => {
+  describe('of the manual', { concurrency: true }, () => {
+    /** `pause` follows the line that prints, and makes the run last. */
     const samples = {
-      python: { build: '', command: 'python "$file"' },
-      java: { build: '', command: `java '${JAVA_OPTIONS.join("' '")}' "$file"` },
-      go: { build: 'go -C conformance build -ldflags=-w -o "$file.out" "$file"', command: '"$file.out"' },
+      schedules: {
+        command: `'${process.execPath}' "$file"`,
+        pause: 'await new Promise((done) => setTimeout(done, RUN_MS))',
+      },
+      python: { command: 'python "$file"', pause: '    import time; time.sleep(RUN_MS / 1000)' },
+      java: { command: `java '${JAVA_OPTIONS.join("' '")}' "$file"`, pause: 'Thread.sleep(RUN_MS);' },
+      go: {
+        command: '"$file.out"',
+        pause:
+          'select { case <-ctx.Done(): return ctx.Err(); case <-time.After(RUN_MS * time.Millisecond): }',
+      },
     }
-    for (const [language, { build, command }] of Object.entries(samples))
-      it(`in ${language}`, async () => {
-        const [sample] = blocksOf(`docs/use/${language}.md`, { heading: 'Schedule a job' })
-        const file = join(emptyFolder(), sample!.file!)
-        writeFileSync(
-          file,
-          sample!.code.replace('0 2 * * *', EVERY_SECOND.cron).replace('"payout"', `"payout/${language}"`),
+    for (const [page, { command, pause }] of Object.entries(samples))
+      it(`in ${page}.md finishes its run after SIGTERM, and exits at once while it waits`, async () => {
+        const [sample] = blocksOf(
+          `docs/use/${page}.md`,
+          page === 'schedules' ? {} : { heading: 'Schedule a job' },
         )
+        const [name, file] = [`payout/${page}`, join(emptyFolder(), sample!.file!)]
+        const code = sample!.code
+          .replace('0 2 * * *', EVERY_SECOND.cron)
+          .replace(/(["'])payout\1/, `"${name}"`)
+          .replace(/.*paying out.*/, `$&\n${pause.replace('RUN_MS', String(effort(1_000, 10_000)))}`)
+          .replace('"syscall"', '$&\n"time"')
+          .replace("from 'lockkeeper'", `from '${import.meta.resolve('lockkeeper')}'`)
+        writeFileSync(file, code)
         const env = { ...CLIENTS_ENVIRONMENT, LOCKKEEPER_ADDRESSES: cluster.addresses, file }
-        await shell(build, env)
-        await using program = new Program('bash', ['-c', `exec ${command}`], { env })
-        await program.line(/^paying out for 20.+ with token \d+$/)
-        await recorded(`payout/${language}`, 'SUCCEEDED')
+        if (page === 'go') await shell('go -C conformance build -ldflags=-w -o "$file.out" "$file"', env)
+        const start = () => new Program('bash', ['-c', `exec ${command}`], { env })
+
+        await using running = start()
+        await running.line(/^paying out (for 20.+ )?with token \d+$/)
+        running.signal('SIGTERM')
+        const { stdout, stderr } = await running.ended()
+        assert.deepEqual([stdout.match(/paying out/g)!.length, stderr], [1, ''])
+        const { runs } = await recordOf(name)
+        assert.deepEqual(
+          runs!.map(({ outcome }) => outcome).filter((outcome) => outcome !== 'RUN_OUTCOME_SKIPPED'),
+          ['RUN_OUTCOME_SUCCEEDED'],
+        )
+
+        await operator.suspend(name)
+        await using waiting = start()
+        await hasHosts(name, 1)
+        waiting.signal('SIGTERM')
+        await waiting.ended()
+        assert.equal((await recordOf(name)).hostCount ?? 0, 0)
       })
   })
 

@@ -1,5 +1,9 @@
 import asyncio
+import json
 import signal
+import subprocess
+import threading
+import time
 from collections.abc import Callable
 from typing import Any, NoReturn
 
@@ -121,3 +125,60 @@ def test_a_cancellation_interrupts_a_run_but_that_of_an_inner_task_is_a_failure(
 
     asyncio.run(main())
     assert "was interrupted" in next_report(keeper, name)
+
+
+def test_a_stop_lets_the_run_end_and_begins_no_other(keeper: lockkeeper.Keeper, name: str) -> None:
+    stop, states = threading.Event(), []
+
+    def work(run: lockkeeper.Run) -> None:
+        stop.set()
+        time.sleep(0.3)
+        states.append(run.state)
+
+    for _ in range(2):
+        keeper.schedule(name, work, every=0.01, on_error=stop_with, stop=stop)
+    assert states == ["held"]
+
+
+def test_a_stop_ends_a_wait_and_lets_a_run_end_in_asyncio(name: str) -> None:
+    async def main() -> None:
+        stop, states = asyncio.Event(), []
+
+        async def work(run: aio.Run) -> None:
+            stop.set()
+            await asyncio.sleep(0.3)
+            states.append(run.state)
+
+        async with aio.connect(ttl=60, connect_timeout=30) as own:
+            await asyncio.gather(
+                own.schedule(f"{name}/later", work, cron="0 0 29 2 *", on_error=stop_with, stop=stop),
+                own.schedule(name, work, every=0.01, on_error=stop_with, stop=stop),
+            )
+        assert states == ["held"]
+
+    asyncio.run(main())
+
+
+def test_a_cancellation_still_withdraws_an_offer_that_has_a_stop(name: str) -> None:
+    async def until_hosts(count: int) -> None:
+        command = ["lockkeeper", "schedules", name, "--json"]
+        while True:
+            shown = await asyncio.to_thread(subprocess.run, command, capture_output=True, timeout=60)
+            if json.loads(shown.stdout or "{}").get("hostCount") == count:
+                return
+
+    async def main() -> None:
+        async with aio.connect(ttl=60, connect_timeout=30) as own:
+            host = asyncio.create_task(own.schedule(name, pytest.fail, cron="0 0 29 2 *", stop=asyncio.Event()))
+            await until_hosts(1)
+            host.cancel()
+            with pytest.raises(asyncio.CancelledError):
+                await host
+            await until_hosts(0)
+
+    asyncio.run(asyncio.wait_for(main(), 60))
+
+
+def test_a_stop_that_is_not_an_event_is_refused(keeper: lockkeeper.Keeper, name: str) -> None:
+    with pytest.raises(lockkeeper.InvalidError, match="give an event"):
+        keeper.schedule(name, pytest.fail, every=1, stop=True)  # type: ignore[arg-type]

@@ -3,7 +3,7 @@ import os
 import sys
 from collections.abc import Callable, Generator, Iterable
 from contextlib import closing
-from typing import Any, Literal, NoReturn
+from typing import Any, Literal
 
 from . import _atomic
 from . import _wire_pb2 as wire
@@ -26,7 +26,7 @@ from ._once import Turn
 from ._primitives import Election, Group, Lock, Run, Semaphore, run_work
 from ._reads import NameInfo, NameWatch, WatchEvent, name_info, pages
 from ._results import Codec
-from ._schedule import Host, Offer
+from ._schedule import Event, Host, Offer
 from ._settings import Settings, Token
 from ._writes import Writes
 
@@ -283,7 +283,8 @@ class Keeper:
         strict: bool = True,
         label: str = "",
         on_error: Callable[[Exception], object] | None = None,
-    ) -> NoReturn:
+        stop: Event | None = None,
+    ) -> None:
         """Calls `work` on one of all hosts with this schedule, at each time of `cron` or once per period.
 
         This goes on through outages and failed runs. It raises `InvalidError` for invalid options, and `ClosedError`
@@ -298,28 +299,31 @@ class Keeper:
             strict: With False, another host repeats a run that a crash, a lost session or a shutdown has interrupted.
             on_error: Gets the errors of runs and outages, and the reason for each run that is skipped, held up or
                 interrupted. By default they are logged. An exception that it raises ends the schedule.
+            stop: Once this event is set, no further run begins, and the call returns after the run in progress.
         """
         request = offer_request(name, cron, time_zone, every, at_least, when_late, strict, label)
-        host = Host(self._core, request, at_most)
+        host = Host(self._core, request, at_most, stop)
         on_error = host.log if on_error is None else on_error
         assert_blocking_function(work)
         assert_blocking_function(on_error, "on_error")
-        while True:
+        while not host.is_stopped:
             offer = Offer(host)
             try:
-                claim = offer.claim_of(offer.take().block())
+                claim = offer.claim_of(offer.take_unless_stopped().block())
             except InvalidError, ClosedError:
                 raise
             except LockkeeperError as error:
                 on_error(error.with_traceback(None))
                 continue
+            if claim is None:
+                return
             failure = None
             try:
                 run_work(work, Run(claim))
             except Exception as error:
                 failure = error
-            except BaseException as stop:
-                offer.end(claim, stop, is_stopped=True).block()
+            except BaseException as interrupt:
+                offer.end(claim, interrupt, is_stopped=True).block()
                 raise
             for each in (failure, offer.end(claim, failure).block()):
                 if each is not None:

@@ -4,12 +4,14 @@ import asyncio
 import copy
 import traceback
 from datetime import UTC, datetime
+from typing import Protocol
 
 from . import _wire_pb2 as wire
 from ._background import Job, call_soon
 from ._claim import Claim
 from ._core import Core
 from ._errors import (
+    InvalidError,
     LockkeeperError,
     LockLostError,
     MaxHoldError,
@@ -27,6 +29,14 @@ from ._waiting import backoff, spawn
 _MESSAGE_LENGTH_MAX = 200
 # The pause after a failed offer has this many steps, so that a close ends it soon.
 _PAUSE_STEPS = 10
+# An event wakes only its own kind of waiter, so the background thread looks at it at this interval.
+_STOP_POLL = 0.1
+
+
+class Event(Protocol):
+    """Is an event of `threading`, `asyncio` or the like."""
+
+    def is_set(self) -> bool: ...
 
 
 def due_of(due_ms: int) -> datetime | None:
@@ -36,11 +46,18 @@ def due_of(due_ms: int) -> datetime | None:
 class Host:
     """Has what lasts from one offer to the next."""
 
-    def __init__(self, core: Core, request: wire.AcquireRequest, at_most: Duration | None) -> None:
+    def __init__(self, core: Core, request: wire.AcquireRequest, at_most: Duration | None, stop: Event | None) -> None:
+        if stop is not None and not callable(getattr(stop, "is_set", None)):
+            raise InvalidError(f"stop is {stop!r}; give an event, such as threading.Event()")
+        self.stop = stop
         self.core, self.request, self.name = core, request, quoted(*request.names)
         self.at_most = None if at_most is None else to_ms("at_most", at_most, 0.001, KEPT_MAX) / 1000
         self.failures = 0
         self.recording: asyncio.Task[bool] | None = None
+
+    @property
+    def is_stopped(self) -> bool:
+        return self.stop is not None and self.stop.is_set()
 
     def log(self, error: Exception) -> None:
         log.error("the schedule %s: %s", self.name, error, exc_info=error if error.__traceback__ else None)
@@ -56,8 +73,14 @@ class Offer(BaseTurn):
         self._limit: asyncio.TimerHandle | None = None
         self._overrun: asyncio.Task[bool] | None = None
 
-    def claim_of(self, got: Claim | wire.AcquireResponse) -> Claim:
-        """Begins the run, or raises the report of the cluster."""
+    def take_unless_stopped(self) -> Job[Claim | wire.AcquireResponse | None]:
+        return Job(self._take_unless_stopped, self._give_back)
+
+    def claim_of(self, got: Claim | wire.AcquireResponse | None) -> Claim | None:
+        """Begins the run, or raises the report of the cluster. Returns None if the host is stopped."""
+        if got is None or (isinstance(got, Claim) and self._host.is_stopped):
+            call_soon(lambda: self._give_back(got))
+            return None
         if isinstance(got, Claim):
             self.begin(got)
             if at_most := self._host.at_most:
@@ -100,6 +123,26 @@ class Offer(BaseTurn):
             return problem(recording.done() and bool(recording.result()))
 
         return Job(lambda: wait(self._end(claim, finish)), fallback=lambda _: problem(False))
+
+    def _give_back(self, got: Claim | wire.AcquireResponse | None) -> None:
+        if got is not None:
+            self._give_up(got)
+
+    async def _take_unless_stopped(self) -> Claim | wire.AcquireResponse | None:
+        if self._host.stop is None:
+            return await self._take()
+        taking = spawn(self._take())
+        try:
+            while not taking.done() and not self._host.is_stopped:
+                await asyncio.wait([taking], timeout=_STOP_POLL)
+            taking.cancel()
+            # The withdrawal of the offer must begin before the caller can close the keeper.
+            await asyncio.wait([taking])
+        except asyncio.CancelledError:
+            if not taking.cancel() and not taking.cancelled() and taking.exception() is None:
+                self._give_up(taking.result())
+            raise
+        return None if taking.cancelled() else taking.result()
 
     async def _take(self) -> Claim | wire.AcquireResponse:
         host = self._host

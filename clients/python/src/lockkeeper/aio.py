@@ -38,7 +38,7 @@ from ._lock import BaseLock
 from ._once import Turn
 from ._reads import Holder, LeaderWatch, MemberWatch, NameInfo, NameWatch, WatchEvent, holders, name_info, pages
 from ._results import Codec
-from ._schedule import Host, Offer, due_of
+from ._schedule import Event, Host, Offer, due_of
 from ._settings import Settings, Token
 from ._threads import AsyncWakeup
 
@@ -295,23 +295,24 @@ class Keeper:
         strict: bool = True,
         label: str = "",
         on_error: Callable[[Exception], object] | None = None,
-    ) -> NoReturn:
+        stop: Event | None = None,
+    ) -> None:
         """See `lockkeeper.Keeper.schedule`. A run is cancelled with this call, and when its lock ends."""
         request = offer_request(name, cron, time_zone, every, at_least, when_late, strict, label)
-        host = Host(self._core, request, at_most)
+        host = Host(self._core, request, at_most, stop)
         on_error = host.log if on_error is None else on_error
         assert_eager_function(work)
         assert_eager_function(on_error, "on_error")
-        while True:
+        while not host.is_stopped:
             offer = Offer(host)
             try:
-                claim = offer.claim_of(await offer.take().wait())
+                claim = offer.claim_of(await offer.take_unless_stopped().wait())
             except InvalidError, ClosedError:
                 raise
             except LockkeeperError as error:
                 errors: Iterable[Exception | None] = [error.with_traceback(None)]
             else:
-                errors = await _perform(offer, Run(claim), work)
+                errors = [] if claim is None else await _perform(offer, Run(claim), work)
             for each in errors:
                 if each is not None and inspect.isawaitable(handling := on_error(each)):
                     await handling

@@ -57,10 +57,10 @@ final class Offer extends Attempt {
   /**
    * Returns when the outcome is recorded, or the next offer could be given a repeat of this run.
    */
-  void perform(Schedule.Job job, long atMostMs) throws InterruptedException {
+  void perform(Schedule.Job job, long atMostMs, StopRequest stop) throws InterruptedException {
     boolean isLost;
     try {
-      supervise(job, atMostMs);
+      if (!stop.isMade()) supervise(job, atMostMs);
       isLost = recorded != null || held.state() == Held.State.LOST;
       if (recorded == null) recorded = recordEnd();
       held.grant.isRecording = true;
@@ -72,7 +72,7 @@ final class Offer extends Attempt {
     Waits.isDoneDespiteInterrupts(recorded, waitMs);
     if (hasBegun) report(isLost);
     if (isStopped) throw new InterruptedException();
-    while (!keeper.isClosed() && !Waits.isDone(recorded, waitMs))
+    while (!keeper.isClosed() && !stop.isMade() && !Waits.isDone(recorded, waitMs))
       listener.accept(
           LockkeeperException.unavailable(name + " waits until its last run is recorded"));
   }

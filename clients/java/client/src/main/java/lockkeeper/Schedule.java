@@ -38,6 +38,37 @@ public final class Schedule {
     String run(Run run) throws Exception;
   }
 
+  /** A schedule that {@link #start} has started. */
+  public static final class Started {
+    private final StopRequest request = new StopRequest();
+    private final Thread loop;
+    private volatile Thread worker;
+
+    private Started(Schedule schedule, Job job) {
+      Job noted =
+          run -> {
+            worker = Thread.currentThread();
+            return job.run(run);
+          };
+      loop =
+          Thread.ofPlatform()
+              .name("lockkeeper-schedule")
+              .daemon(false)
+              .unstarted(() -> schedule.serve(noted, request));
+    }
+
+    /**
+     * Lets no further run begin here, and returns when the run in progress has ended by itself. An
+     * interrupt does not end that wait, and is kept. A call from the job or the listener does not
+     * wait.
+     */
+    public void stop() {
+      request.make();
+      var caller = Thread.currentThread();
+      if (!caller.equals(loop) && !caller.equals(worker)) Threads.join(loop, Waits.FOREVER_MS);
+    }
+  }
+
   private final Keeper keeper;
   private final AcquireRequest request;
   private final long atMostMs;
@@ -113,7 +144,8 @@ public final class Schedule {
   /**
    * Gives the listener the errors of runs and outages, {@link ErrorCode#MISSED} for a run that is
    * skipped or held up, and {@link ErrorCode#NO_RESULT} for one that was interrupted. By default
-   * they are logged. It runs in the thread that calls {@link #run}, and ends that if it throws.
+   * they are logged. It runs in the thread of {@link #run} or {@link #start}, and ends the schedule
+   * if it throws.
    */
   public Schedule onError(Consumer<LockkeeperException> listener) {
     return new Schedule(keeper, request, atMostMs, Arguments.present("the listener", listener));
@@ -126,24 +158,55 @@ public final class Schedule {
    * this waits for its end.
    */
   public void run(Job job) throws InterruptedException {
+    check(job);
+    keepOffering(job, new StopRequest());
+  }
+
+  /**
+   * Is like {@link #run}, in a new thread that keeps the process running. It ends when the result
+   * is stopped or the keeper is closed, and after the listener has got {@link ErrorCode#INVALID}.
+   */
+  public Started start(Job job) {
+    check(job);
+    var started = new Started(this, job);
+    started.loop.start();
+    return started;
+  }
+
+  private void check(Job job) {
     Arguments.present("the job", job);
     if (request.getSchedule().getCron().isEmpty() == (request.getSchedule().getEveryMs() == 0))
       throw Arguments.invalid("a schedule takes either every or cron");
+  }
+
+  private void serve(Job job, StopRequest stop) {
+    try {
+      keepOffering(job, stop);
+    } catch (InterruptedException interrupt) {
+      Thread.currentThread().interrupt();
+    } catch (LockkeeperException error) {
+      if (error.code() == ErrorCode.INVALID) listener.accept(error);
+      else if (error.code() != ErrorCode.CLOSED) throw error;
+    }
+  }
+
+  /** A request to stop ends this with an {@link InterruptedException}. */
+  private void keepOffering(Job job, StopRequest stop) throws InterruptedException {
     for (int failures = 0; ; ) {
       var offer = new Offer(keeper, request.toBuilder(), listener);
       LockkeeperException report;
       try {
-        report = offer.takeRun();
+        report = stop.interrupting(offer::takeRun);
         failures = 0;
       } catch (LockkeeperException error) {
         if (error.code() == ErrorCode.CLOSED || error.code() == ErrorCode.INVALID) throw error;
         listener.accept(error);
-        for (int k = 0; k < PAUSE_STEPS && !keeper.isClosed(); k++)
+        for (int k = 0; k < PAUSE_STEPS && !keeper.isClosed() && !stop.isMade(); k++)
           Thread.sleep(Waits.pauseMs(failures));
         failures++;
         continue;
       }
-      if (report == null) offer.perform(job, atMostMs);
+      if (report == null) offer.perform(job, atMostMs, stop);
       else listener.accept(report);
     }
   }
