@@ -4,7 +4,7 @@ import { LOG_LEVELS, type LogLevel } from '../platform/debugging.js'
 import { srvNameOf } from '../platform/dns/names.js'
 import { addressProblem, plainAddresses } from '../platform/input/addresses.js'
 import { unquoted } from '../platform/input/text.js'
-import type { JobFlags } from './jobs/wrapper/supervisors.js'
+import type { JobFlags } from './jobs/wrapper/job.js'
 import { duration, nodeNumber, validLabel, wholeNumber } from './parsers.js'
 
 /** Options that several commands have. */
@@ -139,11 +139,11 @@ function ttlOption(): Option {
     .default(10_000, '10s')
 }
 
-function leaveRunningOption(): Option {
+export function leaveRunningOption(): Option {
   return new Option('--leave-running', 'when the command ends by itself, let its background processes go on')
 }
 
-function killAfterOption(): Option {
+export function killAfterOption(): Option {
   const description = 'kill the command and its workers this long after a signal to stop (default: no limit)'
   return new Option('--kill-after <duration>', description).argParser(duration(1, LIMITS.waitMsMax))
 }
@@ -152,6 +152,13 @@ export function maxHoldOption(): Option {
   const description =
     'end the job and free the name after this time without a report of progress (default: no limit)'
   return new Option('--max-hold <duration>', description).argParser(duration(1, MAX_HOLD_MS_MAX))
+}
+
+export function atLeastOption(): Option {
+  return new Option(
+    '--at-least <duration>',
+    'begin no run within this time of the start of another',
+  ).argParser(duration(1, LIMITS.nameAttributeMsMax))
 }
 
 export function priorityOption(): Option {
@@ -166,7 +173,7 @@ export function lockDelayOption(): Option {
     .default(0, '0s')
 }
 
-function signalAllOption(): Option {
+export function signalAllOption(): Option {
   return new Option(
     '--signal-all',
     'send the first signal to stop to every process of the job, not only to its group',

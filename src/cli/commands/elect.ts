@@ -101,6 +101,6 @@ async function electAndRun(
       election.campaign(value, { ...waiting, label, priority, lockDelayMs, ifAvailable: false }),
     )
     if (command.length === 0) printEscaped(`elected leader of "${name}" with token ${leadership.token}`)
-    return await runAndRelease(leadership, command, session, { maxHoldMs, lockDelayMs })
+    return await runAndRelease(leadership, request, session, { maxHoldMs, lockDelayMs })
   })
 }

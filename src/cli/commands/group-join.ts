@@ -48,7 +48,7 @@ export function addGroupJoin(parent: Command): void {
           const members = formatCount(ahead.length, 'member')
           printEscaped(`joined "${name}" with token ${membership.token}, behind ${members}`)
         }
-        return await runAndRelease(membership, command, session)
+        return await runAndRelease(membership, request, session)
       })
     })
 }

@@ -167,7 +167,7 @@ async function lockAndRun(name: string, command: string[], options: LockFlags, s
     const key = demotionKey(held.names, '')
     if (onLost !== undefined) await new EarlierDemotions(key, hookTimeout).ended(session.signals.interrupted)
     const demoter = new Demoter(session.supervisors, options, key)
-    return await runAndRelease(held, command, session, { maxHoldMs, lockDelayMs, demoter })
+    return await runAndRelease(held, request, session, { maxHoldMs, lockDelayMs, demoter })
   })
 }
 

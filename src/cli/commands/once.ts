@@ -7,6 +7,7 @@ import { LIMITS } from '../../machine/commands/limits.js'
 import { CliError, EXIT } from '../exit-codes.js'
 import { isLoss } from '../jobs/state.js'
 import { releaseAfterLoss, runWhileHeld } from '../jobs/wrapper/held-command.js'
+import type { WrappedJob } from '../jobs/wrapper/job.js'
 import { JobLimit } from '../jobs/wrapper/job-limit.js'
 import { OutputCopy } from '../jobs/wrapper/output-copy.js'
 import {
@@ -119,7 +120,7 @@ export function addOnce(program: Command): void {
       }
       const output = new OutputCopy(OUTPUT_BYTES_MAX)
       // The outcome is recorded first, whatever happens to our own output.
-      const running = withSession(request, (session) => runOnce(session, key, command, options, output))
+      const running = withSession(request, (session) => runOnce(session, key, request, options, output))
       process.exitCode = await running.finally(() => output.flush())
     })
 }
@@ -149,18 +150,18 @@ class CommandFailed extends Error {
 async function runOnce(
   session: CliSession,
   key: string,
-  command: readonly string[],
+  job: WrappedJob,
   flags: OnceFlags,
   output: OutputCopy,
 ): Promise<number> {
-  const { keep, fingerprint = digestOf(command), label = command[0]! } = flags
+  const { keep, fingerprint = digestOf(job.command), label = job.command[0]! } = flags
   const { strict = true, notDoneCode } = flags
   let hasRun = false
   const work = async (held: Held): Promise<StoredOutput> => {
     hasRun = true
     using limit = new JobLimit(flags.maxHold)
     try {
-      return await resultOf(held, command, session, { limit, output })
+      return await resultOf(held, job, session, { limit, output })
     } catch (error) {
       const isNotDone = didNothing(error, notDoneCode)
       // The lock delay of `once` is the TTL.
@@ -218,11 +219,11 @@ function exitCodeAfter(error: unknown, key: string): number {
 /** Rejects with `CommandFailed` if the command fails or is stopped. */
 async function resultOf(
   held: Held,
-  command: readonly string[],
+  job: WrappedJob,
   session: CliSession,
   controls: { readonly limit: JobLimit; readonly output: OutputCopy },
 ): Promise<StoredOutput> {
-  const { code, how, isIncomplete = false } = await runWhileHeld(held, command, session, controls)
+  const { code, how, isIncomplete = false } = await runWhileHeld(held, job, session, controls)
   if (code !== 0)
     throw new CommandFailed(code, isLoss(how) || isIncomplete || session.signals.hasReceived, isLoss(how))
   return toStored(controls.output.kept)

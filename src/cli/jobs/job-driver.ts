@@ -1,5 +1,5 @@
 import { hostMs, systemClock } from '../../platform/clock.js'
-import { JobProcesses } from './job-processes.js'
+import { JobProcesses, ProcessSnapshot } from './job-processes.js'
 import { advance } from './lifecycle.js'
 import { afterPendingInput } from './pending-input.js'
 import type { JobEvent, JobState } from './state.js'
@@ -8,32 +8,74 @@ const POLL_MS = 20
 /** These phases can last for hours. */
 const SLOW_POLL_MS: Partial<Record<JobState['phase'], number>> = { running: 250, draining: 100 }
 
+interface DrivenJob {
+  state: JobState
+  readonly processes: JobProcesses
+  readonly onChange: (state: JobState) => void
+}
+
 /**
- * Drives the lifecycle with the real clock and real processes. Nothing else signals a job.
- * Returns the function that takes events. `onStep` is called after each of them, and after each tick.
+ * Drives the lifecycle of any number of jobs with the real clock and real processes. Nothing else signals a job.
+ *
+ * All jobs of a wrapper lose their locks together, and must then be killed by the same deadline. So they tick together, and a tick reads
+ * the process table once for all of them.
  */
-export function driveJob(initial: JobState, onStep: (state: JobState) => void): (event: JobEvent) => void {
-  const processes = new JobProcesses(initial)
-  let state = initial
-  let timer: NodeJS.Timeout | undefined
+export class JobDriver {
+  /** The jobs that have not ended, by their marks. */
+  readonly #jobs = new Map<string, DrivenJob>()
+  #timer: NodeJS.Timeout | undefined
 
-  function tickAfter(delayMs: number): void {
-    clearTimeout(timer)
-    timer = setTimeout(() => afterPendingInput(() => handle({ type: 'tick' })), Math.max(0, delayMs))
+  get states(): JobState[] {
+    return [...this.#jobs.values()].map(({ state }) => state)
   }
 
-  function handle(event: JobEvent): void {
+  /** `onChange` is called after the first step, and after each further one that changes the state. */
+  add(state: JobState, onChange: (state: JobState) => void): void {
     if (state.phase === 'ended') return
-    const next = advance(state, event, hostMs(systemClock), () => processes.list(state.leader))
-    processes.signal(next.signals)
-    state = next.state
-    const heldMs = state.how === 'lost' ? Infinity : state.lostAtMs - hostMs(systemClock)
-    const isAwaiting = state.phase === 'lingering' && state.awaited !== undefined
-    const pollMs = SLOW_POLL_MS[isAwaiting ? 'draining' : state.phase] ?? POLL_MS
-    tickAfter(event.type === 'tick' ? Math.min(heldMs, pollMs) : 0)
-    onStep(state)
+    this.#jobs.set(state.mark, { state, processes: new JobProcesses(state), onChange: unlessSame(onChange) })
+    this.#tickAfter(0)
   }
 
-  tickAfter(0)
-  return handle
+  /** An event for a job that has ended is ignored. */
+  notify(mark: string, event: JobEvent): void {
+    const job = this.#jobs.get(mark)
+    if (job === undefined) return
+    this.#step(job, event, new ProcessSnapshot())
+    this.#tickAfter(0)
+  }
+
+  #tick(): void {
+    const snapshot = new ProcessSnapshot()
+    for (const job of this.#jobs.values()) this.#step(job, { type: 'tick' }, snapshot)
+    if (this.#jobs.size > 0) this.#tickAfter(Math.min(...this.states.map(msUntilTick)))
+  }
+
+  #tickAfter(delayMs: number): void {
+    clearTimeout(this.#timer)
+    this.#timer = setTimeout(() => afterPendingInput(() => this.#tick()), Math.max(0, delayMs))
+  }
+
+  #step(job: DrivenJob, event: JobEvent, snapshot: ProcessSnapshot): void {
+    const list = () => job.processes.list(job.state.leader, snapshot)
+    const { state, signals } = advance(job.state, event, hostMs(systemClock), list)
+    job.processes.signal(signals)
+    job.state = state
+    if (state.phase === 'ended') this.#jobs.delete(state.mark)
+    job.onChange(state)
+  }
+}
+
+function msUntilTick({ phase, how, awaited, lostAtMs }: JobState): number {
+  const heldMs = how === 'lost' ? Infinity : lostAtMs - hostMs(systemClock)
+  const isAwaiting = phase === 'lingering' && awaited !== undefined
+  return Math.min(heldMs, SLOW_POLL_MS[isAwaiting ? 'draining' : phase] ?? POLL_MS)
+}
+
+function unlessSame(onChange: (state: JobState) => void): (state: JobState) => void {
+  let last: string | undefined
+  return (state) => {
+    const before = last
+    last = JSON.stringify(state)
+    if (last !== before) onChange(state)
+  }
 }

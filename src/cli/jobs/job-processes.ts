@@ -19,6 +19,25 @@ export function newMark(): string {
   return `LOCKKEEPER_JOB_${randomBytes(8).toString('hex')}`
 }
 
+interface ProcessWithEnvironment extends ListedProcess {
+  readonly environment: string
+}
+
+/** Reads the process table when it is first needed, and keeps it for the searches of other jobs at the same moment. */
+export class ProcessSnapshot {
+  readonly #byStart = new Map<number, readonly ProcessWithEnvironment[]>()
+
+  since(startedAt: number, platform: NodeJS.Platform): readonly ProcessWithEnvironment[] {
+    const listed =
+      this.#byStart.get(startedAt) ??
+      listProcesses(platform, startedAt)
+        .filter(({ pid }) => pid !== process.pid)
+        .map((each) => ({ ...each, environment: platform === 'linux' ? environmentOfProcess(each.pid) : '' }))
+    this.#byStart.set(startedAt, listed)
+    return listed
+  }
+}
+
 /** Finds all that a command has started, also in other groups and sessions, as `timeout` and `su` make them. */
 export class JobProcesses {
   /** The ids that were found for each mark. A process stays known when its parent ends. */
@@ -32,10 +51,12 @@ export class JobProcesses {
     readonly platform: NodeJS.Platform = process.platform,
   ) {}
 
-  list(leader: JobLeader | undefined): readonly JobProcess[] {
-    const found = this.#search(leader)
+  list(leader: JobLeader | undefined, snapshot = new ProcessSnapshot()): readonly JobProcess[] {
+    const found = this.#search(leader, snapshot)
     // The last process may have started another and ended while the table was read.
-    this.#listed = found.some(({ group }) => group === leader?.pid) ? found : this.#search(leader)
+    this.#listed = found.some(({ group }) => group === leader?.pid)
+      ? found
+      : this.#search(leader, new ProcessSnapshot())
     return this.#listed
   }
 
@@ -58,13 +79,8 @@ export class JobProcesses {
     }
   }
 
-  #search(leader: JobLeader | undefined): JobProcess[] {
-    const all = listProcesses(this.platform, this.plan.startedAt)
-      .filter(({ pid }) => pid !== process.pid && pid !== leader?.shell)
-      .map((each) => ({
-        ...each,
-        environment: this.platform === 'linux' ? environmentOfProcess(each.pid) : '',
-      }))
+  #search(leader: JobLeader | undefined, snapshot: ProcessSnapshot): JobProcess[] {
+    const all = snapshot.since(this.plan.startedAt, this.platform).filter(({ pid }) => pid !== leader?.shell)
     const root = this.#isLeaderGone ? undefined : leader?.pid
     const members = this.#family(all, this.plan.mark, root)
     const innerMarks = members.flatMap(({ environment }) => SUPERVISED_MARK.exec(environment)?.[0] ?? [])
@@ -79,11 +95,7 @@ export class JobProcesses {
     return found
   }
 
-  #family<T extends ListedProcess & { environment: string }>(
-    all: readonly T[],
-    mark: string,
-    root?: number,
-  ): T[] {
+  #family(all: readonly ProcessWithEnvironment[], mark: string, root?: number): ProcessWithEnvironment[] {
     const known = this.#known.get(mark)
     const marked = all.filter((each) => known?.has(idOf(each)) || each.environment.includes(`${mark}=`))
     const pids = new Set([root, ...marked.map(({ pid }) => pid)])

@@ -21,7 +21,7 @@ const REACTION_MS = 10_000
 /** `timeout` signals both its child and its group, so one request can arrive twice within this time. */
 const DUPLICATE_MS = 100
 /** For this long, workers drain without a message, and another request to stop does no more than the first. */
-const QUIET_MS = 500
+export const QUIET_MS = 500
 /** Processes that a request to stop has missed are named after this time. */
 const MISSED_MS = 3_000
 /** A job that its wrapper dismisses has this long to stop, unless the user has set a limit. */

@@ -11,28 +11,25 @@ export const WITH_OUTPUT = '--with-output'
 export type SupervisorOrder =
   | { readonly type: 'job'; readonly state: JobState }
   | { readonly type: 'demotion'; readonly owed: DemotionState | undefined }
-  | JobEvent
+  /** An event concerns the job with this mark, or else the newest one. */
+  | (JobEvent & { readonly mark?: string })
 
 export interface SupervisorReport {
   /** The report reflects this many orders. */
-  handled: number
-  job?: JobState
-  demotion?: DemotionTakeover
+  readonly handled: number
+  /** The new state of one job. Each change of a job has a report of its own. */
+  readonly job?: JobState | undefined
+  readonly demotion?: DemotionTakeover | undefined
 }
 
-/** Lets this process outlive its wrapper. Returns the function that writes a report, unless that equals the last one. */
-export function becomeSupervisor(): (report: object) => void {
+/** Lets this process outlive its wrapper. Returns the function that writes a report. */
+export function becomeSupervisor(): (report: SupervisorReport) => void {
   process.title = SUPERVISOR_TITLE
   for (const signal of ['SIGHUP', 'SIGINT', 'SIGQUIT', 'SIGTERM', 'SIGUSR1', 'SIGUSR2'])
     process.on(signal, () => {})
   process.stdin.on('error', () => {})
   process.stdout.on('error', () => {})
-  let lastLine = ''
-  return (report) => {
-    const line = `${JSON.stringify(report)}\n`
-    if (line !== lastLine) process.stdout.write(line)
-    lastLine = line
-  }
+  return (report) => void process.stdout.write(`${JSON.stringify(report)}\n`)
 }
 
 /** Unlike readline, this drops a last line that the death of the writer has cut off. */

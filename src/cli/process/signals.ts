@@ -16,15 +16,24 @@ export function onEndSignal(handle: (signal: EndSignal) => void): () => void {
   }
 }
 
-/** Calls `handle` on Ctrl-Z. The terminal can't stop this process until the returned function is called. */
-export function onTerminalStop(handle: () => void): () => void {
-  const listener = (signal: NodeJS.Signals): void => {
-    if (signal === 'SIGTSTP') handle()
+const stopPreventers = new Set<{ onCtrlZ(): void }>()
+
+/** The terminal can't stop this process until each result is disposed of. Ctrl-Z then calls the first `onCtrlZ`. */
+export function preventTerminalStop(onCtrlZ: () => void): Disposable {
+  const preventer = { onCtrlZ }
+  if (stopPreventers.size === 0) for (const signal of STOP_SIGNALS) process.on(signal, onStopSignal)
+  stopPreventers.add(preventer)
+  return {
+    [Symbol.dispose]() {
+      stopPreventers.delete(preventer)
+      if (stopPreventers.size === 0) for (const signal of STOP_SIGNALS) process.off(signal, onStopSignal)
+    },
   }
-  for (const signal of STOP_SIGNALS) process.on(signal, listener)
-  return () => {
-    for (const signal of STOP_SIGNALS) process.off(signal, listener)
-  }
+}
+
+function onStopSignal(signal: NodeJS.Signals): void {
+  const [first] = stopPreventers
+  if (signal === 'SIGTSTP') first?.onCtrlZ()
 }
 
 /** A signal has ended the wait for `target`, before the command was started. */

@@ -2,15 +2,14 @@ import { hostname, userInfo } from 'node:os'
 import { isatty } from 'node:tty'
 import { connect, type Keeper } from '../../client/index.js'
 import { systemClock } from '../../platform/clock.js'
+import type { WrappedJob } from '../jobs/wrapper/job.js'
 import { lostMarginMs } from '../jobs/wrapper/margin.js'
-import { type JobFlags, Supervisors } from '../jobs/wrapper/supervisors.js'
+import { Supervisors } from '../jobs/wrapper/supervisors.js'
 import { flushMessages, printInBackground } from '../printing/background.js'
 import { SignalForwarder } from '../process/signals.js'
 
-export interface SessionRequest extends JobFlags {
+export interface SessionRequest extends WrappedJob {
   readonly addresses: readonly string[]
-  /** It is empty if there is none to run. */
-  readonly command: readonly string[]
   /** Limit of the whole wait, for a node and in the queue. Without it, only the search for a node is limited. */
   readonly waitMs?: number | undefined
   /** What is waited for, in messages. */

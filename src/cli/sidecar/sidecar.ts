@@ -304,7 +304,7 @@ class Sidecar {
       wasSignalled = false,
     } = await runWhileHeld(
       leadership,
-      this.#request.command,
+      this.#request,
       { signals, supervisors: this.#supervisors },
       { limit, dismissal: dismissal.signal },
       (kind) => this.#lose(term, kind),

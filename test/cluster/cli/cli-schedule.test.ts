@@ -92,6 +92,34 @@ describe('lockkeeper schedule', { timeout: 120_000 }, () => {
     assert.equal((await runsOf('long'))[0].outcome, 'interrupted')
   })
 
+  it('reports the runs that are skipped while its command hangs, and with --finish lets it end', async () => {
+    const hang = [
+      '--ttl',
+      '3s',
+      '--finish',
+      '1m',
+      ...SH,
+      'echo $$ $(printenv LOCKKEEPER_DUE || echo unset); sleep 60',
+    ]
+    const startHung = (...args: string[]) =>
+      new Cli(['--connect', cluster.addresses, 'schedule', ...args, ...hang], { LOCKKEEPER_DUE: 'inherited' })
+    await using cron = startHung('hung/cron', '--cron', '* * * * * *')
+    await using every = startHung('hung/every', '--every', '1s')
+    for (const [host, line] of [
+      [cron, /^\d+ \d{4}-.*T.*\.000Z$/],
+      [every, /^\d+ unset$/],
+    ] as const) {
+      const says = (text: RegExp) =>
+        eventually(`it says ${text}`, SOON_MS, () => text.exec(host.stderr) ?? undefined)
+      const { text } = await host.line(line)
+      await says(/still runs here after .*runs are skipped.*--max-hold/)
+      host.signal('SIGTERM')
+      await says(/Waiting up to 1m for "hung\//)
+      process.kill(-Number.parseInt(text, 10), 'SIGKILL')
+      assert.equal((await host.ended()).code, 0)
+    }
+  })
+
   fullTest('goes on after a command that is missing, and after one that outlasts --max-hold', async () => {
     await using missing = start('missing', '--every', '500ms', '--', 'no-such-program')
     await using _slow = start('slow', '--every', '1s', '--max-hold', '200ms', '--', 'sleep', '60')
@@ -124,7 +152,7 @@ describe('lockkeeper schedule', { timeout: 120_000 }, () => {
   fullTest('refuses times that are missing, invalid or contradictory', async () => {
     for (const [args, text] of [
       [[], /give --cron, --every or --at-least/],
-      [['--cron', ''], /is invalid/],
+      [['--cron', ''], /does not have five fields/],
       [['--cron', '0 2 * * *', '--time-zone', 'EST'], /America\/New_York/],
       [['--every', '1h', '--time-zone', 'UTC'], /--time-zone needs --cron/],
       [['--every', '1h', '--cron', '0 2 * * *'], /cannot be used with/],

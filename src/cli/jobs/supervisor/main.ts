@@ -1,40 +1,42 @@
-/** The program that supervisor-process.ts starts. It reads orders, and writes a report after each change. */
+/** The program that supervisor-process.ts starts. It guards all jobs of one wrapper: it reads orders, and writes a report after each change. */
 
 import { detachOutput } from '../../printing/background.js'
-import { driveJob } from '../job-driver.js'
-import {
-  becomeSupervisor,
-  readJsonLines,
-  type SupervisorOrder,
-  type SupervisorReport,
-  WITH_OUTPUT,
-} from '../protocol.js'
-import type { JobEvent } from '../state.js'
+import type { DemotionTakeover } from '../demotion.js'
+import { JobDriver } from '../job-driver.js'
+import { becomeSupervisor, readJsonLines, type SupervisorOrder, WITH_OUTPUT } from '../protocol.js'
+import type { JobState } from '../state.js'
 import { guardDemotion } from './takeover.js'
 
 const write = becomeSupervisor()
 if (process.argv.includes(WITH_OUTPUT)) detachOutput(3, 4)
 
-const status: SupervisorReport = { handled: 0 }
-let notifyJob: ((event: JobEvent) => void) | undefined
-const notifyDemotion = guardDemotion((taken) => {
-  report({ demotion: taken })
-  if (taken.isOk === undefined && status.job?.how !== 'overdue') notifyJob?.({ type: 'lost' })
+const jobs = new JobDriver()
+let newestMark = ''
+let handled = 0
+let demotion: DemotionTakeover | undefined
+
+const notifyDemotion = guardDemotion((takeover) => {
+  demotion = takeover
+  report()
+  if (takeover.isOk !== undefined) return
+  for (const { mark, how } of jobs.states) if (how !== 'overdue') jobs.notify(mark, { type: 'lost' })
 })
 
-function report(change: Partial<SupervisorReport> = {}): void {
-  write(Object.assign(status, change))
+function report(job?: JobState): void {
+  write({ handled, job, demotion })
 }
 
 readJsonLines(process.stdin, (order: SupervisorOrder) => {
-  status.handled++
-  if (order.type === 'job') notifyJob = driveJob(order.state, (job) => report({ job }))
-  else if (order.type === 'demotion') notifyDemotion({ type: 'received', state: order.owed })
-  else notifyJob?.(order)
+  handled++
+  if (order.type === 'job') {
+    newestMark = order.state.mark
+    jobs.add(order.state, report)
+  } else if (order.type === 'demotion') notifyDemotion({ type: 'received', state: order.owed })
+  else jobs.notify(order.mark ?? newestMark, order)
   report()
 })
 process.stdin.on('close', () => {
-  notifyJob?.({ type: 'abandoned' })
+  for (const { mark } of jobs.states) jobs.notify(mark, { type: 'abandoned' })
   notifyDemotion({ type: 'abandoned' })
 })
 report()

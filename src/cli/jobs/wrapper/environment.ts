@@ -13,10 +13,11 @@ export function environmentOfUser(): NodeJS.ProcessEnv {
   }
 }
 
-/** Adds the variables that describe the lock. */
-export function environmentOfJob(held: JobLocks): NodeJS.ProcessEnv {
+/** Adds the job's own variables, and those that describe the lock. */
+export function environmentOfJob(held: JobLocks, variables: NodeJS.ProcessEnv = {}): NodeJS.ProcessEnv {
   return {
     ...environmentOfUser(),
+    ...variables,
     LOCKKEEPER_NAME: held.name,
     LOCKKEEPER_NAMES: held.names.join('\n'),
     LOCKKEEPER_TOKEN: String(held.token),

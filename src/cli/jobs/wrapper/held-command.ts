@@ -7,12 +7,13 @@ import { SHELL_HINT } from '../../job-options.js'
 import { printInBackground } from '../../printing/background.js'
 import { formatDuration } from '../../printing/durations.js'
 import { printError } from '../../printing/print.js'
-import { onTerminalStop } from '../../process/signals.js'
+import { preventTerminalStop } from '../../process/signals.js'
 import type { CliSession } from '../../sessions/session.js'
 import { BACKGROUND_MS, LINGER_MS } from '../lifecycle.js'
 import { isLoss, type JobState } from '../state.js'
 import type { Demoter } from './demoter.js'
 import { environmentOfJob } from './environment.js'
+import type { WrappedJob } from './job.js'
 import { JobLimit } from './job-limit.js'
 import { claimsOf, type JobLocks } from './job-locks.js'
 import { type JobControls, type JobEnding, type JobWrapper, runJob } from './run-job.js'
@@ -21,8 +22,6 @@ const CRASH_SIGNALS = ['SIGABRT', 'SIGBUS', 'SIGFPE', 'SIGILL', 'SIGSEGV']
 /** Matches an operator, an assignment, a keyword, or a builtin that usually begins a line. */
 const SHELL_SYNTAX =
   /[\s;|&<>]|^\w+=|^([.:!{]|cd|pushd|source|export|unset|set|exec|eval|command|umask|ulimit|trap|read|wait|exit|time|if|for|while|until|case)$/
-const NOT_STOPPED =
-  'Ctrl-Z is ignored, because the lock could not be renewed. Press Ctrl-C to end the command'
 
 export type LossKind = 'lost' | 'overdue'
 
@@ -39,7 +38,7 @@ interface HoldTerms {
  */
 export async function runAndRelease(
   held: JobLocks,
-  command: readonly string[],
+  job: WrappedJob,
   session: CliSession,
   { maxHoldMs, lockDelayMs = 0, demoter }: HoldTerms = {},
 ): Promise<number> {
@@ -50,9 +49,9 @@ export async function runAndRelease(
     cleaning ??= demoter?.run(kind)
   }
   const running =
-    command.length === 0
+    job.command.length === 0
       ? holdUntilSignal(held, session, limit)
-      : runWhileHeld(held, command, session, { limit }, cleanUp)
+      : runWhileHeld(held, job, session, { limit }, cleanUp)
   const { code, how } = await running.finally(async () => {
     await cleaning
     await demoter?.cancel()
@@ -65,20 +64,21 @@ export async function runAndRelease(
 /** Stops the command if `held` is lost, or its limit is reached. `onLoss` learns that at once, and may be called repeatedly. */
 export async function runWhileHeld(
   held: JobLocks,
-  command: readonly string[],
+  job: WrappedJob,
   wrapper: JobWrapper,
   controls: JobControls,
   onLoss?: (kind: LossKind) => void,
 ): Promise<JobEnding> {
-  const allowTerminalStop = onTerminalStop(() => printInBackground(NOT_STOPPED))
-  printReleaseRequests(held)
+  using _running = preventTerminalStop(printNotStopped)
+  const print = job.isolation?.output.print ?? printInBackground
+  printReleaseRequests(held, print)
   let hasNamedWorkers = false
   let hasNamedMissed = false
   const onState = ({ phase, how, awaited, missed = [] }: JobState): void => {
     if (isLoss(how)) onLoss?.(how)
     if (missed.length > 0 && !hasNamedMissed) {
       hasNamedMissed = true
-      printInBackground(
+      print(
         `keeping the lock while the command stops. The signal has not reached ${missed.join(', ')}. Another signal goes there too`,
       )
     }
@@ -88,33 +88,36 @@ export async function runWhileHeld(
       phase === 'lingering'
         ? `That is ended after ${formatDuration(BACKGROUND_MS)}`
         : 'Another signal kills what is left'
-    printInBackground(
-      `the command has ended; keeping the lock while waiting for ${awaited.join(', ')}. ${remedy}`,
-    )
+    print(`the command has ended; keeping the lock while waiting for ${awaited.join(', ')}. ${remedy}`)
   }
   try {
-    const ending = await runJob(held, command, wrapper, controls, onState)
+    const ending = await runJob(held, job, wrapper, controls, onState)
     if (isLoss(ending.how)) onLoss?.(ending.how)
-    report(ending, held, controls.limit)
-    explainNotFound(ending.code, command)
+    report(ending, held, controls.limit, job.isolation?.output.print ?? printError)
+    explainNotFound(ending.code, job.command)
     return ending
   } catch (error) {
     if (error instanceof LockLostError) onLoss?.('lost')
-    if (error instanceof CliError) explainNotFound(error.exitCode, command)
+    if (error instanceof CliError) explainNotFound(error.exitCode, job.command)
     throw error
-  } finally {
-    allowTerminalStop()
   }
+}
+
+function printNotStopped(): void {
+  printInBackground(
+    'Ctrl-Z is ignored, because the lock could not be renewed. Press Ctrl-C to end the command',
+  )
 }
 
 function report(
   { how, code, signal, cutOff, survivors, spared = [], isIncomplete }: JobEnding,
   held: JobLocks,
   limit: JobLimit,
+  print: (message: string) => void,
 ): void {
   // The user's shell would report a crash, but it sees only our exit code.
   const hasCrashed = how === 'killed' || CRASH_SIGNALS.includes(signal ?? '')
-  if (hasCrashed && process.stderr.isTTY) printError(`the command was ended by ${signal}`)
+  if (hasCrashed && process.stderr.isTTY) print(`the command was ended by ${signal}`)
   const ended = cutOff.filter((each) => !survivors.includes(each)).join(', ')
   const stopped = survivors.length === 0 ? '; the command was stopped' : ''
   const messages = {
@@ -125,14 +128,12 @@ function report(
     stopped: `killed what had not stopped yet: ${ended}`,
     killed: `the command was killed, so the rest of the job was ended: ${ended}`,
   }
-  if (isLoss(how) || ended !== '') printError(messages[how])
-  else if (isIncomplete) printError('the command has ended, but its work in the background was stopped')
+  if (isLoss(how) || ended !== '') print(messages[how])
+  else if (isIncomplete) print('the command has ended, but its work in the background was stopped')
   if (survivors.length > 0)
-    printError(`could not stop ${survivors.join(', ')}. That goes on without the lock, so stop it yourself`)
+    print(`could not stop ${survivors.join(', ')}. That goes on without the lock, so stop it yourself`)
   if (spared.length > 0)
-    printError(
-      `left running without the lock: ${spared.join(', ')}. If that is intended, add --leave-running`,
-    )
+    print(`left running without the lock: ${spared.join(', ')}. If that is intended, add --leave-running`)
 }
 
 function explainNotFound(code: number, [program = '']: readonly string[]): void {
@@ -157,9 +158,9 @@ async function holdUntilSignal(
 }
 
 /** The command is not stopped: the user decides whether to release the lock. */
-export function printReleaseRequests(held: JobLocks): void {
+export function printReleaseRequests(held: JobLocks, print = printInBackground): void {
   held.onReleaseRequested((note) => {
-    printInBackground(`asked to release ${quote(held.names)}${note === '' ? '' : `: ${note}`}`)
+    print(`asked to release ${quote(held.names)}${note === '' ? '' : `: ${note}`}`)
   })
 }
 

@@ -4,20 +4,21 @@ import { formatDuration } from '../../printing/durations.js'
 /** By default this signal does nothing, so a report that comes too late harms no process. */
 const PROGRESS_SIGNAL = 'SIGURG'
 
-/** The timer of `--max-hold`. It starts when it is created, and again at each report of progress. */
+/** The timer of `--max-hold`. It starts when it is created, and unless it is absolute, again at each report of progress. */
 export class JobLimit implements Disposable {
   /** The time of `hostMs` at which the limit is reached. */
   atMs = Infinity
   onMoved: (() => void) | undefined
   readonly #maxHoldMs: number | undefined
+  readonly #takesProgress: boolean
   readonly #reached = new AbortController()
   #timer: Timer | undefined
 
-  constructor(maxHoldMs: number | undefined) {
+  constructor(maxHoldMs: number | undefined, { isAbsolute = false } = {}) {
     this.#maxHoldMs = maxHoldMs
-    if (maxHoldMs === undefined) return
-    this.#restart()
-    process.on(PROGRESS_SIGNAL, this.#restart)
+    this.#takesProgress = maxHoldMs !== undefined && !isAbsolute
+    if (maxHoldMs !== undefined) this.#restart()
+    if (this.#takesProgress) process.on(PROGRESS_SIGNAL, this.#restart)
   }
 
   get signal(): AbortSignal {
@@ -35,7 +36,7 @@ export class JobLimit implements Disposable {
 
   /** Tells a job where to report its progress. */
   get variables(): NodeJS.ProcessEnv {
-    return this.#maxHoldMs === undefined ? {} : { LOCKKEEPER_PID: String(process.pid) }
+    return this.#takesProgress ? { LOCKKEEPER_PID: String(process.pid) } : {}
   }
 
   [Symbol.dispose](): void {

@@ -1,4 +1,4 @@
-import { driveJob } from '../job-driver.js'
+import type { JobDriver } from '../job-driver.js'
 import type { SupervisorOrder, SupervisorReport } from '../protocol.js'
 import { initialJobState, type JobEvent, type JobPlan, type JobState } from '../state.js'
 import type { SupervisorProcess } from './supervisor-process.js'
@@ -8,15 +8,17 @@ export class RemoteJob {
   /** The job is found by these variables. */
   readonly marks: NodeJS.ProcessEnv
   readonly #process: SupervisorProcess
+  readonly #fallback: JobDriver
   #state: JobState
   #onState: (state: JobState) => void = () => {}
   #handle: ((event: JobEvent) => unknown) | undefined
 
-  constructor(process: SupervisorProcess, plan: JobPlan) {
+  constructor(process: SupervisorProcess, fallback: JobDriver, plan: JobPlan) {
     this.marks = { [process.mark]: '1', [plan.mark]: '1' }
     this.#process = process
+    this.#fallback = fallback
     this.#state = initialJobState(plan, Number.MAX_SAFE_INTEGER)
-    this.#handle = (event) => process.send(event)
+    this.#handle = (event) => process.send({ ...event, mark: plan.mark })
     process.listeners.add(this)
     void process.send({ type: 'job', state: this.#state })
   }
@@ -30,7 +32,7 @@ export class RemoteJob {
     this.#handle?.(event)
   }
 
-  /** Call this when the job has ended, or has not started. Later events do not reach the next job. */
+  /** Call this when the job has ended, or has not started. */
   dismiss(): void {
     this.#onState = () => {}
     this.notify({ type: 'abandoned' })
@@ -45,9 +47,9 @@ export class RemoteJob {
   }
 
   onEnded(unhandled: readonly SupervisorOrder[]): void {
-    this.#handle = driveJob(this.#state, (state) => this.#onState(state))
-    const ownFrom = unhandled.map(({ type }) => type).lastIndexOf('job') + 1
-    for (const order of unhandled.slice(ownFrom))
-      if (order.type !== 'job' && order.type !== 'demotion') this.notify(order)
+    const { mark } = this.#state
+    this.#fallback.add(this.#state, (state) => this.#onState(state))
+    this.#handle = (event) => this.#fallback.notify(mark, event)
+    for (const order of unhandled) if ('mark' in order && order.mark === mark) this.notify(order)
   }
 }

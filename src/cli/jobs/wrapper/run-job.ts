@@ -5,6 +5,7 @@ import { EXIT } from '../../exit-codes.js'
 import { InterruptedError, type SignalForwarder } from '../../process/signals.js'
 import { isLoss, type JobState } from '../state.js'
 import { environmentOfJob } from './environment.js'
+import type { WrappedJob } from './job.js'
 import type { JobLimit } from './job-limit.js'
 import type { JobLocks } from './job-locks.js'
 import type { OutputCopy } from './output-copy.js'
@@ -44,7 +45,7 @@ export interface JobControls {
  */
 export async function runJob(
   held: JobLocks,
-  command: readonly string[],
+  job: WrappedJob,
   { signals, supervisors }: JobWrapper,
   { limit, output, dismissal }: JobControls,
   onState: (state: JobState) => void,
@@ -57,8 +58,8 @@ export async function runJob(
     starting.abort(new InterruptedError(signal, 'the supervisor of the command'))
     forward(signal)
   })
-  sendOtherSignalsTo((signal) => forward(signal))
-  const supervisor = await supervisors.take(starting.signal)
+  if (job.isolation === undefined) sendOtherSignalsTo((signal) => forward(signal))
+  const supervisor = await supervisors.take(job, starting.signal)
   const ended = new Promise<JobState>((resolve) => {
     supervisor.follow((state) => (state.phase === 'ended' ? resolve(state) : onState(state)))
   })
@@ -66,9 +67,10 @@ export async function runJob(
   limit.onMoved = () => supervisor.notify({ type: 'limited', overdueAtMs: limit.atMs })
   if (limit.atMs < Infinity) limit.onMoved()
   try {
-    const { leader, exited } = await startJob({
-      command,
-      env: { ...environmentOfJob(held), ...limit.variables, ...supervisor.marks },
+    const { leader, exited, readOutput } = await startJob({
+      command: job.command,
+      isolation: job.isolation,
+      env: { ...environmentOfJob(held, job.variables), ...limit.variables, ...supervisor.marks },
       output,
       assertHeld: () => {
         starting.signal.throwIfAborted()
@@ -88,7 +90,7 @@ export async function runJob(
     const state = await ended
     // Until it has exited, the command may have the terminal.
     const exiting = state.survivors.length === 0 ? exited : Promise.race([exited, setTimeout(EXIT_MS)])
-    const [exit] = await Promise.all([exiting, output?.close()])
+    const [exit] = await Promise.all([exiting, readOutput()])
     const code = state.isIncomplete ? undefined : exit?.code
     return {
       ...state,

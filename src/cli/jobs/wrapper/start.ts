@@ -1,47 +1,95 @@
-import { type ChildProcess, spawn } from 'node:child_process'
+import { type ChildProcess, type SpawnOptions, spawn } from 'node:child_process'
 import { once } from 'node:events'
+import { accessSync, constants } from 'node:fs'
+import { messageOf } from '../../../platform/error-message.js'
 import { CliError, EXIT, exitCodeOfChild } from '../../exit-codes.js'
 import type { JobExit, JobLeader } from '../state.js'
 import { inheritedDescriptors } from './descriptors.js'
+import type { JobIsolation } from './job.js'
+import { JobPipes } from './job-pipes.js'
 import type { OutputCopy } from './output-copy.js'
 import { asForegroundJob, followForegroundJob } from './terminal.js'
 
 interface JobLaunch {
   readonly command: readonly string[]
   readonly env: NodeJS.ProcessEnv
+  readonly isolation: JobIsolation | undefined
   readonly output: OutputCopy | undefined
   /** It is called at the last moment, and throws to prevent the start. */
   assertHeld(): void
   onTerminalSignal(signal: NodeJS.Signals): void
 }
 
+interface StartedJob {
+  readonly leader: JobLeader
+  readonly exited: Promise<JobExit>
+  /** Call this when the job has ended. It resolves when the rest of its output has been read. */
+  readOutput(): Promise<void> | undefined
+}
+
 /**
- * Starts a command in a process group of its own, with our descriptors, and if possible our terminal.
+ * Starts a command in a process group of its own.
  * Rejects with a `CliError` if it cannot be started, with the exit code that env(1) has for that.
  */
-export async function startJob(launch: JobLaunch): Promise<{ leader: JobLeader; exited: Promise<JobExit> }> {
+export function startJob(launch: JobLaunch): Promise<StartedJob> {
+  return launch.isolation === undefined ? startInOurPlace(launch) : startIsolated(launch, launch.isolation)
+}
+
+/** The command gets our descriptors, and if possible our terminal. */
+async function startInOurPlace(launch: JobLaunch): Promise<StartedJob> {
   const foreground = asForegroundJob(launch.command, launch.env, inheritedDescriptors)
   const { command, env } = foreground ?? launch
-  const [file = '', ...args] = command
   const stdio: (number | 'pipe')[] = [0, (await launch.output?.open()) ?? 1, 2]
   for (const fd of inheritedDescriptors) stdio[fd] = fd
   if (foreground !== undefined) stdio[foreground.reportFd] = 'pipe'
   launch.assertHeld()
+  const { child, exited } = await spawnCommand(command, {
+    detached: foreground === undefined,
+    env,
+    stdio: Array.from(stdio, (each) => each ?? 'ignore'),
+  })
+  launch.output?.start(child.stdout)
+  const readOutput = () => launch.output?.close()
+  if (foreground === undefined) return { leader: { pid: child.pid! }, exited, readOutput }
+  const followed = await followForegroundJob(child, foreground.reportFd, exited, launch.onTerminalSignal)
+  return { ...followed, readOutput }
+}
+
+async function startIsolated(launch: JobLaunch, isolation: JobIsolation): Promise<StartedJob> {
+  const { command, env } = launch
+  const cwd = isolation.directory
+  assertEnterable(cwd)
+  using pipes = await JobPipes.open(isolation)
+  launch.assertHeld()
+  const { child, exited } = await spawnCommand(command, { detached: true, cwd, env, stdio: pipes.stdio })
+  return { leader: { pid: child.pid! }, exited, readOutput: pipes.connect(child) }
+}
+
+async function spawnCommand(
+  [file = '', ...args]: readonly string[],
+  options: SpawnOptions,
+): Promise<{ child: ChildProcess; exited: Promise<JobExit> }> {
   let child: ChildProcess
   try {
-    const detached = foreground === undefined
-    child = spawn(file, args, { detached, env, stdio: Array.from(stdio, (each) => each ?? 'ignore') })
+    child = spawn(file, args, options)
     await once(child, 'spawn')
   } catch (error) {
     throw startFailure(file, error as NodeJS.ErrnoException)
   }
-  launch.output?.start(child.stdout)
   const exited = once(child, 'exit').then(([code, signal]) => ({
     code: exitCodeOfChild(code, signal),
     signal,
   }))
-  if (foreground === undefined) return { leader: { pid: child.pid! }, exited }
-  return await followForegroundJob(child, foreground.reportFd, exited, launch.onTerminalSignal)
+  return { child, exited }
+}
+
+/** `spawn` would blame the program for a missing directory. */
+function assertEnterable(directory: string): void {
+  try {
+    accessSync(directory, constants.X_OK)
+  } catch (error) {
+    throw new CliError(EXIT.notExecutable, `cannot run the command in its directory: ${messageOf(error)}`)
+  }
 }
 
 function startFailure(file: string, error: NodeJS.ErrnoException): CliError {

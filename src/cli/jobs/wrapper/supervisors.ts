@@ -1,20 +1,12 @@
 import { untilAborted } from '../../../platform/pause.js'
 import { CliError, EXIT } from '../../exit-codes.js'
+import { JobDriver } from '../job-driver.js'
 import { newMark } from '../job-processes.js'
 import { processStat } from '../process-table.js'
+import type { JobFlags } from './job.js'
 import { graceMs } from './margin.js'
 import { RemoteJob } from './remote-job.js'
 import { SupervisorProcess } from './supervisor-process.js'
-
-/** The options that say how a job is stopped. */
-export interface JobFlags {
-  readonly ttl: number
-  readonly leaveRunning?: boolean
-  readonly awaitsBackground?: boolean
-  readonly killAfter?: number
-  readonly signalAll?: boolean
-  readonly onLost?: string
-}
 
 export class NoSupervisorError extends CliError {
   constructor(failure: string) {
@@ -42,29 +34,31 @@ export async function withEarlySupervisor(
 
 /** Keeps one supervisor for all jobs and hooks of a wrapper. It is started before the wait for the lock, during which an upgrade may remove its files. */
 export class Supervisors implements AsyncDisposable {
-  readonly #flags: JobFlags
+  readonly #runsHooks: boolean
+  /** This drives the jobs of a supervisor that has died. */
+  readonly #fallback = new JobDriver()
   #process: SupervisorProcess | undefined
 
-  constructor(flags: JobFlags) {
-    this.#flags = flags
-    if (flags.onLost === undefined) [this.#process, startedEarly] = [startedEarly, undefined]
+  constructor({ onLost }: Pick<JobFlags, 'onLost'>) {
+    this.#runsHooks = onLost !== undefined
+    if (!this.#runsHooks) [this.#process, startedEarly] = [startedEarly, undefined]
   }
 
   /** Starts the process, unless it runs. */
   prepare(): SupervisorProcess {
     if (this.#process === undefined || this.#process.failure !== undefined)
-      this.#process = new SupervisorProcess(this.#flags.onLost !== undefined)
+      this.#process = new SupervisorProcess(this.#runsHooks)
     return this.#process
   }
 
-  /** Resolves with the owner of the next job. Rejects with a `NoSupervisorError`, or with the reason of `signal`. */
-  async take(signal: AbortSignal): Promise<RemoteJob> {
+  /** Resolves with the owner of a new job. Rejects with a `NoSupervisorError`, or with the reason of `signal`. */
+  async take(flags: JobFlags, signal: AbortSignal): Promise<RemoteJob> {
     const process = this.prepare()
     await Promise.race([process.settled, untilAborted(signal)])
     signal.throwIfAborted()
     if (process.failure !== undefined) throw new NoSupervisorError(process.failure)
-    const { ttl, leaveRunning = false, awaitsBackground = false, killAfter, signalAll = false } = this.#flags
-    return new RemoteJob(process, {
+    const { ttl, leaveRunning = false, awaitsBackground = false, killAfter, signalAll = false } = flags
+    return new RemoteJob(process, this.#fallback, {
       mark: newMark(),
       startedAt: processStat('self')?.startedAt ?? 0,
       graceMs: graceMs(ttl),
