@@ -37,6 +37,8 @@ export function rulesAt(level: number): Rules {
     lacksId: level >= 8 ? lacksId : lacksIdAtLevel7,
     recordsWhoSuspends: level >= 9,
     repeatGetsFullHour: level >= 9,
+    atLeastCountsFromStart: level >= 9,
+    remembersReplacedTime: level >= 9,
     lateTimeAwaitsRun: level >= 9,
     newExpressionTakesTime: level >= 9,
     shorterPeriodAppliesAtOnce: level >= 9,

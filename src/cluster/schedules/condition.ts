@@ -3,7 +3,7 @@ import { LIMITS } from '../../machine/commands/limits.js'
 import type { Moment, PendingRun } from '../../machine/records/generated.js'
 import type { ScheduleReading } from '../../machine/schedules/context.js'
 import { isClockSetBack } from '../../machine/schedules/next-step.js'
-import { areReplaced, hostCountOf, isRunning, type ScheduleEntry } from '../../machine/schedules/schedules.js'
+import { hostCountOf, isReplaced, isRunning, type ScheduleEntry } from '../../machine/schedules/schedules.js'
 import { msSince } from '../../machine/schedules/wall-clock.js'
 import { ScheduleTimes } from './due-times.js'
 
@@ -31,7 +31,7 @@ export function isOverdue(condition: ConditionName): boolean {
 /** The pending run, unless it belongs to an expression that a deployment has replaced. */
 export function waitingRunOf(schedule: ScheduleEntry): PendingRun | undefined {
   const { pending } = schedule
-  return pending === undefined || areReplaced(schedule, pending.times) ? undefined : pending
+  return pending === undefined || isReplaced(schedule, pending) ? undefined : pending
 }
 
 function owesRun(schedule: ScheduleEntry, now: Moment): boolean {

@@ -169,7 +169,7 @@ function isFor(name: string, run: PendingRun | undefined, key: string): boolean 
   return run !== undefined && !run.isManual && keyOf(name, run.dueMs) === key
 }
 
-/** Inverts `keyOf` by bisection, because the machine has no `Date`. */
+/** Inverts `keyOf` by bisection, because the machine has no calendar. */
 function timeOf(name: string, key: string): number {
   let timeMs = 0
   for (let stepMs = 2 ** 46; stepMs >= 1; stepMs /= 2)

@@ -154,6 +154,8 @@ export interface PendingRun {
     | 'forced'
     | 'givenBack'
   readonly heldUpSinceMs: number
+  /** When the schedule last had a host, none of its hosts offered this time. */
+  readonly wasReplaced: boolean
   /** A late time waits until this cluster time for the run in progress to end. */
   readonly awaitsRunUntilAt: number
 }
@@ -588,7 +590,7 @@ export function writeCurrentPeriod(value: CurrentPeriod): unknown[] {
 }
 
 export function writePendingRun(value: PendingRun): unknown[] {
-  if (value.awaitsRunUntilAt === 0)
+  if (!value.wasReplaced && value.awaitsRunUntilAt === 0)
     return [
       value.dueMs,
       value.sinceMs,
@@ -612,6 +614,7 @@ export function writePendingRun(value: PendingRun): unknown[] {
     value.notBeforeAt,
     value.obstacle,
     value.heldUpSinceMs,
+    value.wasReplaced,
     value.awaitsRunUntilAt,
   ]
 }
@@ -1577,10 +1580,13 @@ export function readPendingRun(tuple: unknown): PendingRun | undefined {
       notBeforeAt,
       obstacle,
       heldUpSinceMs,
+      wasReplaced: false,
       awaitsRunUntilAt: 0,
     }
-  const awaitsRunUntilAt = tuple[10]
-  if (tuple.length !== 11 || typeof awaitsRunUntilAt !== 'number') return undefined
+  const wasReplaced = tuple[10]
+  const awaitsRunUntilAt = tuple[11]
+  if (tuple.length !== 12 || typeof wasReplaced !== 'boolean' || typeof awaitsRunUntilAt !== 'number')
+    return undefined
   return {
     dueMs,
     sinceMs,
@@ -1592,6 +1598,7 @@ export function readPendingRun(tuple: unknown): PendingRun | undefined {
     notBeforeAt,
     obstacle,
     heldUpSinceMs,
+    wasReplaced,
     awaitsRunUntilAt,
   }
 }

@@ -26,6 +26,7 @@ import {
   type RuleStep,
 } from './next-step.js'
 import { areReplaced, isRunning, PERIOD_KEY, type ScheduleEntry, timeKeyOf } from './schedules.js'
+import { msSince } from './wall-clock.js'
 
 export function advanceSchedules(lifecycle: ClaimLifecycle, command: AdvanceSchedules): void {
   const { schedules, entryEvents, at } = lifecycle
@@ -117,20 +118,27 @@ function shareTime(lifecycle: ClaimLifecycle, schedule: ScheduleEntry, keys: rea
   if (!lifecycle.rules.newExpressionTakesTime || pending.dueMs === 0 || pending.isManual) return
   const known = schedule.times.map(timeKeyOf)
   const times = known.filter((key) => pending.times.includes(key) || keys.includes(key))
-  if (keys.length > 0) change(lifecycle, schedule, { pending: { ...pending, times } })
+  if (keys.length > 0) change(lifecycle, schedule, { pending: { ...pending, times, wasReplaced: false } })
 }
 
-/** After an outage, the run in progress may have ended long ago. Within twice its TTL, its host has said so or has lost its session. */
 function makePending(lifecycle: ClaimLifecycle, schedule: ScheduleEntry, run: PendingRun): void {
-  const awaitsRun = isRunning(schedule) && !schedule.queues && isLate(lifecycle, run.dueMs)
-  const session = awaitsRun
-    ? lifecycle.sessions.get(lifecycle.claims.get(schedule.begun!.claim)!.session)
-    : undefined
-  const awaitsRunUntilAt = session === undefined ? 0 : lifecycle.at + 2 * session.ttlMs
-  change(lifecycle, schedule, {
-    ...withPending(schedule, { ...run, awaitsRunUntilAt }),
-    afterRepeat: undefined,
-  })
+  const wasReplaced = lifecycle.rules.remembersReplacedTime && areReplaced(schedule, run.times)
+  const pending = { ...run, wasReplaced, awaitsRunUntilAt: endOfWaitForRun(lifecycle, schedule, run.dueMs) }
+  change(lifecycle, schedule, { ...withPending(schedule, pending), afterRepeat: undefined })
+}
+
+/**
+ * After an outage, the run in progress may have ended long ago. Within twice its TTL, its host has said so or has lost its session. Returns
+ * that cluster time, or 0 if this time does not wait.
+ */
+function endOfWaitForRun(lifecycle: ClaimLifecycle, schedule: ScheduleEntry, dueMs: number): number {
+  const { rules, claims, sessions, at } = lifecycle
+  if (!rules.lateTimeAwaitsRun || !isRunning(schedule) || schedule.queues) return 0
+  const { start, claim } = schedule.begun!
+  // The cluster clock stands still in an outage. A time can be punctual, and yet come before the host is back.
+  const outageMs = msSince(start, nowOf(lifecycle)) - (at - start.at)
+  if (!isLate(lifecycle, dueMs) && outageMs <= LIMITS.punctualMsMax) return 0
+  return at + 2 * sessions.get(claims.get(claim)!.session)!.ttlMs
 }
 
 function takeRuleStep(lifecycle: ClaimLifecycle, schedule: ScheduleEntry, step: RuleStep): void {
@@ -146,7 +154,7 @@ function takeRuleStep(lifecycle: ClaimLifecycle, schedule: ScheduleEntry, step: 
     case 'beginPeriod': {
       const now = nowOf(lifecycle)
       const sinceMs = Math.max(1, now.wallMs + periodLeftMs(schedule, now))
-      return change(lifecycle, schedule, withPending(schedule, newPending(0, sinceMs, [PERIOD_KEY])))
+      return makePending(lifecycle, schedule, newPending(0, sinceMs, [PERIOD_KEY]))
     }
     case 'endReservation':
       change(lifecycle, schedule, { isOpenToAll: true })

@@ -4,7 +4,7 @@ import { LIMITS } from '../commands/limits.js'
 import type { EndedRun, Moment, OwedReport, PendingRun } from '../records/generated.js'
 import type { ScheduleContext } from './context.js'
 import { checkRecord, checkTransition } from './invariants.js'
-import { areReplaced, isRunning, type ScheduleChanges, type ScheduleEntry, timeKeyOf } from './schedules.js'
+import { isReplaced, isRunning, type ScheduleChanges, type ScheduleEntry, timeKeyOf } from './schedules.js'
 
 /** After these, nobody is owed a run: the policy or an operator has meant it to be skipped, or another host has had it. */
 const INTENDED: ReadonlySet<RunReason> = new Set(['suspended', 'running', 'atLeast', 'oldHost'])
@@ -40,6 +40,7 @@ export function newPending(dueMs: number, sinceMs: number, times: readonly strin
     notBeforeAt: 0,
     obstacle: '',
     heldUpSinceMs: 0,
+    wasReplaced: false,
     awaitsRunUntilAt: 0,
   }
 }
@@ -147,7 +148,7 @@ export function skip(
   cause: RunReason,
   firstDueMs = 0,
 ): void {
-  const isDropped = cause !== 'oldHost' && areReplaced(schedule, run.times)
+  const isDropped = cause !== 'oldHost' && isReplaced(schedule, run)
   const reason = isDropped ? 'dropped' : cause
   const isPending = run === schedule.pending
   const others = isPending ? withoutReport(schedule, 'heldUp') : schedule.reports

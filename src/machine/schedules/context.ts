@@ -11,10 +11,14 @@ import type { ScheduleEntry, Schedules } from './schedules.js'
 export interface ScheduleRules {
   /** The hour of a repeat counts from the moment at which it becomes pending again, and not from its due time. */
   readonly repeatGetsFullHour: boolean
+  /** A repeat after a loss waits for `atLeast` from the start of the run, and not from the loss. */
+  readonly atLeastCountsFromStart: boolean
   /** A time that comes late waits for the run in progress, whose end may only be unreported. Its reports wait for dead offers to expire. */
   readonly lateTimeAwaitsRun: boolean
   /** The leader can give a pending time to a new expression that also names it. */
   readonly newExpressionTakesTime: boolean
+  /** A pending time that was replaced stays so while the schedule has no host at all. */
+  readonly remembersReplacedTime: boolean
   /** The offer of a shorter period shortens the current one. */
   readonly shorterPeriodAppliesAtOnce: boolean
   /** The leader says how much its time of day is in doubt, so that the correction of a slow clock starts no run early. */

@@ -91,7 +91,7 @@ function wouldMeetHolder(context: ScheduleContext, schedule: ScheduleEntry): boo
 }
 
 /** The time of the last run that began, if that has failed or was interrupted; otherwise 0. Skipped times may have pushed out its line. */
-export function failedTimeOf({ runs, hasFailed, begun }: ScheduleEntry): number {
+function failedTimeOf({ runs, hasFailed, begun }: ScheduleEntry): number {
   const last = runs.findLast(({ outcome }) => outcome !== 'skipped')
   if (last === undefined) return hasFailed ? (begun?.pending?.dueMs ?? 0) : 0
   return last.outcome === 'succeeded' ? 0 : last.dueMs

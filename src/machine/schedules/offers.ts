@@ -4,7 +4,7 @@ import type { Acquire, CommandReply, Offer, Refused } from '../commands/command.
 import { LIMITS } from '../commands/limits.js'
 import * as refusals from '../commands/refusals.js'
 import type { Claim } from '../names/queues.js'
-import type { OfferedTime } from '../records/generated.js'
+import type { OfferedTime, PendingRun } from '../records/generated.js'
 import type { Session } from '../sessions/sessions.js'
 import { applyRules, clearName, takeReport } from './advance.js'
 import { change, nowOf, withoutReport } from './changes.js'
@@ -187,7 +187,22 @@ function register(lifecycle: ClaimLifecycle, schedule: ScheduleEntry, offered: O
     ]
   }
   const period = shortened(lifecycle, schedule, schedule.period, everyMs)
-  change(lifecycle, schedule, { times, atLeastMs, queues, period, activeAt: lifecycle.at })
+  const pending = pendingAfterOffer(lifecycle, schedule, key)
+  change(lifecycle, schedule, { times, atLeastMs, queues, period, pending, activeAt: lifecycle.at })
+}
+
+/** Notes whether the pending time is replaced, now that a host offers `key`. */
+function pendingAfterOffer(
+  { rules }: ClaimLifecycle,
+  schedule: ScheduleEntry,
+  key: string,
+): PendingRun | undefined {
+  const { pending } = schedule
+  if (!rules.remembersReplacedTime || pending === undefined || pending.times.length === 0) return pending
+  return {
+    ...pending,
+    wasReplaced: !pending.times.some((each) => each === key || hasHostFor(schedule, each)),
+  }
 }
 
 /** The claim of a run leaves the cooldowns that hold off plain claims. */

@@ -64,6 +64,7 @@ const PENDING = struct('PendingRun', {
   },
   later: {
     9: {
+      wasReplaced: [flag, 'When the schedule last had a host, none of its hosts offered this time.'],
       awaitsRunUntilAt: [NUMBER, 'A late time waits until this cluster time for the run in progress to end.'],
     },
   },

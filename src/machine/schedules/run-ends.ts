@@ -46,7 +46,8 @@ export function onRunLeft(context: RunContext, claim: Claim, endReason: EndReaso
   const reason = endReason === 'forced' || endReason === 'released' ? endReason : 'lost'
   // A host that was cut off gets this long to say how its run has ended.
   const graceMs = reason === 'lost' ? context.sessions.get(claim.session)!.ttlMs : 0
-  const waitMs = reason === 'lost' ? Math.max(graceMs, schedule.atLeastMs) : 0
+  const passedMs = context.rules.atLeastCountsFromStart ? msSince(begun.start, nowOf(context)) : 0
+  const waitMs = reason === 'lost' ? Math.max(graceMs, schedule.atLeastMs - passedMs) : 0
   const isRepeated = begun.repeatable && reason !== 'forced' && letsRepeatPass(schedule.pending)
   const report = {
     about: 'interrupted',
@@ -170,7 +171,14 @@ function repeated(
     : pending.untilMs
   const untilMs = pending.untilMs && hourEndMs + waitMs
   return {
-    ...withPending(schedule, { ...pending, isRepeat: true, notBeforeAt, untilMs, awaitsRunUntilAt: 0 }),
+    ...withPending(schedule, {
+      ...pending,
+      isRepeat: true,
+      notBeforeAt,
+      untilMs,
+      awaitsRunUntilAt: 0,
+      wasReplaced: false,
+    }),
     afterRepeat: schedule.pending?.awaitsRunUntilAt ? schedule.pending : schedule.afterRepeat,
   }
 }

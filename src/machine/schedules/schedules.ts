@@ -6,7 +6,7 @@ import type { Offer } from '../commands/command.js'
 import { scheduleBytes } from '../held-bytes.js'
 import type { Claim } from '../names/queues.js'
 import type { Bookkeeping, ChangeTracker } from '../records/dirty-records.js'
-import type { ScheduleRecord } from '../records/generated.js'
+import type { PendingRun, ScheduleRecord } from '../records/generated.js'
 import { WallClock } from './wall-clock.js'
 
 export interface ScheduleEntry extends ScheduleRecord, Bookkeeping {
@@ -60,6 +60,11 @@ export function hostCountOf(schedule: ScheduleEntry): number {
 /** True if no host offers these times any more, although another time has one. That is so after an expression was changed. */
 export function areReplaced(schedule: ScheduleEntry, keys: readonly string[]): boolean {
   return keys.length > 0 && hostCountOf(schedule) > 0 && !keys.some((key) => hasHostFor(schedule, key))
+}
+
+/** True if nobody is owed this run, because its times are replaced. That also holds between the hosts of a later deployment. */
+export function isReplaced(schedule: ScheduleEntry, { times, wasReplaced }: PendingRun): boolean {
+  return hostCountOf(schedule) === 0 ? wasReplaced : areReplaced(schedule, times)
 }
 
 export class Schedules {

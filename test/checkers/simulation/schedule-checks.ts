@@ -21,7 +21,7 @@ export class ScheduleChecks {
   readonly #clocks: WallClocks
   /** The runs that have begun and were not declared as not done, by name and time. */
   readonly #begun = new Map<string, { readonly isOfOldHost: boolean }>()
-  /** The wall clock when each record was made. */
+  /** The latest that the true time can have been when each record was made. */
   readonly #sinceMs = new WeakMap<TwinSchedule, number>()
 
   constructor(log: LogModel, history: History, clocks: WallClocks) {
@@ -43,7 +43,8 @@ export class ScheduleChecks {
 
   onApplied(): void {
     for (const schedule of this.#log.schedules)
-      if (!this.#sinceMs.has(schedule)) this.#sinceMs.set(schedule, this.#log.now.wallMs)
+      if (!this.#sinceMs.has(schedule))
+        this.#sinceMs.set(schedule, this.#log.now.wallMs + this.#log.now.doubtMs)
   }
 
   /** To be called with a machine that has applied the whole log. */

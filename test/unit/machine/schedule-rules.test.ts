@@ -100,6 +100,25 @@ describe('a repeat', () => {
       assert.equal(job.offer(job.log.open(), { run: 2 }).kind, kind)
     })
 
+  for (const [level, waitMs] of [
+    [8, 10 * MINUTE_MS],
+    [9, 4 * MINUTE_MS],
+  ] as const)
+    it(`waits ${waitMs} ms at level ${level}, if its host is lost after six of the ten minutes of atLeast`, () => {
+      const job = new Job(level)
+      const host = job.log.open(3 * MINUTE_MS)
+      const chosen = { repeatable: true, atLeastMs: 10 * MINUTE_MS }
+      job.offer(host, chosen)
+      job.due(0)
+      job.offer(host, chosen)
+      for (let minutes = 0; minutes < 6; minutes++) {
+        job.do({ op: 'keepAlive', session: host.session, key: host.key })
+        job.pass(MINUTE_MS)
+      }
+      job.close(host)
+      assert.equal(job.record.pending!.notBeforeAt - job.log.machine.at, waitMs)
+    })
+
   it('follows a line for the run that was given back, which is not a failure', () => {
     const job = new Job()
     job.do(notDone(job.begin({ repeatable: true })))
@@ -148,6 +167,14 @@ describe('a time that comes late during a run', () => {
     job.begin()
     job.due(1)
     assert.deepEqual(job.lines, ['1 skipped running'])
+  })
+
+  it('also waits if it is punctual, but the run has been through an outage', () => {
+    const job = new Job()
+    const host = job.begin()
+    job.due(1, 500)
+    job.do(finishRun(host.next(), JOB))
+    assert.partialDeepStrictEqual(job.offer(host, { run: 2 }), began(1))
   })
 
   it('begins after the repeat of that run', () => {
@@ -258,7 +285,7 @@ describe('skipped times', () => {
     afterOutage(1)
     job.offer(host)
     afterOutage(3)
-    assert.deepEqual(job.lines, ['0 skipped missed', '2 skipped missed', '3 skipped running'])
+    assert.deepEqual(job.lines, ['0 skipped missed', '2 skipped missed'])
   })
 })
 

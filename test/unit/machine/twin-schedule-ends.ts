@@ -50,7 +50,8 @@ export class TwinScheduleEnds extends TwinScheduleRecords {
     const reason = ['forced', 'released'].includes(endReason) ? endReason : 'lost'
     const { offer, due } = schedule.begun!
     const graceMs = reason === 'lost' ? this.sessions.find(({ id }) => id === claim.session)!.ttlMs : 0
-    const waitMs = reason === 'lost' ? Math.max(graceMs, schedule.atLeastMs) : 0
+    const passedMs = this.level >= 9 ? this.msSince(schedule.begun!.start) : 0
+    const waitMs = reason === 'lost' ? Math.max(graceMs, schedule.atLeastMs - passedMs) : 0
     this.endRun(schedule, 'interrupted', reason)
     if (due === undefined) return
     this.addReport(schedule, 'interrupted', reason, due.dueMs, this.at + graceMs)
@@ -63,7 +64,7 @@ export class TwinScheduleEnds extends TwinScheduleRecords {
     if (schedule.pending) this.saw('a repeat came before a late time')
     schedule.afterRepeat = schedule.pending ?? schedule.afterRepeat
     const untilMs = due.untilMs && (this.level >= 9 ? this.now.wallMs + 3_600_000 : due.untilMs) + waitMs
-    schedule.pending = { ...due, isRepeat: true, notBeforeAt, untilMs, awaitsUntilAt: 0 }
+    schedule.pending = { ...due, isRepeat: true, notBeforeAt, untilMs, awaitsUntilAt: 0, wasReplaced: false }
     return true
   }
 

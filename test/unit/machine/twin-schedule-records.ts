@@ -22,6 +22,7 @@ export interface TwinDue {
   heldSinceMs?: number
   /** It has come late, and waits until this cluster time for the run in progress. */
   awaitsUntilAt?: number
+  wasReplaced?: boolean
 }
 
 export interface TwinLine {
@@ -116,7 +117,9 @@ export class TwinScheduleRecords extends TwinOnce {
   }
 
   skip(schedule: TwinSchedule, due: TwinDue, cause: string, firstDueMs = 0): void {
-    const reason = cause !== 'oldHost' && this.isReplaced(schedule, due.times) ? 'dropped' : cause
+    const isRemembered = this.level >= 9 && due.wasReplaced && this.hostedTimes(schedule).length === 0
+    const reason =
+      cause !== 'oldHost' && (isRemembered || this.isReplaced(schedule, due.times)) ? 'dropped' : cause
     if (due === schedule.pending) {
       schedule.pending = undefined
       this.dropReport(schedule, 'heldUp')

@@ -58,6 +58,7 @@ export class TwinSchedules extends TwinScheduleEnds {
     const { pending, afterRepeat } = schedule
     if (this.level >= 9 && dueMs > 0 && pending?.dueMs === dueMs && !pending.isManual && times.length > 0) {
       if (times.some((key) => !pending.times.includes(key))) this.saw('a new expression took a time')
+      pending.wasReplaced = false
       pending.times = schedule.times
         .map(({ key }) => key)
         .filter((key) => [...times, ...pending.times].includes(key))
@@ -77,9 +78,15 @@ export class TwinSchedules extends TwinScheduleEnds {
   }
 
   makePending(schedule: TwinSchedule, due: TwinDue): void {
-    const running = !schedule.queues && this.isLate(due.dueMs) ? schedule.begun?.claim : undefined
+    const { begun } = schedule
+    const hadOutage = this.level >= 9 && begun && this.msSince(begun.start) > this.at - begun.start.at + 1_000
+    const running = !schedule.queues && (this.isLate(due.dueMs) || hadOutage) ? begun?.claim : undefined
     const ttlMs = this.sessions.find(({ id }) => id === running?.session)?.ttlMs
-    schedule.pending = { ...due, awaitsUntilAt: ttlMs ? this.at + 2 * ttlMs : 0 }
+    schedule.pending = {
+      ...due,
+      wasReplaced: this.level >= 9 && this.isReplaced(schedule, due.times),
+      awaitsUntilAt: ttlMs ? this.at + 2 * ttlMs : 0,
+    }
     schedule.afterRepeat = undefined
   }
 
@@ -115,7 +122,7 @@ export class TwinSchedules extends TwinScheduleEnds {
     else if (schedule.afterRepeat) this.makePending(schedule, schedule.afterRepeat)
     else if (schedule.begun?.claim || !schedule.times.some(({ key }) => key === 'every')) return false
     else if (period && this.msSince(period.start) < period.lengthMs) return false
-    else schedule.pending = dueAt(0, ['every'])
+    else this.makePending(schedule, dueAt(0, ['every']))
     return true
   }
 
@@ -272,6 +279,9 @@ export class TwinSchedules extends TwinScheduleEnds {
     const known = schedule.times.find(({ key }) => key === keyOfTime(offer))
     schedule.queues = offer.queues
     this.shortenPeriod(schedule, offer.everyMs)
+    const [{ pending }, hosted] = [schedule, [...this.hostedTimes(schedule), keyOfTime(offer)]]
+    if (this.level >= 9 && pending?.times.length)
+      pending.wasReplaced = !pending.times.some((key) => hosted.includes(key))
     if (known) return void Object.assign(known, { everyMs: offer.everyMs })
     const unhosted = schedule.times.findIndex(({ key }) => !this.hostedTimes(schedule).includes(key))
     if (schedule.times.length === 8) schedule.times.splice(unhosted, 1)

@@ -72,7 +72,7 @@ describe('a time that a deployment has replaced', () => {
       const schedule = w.start(old)
       await w.at(0)
       await w.cluster.settled(schedule.stop())
-      w.start({ cron: '0 18 * * *' })
+      const edited = w.start({ cron: '0 18 * * *' })
       const well = {
         condition: ScheduleCondition.OK,
         nextMs: NOON + 360 * MINUTE_MS,
@@ -80,6 +80,8 @@ describe('a time that a deployment has replaced', () => {
         obstacle: '',
       }
       for (const minutes of [0.5, 3]) assert.partialDeepStrictEqual(await w.at(minutes), well)
+      await w.cluster.settled(edited.stop())
+      assert.equal((await w.at(6)).condition, ScheduleCondition.NO_HOST)
     })
 })
 
