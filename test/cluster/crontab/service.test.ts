@@ -166,18 +166,19 @@ describe('the service of a crontab', { timeout: 600_000, skip: needsLinux('/proc
     })
 
   for (const signal of ['SIGKILL', 'SIGSTOP'] as const)
-    fullTest(`has a supervisor that ends all jobs after ${signal}`, async () => {
-      const names = [1, 2, 3].map((k) => `${signal}${k}`)
-      await using host = new Host(
-        Object.fromEntries(names.map((name) => [name, `trap '' TERM; ${UNTIL_GO}`])),
-        '--ttl 6s',
-      )
-      await host.run(...names)
-      const pids = await Promise.all(names.map((name) => host.begun(name)))
-      host.signal(signal)
-      await using _next = await keeper.lock(names)
-      assert.deepEqual(pids.filter(runs), [])
-    })
+    fullTest(
+      `has a supervisor that kills thirty jobs before their locks are free after ${signal}`,
+      async () => {
+        const names = Array.from({ length: 30 }, (_, k) => `${signal}/${k}`)
+        const deaf = "trap '' TERM; echo begun $$; sleep 300"
+        await using host = new Host(Object.fromEntries(names.map((name) => [name, deaf])))
+        await host.run(...names)
+        const pids = await Promise.all(names.map((name) => host.begun(name)))
+        host.signal(signal)
+        await using _next = await keeper.lock(names)
+        assert.deepEqual(pids.filter(runs), [])
+      },
+    )
 
   fullTest(
     'goes on with all jobs when its supervisor is killed, and ends only the one that loses its lock',
@@ -226,16 +227,21 @@ describe('the service of a crontab', { timeout: 600_000, skip: needsLinux('/proc
 
   fullTest('runs its jobs while the reader is stalled, and then says how much it has dropped', async () => {
     const reader = '> >(until [ -e ~/go ] || [ ! -d ~ ]; do sleep 0.1; done; cat >/dev/null)'
-    await using host = new Host(
-      { loud: 'yes $(seq -s, 300) | head -c 300M', calm: 'seq 100000' },
-      reader,
-    )
+    await using host = new Host({ loud: 'yes $(seq -s, 300) | head -c 300M', calm: 'seq 100000' }, reader)
     await host.run('loud', 'calm')
     assert.deepEqual(await outcomesOf('loud', 'calm'), ['succeeded', 'succeeded'])
     await host.says(/output on stdout is dropped: its reader has stalled/)
     assert.ok(peakBytesOf(host.pid) < 200 * MIB)
     host.folder.touch('go')
     await host.says(/\d{9} bytes of output were dropped/)
+  })
+
+  fullTest('says at its exit how much output a reader that has left has missed', async () => {
+    await using host = new Host({ unread: 'echo 1234' }, '> >(:)')
+    await host.run('unread')
+    await host.says(/output on stdout is dropped: EPIPE/)
+    host.signal('SIGTERM')
+    assert.match((await host.ended()).stderr, /exiting without 13 bytes of output/)
   })
 
   for (const [state, reader] of [

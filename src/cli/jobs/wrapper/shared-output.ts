@@ -32,6 +32,8 @@ export class SharedOutput {
   /** Call this before the process exits. */
   async flush(): Promise<void> {
     await this.stdout.flush()
+    const { unwrittenBytes } = this.stdout
+    if (unwrittenBytes > 0) this.print(`exiting without ${unwrittenBytes} bytes of output on stdout`)
     await this.stderr.flush()
   }
 }
@@ -55,6 +57,11 @@ export class SharedStream {
   /** While this is true, a writer should wait for `flush`. */
   get isFull(): boolean {
     return this.#queuedBytes >= QUEUED_BYTES_MAX
+  }
+
+  /** Counts what is queued, and what was dropped since the last report. */
+  get unwrittenBytes(): number {
+    return this.#queuedBytes + this.#droppedBytes
   }
 
   /** Queues whole lines, or drops them. It never blocks or throws. */
