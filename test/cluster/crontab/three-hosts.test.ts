@@ -66,19 +66,23 @@ it('thirty jobs on three hosts go through a deployment, a killed and a frozen ho
   }
 
   // The first time must be far enough away for the hosts to start.
-  const deployedMs = Math.ceil((Date.now() + 15_000) / MINUTE_MS) * MINUTE_MS
-  const [killedMs, frozenMs, failoverMs] = [1, 2, 3].map((k) => deployedMs + k * MINUTE_MS) as [
-    number,
-    number,
-    number,
-  ]
-
-  const first = await busiestAt(deployedMs)
-  for (const host of new Set([first, ...HOSTS])) {
-    await stop(host)
-    hosts.set(host, start(host))
+  let timeMs = Math.floor((Date.now() + 15_000) / MINUTE_MS) * MINUTE_MS
+  function nextTime(): number {
+    timeMs += MINUTE_MS
+    return timeMs
   }
 
+  // The cluster prefers the host that has waited longest, so each of the three is replaced while it has runs.
+  const deployed = new Set<string>()
+  for (const _ of HOSTS) {
+    const host = await busiestAt(nextTime())
+    await stop(host)
+    hosts.set(host, start(host))
+    deployed.add(host)
+  }
+  assert.equal(deployed.size, HOSTS.length)
+
+  const [killedMs, frozenMs, failoverMs] = [nextTime(), nextTime(), nextTime()]
   const killed = await busiestAt(killedMs)
   hosts.get(killed)!.signal('SIGKILL')
   hosts.set(killed, start(killed))
@@ -90,8 +94,7 @@ it('thirty jobs on three hosts go through a deployment, a killed and a frozen ho
   hosts.get(frozen)!.signal('SIGCONT')
 
   await (await cluster.leader()).kill()
-  const lastMs = failoverMs + MINUTE_MS
-  await busiestAt(lastMs)
+  await busiestAt(nextTime())
   await Promise.all(HOSTS.map(stop))
 
   const lines = ledger()
