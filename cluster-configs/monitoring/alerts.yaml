@@ -229,19 +229,35 @@ groups:
           summary: "The outcome of {{ $value }} keys of cluster {{ $labels.cluster }} is unknown."
           runbook: docs/operate/troubleshooting.md#lockkeeperunknownoutcome
       - alert: LockkeeperScheduleFailed
-        expr: max by (cluster) (lockkeeper_failed_schedules) > 0
+        # A schedule with one of metrics.prefixes has its own alert, and all others share one without a name. A new failure changes
+        # the label "failure", which makes a new alert. max_over_time keeps the label when the newer of two failures is repaired.
+        # The last line serves nodes before 0.12.0.
+        expr: |
+          count_values by (cluster, name) ("failure",
+            max by (cluster, name) (max_over_time(lockkeeper_schedule_new_failure_timestamp_seconds[1d]))
+            and on (cluster, name) (
+              lockkeeper_schedule_failed > 0
+              or (lockkeeper_failed_schedules > 0 unless lockkeeper_failed_schedules <= sum without (name) (lockkeeper_schedule_failed))
+            )
+          )
+          or on (cluster) max by (cluster) (lockkeeper_failed_schedules) > 0
         labels:
           severity: warning
         annotations:
-          summary: "The last run of {{ $value }} schedules of cluster {{ $labels.cluster }} has failed or was interrupted."
+          summary: "The last run of {{ with $labels.name }}the schedule {{ . }}{{ else }}a schedule{{ end }} in cluster {{ $labels.cluster }} has failed or was interrupted."
           runbook: docs/operate/troubleshooting.md#lockkeeperschedulefailed
       - alert: LockkeeperScheduleOverdue
-        expr: max by (cluster) (lockkeeper_overdue_schedules) > 0
+        # A schedule with one of metrics.prefixes has its own alert, and all others share one without a name.
+        expr: |
+          max by (cluster, name) (
+            lockkeeper_schedule_overdue > 0
+            or (lockkeeper_overdue_schedules > 0 unless lockkeeper_overdue_schedules <= sum without (name) (lockkeeper_schedule_overdue))
+          )
         for: 1m
         labels:
           severity: warning
         annotations:
-          summary: "{{ $value }} schedules of cluster {{ $labels.cluster }} should have begun a run, and have not."
+          summary: "{{ with $labels.name }}The schedule {{ . }}{{ else }}A schedule{{ end }} in cluster {{ $labels.cluster }} has not begun a run that is due, or its run hangs."
           runbook: docs/operate/troubleshooting.md#lockkeeperscheduleoverdue
       - alert: LockkeeperResultQuota
         expr: max by (cluster) (lockkeeper_stored_results_bytes / lockkeeper_stored_results_quota_bytes) > 0.9

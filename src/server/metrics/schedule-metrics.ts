@@ -2,6 +2,7 @@ import type { Registry } from '@prometheus-io/client'
 import { conditionOf, isOverdue } from '../../cluster/schedules/condition.js'
 import type { ScheduleEntry } from '../../machine/schedules/schedules.js'
 import { addMetric } from './metric.js'
+import { newFailureMsOf } from './new-failures.js'
 import type { ObservedParts } from './node-state.js'
 
 /** The metrics of schedules. Everybody can read metrics, so they show a name only if it has one of these prefixes (P12). */
@@ -17,13 +18,22 @@ export function addScheduleMetrics(
   }
   const count = (isCounted: (schedule: ScheduleEntry) => boolean) => (): number =>
     Iterator.from(replica.machine.schedules.values()).reduce((sum, each) => sum + Number(isCounted(each)), 0)
+  const isListed = ({ name }: ScheduleEntry): boolean => prefixes.some((prefix) => name.startsWith(prefix))
   const byName = (read: (schedule: ScheduleEntry) => number | boolean) => ({
     labelNames: ['name'],
     read: () =>
       Iterator.from(prefixes.length === 0 ? [] : replica.machine.schedules.values())
-        .filter(({ name }) => prefixes.some((prefix) => name.startsWith(prefix)))
+        .filter(isListed)
         .map((schedule) => [{ name: schedule.name }, read(schedule)] as const),
   })
+  const newFailures = () => {
+    const newestMs = new Map([['', 0]])
+    for (const schedule of replica.machine.schedules.values()) {
+      const name = isListed(schedule) ? schedule.name : ''
+      newestMs.set(name, Math.max(newestMs.get(name) ?? 0, newFailureMsOf(schedule)))
+    }
+    return newestMs.entries().map(([name, ms]) => [{ name }, ms / 1_000] as const)
+  }
   for (const metric of [
     {
       name: 'lockkeeper_schedules',
@@ -49,6 +59,12 @@ export function addScheduleMetrics(
       name: 'lockkeeper_schedule_overdue',
       help: '1 if the schedule is overdue. Only for names with a listed prefix.',
       ...byName(isLate),
+    },
+    {
+      name: 'lockkeeper_schedule_new_failure_timestamp_seconds',
+      help: 'When a failed schedule had its last new failure, or 0. The empty name has the newest of those without a listed prefix.',
+      labelNames: ['name'],
+      read: newFailures,
     },
     {
       name: 'lockkeeper_schedule_last_success_timestamp_seconds',

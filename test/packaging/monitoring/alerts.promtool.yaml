@@ -248,3 +248,103 @@ tests:
       - expr: 'count by (alertname, node) (ALERTS{alertstate="firing"})'
         eval_time: 11m
         exp_samples: [{ labels: '{alertname="LockkeeperDiskStalls",node="2"}', value: 1 }]
+
+  - name: without listed prefixes, a second failure raises a new alert, and its repair does not
+    interval: 1m
+    input_series:
+      - { series: 'up{job="lockkeeper",instance="a"}', values: "1x20" }
+      - { series: 'lockkeeper_failed_schedules{cluster="c",node="1"}', values: "0 1x3 2x3 1x3 0x3" }
+      - {
+          series: 'lockkeeper_schedule_new_failure_timestamp_seconds{cluster="c",node="1"}',
+          values: "0 50x3 290x3 50x3 0x3",
+        }
+      - { series: 'lockkeeper_failed_schedules{cluster="c",node="2"}', values: "0 1x3 2x3 1x3 0x3" }
+      - {
+          series: 'lockkeeper_schedule_new_failure_timestamp_seconds{cluster="c",node="2"}',
+          values: "0 50x3 290x3 50x3 0x3",
+        }
+    promql_expr_test:
+      - expr: 'count by (alertname, name, failure) (ALERTS{alertstate="firing"})'
+        eval_time: 0m
+        exp_samples: []
+      - expr: 'count by (alertname, name, failure) (ALERTS{alertstate="firing"})'
+        eval_time: 3m
+        exp_samples:
+          - { labels: '{alertname="LockkeeperScheduleFailed",failure="50"}', value: 1 }
+      - expr: 'count by (alertname, name, failure) (ALERTS{alertstate="firing"})'
+        eval_time: 7m
+        exp_samples:
+          - { labels: '{alertname="LockkeeperScheduleFailed",failure="290"}', value: 1 }
+      - expr: 'count by (alertname, name, failure) (ALERTS{alertstate="firing"})'
+        eval_time: 11m
+        exp_samples:
+          - { labels: '{alertname="LockkeeperScheduleFailed",failure="290"}', value: 1 }
+      - expr: 'count by (alertname, name, failure) (ALERTS{alertstate="firing"})'
+        eval_time: 15m
+        exp_samples: []
+
+  - name: a listed schedule fails and raises one alert, and then one that is not listed fails
+    interval: 1m
+    input_series:
+      - { series: 'up{job="lockkeeper",instance="a"}', values: "1x20" }
+      - { series: 'lockkeeper_failed_schedules{cluster="c",node="1"}', values: "0 1x3 2x3 1x3" }
+      - { series: 'lockkeeper_schedule_failed{cluster="c",node="1",name="payout"}', values: "0 1x7 0x3" }
+      - { series: 'lockkeeper_schedule_failed{cluster="c",node="1",name="report"}', values: "0x12" }
+      - {
+          series: 'lockkeeper_schedule_new_failure_timestamp_seconds{cluster="c",node="1",name="payout"}',
+          values: "0 50x7 0x3",
+        }
+      - {
+          series: 'lockkeeper_schedule_new_failure_timestamp_seconds{cluster="c",node="1",name="report"}',
+          values: "0x12",
+        }
+      - {
+          series: 'lockkeeper_schedule_new_failure_timestamp_seconds{cluster="c",node="1"}',
+          values: "0x4 290x7",
+        }
+    promql_expr_test:
+      - expr: 'count by (alertname, name, failure) (ALERTS{alertstate="firing"})'
+        eval_time: 3m
+        exp_samples:
+          - { labels: '{alertname="LockkeeperScheduleFailed",name="payout",failure="50"}', value: 1 }
+      - expr: 'count by (alertname, name, failure) (ALERTS{alertstate="firing"})'
+        eval_time: 11m
+        exp_samples:
+          - { labels: '{alertname="LockkeeperScheduleFailed",failure="290"}', value: 1 }
+    alert_rule_test:
+      - alertname: LockkeeperScheduleFailed
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster: c, name: payout, failure: "50" }
+            exp_annotations:
+              summary: The last run of the schedule payout in cluster c has failed or was interrupted.
+              runbook: docs/operate/troubleshooting.md#lockkeeperschedulefailed
+          - exp_labels: { severity: warning, cluster: c, failure: "290" }
+            exp_annotations:
+              summary: The last run of a schedule in cluster c has failed or was interrupted.
+              runbook: docs/operate/troubleshooting.md#lockkeeperschedulefailed
+
+  - name: a listed schedule is overdue and raises one alert, and then one that is not listed is overdue
+    interval: 1m
+    input_series:
+      - { series: 'up{job="lockkeeper",instance="a"}', values: "1x20" }
+      - { series: 'lockkeeper_overdue_schedules{cluster="c",node="1"}', values: "0 1x3 2x3" }
+      - { series: 'lockkeeper_schedule_overdue{cluster="c",node="1",name="payout"}', values: "0 1x7" }
+      - { series: 'lockkeeper_schedule_overdue{cluster="c",node="1",name="report"}', values: "0x8" }
+    promql_expr_test:
+      - expr: 'count by (alertname, name, failure) (ALERTS{alertstate="firing"})'
+        eval_time: 3m
+        exp_samples:
+          - { labels: '{alertname="LockkeeperScheduleOverdue",name="payout"}', value: 1 }
+    alert_rule_test:
+      - alertname: LockkeeperScheduleOverdue
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster: c, name: payout }
+            exp_annotations:
+              summary: The schedule payout in cluster c has not begun a run that is due, or its run hangs.
+              runbook: docs/operate/troubleshooting.md#lockkeeperscheduleoverdue
+          - exp_labels: { severity: warning, cluster: c }
+            exp_annotations:
+              summary: A schedule in cluster c has not begun a run that is due, or its run hangs.
+              runbook: docs/operate/troubleshooting.md#lockkeeperscheduleoverdue
