@@ -31,8 +31,12 @@ export function runDevNode(
     printError(
       `warning: this node has no TLS and no access control, so anybody who reaches it at ${address.host} can take and release every lock`,
     )
-  const run = (config: NodeConfig): Promise<void> =>
-    runNode({ ...onHost(config, address), tokensFromClock }, logLevel)
+  const run = (config: NodeConfig): Promise<void> => {
+    const moved = onHost(config, address)
+    const page = isWildcard(address) ? config.admin : moved.admin
+    // The address has a line of its own, because scripts read that of the admin port from the ready line.
+    return runNode({ ...moved, tokensFromClock }, logLevel, `lockkeeper: web page at http://${page}\n`)
+  }
   return address.port === 0 ? runOnFreePorts(directory, run) : runOnPort(address.port, directory, run)
 }
 

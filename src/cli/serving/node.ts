@@ -16,9 +16,9 @@ import { reportToSystemd } from './systemd.js'
 /**
  * Runs the core of one node in this process, and its gateway in a child; resolves when a signal has stopped it and all is closed. A node that has lost acknowledged data
  * is repaired from its peers and started again. Rejects with a `CliError` if the node stops itself, and with the reason if it
- * cannot start.
+ * cannot start. It prints `afterReady` below the line that says that the node is ready.
  */
-export async function runNode(config: NodeConfig, logLevel: LogLevel): Promise<void> {
+export async function runNode(config: NodeConfig, logLevel: LogLevel, afterReady = ''): Promise<void> {
   keepFilesPrivate()
   const logger = createLogger(logLevel, { cluster: config.clusterId, node: config.id })
   nodeStderr.onRecovered = (dropped) =>
@@ -33,7 +33,7 @@ export async function runNode(config: NodeConfig, logLevel: LogLevel): Promise<v
     const onReady = (node: RunningNode): void => {
       // The address for Redis has a line of its own, because scripts take the rest of the ready line for the data directory.
       const redisLine = config.redis === undefined ? '' : `lockkeeper: Redis clients at ${config.redis}\n`
-      nodeStdout.write(`${readyLine(config, node.clientAddress)}\n${redisLine}`)
+      nodeStdout.write(`${readyLine(config, node.clientAddress)}\n${redisLine}${afterReady}`)
       reportReady()
     }
     await runAndRepair(stop, { config, logger, gateway, onReady })

@@ -26,6 +26,11 @@ describe('a newcomer with "lockkeeper dev"', () => {
     await node.ended()
   })
 
+  it('gets a link to the web page', async () => {
+    const { text } = await node.line(/web page at /)
+    assert.equal(text, `lockkeeper: web page at http://${admin}`)
+  })
+
   it('takes a lock with lock.mjs of the README, as a plain module', async () => {
     const [{ code }] = blocksOf('README.md', { heading: 'Try it in your project', language: 'js' })
     assert.ok(code.includes("'127.0.0.1:7101'"))
