@@ -1,4 +1,6 @@
-import { AccessVerb } from '../../protocol/lockkeeper/v1/lockkeeper.js'
+import { AccessVerb, type RunScheduleRequest } from '../../protocol/lockkeeper/v1/lockkeeper.js'
+import { formatCount } from '../printing/count.js'
+import { dueTimeText } from '../printing/schedules.js'
 import { CALLS } from './calls.js'
 import { readAgain } from './live.js'
 import { mayHaveBeenDone, type Nodes } from './nodes.js'
@@ -10,6 +12,8 @@ export interface InterventionChoice {
   readonly effect: string
   readonly verb: AccessVerb
   readonly call: 'requestRelease' | 'forceRelease' | 'suspend' | 'resume' | 'runSchedule'
+  /** The earlier time of a schedule that is to run. */
+  readonly dueMs?: number
 }
 
 const SESSION_TTL_MS = 10_000
@@ -42,7 +46,7 @@ export const SCHEDULE_INTERVENTIONS: readonly InterventionChoice[] = [
   {
     title: 'Run now',
     effect:
-      'One of its hosts runs the job now. Cron times stay as they are, and a period counts from this run.',
+      'One of its hosts runs the job now, as an extra run. Cron times stay as they are, but a period and the minimum distance (atLeast) count from this run.',
     verb: AccessVerb.FORCE,
     call: 'runSchedule',
   },
@@ -55,6 +59,16 @@ export const SCHEDULE_INTERVENTIONS: readonly InterventionChoice[] = [
   },
   { title: 'Resume', effect: 'Its runs begin again.', verb: AccessVerb.FORCE, call: 'resume' },
 ]
+
+export function runAgain(dueMs: number): InterventionChoice {
+  return {
+    title: 'Run again',
+    effect: `One of its hosts runs the job for ${dueTimeText(dueMs)} again, from its beginning. Unless the job is idempotent, first check what the failed run has done.`,
+    verb: AccessVerb.FORCE,
+    call: 'runSchedule',
+    dueMs,
+  }
+}
 
 /** Returns the interventions that the user may make. Without access control, that is all of them. */
 export async function allowedInterventions(
@@ -84,12 +98,12 @@ interface InterventionTarget {
   readonly note: string
 }
 
-/** Resolves with the number of holders that it has reached. Rejects if the cluster refuses, or if there is nothing to release any more. */
+/** Resolves with a sentence on the result, if the page would not show that otherwise. Rejects if the cluster refuses, or if there is nothing to release any more. */
 export async function intervene(
   nodes: Nodes,
-  { call }: InterventionChoice,
+  { call, dueMs }: InterventionChoice,
   { name, token, note }: InterventionTarget,
-): Promise<number> {
+): Promise<string | undefined> {
   if (call === 'forceRelease' && token === 0) throw new Error('nothing was done: choose a holder')
   const key = 1 + Math.floor(Math.random() * KEY_MAX)
   const { session } = await nodes
@@ -100,7 +114,7 @@ export async function intervene(
   try {
     if (call === 'suspend') await nodes.call(CALLS.suspend, { ...numbers, forMs: 0 })
     else if (call === 'resume') await nodes.call(CALLS.resume, numbers)
-    else if (call === 'runSchedule') await nodes.call(CALLS.runSchedule, numbers)
+    else if (call === 'runSchedule') return await startRun(nodes, numbers, dueMs)
     else count = (await nodes.call(CALLS[call], { ...numbers, token })).count
   } catch (cause) {
     if (!mayHaveBeenDone(cause)) throw cause
@@ -113,5 +127,19 @@ export async function intervene(
     await nodes.call(CALLS.closeSession, { session }).catch(() => undefined)
   }
   if (count === 0) throw new Error('nothing was done: that claim has ended in the meantime')
-  return count ?? 0
+  if (call !== 'requestRelease') return undefined
+  return `Asked ${formatCount(count!, 'holder')} to release it. A holder can ignore this.`
+}
+
+async function startRun(
+  nodes: Nodes,
+  request: RunScheduleRequest,
+  dueMs: number | undefined,
+): Promise<string> {
+  const { name } = request
+  const reply = await nodes.call(
+    CALLS.runSchedule,
+    dueMs === undefined ? request : { ...request, name: '', earlier: { name, dueMs } },
+  )
+  return `A run${reply.dueMs === 0 ? '' : ` for ${dueTimeText(reply.dueMs)}`} is due now.`
 }

@@ -12,6 +12,8 @@ const NOTHING = { value: undefined, problem: undefined, readAt: undefined } as c
 const EVERY_MS = 1_000
 /** At most this share of the time is spent reading the cluster, because there may be thousands of locks. */
 const READING_SHARE = 1 / 5
+/** The fastest of this many reads counts as their cost. A single slow one has waited for the network or for an election. */
+const READS_COMPARED = 3
 
 const changes = new EventTarget()
 
@@ -37,6 +39,7 @@ export function useLive<Value>(
     let isOver = false
     let timer: ReturnType<typeof setTimeout> | undefined
     let lastBegan = 0
+    let durationsMs = new Array<number>(READS_COMPARED).fill(0)
     const refresh = async (): Promise<void> => {
       const began = performance.now()
       let pauseMs = EVERY_MS
@@ -51,7 +54,8 @@ export function useLive<Value>(
         // A problem hides nothing that was read before.
         setLive((last) => ({ ...(last?.key === key ? last : NOTHING), ...next, key }))
         // A read that has failed took its time waiting, and has cost the cluster nothing.
-        if ('value' in next) pauseMs = Math.max(pauseMs, (performance.now() - began) / READING_SHARE)
+        durationsMs = [...durationsMs.slice(1), 'value' in next ? performance.now() - began : 0]
+        pauseMs = Math.max(pauseMs, Math.min(...durationsMs) / READING_SHARE)
       }
       timer = setTimeout(refresh, pauseMs)
     }

@@ -1,19 +1,19 @@
 import { render } from 'preact'
-import { useLayoutEffect, useRef, useState } from 'preact/hooks'
-import type { Report } from '../printing/cluster.js'
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
+import { isHealthy, type Report } from '../printing/cluster.js'
 import type { LockReading } from '../printing/lock-figures.js'
 import { printable } from '../printing/table.js'
 import { useFigures } from './figures.js'
-import { useLive } from './live.js'
+import { readAgain, useLive } from './live.js'
 import { isUnauthenticated, Nodes } from './nodes.js'
 import { type PageRoute, useRoute } from './route.js'
 import { Age } from './views/age.js'
-import { Charts } from './views/chart.js'
 import { Advice, Health, HealthLink, NodeTable } from './views/cluster.js'
 import { Name } from './views/name.js'
-import { Names } from './views/names.js'
+import { Overview } from './views/overview.js'
 import { Problem } from './views/problem.js'
-import { Schedule, Schedules } from './views/schedules.js'
+import { Schedule } from './views/schedule.js'
+import { Schedules } from './views/schedules.js'
 import { Session, Sessions } from './views/sessions.js'
 import { SignIn } from './views/sign-in.js'
 import { TopBar } from './views/top-bar.js'
@@ -34,6 +34,7 @@ function Page() {
   const live = useLive(() => nodes.reports(), `nodes ${signIns}`)
   const figures = useFigures(nodes)
   const { value: reports, problem } = live
+  useReadAfterRecovery(reports)
   if (isUnauthenticated(problem)) {
     const signIn = (token: string): void => {
       nodes.signIn(token)
@@ -67,6 +68,12 @@ function Page() {
   )
 }
 
+/** Reads that began during an outage may take long, and "Healthy" must not stand over the data from before it. */
+function useReadAfterRecovery(reports: readonly Report[] | undefined): void {
+  const isDown = reports !== undefined && !isHealthy(reports)
+  useEffect(() => (isDown ? readAgain : undefined), [isDown])
+}
+
 /** Loading the page again drops all that it has read with the token. */
 function signOut(): void {
   nodes.signOut()
@@ -90,8 +97,7 @@ function View({ route, reports, figures }: ViewProps) {
       {route.view === 'schedules' && <Schedules nodes={nodes} />}
       {route.view === 'session' && <Session nodes={nodes} id={route.id} />}
       {route.view === 'sessions' && <Sessions nodes={nodes} />}
-      {route.view === 'overview' && <Charts readings={figures} />}
-      {route.view === 'overview' && <Names nodes={nodes} />}
+      {route.view === 'overview' && <Overview nodes={nodes} figures={figures} />}
       {hasHealth && <NodeTable reports={reports} />}
     </>
   )

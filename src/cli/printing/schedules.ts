@@ -94,7 +94,8 @@ export function distanceText(wallMs: number, { nowMs }: ScheduleState): string {
   return wallMs > nowMs ? `in ${formatDuration(wallMs - nowMs)}` : `${formatDuration(nowMs - wallMs)} ago`
 }
 
-function tookText({ startMs, endMs }: ScheduleRun): string {
+function tookText({ outcome, startMs, endMs }: ScheduleRun, { nowMs }: ScheduleState): string {
+  if (outcome === RunOutcome.UNSPECIFIED) return `${formatDuration(Math.max(0, nowMs - startMs))} so far`
   return startMs === 0 || endMs === 0 ? '-' : formatDuration(Math.max(0, endMs - startMs))
 }
 
@@ -122,21 +123,25 @@ export const SCHEDULES: readonly Column<ScheduleState>[] = [
   { title: 'HOSTS', cell: (schedule) => hostsText(schedule, HOSTS_IN_A_ROW_MAX) },
 ]
 
-export const RUNS: readonly Column<ScheduleRun>[] = [
-  { title: 'DUE', cell: dueText },
-  { title: 'OUTCOME', cell: (run) => outcomeOf(run).text },
-  { title: 'BEGAN', cell: ({ startMs }) => momentText(startMs) },
-  { title: 'TOOK', align: 'right', cell: tookText },
-  { title: 'HOST', cell: ({ host, user }) => (user === '' ? host || '-' : `${host} (${user})`) },
-  { title: 'TOKEN', align: 'right', cell: ({ token }) => (token === 0 ? '-' : String(token)) },
-  { title: 'MESSAGE', cell: runMessage },
-]
+export function runColumnsOf(schedule: ScheduleState): Column<ScheduleRun>[] {
+  return [
+    { title: 'DUE', cell: dueText },
+    { title: 'OUTCOME', cell: (run) => outcomeOf(run).text },
+    { title: 'BEGAN', cell: ({ startMs }) => momentText(startMs) },
+    { title: 'TOOK', align: 'right', cell: (run) => tookText(run, schedule) },
+    { title: 'HOST', cell: ({ host, user }) => (user === '' ? host || '-' : `${host} (${user})`) },
+    { title: 'TOKEN', align: 'right', cell: ({ token }) => (token === 0 ? '-' : String(token)) },
+    { title: 'MESSAGE', cell: runMessage },
+  ]
+}
+
+/** A run on request can have a time with milliseconds, and `--due` needs them. */
+export function dueTimeText(dueMs: number): string {
+  return new Date(dueMs).toISOString().replace('T', ' ').replace('.000', '')
+}
 
 function dueText({ manual, dueMs, firstDueMs }: ScheduleRun): string {
-  if (manual)
-    return dueMs === 0
-      ? 'on request'
-      : `${new Date(dueMs).toISOString().replace('T', ' ').replace('.000', '')}, on request`
+  if (manual) return dueMs === 0 ? 'on request' : `${dueTimeText(dueMs)}, on request`
   return firstDueMs === 0 ? momentText(dueMs) : `${momentText(firstDueMs)} to ${momentText(dueMs)}`
 }
 
@@ -200,7 +205,7 @@ function ambiguitiesOf({ times }: ScheduleState): Trouble[] {
 }
 
 /** Sentences on what needs attention, with what to do. */
-export function troubleLines(schedule: ScheduleState): string[] {
+function troubleLines(schedule: ScheduleState): string[] {
   return troublesOf(schedule).flatMap(({ text, remedy }) => (remedy === undefined ? text : [text, remedy]))
 }
 
@@ -222,7 +227,7 @@ export function scheduleLines(schedule: ScheduleState): string[] {
 
 export function scheduleText(schedule: ScheduleState): string {
   const runs = runsOf(schedule)
-  const table = runs.length === 0 ? [] : ['', 'RUNS, newest first', renderTable(RUNS, runs)]
+  const table = runs.length === 0 ? [] : ['', 'RUNS, newest first', renderTable(runColumnsOf(schedule), runs)]
   return [...scheduleLines(schedule), ...table].join('\n')
 }
 

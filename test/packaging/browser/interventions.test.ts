@@ -2,7 +2,8 @@ import assert from 'node:assert/strict'
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, afterEach, before, beforeEach, describe, it } from 'node:test'
-import type { Browser, Page } from 'playwright-core'
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { Browser, Page, Route } from 'playwright-core'
 import { NO_BROWSER, startBrowser } from '../../../scripts/build/pictures/browser.js'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect, type Keeper } from '../../../src/client/index.js'
@@ -88,6 +89,31 @@ describe('an operator on the web page', { skip: NO_BROWSER, timeout: 240_000 }, 
     await age.waitFor()
     await page.unrouteAll({ behavior: 'ignoreErrors' })
     await age.waitFor({ state: 'detached' })
+  })
+
+  it('gets the next update a second after one slow reply, and can refresh an old page', async () => {
+    await open('slow')
+    await page.getByText('No claims').waitFor()
+    // The page notes its pauses, and makes no more of them. So only the button can cause another read.
+    const slow = Promise.withResolvers<Route>()
+    await page.route('**/GetName', slow.resolve, { times: 1 })
+    const route = await slow.promise
+    const pausesMs = await page.evaluateHandle(() => {
+      const pauses: number[] = []
+      const original = setTimeout
+      Object.assign(globalThis, {
+        setTimeout: (run: () => void, ms = 0) => (ms < 1_000 ? original(run, ms) : pauses.push(ms) * 0),
+      })
+      return pauses
+    })
+    await sleep(1_000)
+    await route.continue()
+    const refresh = page.getByRole('button', { name: 'Refresh' })
+    await refresh.waitFor()
+    assert.deepEqual(new Set(await pausesMs.jsonValue()), new Set([1_000]))
+    await using _ = await keeper.lock('slow')
+    await refresh.click()
+    await page.getByRole('table', { name: 'Holders' }).waitFor()
   })
 
   it('is told that nothing was done if a reply breaks off', async () => {

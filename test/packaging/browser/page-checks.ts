@@ -13,6 +13,22 @@ export function overflowing(page: Page): Promise<string[]> {
   })
 }
 
+/** The words in tables that are broken across lines. A line may end after punctuation, such as a slash or a hyphen. */
+export function brokenWords(page: Page): Promise<string[]> {
+  return page.evaluate(() =>
+    Array.from(document.querySelectorAll('td, td *'))
+      .flatMap(({ childNodes }) => Array.from(childNodes).filter((node) => node instanceof Text))
+      .flatMap((node) =>
+        Array.from(node.data.matchAll(/[\p{L}\d]+/gu)).flatMap(({ 0: word, index }) => {
+          const range = new Range()
+          range.setStart(node, index)
+          range.setEnd(node, index + word.length)
+          return new Set(Array.from(range.getClientRects(), ({ top }) => top)).size > 1 ? [word] : []
+        }),
+      ),
+  )
+}
+
 /** The texts whose contrast to their background is below 4.5, which WCAG asks for at level AA. */
 export function hardToRead(page: Page): Promise<string[]> {
   return page.evaluate(() => {

@@ -1,5 +1,6 @@
 import { useEffect, useState } from 'preact/hooks'
 import { formatDuration } from '../../printing/durations.js'
+import { readAgain } from '../live.js'
 import { Badge } from './marks.js'
 
 const OLD_MS = 4_000
@@ -30,8 +31,13 @@ export function Age() {
   }, [])
   if (ageMs === 0) return null
   return (
-    <p class="age" role="timer">
-      <Badge of={{ text: `This page was read ${formatDuration(ageMs)} ago`, tone: 'warning' }} />
-    </p>
+    <div class="age">
+      <p role="timer">
+        <Badge of={{ text: `This page was read ${formatDuration(ageMs)} ago`, tone: 'warning' }} />
+      </p>
+      <button type="button" onClick={readAgain}>
+        Refresh
+      </button>
+    </div>
   )
 }

@@ -1,40 +1,65 @@
 import { useEffect, useRef, useState } from 'preact/hooks'
 import type { NameInfo } from '../../../client/reading/info.js'
-import { formatCount } from '../../printing/count.js'
+import { unavailability } from '../../printing/name.js'
 import { allowedInterventions, type InterventionChoice, intervene } from '../interventions.js'
 import { useLive } from '../live.js'
 import { isPartlyHidden } from '../names.js'
 import type { Nodes } from '../nodes.js'
 import { HolderChoice } from './holder-choice.js'
 import { Icon } from './icons.js'
-import { Escaped } from './marks.js'
+import { Escaped, EscapedName } from './marks.js'
 import { Callout, Problem } from './problem.js'
+
+interface ChosenIntervention {
+  readonly intervention: InterventionChoice
+  /** What the user saw. Only a claim in it can be forced, and never its successor. */
+  readonly state: NameInfo
+}
+
+/** What the user may do to a name, and the intervention whose dialog is open. */
+interface InterventionOffer {
+  readonly allowed: readonly InterventionChoice[]
+  /** The user may not read all names, so a claim may have more than it shows. */
+  readonly hasHiddenNames: boolean
+  readonly problem: unknown
+  readonly chosen: ChosenIntervention | undefined
+  readonly choose: (chosen: ChosenIntervention | undefined) => void
+}
+
+export function useInterventions(
+  nodes: Nodes,
+  name: string,
+  choices: readonly InterventionChoice[],
+): InterventionOffer {
+  // The check is repeated until it has succeeded once.
+  const known = useRef<[allowed: readonly InterventionChoice[], hasHiddenNames: boolean]>(undefined)
+  const { value: [allowed, hasHiddenNames] = [[], true], problem } = useLive(async () => {
+    known.current ??= await Promise.all([
+      allowedInterventions(nodes, name, choices),
+      isPartlyHidden(nodes, ''),
+    ])
+    return known.current
+  }, name)
+  const [chosen, choose] = useState<ChosenIntervention>()
+  return { allowed, hasHiddenNames, problem, chosen, choose }
+}
 
 interface InterveneProps {
   readonly nodes: Nodes
   readonly state: NameInfo
+  readonly of: InterventionOffer
 }
 
 /** A button for each intervention that the user may do and that would have an effect, and a dialog that says which. */
 export function Intervene({
   nodes,
   state,
-  choices,
-}: InterveneProps & { readonly choices: readonly InterventionChoice[] }) {
-  // The check is repeated until it has succeeded once.
-  const known = useRef<[allowed: readonly InterventionChoice[], hasHiddenNames: boolean]>(undefined)
-  const { value: [allowed, hasHiddenNames] = [[], true], problem } = useLive(async () => {
-    known.current ??= await Promise.all([
-      allowedInterventions(nodes, state.name, choices),
-      isPartlyHidden(nodes, ''),
-    ])
-    return known.current
-  }, state.name)
+  of: { allowed, hasHiddenNames, problem, chosen, choose },
+}: InterveneProps) {
   const actions = useRef<HTMLDivElement>(null)
-  const [chosen, setChosen] = useState<Pick<ConfirmProps, 'intervention' | 'state'>>()
   const possible = allowed.filter(({ call }) => call !== (state.suspension ? 'suspend' : 'resume'))
   const onClose = (hasTried: boolean): void => {
-    setChosen(undefined)
+    choose(undefined)
     // The dialog has returned the focus to its button, which the intervention may disable or remove.
     if (hasTried || document.activeElement === document.body) actions.current?.focus()
   }
@@ -46,7 +71,7 @@ export function Intervene({
           type="button"
           class={isDestructive(intervention) ? 'danger' : undefined}
           disabled={endsClaims(intervention) && state.holderCount === 0}
-          onClick={() => setChosen({ intervention, state })}
+          onClick={() => choose({ intervention, state })}
         >
           {isDestructive(intervention) && <Icon name="bad" />}
           {intervention.title}…
@@ -58,21 +83,23 @@ export function Intervene({
   )
 }
 
-interface ConfirmProps extends InterveneProps {
-  readonly intervention: InterventionChoice
-  /** The user may not read all names, so a claim may have more than it shows. */
-  readonly hasHiddenNames: boolean
+interface ConfirmProps extends ChosenIntervention, Pick<InterventionOffer, 'hasHiddenNames'> {
+  readonly nodes: Nodes
   readonly onClose: (hasTried: boolean) => void
 }
 
-/** `state` is what the user saw. Only a claim in it can be forced, and never its successor. */
+/** The dialog cannot be closed while its request is on its way, because that would not cancel the request. */
 function Confirm({ nodes, intervention, state, hasHiddenNames, onClose }: ConfirmProps) {
   const dialog = useRef<HTMLDialogElement>(null)
   const hasTried = useRef(false)
   const [problem, setProblem] = useState<unknown>()
   const [isPending, setPending] = useState(false)
-  const [askedCount, setAskedCount] = useState<number>()
+  const [result, setResult] = useState<string>()
+  const closeButton = useRef<HTMLButtonElement>(null)
   useEffect(() => dialog.current!.showModal(), [])
+  useEffect(() => {
+    if (result !== undefined && !isPending) closeButton.current!.focus()
+  }, [result, isPending])
   const { title, effect, call } = intervention
   const close = (): void => dialog.current?.close()
   const submit = (event: SubmitEvent): void => {
@@ -83,17 +110,27 @@ function Confirm({ nodes, intervention, state, hasHiddenNames, onClose }: Confir
     setPending(true)
     setProblem(undefined)
     intervene(nodes, intervention, target)
-      // Nothing else on the page shows that a release was requested.
-      .then(call === 'requestRelease' ? setAskedCount : close, setProblem)
+      .then((text) => (text === undefined ? close() : setResult(text)), setProblem)
       .finally(() => setPending(false))
   }
   return (
-    <dialog ref={dialog} onClose={() => onClose(hasTried.current)} aria-labelledby="confirm-title">
+    <dialog
+      ref={dialog}
+      closedby={isPending ? 'none' : 'closerequest'}
+      onCancel={(event) => isPending && event.preventDefault()}
+      onClose={() => onClose(hasTried.current)}
+      aria-labelledby="confirm-title"
+    >
       <form onSubmit={submit}>
         <h2 id="confirm-title">
-          {title}: <Escaped text={state.name} />
+          {title}: <EscapedName text={state.name} />
         </h2>
         {isDestructive(intervention) ? <Callout tone="bad">{effect}</Callout> : <p>{effect}</p>}
+        {call === 'resume' && (
+          <Callout tone="paused">
+            It is <Escaped text={unavailability(state)!} />.
+          </Callout>
+        )}
         {endsClaims(intervention) && (
           <HolderChoice
             state={state}
@@ -104,23 +141,26 @@ function Confirm({ nodes, intervention, state, hasHiddenNames, onClose }: Confir
         {call !== 'runSchedule' && (
           <label>
             Who does this, and why? The holders can read it.
-            <input name="note" maxlength={256} autocomplete="off" required />
+            <input
+              name="note"
+              maxlength={256}
+              autocomplete="off"
+              required
+              pattern=".*\S.*"
+              title="Write more than spaces."
+            />
           </label>
         )}
         <Problem of={{ problem, readAt: undefined }} />
-        {askedCount !== undefined && (
-          <p role="status">
-            Asked {formatCount(askedCount, 'holder')} to release it. A holder can ignore this.
-          </p>
-        )}
+        {result !== undefined && <p role="status">{result}</p>}
         <div class="actions">
-          <button type="button" onClick={close}>
-            {askedCount === undefined ? 'Cancel' : 'Close'}
+          <button ref={closeButton} type="button" onClick={close} disabled={isPending}>
+            {result === undefined ? 'Cancel' : 'Close'}
           </button>
           <button
             type="submit"
             class={isDestructive(intervention) ? 'main danger' : 'main'}
-            disabled={isPending}
+            disabled={isPending || (call === 'runSchedule' && result !== undefined)}
           >
             {title}
           </button>

@@ -15,6 +15,17 @@ export function Escaped({ text }: { readonly text: string }) {
   return <bdi>{printable(text)}</bdi>
 }
 
+/** A message from a client, which keeps its line breaks and tabs. */
+export function EscapedLines({ text }: { readonly text: string }) {
+  return <bdi>{text.replaceAll('\r\n', '\n').replace(/[^\n\t]+/g, printable)}</bdi>
+}
+
+/** A name that is too long for its line breaks after a separator. Browsers do that only for spaces and hyphens. */
+export function EscapedName({ text }: { readonly text: string }) {
+  const parts = printable(text).split(/(?<=[/_.:])/)
+  return <bdi>{parts.flatMap((part, index) => (index === 0 ? part : [<wbr key={index} />, part]))}</bdi>
+}
+
 export function Badge({
   of: { text, tone },
   icon = tone,
@@ -38,12 +49,20 @@ export function KindIcon({ kind }: { readonly kind: NameKind }) {
   )
 }
 
-export function NameLink({ name, text = name }: { readonly name: string; readonly text?: string }) {
+export function NameLink({
+  name,
+  text = name,
+  to = linkToName(name),
+}: {
+  readonly name: string
+  readonly text?: string
+  readonly to?: string
+}) {
   // The beginning of a digest is enough to tell it from others, unlike that of a padded number. Any other part may be the only difference.
   const short = text.replace(/\b(?!0000)([0-9a-f]{8})[0-9a-f]{56}\b/g, '$1…')
   return (
-    <a class="name" href={linkToName(name)} title={short === text ? undefined : printable(text)}>
-      <Escaped text={short} />
+    <a class="name" href={to} title={short === text ? undefined : printable(text)}>
+      <EscapedName text={short} />
     </a>
   )
 }

@@ -1,9 +1,13 @@
 import type { NameInfo } from '../../../client/reading/info.js'
+import type { ScheduleState } from '../../../protocol/lockkeeper/v1/lockkeeper.js'
 import { formatCount } from '../../printing/count.js'
 import { formatDuration } from '../../printing/durations.js'
-import { conditionOf, kindOf, longestWaitMs, waitToneOf } from '../../printing/kinds.js'
+import { type Condition, conditionOf, kindOf, longestWaitMs, waitToneOf } from '../../printing/kinds.js'
 import { unavailability } from '../../printing/name.js'
+import { conditionOfSchedule, isInTrouble, timesText } from '../../printing/schedules.js'
 import { TOP } from '../../printing/top.js'
+import { linkToSchedule } from '../route.js'
+import { Icon } from './icons.js'
 import {
   Badge,
   ClientLink,
@@ -16,10 +20,17 @@ import {
 } from './marks.js'
 import type { PageColumn } from './table.js'
 
+export interface NameRow extends NameInfo {
+  readonly schedule?: ScheduleState | undefined
+}
+
 /** The columns of `lockkeeper top`, as the page draws them. */
-export const NAME_COLUMNS: readonly PageColumn<NameInfo>[] = [
-  { ...TOP.name, view: (state) => <NameCell state={state} /> },
-  { ...TOP.state, view: (state) => <Badge of={conditionOf(state)} /> },
+export const NAME_COLUMNS: readonly PageColumn<NameRow>[] = [
+  {
+    ...TOP.name,
+    view: (row) => (row.schedule ? <ScheduleCell schedule={row.schedule} /> : <NameCell state={row} />),
+  },
+  { ...TOP.state, view: (row) => <Badge of={conditionOfRow(row)} /> },
   {
     title: 'HELD BY',
     cell: (state) => remarkOf(state)?.title ?? TOP.holder.cell(state),
@@ -43,6 +54,29 @@ export function kindText(state: NameInfo): string {
   const capacity = state.capacity ?? (holders[0] ?? waiters[0])!.capacity
   const used = holders.reduce((sum, { permits }) => sum + permits, 0)
   return `Semaphore, ${used}${holders.length < holderCount ? '+' : ''} of ${capacity}`
+}
+
+/** The cooldown of a schedule only spaces its runs, so the state of the schedule says more. */
+function conditionOfRow(row: NameRow): Condition {
+  const { schedule, holderCount, waiterCount } = row
+  const isClaimed = holderCount + waiterCount > 0
+  return schedule && (isInTrouble(schedule) || !isClaimed) ? conditionOfSchedule(schedule) : conditionOf(row)
+}
+
+function ScheduleCell({ schedule }: { readonly schedule: ScheduleState }) {
+  return (
+    <span class="with-tile">
+      <span class="tile round">
+        <Icon name="schedule" />
+      </span>
+      <span class="lines">
+        <NameLink name={schedule.name} to={linkToSchedule(schedule.name)} />{' '}
+        <small>
+          Schedule: <Escaped text={timesText(schedule)} />
+        </small>
+      </span>
+    </span>
+  )
 }
 
 function NameCell({ state }: { readonly state: NameInfo }) {
@@ -76,6 +110,11 @@ function HolderCell({ state }: { readonly state: NameInfo }) {
       {detail && (
         <small>
           <Escaped text={detail} />
+        </small>
+      )}{' '}
+      {holderCount > 0 && kindOf(state) === 'election' && (
+        <small class="value">
+          Value: <Escaped text={shortened(first!.data)} />
         </small>
       )}
     </span>

@@ -11,8 +11,8 @@ import { useLive } from '../live.js'
 import { namesIn } from '../names.js'
 import type { Nodes } from '../nodes.js'
 import { linkToSchedule } from '../route.js'
-import { Intervene } from './intervene.js'
-import { Badge, ClientLink, Escaped, KindIcon, WaitMeter } from './marks.js'
+import { Intervene, useInterventions } from './intervene.js'
+import { Badge, ClientLink, Escaped, EscapedLines, EscapedName, KindIcon, WaitMeter } from './marks.js'
 import { kindText } from './name-columns.js'
 import { Facts, Panel } from './panel.js'
 import { Problem, unreadText } from './problem.js'
@@ -37,6 +37,7 @@ export function Name({ nodes, name }: NameProps) {
     claimHistory.record([state], nowMs)
     return { state, schedule, names, nowMs, spans: claimHistory.of(name) }
   }, `name ${name}`)
+  const interventions = useInterventions(nodes, name, LOCK_INTERVENTIONS)
   const state = live.value?.state
   return (
     <>
@@ -44,14 +45,14 @@ export function Name({ nodes, name }: NameProps) {
         <KindIcon kind={state ? kindOf(state) : 'unused'} />
         <div>
           <h1 class="name">
-            <Escaped text={name} />
+            <EscapedName text={name} />
           </h1>
           <p class="note">
             {state && <Badge of={conditionOf(state)} />} {state ? kindText(state) : unreadText(live)}{' '}
             {live.value?.schedule && <a href={linkToSchedule(name)}>See its schedule</a>}
           </p>
         </div>
-        {state && <Intervene nodes={nodes} state={state} choices={LOCK_INTERVENTIONS} />}
+        {state && <Intervene nodes={nodes} state={state} of={interventions} />}
       </div>
       <Problem of={live} />
       {live.value && (
@@ -122,7 +123,9 @@ function Details({ state }: { readonly state: NameInfo }) {
             </p>
           }
         >
-          <pre>{printable(storedResult.data)}</pre>
+          <pre>
+            <EscapedLines text={storedResult.data} />
+          </pre>
         </Panel>
       )}
       <Claims title="Holders" columns={HOLDERS} claims={holders} count={state.holderCount} />

@@ -1,30 +1,39 @@
 import { useLayoutEffect, useRef } from 'preact/hooks'
 import type { NameInfo } from '../../../client/reading/info.js'
+import type { ScheduleState } from '../../../protocol/lockkeeper/v1/lockkeeper.js'
 import { averageWaitMs, conditionOf, kindOf, longestHoldMs, waitToneOf } from '../../printing/kinds.js'
 import { noLocksText } from '../../printing/no-locks.js'
+import { isInTrouble } from '../../printing/schedules.js'
 import { byUrgency } from '../../printing/top.js'
 import { useLive } from '../live.js'
 import { isPartlyHidden, NAMES_MAX, namesIn } from '../names.js'
 import type { Nodes } from '../nodes.js'
 import { useParameter } from '../route.js'
+import { useSteadyOrder } from '../steady-order.js'
 import { Icon } from './icons.js'
-import { NAME_COLUMNS } from './name-columns.js'
+import { NAME_COLUMNS, type NameRow } from './name-columns.js'
 import { Panel } from './panel.js'
 import { Problem, unreadText } from './problem.js'
 import { Table } from './table.js'
 
-type NameOrder = (one: NameInfo, other: NameInfo) => number
+type NameOrder = (one: NameRow, other: NameRow) => number
 
 const ROWS_MAX = 200
 
 const descending =
-  (rankOf: (state: NameInfo) => number): NameOrder =>
+  (rankOf: (state: NameRow) => number): NameOrder =>
   (one, other) =>
     rankOf(other) - rankOf(one) || byUrgency(one, other)
 
+/** A schedule in trouble comes after the names that somebody waits for, and before all others. */
+function urgentRankOf(row: NameRow): number {
+  if (waitToneOf(row) !== 'quiet') return 2
+  return Number(row.schedule !== undefined && isInTrouble(row.schedule))
+}
+
 /** The first is the default, here and in `FILTERS`. */
 const ORDERS: readonly { readonly title: string; readonly compare: NameOrder }[] = [
-  { title: 'Longest wait', compare: byUrgency },
+  { title: 'Longest wait', compare: descending(urgentRankOf) },
   { title: 'Longest hold', compare: descending(longestHoldMs) },
   { title: 'Average wait', compare: descending(averageWaitMs) },
   { title: 'Most waiters', compare: descending(({ waiterCount }) => waiterCount) },
@@ -45,8 +54,13 @@ const FILTERS: readonly { readonly title: string; readonly has: (state: NameInfo
   { title: 'Run once', has: (state) => kindOf(state) === 'once' },
 ]
 
+interface NamesProps {
+  readonly nodes: Nodes
+  readonly schedules: ReadonlyMap<string, ScheduleState>
+}
+
 /** The names in use, searched, filtered and sorted. */
-export function Names({ nodes }: { readonly nodes: Nodes }) {
+export function Names({ nodes, schedules }: NamesProps) {
   const [prefix, setPrefix] = useParameter('prefix')
   const [show, setShow] = useParameter('show')
   const [sort, setSort] = useParameter('sort')
@@ -60,8 +74,11 @@ export function Names({ nodes }: { readonly nodes: Nodes }) {
   const names = last.current.filter(({ name }) => name.startsWith(prefix))
   const filter = FILTERS.find(({ title }) => title === show) ?? FILTERS[0]!
   const order = ORDERS.find(({ title }) => title === sort) ?? ORDERS[0]!
-  const matches = names.filter(filter.has).sort(order.compare)
-  const rows = useSteadyOrder(matches.slice(0, ROWS_MAX))
+  const matches = names
+    .filter(filter.has)
+    .map((state) => ({ ...state, schedule: schedules.get(state.name) }))
+    .sort(order.compare)
+  const rows = useSteadyOrder('names', matches.slice(0, ROWS_MAX))
   const remark =
     live.value === undefined && matches.length === 0
       ? unreadText(live)
@@ -147,21 +164,6 @@ function Filters({ names, chosen, onChoose }: FiltersProps) {
       ))}
     </fieldset>
   )
-}
-
-/** Rows keep their places while the pointer or the focus is on one, so that a click opens the intended name. */
-function useSteadyOrder(rows: NameInfo[]): readonly NameInfo[] {
-  const places = useRef(new Map<string, number>())
-  const placeOf = ({ name }: NameInfo): number => places.current.get(name) ?? ROWS_MAX
-  if (document.querySelector('.names tbody:is(:hover, :focus-within)') !== null && !isEditing())
-    rows.sort((one, other) => placeOf(one) - placeOf(other))
-  places.current = new Map(rows.map(({ name }, place) => [name, place]))
-  return rows
-}
-
-/** A choice in the controls takes effect at once, wherever the pointer is. */
-function isEditing(): boolean {
-  return document.querySelector('.controls:focus-within') !== null
 }
 
 function remarkOn(

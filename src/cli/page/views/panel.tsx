@@ -1,6 +1,6 @@
 import type { ComponentChildren } from 'preact'
 import { Icon, type IconName } from './icons.js'
-import { Escaped } from './marks.js'
+import { EscapedName } from './marks.js'
 
 interface PanelProps {
   readonly title: string
@@ -51,7 +51,7 @@ export function Heading({ icon, title, note, children }: HeadingProps) {
       </span>
       <div>
         <h1>
-          <Escaped text={title} />
+          <EscapedName text={title} />
         </h1>
         <p class="note">{note}</p>
       </div>
