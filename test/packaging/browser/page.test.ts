@@ -162,7 +162,7 @@ describe('the web page', { skip: NO_BROWSER, timeout: 240_000 }, () => {
       [`name/${encodeURIComponent(odd)}`, 'wait for each other'],
     ]
     const check = async (where: string) => {
-      for (const width of [380, 800, 1400]) {
+      for (const width of [320, 390, 768, 1_280]) {
         await page.setViewportSize({ width, height: 900 })
         assert.deepEqual(await overflowing(page), [], `${where} at ${width} px`)
       }
