@@ -13,6 +13,7 @@ import jakarta.persistence.GenerationType;
 import jakarta.persistence.Id;
 import jakarta.persistence.ManyToOne;
 import jakarta.persistence.OneToMany;
+import jakarta.persistence.PostLoad;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
@@ -40,9 +41,17 @@ class ConcertsTest {
   static class Concert {
     @Id long id;
     boolean cancelled;
+    int revenue;
+    transient String summary;
 
     @OneToMany(mappedBy = "concert", cascade = CascadeType.ALL, fetch = FetchType.EAGER)
     List<Ticket> tickets = new ArrayList<>();
+
+    /** A lock would be refused if it had to refresh this entity after a sale. */
+    @PostLoad
+    void summarize() {
+      summary = "revenue: " + revenue;
+    }
   }
 
   @Entity(name = "tickets")
@@ -68,6 +77,7 @@ class ConcertsTest {
       if (!concert.tickets.isEmpty()) return false;
       var ticket = new Ticket();
       ticket.concert = concert;
+      concert.revenue += 50;
       return concert.tickets.add(ticket);
     }
   }
@@ -82,8 +92,8 @@ class ConcertsTest {
     @PostMapping("/concerts/{id}/tickets")
     boolean book(@PathVariable("id") long id) throws InterruptedException {
       if (concerts.findById(id).orElseThrow().cancelled) return false;
+      entityManager.clear();
       try (var lock = keeper.lock("concerts/" + id)) {
-        entityManager.clear();
         return office.sellSeat(lock, id);
       }
     }
@@ -94,7 +104,7 @@ class ConcertsTest {
     jdbc()
         .execute(
             """
-            create table concerts as select 1::bigint as id, false as cancelled;
+            create table concerts as select 1::bigint as id, false as cancelled, 0 as revenue;
             create table tickets (id bigserial primary key, concert_id bigint)\
             """);
     var port = bean(Environment.class).getProperty("local.server.port");

@@ -1,6 +1,7 @@
 package stack;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertSame;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -161,6 +162,24 @@ class PostLoadTest {
           .run();
       assertEquals("100 4111 2 1", stored());
     }
+  }
+
+  @Test
+  void givesAdviceThatHelpsAProgramWhichHasLockedFirstAndChangedTheRowItself() throws Exception {
+    transaction(
+            () -> keeper.lock("patients/1").close(),
+            () -> {
+              load(1, patient -> patient.priority = patient.visits);
+              entities.createQuery("update patients set visits = 7").executeUpdate();
+              var message = assertThrows(LockkeeperException.class, lock::run).getMessage();
+              assertFalse(message.contains("another transaction"), message);
+              assertTrue(message.contains("clear the EntityManager before the lock"), message);
+              entities.clear();
+            },
+            lock,
+            () -> entities.find(Patient.class, 1L).visits++)
+        .run();
+    assertEquals("8 4111 1 1", stored());
   }
 
   @Test

@@ -34,7 +34,9 @@ final class Entities {
         throw refusal(
             ErrorCode.CONFLICT,
             lock,
-            conflict.get().reason() + "; start over, and lock first, before you load the entity",
+            conflict.get().reason()
+                + "; start over, and lock first, before you load the entity, or clear the"
+                + " EntityManager before the lock, which drops its unsaved changes",
             conflict.get().cause());
     }
   }

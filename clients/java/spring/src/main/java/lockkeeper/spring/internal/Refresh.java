@@ -124,7 +124,8 @@ final class Refresh {
   }
 
   private static Conflict ofPostLoad(String effect, RuntimeException cause) {
-    var reason = "another transaction has changed a row, and a second call of @PostLoad ";
+    // The writer may also be a trigger, a default of a column, or the program's own SQL.
+    var reason = "a row is newer than its entity, and a new call of @PostLoad ";
     return new Conflict(reason + effect, cause);
   }
 
