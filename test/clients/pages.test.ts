@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { cpSync, mkdirSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, it } from 'node:test'
 import { CLIENTS, CLIENTS_ENVIRONMENT, JAVA_TOOLS } from '../../scripts/cluster/client-tools.js'
@@ -11,7 +11,7 @@ import { blocksOf, commandsIn, outputPattern } from '../support/pages.js'
 import { CounterDatabase } from './counters.js'
 import { STEP_MS_MAX } from './driver.js'
 import { ProxiedNode } from './proxied-node.js'
-import { buildJava, emptyFolder, NO_TOOLS, pathWithCommand, shell } from './tools.js'
+import { buildJava, emptyFolder, JAVA_OPTIONS, NO_TOOLS, pathWithCommand, shell } from './tools.js'
 
 describe('in an empty folder next to a checkout', { skip: NO_TOOLS || NO_POSTGRES }, () => {
   const node = new ProxiedNode()
@@ -92,6 +92,42 @@ describe('in an empty folder next to a checkout', { skip: NO_TOOLS || NO_POSTGRE
     await buildJava()
     await follow('docs/use/java.md')
   })
+
+  const leaders = {
+    python: {
+      file: 'leader.py',
+      command: ['python'],
+      source: (atSigterm: string) => `import signal, sys, lockkeeper
+${atSigterm}
+with lockkeeper.connect() as keeper:
+    keeper.election("leader/python").lead(lambda term: (print("leading", flush=True), term.wait_ended(600)))`,
+    },
+    java: {
+      file: 'Leader.java',
+      command: ['java', ...JAVA_OPTIONS],
+      source: (atSigterm: string) => `void main() throws InterruptedException {
+        try (var keeper = lockkeeper.Keeper.connect()) {
+          ${atSigterm};
+          keeper.election("leader/java").lead("", _ -> { IO.println("leading"); Thread.sleep(600_000); });
+        }
+      }`,
+    },
+  }
+  for (const [page, { file, command, source }] of Object.entries(leaders))
+    fullTest(`a leader that follows ${page}.md resigns at SIGTERM`, async () => {
+      if (page === 'java') await buildJava()
+      const atSigterm = /(?<=`)(signal\.signal|Runtime\.getRuntime)\(.+(?=`)/.exec(
+        readFileSync(`docs/use/${page}.md`, 'utf8'),
+      )
+      const cwd = emptyFolder()
+      writeFileSync(join(cwd, file), source(atSigterm?.[0] ?? ''))
+      const env = { ...CLIENTS_ENVIRONMENT, LOCKKEEPER_ADDRESSES: node.address }
+      await using leader = new Program(command[0]!, [...command.slice(1), file], { cwd, env })
+      await leader.line(/^leading$/)
+      leader.signal('SIGTERM')
+      await leader.ended()
+      assert.equal((await node.other.get(`leader/${page}`)).holderCount, 0)
+    })
 
   it('the page on Go works word for word, and SIGTERM leaves the key of its charge free', async () => {
     const run = await follow('docs/use/go.md')
