@@ -19,6 +19,16 @@ const SOON_MS = 60_000
 const NOT_SOON = '0 0 29 2 *'
 const UNTIL_GO = 'echo begun $$; until [ -e go ]; do sleep 0.1; done; echo ended'
 const MIB = 1024 * 1024
+/** `spawn` blocks until the system has run the new process, which takes this long on an overloaded host. */
+const SLOW_SPAWN = `
+  import processes from 'node:child_process'
+  import { syncBuiltinESMExports } from 'node:module'
+  const { spawn } = processes
+  processes.spawn = (...args) => {
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 100)
+    return spawn(...args)
+  }
+  syncBuiltinESMExports()`
 
 const runs = (pid: number): boolean => processStat(pid)?.isZombie === false
 
@@ -195,6 +205,22 @@ describe('the service of a crontab', { timeout: 600_000, skip: needsLinux('/proc
       assert.deepEqual(await outcomesOf('kept', 'later'), ['succeeded', 'succeeded'])
     },
   )
+
+  fullTest('keeps its locks while it starts many jobs at one time on an overloaded host', async () => {
+    const names = Array.from({ length: 30 }, (_, k) => `crowd/${k}`)
+    const lines = names.map((name) => `# lockkeeper: ${name}\n* * * * * sleep 1`)
+    using folder = new CrontabFolder(['CRON_TZ=UTC', ...lines].join('\n'))
+    const slowSpawn = ['--import', `data:text/javascript,${encodeURIComponent(SLOW_SPAWN)}`]
+    const args = [...slowSpawn, MAIN, 'schedule', '--file', folder.file, '--ttl', '5s']
+    const env = { HOME: folder.home, LOCKKEEPER_ADDRESSES: cluster.addresses }
+    await using host = new Program(process.execPath, args, { env })
+    await eventually('the first minute begins', 2 * SOON_MS, async () => {
+      return (await keeper.get(names.at(-1)!)).holderCount > 0 || undefined
+    })
+    host.signal('SIGTERM')
+    assert.doesNotMatch((await host.ended()).stderr, /lost/)
+    for (const name of names) assert.deepEqual(await outcomesOf(name), ['succeeded'])
+  })
 
   fullTest('fails a job that still has its wrapper, and says what to remove', async () => {
     await using host = new Host({

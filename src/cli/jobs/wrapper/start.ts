@@ -3,6 +3,7 @@ import { once } from 'node:events'
 import { accessSync, constants } from 'node:fs'
 import { messageOf } from '../../../platform/error-message.js'
 import { CliError, EXIT, exitCodeOfChild } from '../../exit-codes.js'
+import { pendingInput } from '../pending-input.js'
 import type { JobExit, JobLeader } from '../state.js'
 import { inheritedDescriptors } from './descriptors.js'
 import type { JobIsolation } from './job.js'
@@ -32,7 +33,17 @@ interface StartedJob {
  * Rejects with a `CliError` if it cannot be started, with the exit code that env(1) has for that.
  */
 export function startJob(launch: JobLaunch): Promise<StartedJob> {
-  return launch.isolation === undefined ? startInOurPlace(launch) : startIsolated(launch, launch.isolation)
+  const { isolation } = launch
+  return isolation === undefined ? startInOurPlace(launch) : inTurn(() => startIsolated(launch, isolation))
+}
+
+let lastStart: Promise<unknown> = Promise.resolve()
+
+/** `spawn` blocks, and many jobs can be due together. They start one at a time, so that the session is renewed between them. */
+function inTurn(start: () => Promise<StartedJob>): Promise<StartedJob> {
+  const started = lastStart.then(start)
+  lastStart = started.then(pendingInput, pendingInput)
+  return started
 }
 
 /** The command gets our descriptors, and if possible our terminal. */
