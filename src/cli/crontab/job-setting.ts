@@ -1,4 +1,5 @@
 import { homedir } from 'node:os'
+import { resolve } from 'node:path'
 import { SHELL } from '../jobs/hooks.js'
 import type { CrontabJob } from './crontab.js'
 
@@ -12,5 +13,12 @@ export interface JobSetting {
 /** As under cron, a job runs in `HOME`, and the login shell of the user does not count. */
 export function settingOf({ variables }: CrontabJob): JobSetting {
   const [shell, directory] = [variables.SHELL || SHELL, variables.HOME || homedir()]
-  return { shell, directory, variables: { ...variables, SHELL: shell, HOME: directory, PWD: undefined } }
+  const own = { SHELL: shell, HOME: directory, PWD: undefined }
+  return { shell, directory, variables: { ...credentialPaths(), ...variables, ...own } }
+}
+
+/** A `lockkeeper` within a job uses the credentials of the service, but runs in another directory. */
+function credentialPaths(): NodeJS.ProcessEnv {
+  const { LOCKKEEPER_TLS: tls, LOCKKEEPER_AUTH_TOKEN_FILE: tokenFile } = process.env
+  return { LOCKKEEPER_TLS: tls && resolve(tls), LOCKKEEPER_AUTH_TOKEN_FILE: tokenFile && resolve(tokenFile) }
 }

@@ -38,6 +38,10 @@ export function readJobLine(line: string): JobLine {
     throw new InputError(
       '@reboot concerns one host, and is not a time; leave this line in the crontab of cron',
     )
+  if (times.toLowerCase() === '@every')
+    throw new InputError(
+      'a crontab has no periods; write five time fields, or run it with "lockkeeper schedule NAME --every DURATION"',
+    )
   const cron = spellingOf(times)
   const [command = '', ...inputLines] = rest.replace(ESCAPE_OR_PERCENT, unescaped).split('\n')
   if (command.trim() === '')

@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, it } from 'node:test'
 import { loadCrontab } from '../../../src/cli/crontab/crontab.js'
+import { settingOf } from '../../../src/cli/crontab/job-setting.js'
 import { EXIT } from '../../../src/cli/exit-codes.js'
 import { fullTest } from '../../support/full-run.js'
 import { Cli, runCli } from '../../support/harness/cli.js'
@@ -48,6 +49,13 @@ describe('a crontab', () => {
     )
     assert.deepEqual(load(`\ufeff${text.replaceAll('\n', '\r\n')}\r\n`), load(text))
   })
+
+  for (const name of ['LOCKKEEPER_TLS', 'LOCKKEEPER_AUTH_TOKEN_FILE'])
+    it(`lets a job find a relative ${name} of the service, unless the file sets another`, (test) => {
+      test.mock.property(process, 'env', { ...process.env, [name]: 'secret' })
+      assert.equal(settingOf(jobOf('@daily true')).variables[name], join(process.cwd(), 'secret'))
+      assert.equal(settingOf(jobOf(`${name}=own\n@daily true`)).variables[name], 'own')
+    })
 
   it('ends a command at its first %, and has the rest as its input', () => {
     for (const [written, command, input] of [
@@ -103,6 +111,7 @@ describe('lockkeeper schedule --file', () => {
       ['* * * * * * true', /sixth time field/],
       ['# lockkeeper: two words', /too many arguments/],
       ['* * * * *', /command is missing/],
+      ['@every 5m true', /write five time fields, or run it with "lockkeeper schedule NAME --every/],
       ['export A=1', /NAME=value/],
       ['A="open', /matching one/],
     ]
