@@ -60,12 +60,23 @@ public final class Schedule {
     /**
      * Lets no further run begin here, and returns when the run in progress has ended by itself. An
      * interrupt does not end that wait, and is kept. A call from the job or the listener does not
-     * wait.
+     * wait, and nor does a shutdown hook once one of those has called {@link System#exit}.
      */
     public void stop() {
       request.make();
       var caller = Thread.currentThread();
-      if (!caller.equals(loop) && !caller.equals(worker)) Threads.join(loop, Waits.FOREVER_MS);
+      if (caller.equals(loop) || caller.equals(worker)) return;
+      while (loop.isAlive() && !isExiting(loop) && !isExiting(worker))
+        Threads.join(loop, BootClock.nowMs() + Waits.POLL_MS);
+    }
+
+    /** Such a thread never ends: it waits for the shutdown hooks, which may be waiting for it. */
+    private static boolean isExiting(Thread thread) {
+      if (thread == null) return false;
+      for (var frame : thread.getStackTrace())
+        if (frame.getClassName().equals(Runtime.class.getName())
+            && frame.getMethodName().equals("exit")) return true;
+      return false;
     }
   }
 
