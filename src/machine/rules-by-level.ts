@@ -47,6 +47,7 @@ export function rulesAt(level: number): Rules {
     recordsGivenBackRuns: level >= 9,
     runNowRepeatsFailedTime: level >= 9,
     runNowNeedsFreeName: level >= 9,
+    runNowPrefersCron: level >= 9,
     refusesAmbiguousDays: level >= 9,
     oldHosts: level >= 9 ? undefined : OLD_HOSTS,
   }

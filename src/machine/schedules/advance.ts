@@ -112,7 +112,7 @@ function makeDue(lifecycle: ClaimLifecycle, schedule: ScheduleEntry, advance: Sc
   else makePending(lifecycle, schedule, run)
 }
 
-/** Lets the hosts of these expressions run the pending time too. A run on request is open to all hosts already. */
+/** Lets the hosts of these expressions run the pending time too. A run on request needs no expression that names its time. */
 function shareTime(lifecycle: ClaimLifecycle, schedule: ScheduleEntry, keys: readonly string[]): void {
   const pending = schedule.pending!
   if (!lifecycle.rules.newExpressionTakesTime || pending.dueMs === 0 || pending.isManual) return

@@ -31,6 +31,8 @@ export interface ScheduleRules {
   readonly runNowRepeatsFailedTime: boolean
   /** "Run now" is refused if the run would be skipped because the name is held. */
   readonly runNowNeedsFreeName: boolean
+  /** If hosts offer both cron and a period, "run now" goes to a host with cron, because only that one is told the time. */
+  readonly runNowPrefersCron: boolean
   /** Nodes refuse a new expression whose two day fields other schedulers combine differently. */
   readonly refusesAmbiguousDays: boolean
   /** Defined while hosts of release 0.10.0 can share a schedule. Otherwise `once` refuses the keys of its times. */

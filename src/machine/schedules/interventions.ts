@@ -67,7 +67,10 @@ export function runSchedule(context: ScheduleContext, { name, dueMs: givenMs }: 
   const { pending, afterRepeat } = schedule
   if ([pending, afterRepeat].some((run) => run && !areReplaced(schedule, run.times))) return IS_PENDING
   const { wallMs } = nowOf(context)
-  const hasCron = schedule.offers.keys().some((key) => key !== PERIOD_KEY)
+  const cronKeys = schedule.times
+    .map(timeKeyOf)
+    .filter((key) => key !== PERIOD_KEY && schedule.offers.has(key))
+  const hasCron = cronKeys.length > 0
   if (givenMs > 0 && !hasCron) return HAS_NO_TIMES
   if (givenMs > wallMs) return IS_NOT_DUE
   if (hasCron && wouldMeetHolder(context, schedule)) return IS_HELD
@@ -75,10 +78,12 @@ export function runSchedule(context: ScheduleContext, { name, dueMs: givenMs }: 
   const { runNowRepeatsFailedTime } = context.rules
   const dueMs = hasCron ? givenMs || (runNowRepeatsFailedTime && failedTimeOf(schedule)) || wallMs : 0
   const untilMs = hasCron ? wallMs + LIMITS.runLateMsMax : 0
+  // A host with a period would run the job without its time.
+  const times = context.rules.runNowPrefersCron && schedule.offers.has(PERIOD_KEY) ? cronKeys : []
   change(
     context,
     schedule,
-    withPending(schedule, { ...newPending(dueMs, wallMs, []), untilMs, isManual: true }),
+    withPending(schedule, { ...newPending(dueMs, wallMs, times), untilMs, isManual: true }),
   )
   return runNowRepeatsFailedTime ? { kind: 'runDue', dueMs } : { kind: 'done', count: 1 }
 }

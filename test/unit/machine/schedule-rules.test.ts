@@ -321,6 +321,23 @@ describe('a run on request', () => {
     assert.deepEqual(job.runNow(NOON - HOUR_MS), { kind: 'runDue', dueMs: NOON - HOUR_MS })
   })
 
+  for (const [level, runner] of [
+    [8, 'period'],
+    [9, 'cron'],
+  ] as const)
+    it(`goes to the host with ${runner} at level ${level}, if a host with a period has waited longer`, () => {
+      const job = new Job(level)
+      const hosts = { period: job.log.open(), cron: job.log.open() }
+      assert.equal(job.offer(hosts.period, period(DAY_MS)).kind, 'began')
+      job.do(finishRun(hosts.period.next(), JOB))
+      job.offer(hosts.period, period(DAY_MS))
+      job.offer(hosts.cron)
+      job.runNow()
+      job.pass(0)
+      const reserved = job.log.machine.claims.get(job.record.reservation!.claim)!
+      assert.equal(reserved.session, hosts[runner].session)
+    })
+
   it('is refused while the name is held, unless it would wait', () => {
     const [job, host] = failedAtNoon()
     job.log.hold([job.log.open().acquire(JOB)])

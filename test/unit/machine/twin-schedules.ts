@@ -347,7 +347,15 @@ export class TwinSchedules extends TwinScheduleEnds {
     const failedMs = this.level >= 9 && last && isKnown && last.outcome !== 'succeeded' ? last.dueMs : 0
     if (hasCron && failedMs > 0) this.saw('a failed time was run on request')
     const dueMs = hasCron ? command.dueMs || failedMs || wallMs : 0
-    schedule.pending = { ...dueAt(dueMs, []), untilMs: dueMs && wallMs + HOUR_MS, isManual: true }
+    const isMixed = this.level >= 9 && hosted.includes('every')
+    const times = schedule.times
+      .map(({ key }) => key)
+      .filter((key) => key !== 'every' && hosted.includes(key))
+    schedule.pending = {
+      ...dueAt(dueMs, isMixed ? times : []),
+      untilMs: dueMs && wallMs + HOUR_MS,
+      isManual: true,
+    }
     return this.level >= 9 ? `runDue ${dueMs}` : 'done 1'
   }
 }
