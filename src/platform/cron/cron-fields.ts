@@ -42,6 +42,10 @@ export function readDaysOfMonth(text: string): DaysOfMonth {
     if (item === 'L') days.add(LAST)
     else if (item === 'LW') nearestWeekdays.add(LAST)
     else if (/^\d+W$/.test(item)) nearestWeekdays.add(readValue(DAY, item.slice(0, -1)))
+    else if (item.startsWith('L'))
+      throw new InputError(
+        `has '${item}' in the ${DAY.title}; give L for the last day, or LW for the last weekday`,
+      )
     else for (const day of readItem(DAY, item)) days.add(day)
   }
   return { days, nearestWeekdays }
@@ -70,22 +74,33 @@ function readItem(field: CronField, item: string): number[] {
   if (parts === null) throw unreadable(field, item)
   const [, from, to, stepText = '1'] = parts
   const count = field === WEEKDAY ? 7 : field.max - field.min + 1
-  const [first, last] = from === undefined ? [field.min, field.min + count - 1] : readRange(field, from, to!)
   const step = Number(stepText)
   if (step < 1 || step > count)
     throw new InputError(
       `has the step ${stepText} in the ${field.title}; give 1 to ${count}, or use a period`,
     )
+  const [first, last] = from === undefined ? [field.min, field.min + count - 1] : readRange(field, from, to!)
+  if (first <= last) return stepsBetween(first, last, step)
+  const wrapped = stepsBetween(first, last + count, step).map((value) => (value - field.min) % count)
+  const list = wrapped.map((index) => field.names?.[index] ?? field.min + index).join(',')
+  const spelling = step === 1 ? splitRange(field, from!, to!) : list
+  throw new InputError(`has the range ${item}, which ends before it begins; give '${spelling}'`)
+}
+
+function stepsBetween(first: number, last: number, step: number): number[] {
   return Array.from({ length: Math.floor((last - first) / step) + 1 }, (_, k) => first + k * step)
 }
 
 function readRange(field: CronField, from: string, to: string): [first: number, last: number] {
   const endsOnSunday = field === WEEKDAY && to === 'SUN' && from !== 'SUN'
-  const [first, last] = [readValue(field, from), endsOnSunday ? 7 : readValue(field, to)]
-  if (first <= last) return [first, last]
+  return [readValue(field, from), endsOnSunday ? 7 : readValue(field, to)]
+}
+
+/** Spells a range that passes the end of its field, such as `22-2`. */
+function splitRange(field: CronField, from: string, to: string): string {
+  if (field === WEEKDAY && from === '7') return `SUN-${to}`
   const [lowest, highest] = field.names ? [field.names[0], field.names.at(-1)] : [field.min, field.max]
-  const spelling = first === 7 && field === WEEKDAY ? `SUN-${to}` : `${from}-${highest},${lowest}-${to}`
-  throw new InputError(`has the range ${from}-${to}, which ends before it begins; give '${spelling}'`)
+  return `${from}-${highest},${lowest}-${to}`
 }
 
 function readValue(field: CronField, text: string): number {

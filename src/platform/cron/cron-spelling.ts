@@ -95,7 +95,8 @@ function problemOfForm([first = '', ...rest]: readonly string[]): string | undef
   if (first === '@every') return `is a period; give every '${rest.join('')}' in place of cron`
   if (first.startsWith('@'))
     return `names no time of day; give five fields, or one of ${[...NICKNAMES.keys()].join(', ')}`
-  if (rest.length >= 4 && rest.length <= 6) return undefined
+  // A word in the seventh place is not a year, but the command of a crontab's line.
+  if (rest.length >= 4 && rest.length <= 6 && !/[a-z]/i.test(rest[5] ?? '')) return undefined
   return "does not have five fields, or six with the second first; give for example '0 2 * * *'"
 }
 
@@ -129,6 +130,8 @@ function problemOfWeekdayNumber(fields: readonly string[], sign: string): string
 function withNames(fields: readonly string[], sunday: number): string {
   const weekday = fields
     .at(-1)!
+    // Both ends of 0-7 would get the name SUN.
+    .replace(/\b0-7\b/, '0-6')
     .replace(WEEKDAY_NUMBER, (number) => WEEKDAY_NAMES[(Number(number) + 7 - sunday) % 7]!)
   return [...fields.slice(0, -1), weekday].join(' ')
 }
@@ -142,7 +145,9 @@ function withClosedSteps(fields: readonly string[]): string[] {
   const time = fields.slice(0, -3).map((text, k) => closed(text, k === fields.length - 4 ? 23 : 59))
   const days = [closed(day, 31), closed(month, 12), closed(weekday, 'SAT')]
   if (days[0] === day && days[2] === weekday) return [...time, ...days]
-  if (isRestricted(day) && isRestricted(weekday)) days[2] = days[2]!.replace(/^\+?/, '+')
+  // Spring, which has six fields, needs both day fields. Kubernetes, which has five, needs either.
+  if (fields.length === 6 && isRestricted(day) && isRestricted(weekday))
+    days[2] = days[2]!.replace(/^\+?/, '+')
   throw new InputError(`has a step without a range in a day field; give '${[...time, ...days].join(' ')}'`)
 }
 

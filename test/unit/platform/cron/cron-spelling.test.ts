@@ -37,6 +37,7 @@ describe('an expression of another scheduler', () => {
     ['0 0 12 1/5 * ?', '0 0 12 1-31/5 * ?'],
     ['0 0 12 2/2 * MON', '0 0 12 2-31/2 * +MON'],
     ['0 0 12 ? * MON/2', '0 0 12 ? * MON-SAT/2'],
+    ['0 12 2/2 * MON', '0 12 2-31/2 * MON'],
     ['CRON_TZ=Asia/Tokyo 30 4 * * *', '30 4 * * *'],
   ] as const)
     it(`is refused with the spelling '${spelling}' if it is written as '${written}'`, () => {
@@ -49,6 +50,12 @@ describe('an expression of another scheduler', () => {
     ['@reboot', '@hourly'],
     ['0 22-2 * * *', "give '22-23,0-2'"],
     ['0 0 * * FRI-MON', "give 'FRI-SAT,SUN-MON'"],
+    ['0 0 22-6/3 * * ?', "22-6/3, which ends before it begins; give '22,1,4'"],
+    ['0 0 0 1 NOV-MAR/2 ?', "give 'NOV,JAN,MAR'"],
+    ['0 0 0 ? * FRI-TUE/2', "give 'FRI,SUN,TUE'"],
+    ['0 0 0 ? * 0-7', "'0 0 0 ? * SUN-SAT' if it is from Spring"],
+    ['0 15 10 L-2 * ?', "has 'L-2' in the day of the month; give L for the last day"],
+    ['0 2 * * * root /opt/payout', 'five fields'],
     ['*/90 * * * *', 'give 1 to 60'],
     ['0 24 * * *', "has '24' in the hour"],
     ['0 0 * * MONDAY', 'SUN to SAT'],
