@@ -40,6 +40,7 @@ skipped. It needs the permission "force".
 ${exitCodesOfConnecting({
   0: 'a run is due',
   73: 'no such schedule, host or time, or it is paused, held, due or running',
+  78: 'with --due: a node is too old; nothing was started',
 })}`
 
 const FORGET_HELP = `
