@@ -63,7 +63,7 @@ No host repeats a run that has failed or was interrupted. A run holds the lock
 on the name. Its environment, its signals and the loss of that lock are as with
 "lockkeeper lock". With a cron expression, LOCKKEEPER_DUE has the time that the
 run is for, such as 2030-01-31T01:00:00.000Z. LOCKKEEPER_SCHEDULES names the
-schedule, so that a "lockkeeper schedule" of that name inside the run is refused.
+schedule, so that "lockkeeper schedule" with that name is refused in the run.
 
 ${exitCodesOfRunning({
   64: 'the command line or the file is invalid; nothing was started',
