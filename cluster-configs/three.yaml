@@ -58,7 +58,7 @@ nodes:
 #
 # timing:
 #   tickMs: 10           # one tick, in milliseconds
-#   heartbeatTicks: 6    # the leader sends a heartbeat every 60 ms
+#   heartbeatTicks: 10   # the leader sends a heartbeat every 100 ms
 #   electionTicks: 60    # after 600 to 1,200 ms of silence, an election; more than twice heartbeatTicks
 #
 # Optional. May differ from node to node. A node writes down its state (a checkpoint) each time that its log has grown by

@@ -1,3 +1,4 @@
+import { repeatInterval } from './config.js'
 import { quorumValue, votersOf } from './membership.js'
 import type { RequestVote } from './message.js'
 import type { NodeState } from './node-state.js'
@@ -85,7 +86,7 @@ export class CandidateRole implements RoleState {
       this.#isPreVote = true
       return this.#node.canCampaign ? this.requestVotes() : 'follow'
     }
-    return ++this.#ticksSinceRequest < this.#node.config.heartbeatTicks ? 'stay' : this.requestVotes()
+    return ++this.#ticksSinceRequest < repeatInterval(this.#node.config) ? 'stay' : this.requestVotes()
   }
 
   requestReadIndex(id: number): void {

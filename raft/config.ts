@@ -2,10 +2,12 @@ import { assert } from './assert.js'
 import { isNodeId } from './membership.js'
 import type { NodeId } from './types.js'
 
-/** With ticks of 10 ms, the defaults mean a heartbeat every 60 ms and election timeouts of 600 to 1,200 ms. */
+/** With ticks of 10 ms, the defaults mean a heartbeat every 100 ms and election timeouts of 600 to 1,200 ms. */
 export interface RaftConfig {
   readonly id: NodeId
   readonly heartbeatTicks: number
+  /** Requests for votes and signs of life are repeated this often, or with each heartbeat interval if that is shorter. */
+  readonly repeatTicks: number
   /** The minimum election timeout. A random part of the same length is added to it. */
   readonly electionTicks: number
   /** After the connection to the leader broke, a pre-vote begins within this time, chosen at random. */
@@ -21,13 +23,18 @@ export interface RaftConfig {
 }
 
 export const RAFT_DEFAULTS = {
-  heartbeatTicks: 6,
+  heartbeatTicks: 10,
+  repeatTicks: 6,
   electionTicks: 60,
   disconnectTicks: 10,
   inflightBytesMax: 8 * 1024 * 1024,
   appendBytesMax: 1024 * 1024,
   pendingReadsMax: 65_536,
 } as const satisfies Partial<RaftConfig>
+
+export function repeatInterval({ repeatTicks, heartbeatTicks }: RaftConfig): number {
+  return Math.min(repeatTicks, heartbeatTicks)
+}
 
 /** Throws an `InvariantError` that names the violated rule. */
 export function checkConfig(config: RaftConfig): void {
@@ -38,6 +45,7 @@ export function checkConfig(config: RaftConfig): void {
     electionTicks,
     heartbeatTicks,
   })
+  assert(config.repeatTicks >= 1, 'repeatTicks is at least 1', { repeatTicks: config.repeatTicks })
   assert(disconnectTicks >= 1, 'disconnectTicks is at least 1', { disconnectTicks })
   assert(appendBytesMax >= 1, 'appendBytesMax is at least 1', { appendBytesMax })
   assert(inflightBytesMax >= appendBytesMax, 'inflightBytesMax is at least appendBytesMax', {

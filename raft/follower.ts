@@ -1,3 +1,4 @@
+import { repeatInterval } from './config.js'
 import {
   type AppendEntries,
   type AppendEntriesResponse,
@@ -68,8 +69,8 @@ export class FollowerRole implements RoleState {
     this.#reads.expire(now - config.electionTicks)
     // A candidate's time to win begins when this node's vote can be sent.
     if (hardStatePersisted || this.#leader !== NOBODY) this.#elapsedTicks++
-    else if (log.writes.latency(now) >= config.heartbeatTicks)
-      this.#awaitsWinnerUntil = now + config.heartbeatTicks
+    else if (log.writes.latency(now) >= repeatInterval(config))
+      this.#awaitsWinnerUntil = now + repeatInterval(config)
     if (this.#elapsedTicks < this.#timeoutTicks) return 'stay'
     if (!logPersisted || !hardStatePersisted) return this.#campaignSoon()
     // A node that may not campaign forgets the silent leader, and starts another timeout.
@@ -159,14 +160,14 @@ export class FollowerRole implements RoleState {
   }
 
   /**
-   * While its responses wait for a slow disk, this node shows once per heartbeat interval that it still follows. That also confirms
+   * While its responses wait for a slow disk, this node shows once per repeat interval that it still follows. That also confirms
    * reads: the term on its disk is no later than the one in memory, so it has not voted for a later leader.
    */
   #showLife(round: number): void {
     const { now, config, log, output, term } = this.#node
-    const isDue = log.writes.latency(now) >= config.heartbeatTicks && now >= this.#nextSignOfLifeAt
+    const isDue = log.writes.latency(now) >= repeatInterval(config) && now >= this.#nextSignOfLifeAt
     if (!isDue || this.#node.isDiskFrozen()) return
-    this.#nextSignOfLifeAt = now + config.heartbeatTicks
+    this.#nextSignOfLifeAt = now + repeatInterval(config)
     output.send(this.#leader, signOfLife(term, round))
   }
 

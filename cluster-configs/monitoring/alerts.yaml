@@ -179,7 +179,7 @@ groups:
           summary: "The gateway of node {{ $labels.node }} of cluster {{ $labels.cluster }} keeps restarting, which disconnects its clients."
           runbook: docs/operate/troubleshooting.md#lockkeepergatewayrestarts
       - alert: LockkeeperEventLoopBlocked
-        expr: nodejs_eventloop_lag_p99_seconds{job="lockkeeper"} > 0.2
+        expr: nodejs_eventloop_lag_max_seconds{job="lockkeeper"} > 0.2
         for: 5m
         labels:
           severity: warning

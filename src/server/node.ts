@@ -34,7 +34,11 @@ export class Node {
   async start(): Promise<void> {
     const { replica, proposals, attachments, reserves, reconciler, fencing, api } = this.parts
     const { clock, directoryCheck, heap, transport } = this.#ports
-    this.#stopDirectoryCheck = directoryCheck.watch(clock, (error) => fail(this.#ports, error))
+    this.#stopDirectoryCheck = directoryCheck.watch(
+      clock,
+      () => replica.status.lastIndex,
+      (error) => fail(this.#ports, error),
+    )
     heap.start(
       () => replica.machine.heldBytes + proposals.heldBytes + attachments.heldBytes,
       () => replica.machine.sessions.promisedBytes,

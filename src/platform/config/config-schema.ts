@@ -121,7 +121,7 @@ const node = section(
 /** The ticks are those of `RAFT_DEFAULTS` (raft/config.ts). A test checks that they are equal. */
 export const DEFAULT_TIMING = {
   tickMs: 10,
-  heartbeatTicks: 6,
+  heartbeatTicks: 10,
   electionTicks: 60,
 } as const
 
@@ -134,8 +134,10 @@ const timing = section(
     heartbeatTicks: z
       .int(TICKS)
       .min(1, TICKS)
-      .default(DEFAULT_TIMING.heartbeatTicks)
-      .describe('The ticks between two heartbeats of the leader.'),
+      .optional()
+      .describe(
+        'The ticks between two heartbeats of the leader. By default, they are a sixth of `electionTicks`, and from 6 to 10.',
+      ),
     electionTicks: z
       .int(TICKS)
       .min(1, TICKS)
@@ -324,7 +326,13 @@ export const clusterSchema = file.superRefine((config, context) => {
 })
 
 export type ConfiguredNode = Readonly<z.infer<typeof node>>
-export type Timing = Readonly<z.infer<typeof timing>>
+export type Timing = Readonly<Record<keyof File['timing'], number>>
+
+/** A short election timeout needs more frequent heartbeats than the usual one. */
+export function timingOf({ tickMs, heartbeatTicks, electionTicks }: File['timing']): Timing {
+  const usualTicks = Math.min(DEFAULT_TIMING.heartbeatTicks, Math.max(6, Math.floor(electionTicks / 6)))
+  return { tickMs, heartbeatTicks: heartbeatTicks ?? usualTicks, electionTicks }
+}
 export type Storage = Readonly<z.infer<typeof storage>>
 export type Clients = Readonly<z.infer<typeof clients>>
 /** These are the settings of an audit log that is turned on. */
@@ -401,10 +409,11 @@ function checkKeys({ auth: { jwt } }: File, addProblem: AddProblem): void {
 }
 
 /** Otherwise one late heartbeat could start an election. `checkConfig` of Raft (raft/config.ts) has the same rule. */
-function checkTiming({ timing: { heartbeatTicks, electionTicks } }: File, addProblem: AddProblem): void {
+function checkTiming(file: File, addProblem: AddProblem): void {
+  const { heartbeatTicks, electionTicks } = timingOf(file.timing)
   if (electionTicks > 2 * heartbeatTicks) return
   addProblem(
     ['timing', 'electionTicks'],
-    `is ${electionTicks}, not more than twice heartbeatTicks (${heartbeatTicks}); increase it; ten times heartbeatTicks is usual`,
+    `is ${electionTicks}, not more than twice heartbeatTicks (${heartbeatTicks}); increase it; six times heartbeatTicks is usual`,
   )
 }

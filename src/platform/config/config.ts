@@ -15,6 +15,7 @@ import {
   type Storage,
   sizeProblem,
   type Timing,
+  timingOf,
 } from './config-schema.js'
 import { convertValues } from './config-values.js'
 import { type KeyPath, keyText, type LocatedYaml, parseYaml } from './located-yaml.js'
@@ -87,7 +88,7 @@ function nodeConfigOf(file: string, loaded: ClusterFile, id: number): NodeConfig
     tokensFromClock: cluster.tokensFromClock,
     nodes,
     joins: true,
-    timing,
+    timing: timingOf(timing),
     storage,
     clients,
     metricsPrefixes: metrics.prefixes,

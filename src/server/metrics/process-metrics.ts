@@ -40,14 +40,12 @@ const SLOW_METRICS = ['handles', 'handles_total', 'resources', 'resources_total'
 const SAMPLED_METRICS = ['summary', 'histogram'].map((kind) => `nodejs_eventloop_utilization_${kind}`)
 
 const NEVER_MS = 2 ** 31 - 1
-const LAG_SAMPLE_MS = 50
-/** Each sample includes the time between two samples. */
-const lagOf = (nanoseconds: number): number => Math.max(0, nanoseconds / 1e9 - LAG_SAMPLE_MS / 1e3) || 0
+const lagOf = (nanoseconds: number): number => nanoseconds / 1e9 || 0
 const LAG_FIGURES: Readonly<Record<string, (samples: ELDHistogram) => number>> = {
   min: ({ count, min }) => (count === 0 ? 0 : lagOf(min)),
   max: ({ max }) => lagOf(max),
   mean: ({ mean }) => lagOf(mean),
-  stddev: ({ stddev }) => stddev / 1e9 || 0,
+  stddev: ({ stddev }) => lagOf(stddev),
   p50: (samples) => lagOf(samples.percentile(50)),
   p90: (samples) => lagOf(samples.percentile(90)),
   // The last of a scrape. The next one gets new samples.
@@ -67,7 +65,7 @@ export function addProcessMetrics(registry: Registry, figures: () => ProcessFigu
     eventLoopMonitoringPrecision: NEVER_MS,
     eventLoopUtilizationTimeout: NEVER_MS,
   })
-  sampleEventLoopRarely(registry)
+  sampleEachTurn(registry)
   for (const name of [...SLOW_METRICS, ...SAMPLED_METRICS]) registry.removeSingleMetric(name)
   countDescriptorsWithoutListing(registry)
   // Only the name of a counter may end in `_total`, and this is a gauge.
@@ -75,9 +73,9 @@ export function addProcessMetrics(registry: Registry, figures: () => ProcessFigu
   for (const metric of [...portMetrics(figures), ...otherMetrics(figures)]) addMetric(registry, metric)
 }
 
-/** The library would wake an idle node a hundred times a second. With fewer samples, it would report their interval as lag. */
-function sampleEventLoopRarely(registry: Registry): void {
-  const samples = monitorEventLoopDelay({ resolution: LAG_SAMPLE_MS })
+/** The timer of the library would wake an idle node a hundred times a second. These samples come from the turns that happen anyway. */
+function sampleEachTurn(registry: Registry): void {
+  const samples = monitorEventLoopDelay({ samplePerIteration: true })
   samples.enable()
   for (const [figure, read] of Object.entries(LAG_FIGURES)) {
     const name = `nodejs_eventloop_lag_${figure}_seconds`

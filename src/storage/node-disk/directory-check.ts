@@ -9,7 +9,8 @@ import { LOG_DATABASE, WRITE_COUNTER } from '../log/index.js'
 import type { IdentityFile } from './identity-file.js'
 import type { LevelNodeDisk } from './level-node-disk.js'
 
-const INTERVAL_MS = 1_000
+/** A check takes some twenty calls of the file system, which an idle node should rarely pay for. */
+const INTERVAL_MS = { writing: 1_000, idle: 5_000 } as const
 
 /** The data directory of a running node, or files in it, have been removed, renamed or replaced. */
 export class LostDirectoryError extends DataError {
@@ -53,17 +54,23 @@ export class DirectoryCheck {
     return check
   }
 
-  /** Checks every second, until `onLost` has been called, or the function that this returns. */
-  watch(clock: Clock, onLost: (error: unknown) => void): () => void {
+  /** Checks until `onLost` has been called, or the function that this returns. `lastIndex` shows whether the log grows. */
+  watch(clock: Clock, lastIndex: () => number, onLost: (error: unknown) => void): () => void {
     let timer: Timer
     let isStopped = false
+    let checkedIndex: number | undefined
+    const checkLater = (): void => {
+      const delayMs = checkedIndex === lastIndex() ? INTERVAL_MS.idle : INTERVAL_MS.writing
+      checkedIndex = lastIndex()
+      timer = clock.after(delayMs, () => void check())
+    }
     const check = async (): Promise<void> => {
       const error = await this.#check().catch(unlessDiskError)
       if (isStopped) return
-      if (error === undefined) timer = clock.after(INTERVAL_MS, () => void check())
+      if (error === undefined) checkLater()
       else onLost(error)
     }
-    timer = clock.after(INTERVAL_MS, () => void check())
+    checkLater()
     return () => {
       isStopped = true
       timer.cancel()

@@ -143,6 +143,7 @@ function drawTuning(random: Random): Omit<NodeTuning, 'proposalLimits' | 'heapBy
     tickMs,
     raft: {
       heartbeatTicks,
+      repeatTicks: Math.ceil(0.6 * heartbeatTicks),
       electionTicks,
       disconnectTicks,
       appendBytesMax,

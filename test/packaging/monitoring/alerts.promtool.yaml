@@ -30,7 +30,7 @@ tests:
           values: "9000000x400",
         }
       - {
-          series: 'nodejs_eventloop_lag_p99_seconds{job="lockkeeper",cluster="c",node="1"}',
+          series: 'nodejs_eventloop_lag_max_seconds{job="lockkeeper",cluster="c",node="1"}',
           values: "0.012x400",
         }
       - {
@@ -70,7 +70,7 @@ tests:
           values: "1000000x400",
         }
       - {
-          series: 'nodejs_eventloop_lag_p99_seconds{job="lockkeeper",cluster="c",node="1"}',
+          series: 'nodejs_eventloop_lag_max_seconds{job="lockkeeper",cluster="c",node="1"}',
           values: "0.3x400",
         }
       - {

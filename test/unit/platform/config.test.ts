@@ -133,6 +133,11 @@ describe('a valid configuration file', () => {
     })
   })
 
+  it('keeps six ticks between heartbeats if it has only a short election timeout', () => {
+    for (const electionTicks of [13, 30])
+      assert.equal(load(`${VALID}timing:\n  electionTicks: ${electionTicks}\n`).timing.heartbeatTicks, 6)
+  })
+
   it('may set the checkpoint interval in a storage section', () => {
     assert.deepEqual(load(VALID).storage, DEFAULT_STORAGE)
     assert.equal(load(`${VALID}storage:\n  checkpointMiB: 1\n`).storage.checkpointMiB, 1)

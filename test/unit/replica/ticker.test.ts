@@ -46,7 +46,7 @@ describe('an idle leader', () => {
     const node = await HandDrivenNode.leading()
     const { mock } = t.mock.method(Ticker.prototype, 'wakeWithin')
     await node.clock.pass(6_000)
-    assert.ok(mock.callCount() >= 99 && mock.callCount() <= 110, `${mock.callCount()} turns`)
+    assert.ok(mock.callCount() >= 59 && mock.callCount() <= 66, `${mock.callCount()} turns`)
   })
 
   it('lets a session expire in the tick of its deadline, whenever that falls in a sleep', async () => {

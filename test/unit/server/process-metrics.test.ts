@@ -17,7 +17,7 @@ function processRegistry(): Registry {
   return registry
 }
 
-it('reports how long the event loop was blocked since the last scrape, without the time between samples', async () => {
+it('reports how long the event loop was blocked since the last scrape, without the time that it has slept', async () => {
   const registry = processRegistry()
   const figures = async () => {
     const text = await registry.metrics()

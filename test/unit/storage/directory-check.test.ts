@@ -60,10 +60,13 @@ describe('the data directory of a running node', () => {
   let identity: IdentityFile
   let lost: unknown
   let stop: () => void
+  let lastIndex = 0
+  let delayMs: number
   const clock: Clock = {
     nowMs: () => 0,
     soon: (action) => action(),
-    after: (_, action) => {
+    after: (ms, action) => {
+      delayMs = ms
       checkAgain = action
       return { cancel: () => undefined }
     },
@@ -77,9 +80,13 @@ describe('the data directory of a running node', () => {
     identity = await IdentityFile.open(directory, disk.identity.disk)
     await identity.save(identity.facts)
     lost = undefined
-    stop = (await DirectoryCheck.of(directory, disk, identity)).watch(clock, (error) => {
-      lost = error
-    })
+    stop = (await DirectoryCheck.of(directory, disk, identity)).watch(
+      clock,
+      () => lastIndex,
+      (error) => {
+        lost = error
+      },
+    )
   })
 
   afterEach(async () => {
@@ -103,15 +110,29 @@ describe('the data directory of a running node', () => {
       assert.match(String(await check()), says)
     })
 
+  it('is checked each second while the log grows, and rarely otherwise', async () => {
+    const delays = []
+    for (const growth of [0, 1, 1, 0]) {
+      lastIndex += growth
+      await check()
+      delays.push(delayMs)
+    }
+    assert.deepEqual(delays, [5_000, 1_000, 1_000, 5_000])
+  })
+
   it('is reported as lost when any one of its files is replaced by a copy', async () => {
     const names = (await readdir(directory, { recursive: true })).filter((name) => !/LOG(\.old)?$/.test(name))
     assert.ok(names.length >= 14)
     const directoryCheck = await DirectoryCheck.of(directory, disk, identity)
     for (const path of names.map((name) => join(directory, name))) {
       lost = undefined
-      stop = directoryCheck.watch(clock, (error) => {
-        lost = error
-      })
+      stop = directoryCheck.watch(
+        clock,
+        () => 0,
+        (error) => {
+          lost = error
+        },
+      )
       await replaceByCopy(path)
       assert.ok(String(await check()).includes(`${path} has been replaced`), path)
       await rm(path, { recursive: true })
