@@ -122,7 +122,7 @@ export interface CurrentPeriod {
 export interface PendingRun {
   /** 0 for a period. */
   readonly dueMs: number
-  /** When it became due. */
+  /** When it became due, or pending again. */
   readonly sinceMs: number
   /** The keys of the times whose hosts may run it. Without any, all hosts may. */
   readonly times: readonly string[]
@@ -154,6 +154,8 @@ export interface PendingRun {
     | 'forced'
     | 'givenBack'
   readonly heldUpSinceMs: number
+  /** This repeat waits until `atLeastMs` have passed since the lost run began. */
+  readonly awaitsAtLeast: boolean
   /** When the schedule last had a host, none of its hosts offered this time. */
   readonly wasReplaced: boolean
   /** A late time waits until this cluster time for the run in progress to end. */
@@ -590,7 +592,7 @@ export function writeCurrentPeriod(value: CurrentPeriod): unknown[] {
 }
 
 export function writePendingRun(value: PendingRun): unknown[] {
-  if (!value.wasReplaced && value.awaitsRunUntilAt === 0)
+  if (!value.awaitsAtLeast && !value.wasReplaced && value.awaitsRunUntilAt === 0)
     return [
       value.dueMs,
       value.sinceMs,
@@ -614,6 +616,7 @@ export function writePendingRun(value: PendingRun): unknown[] {
     value.notBeforeAt,
     value.obstacle,
     value.heldUpSinceMs,
+    value.awaitsAtLeast,
     value.wasReplaced,
     value.awaitsRunUntilAt,
   ]
@@ -1580,12 +1583,19 @@ export function readPendingRun(tuple: unknown): PendingRun | undefined {
       notBeforeAt,
       obstacle,
       heldUpSinceMs,
+      awaitsAtLeast: false,
       wasReplaced: false,
       awaitsRunUntilAt: 0,
     }
-  const wasReplaced = tuple[10]
-  const awaitsRunUntilAt = tuple[11]
-  if (tuple.length !== 12 || typeof wasReplaced !== 'boolean' || typeof awaitsRunUntilAt !== 'number')
+  const awaitsAtLeast = tuple[10]
+  const wasReplaced = tuple[11]
+  const awaitsRunUntilAt = tuple[12]
+  if (
+    tuple.length !== 13 ||
+    typeof awaitsAtLeast !== 'boolean' ||
+    typeof wasReplaced !== 'boolean' ||
+    typeof awaitsRunUntilAt !== 'number'
+  )
     return undefined
   return {
     dueMs,
@@ -1598,6 +1608,7 @@ export function readPendingRun(tuple: unknown): PendingRun | undefined {
     notBeforeAt,
     obstacle,
     heldUpSinceMs,
+    awaitsAtLeast,
     wasReplaced,
     awaitsRunUntilAt,
   }

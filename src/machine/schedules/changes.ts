@@ -40,6 +40,7 @@ export function newPending(dueMs: number, sinceMs: number, times: readonly strin
     notBeforeAt: 0,
     obstacle: '',
     heldUpSinceMs: 0,
+    awaitsAtLeast: false,
     wasReplaced: false,
     awaitsRunUntilAt: 0,
   }

@@ -9,7 +9,7 @@ import type { ScheduleEntry, Schedules } from './schedules.js'
 
 /** The part of `Rules` that concerns schedules. */
 export interface ScheduleRules {
-  /** The hour of a repeat counts from the moment at which it becomes pending again, and not from its due time. */
+  /** The hour of a repeat, and the minute until it is overdue, count from the moment at which it becomes pending again, and not from its due time. */
   readonly repeatGetsFullHour: boolean
   /** A repeat after a loss waits for `atLeast` from the start of the run, and not from the loss. */
   readonly atLeastCountsFromStart: boolean

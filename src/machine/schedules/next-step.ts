@@ -98,7 +98,11 @@ function stepOfPending(
   if (!waits) return { kind: 'skip', reason: obstacle }
   if (obstacle !== pending.obstacle) return { kind: 'holdUp', reason: obstacle }
   if (obstacle !== '') return wait(obstacle === 'atLeast' ? atLeastLeftMs(schedule, now) : FOR_EVER)
-  if (now.at < pending.notBeforeAt) return wait(Math.min(leftMs, pending.notBeforeAt - now.at))
+  const restMs = Math.max(
+    pending.notBeforeAt - now.at,
+    pending.awaitsAtLeast ? atLeastLeftMs(schedule, now) : 0,
+  )
+  if (restMs > 0) return wait(Math.min(leftMs, restMs))
   return { kind: 'wait', ms: leftMs, isReady: true }
 }
 

@@ -52,7 +52,7 @@ const PENDING = struct('PendingRun', {
   doc: 'A run that is due, and has not begun.',
   common: {
     dueMs: [NUMBER, '0 for a period.'],
-    sinceMs: [NUMBER, 'When it became due.'],
+    sinceMs: [NUMBER, 'When it became due, or pending again.'],
     times: [list(TEXT), 'The keys of the times whose hosts may run it. Without any, all hosts may.'],
     untilMs: [NUMBER, 'It is skipped then, unless it is held up; 0: never.'],
     waits: [flag, 'An obstacle holds it up, whatever the policy says.'],
@@ -64,6 +64,7 @@ const PENDING = struct('PendingRun', {
   },
   later: {
     9: {
+      awaitsAtLeast: [flag, 'This repeat waits until `atLeastMs` have passed since the lost run began.'],
       wasReplaced: [flag, 'When the schedule last had a host, none of its hosts offered this time.'],
       awaitsRunUntilAt: [NUMBER, 'A late time waits until this cluster time for the run in progress to end.'],
     },

@@ -21,6 +21,12 @@ import { msSince } from './wall-clock.js'
 
 type RunResult = Pick<EndedRun, 'outcome' | 'message' | 'exitCode'>
 
+interface RepeatWait extends Pick<PendingRun, 'notBeforeAt' | 'awaitsAtLeast'> {
+  readonly ms: number
+}
+
+const NO_WAIT: RepeatWait = { ms: 0, notBeforeAt: 0, awaitsAtLeast: false }
+
 export const INTERRUPTED: RunResult = { outcome: 'interrupted', message: '', exitCode: undefined }
 
 /** What these functions need of `ClaimLifecycle`. */
@@ -46,8 +52,6 @@ export function onRunLeft(context: RunContext, claim: Claim, endReason: EndReaso
   const reason = endReason === 'forced' || endReason === 'released' ? endReason : 'lost'
   // A host that was cut off gets this long to say how its run has ended.
   const graceMs = reason === 'lost' ? context.sessions.get(claim.session)!.ttlMs : 0
-  const passedMs = context.rules.atLeastCountsFromStart ? msSince(begun.start, nowOf(context)) : 0
-  const waitMs = reason === 'lost' ? Math.max(graceMs, schedule.atLeastMs - passedMs) : 0
   const isRepeated = begun.repeatable && reason !== 'forced' && letsRepeatPass(schedule.pending)
   const report = {
     about: 'interrupted',
@@ -58,7 +62,7 @@ export function onRunLeft(context: RunContext, claim: Claim, endReason: EndReaso
   change(context, schedule, {
     ...ended(context, schedule, INTERRUPTED, reason),
     reports: begun.pending === undefined ? schedule.reports : withReport(schedule, report),
-    ...(isRepeated && repeated(context, schedule, begun, context.at + waitMs, waitMs)),
+    ...(isRepeated && repeated(context, schedule, begun, waitBeforeRepeat(context, schedule, graceMs))),
   })
   if (!begun.repeatable && reason !== 'forced') coolDownForPeriod(context, schedule, claim)
 }
@@ -146,7 +150,7 @@ function undo(context: ScheduleContext, schedule: ScheduleEntry, changes: Schedu
     ...changes,
     begun: undefined,
     activeAt: context.at,
-    ...(isRepeated && repeated(context, schedule, begun, 0, 0)),
+    ...(isRepeated && repeated(context, schedule, begun, NO_WAIT)),
   })
   if (!isRepeated && begun.pending !== undefined)
     skip(context, schedule, { ...begun.pending, times: [] }, 'superseded')
@@ -157,25 +161,39 @@ function letsRepeatPass(pending: PendingRun | undefined): boolean {
   return pending === undefined || pending.awaitsRunUntilAt > 0
 }
 
+/** A lost host may still be working, so its repeat also waits for `atLeast`. `graceMs` is 0 unless the host was lost. */
+function waitBeforeRepeat(
+  context: ScheduleContext,
+  { atLeastMs, begun }: ScheduleEntry,
+  graceMs: number,
+): RepeatWait {
+  const { rules, at } = context
+  if (graceMs === 0) return { ...NO_WAIT, notBeforeAt: at }
+  const passedMs = rules.atLeastCountsFromStart ? msSince(begun!.start, nowOf(context)) : 0
+  const ms = Math.max(graceMs, atLeastMs - passedMs)
+  const awaitsAtLeast = rules.atLeastCountsFromStart
+  return { ms, notBeforeAt: at + (awaitsAtLeast ? graceMs : ms), awaitsAtLeast }
+}
+
 /** The time for which a repeat must wait does not count toward its hour. */
 function repeated(
   context: ScheduleContext,
   schedule: ScheduleEntry,
   { pending }: BegunRun,
-  notBeforeAt: number,
-  waitMs: number,
+  { ms, ...wait }: RepeatWait,
 ): ScheduleChanges {
   if (pending === undefined) return {}
-  const hourEndMs = context.rules.repeatGetsFullHour
-    ? nowOf(context).wallMs + LIMITS.runLateMsMax
-    : pending.untilMs
-  const untilMs = pending.untilMs && hourEndMs + waitMs
+  const { wallMs } = nowOf(context)
+  const { sinceMs, untilMs } = context.rules.repeatGetsFullHour
+    ? { sinceMs: wallMs, untilMs: wallMs + LIMITS.runLateMsMax }
+    : pending
   return {
     ...withPending(schedule, {
       ...pending,
+      ...wait,
       isRepeat: true,
-      notBeforeAt,
-      untilMs,
+      sinceMs,
+      untilMs: pending.untilMs && untilMs + ms,
       awaitsRunUntilAt: 0,
       wasReplaced: false,
     }),

@@ -19,7 +19,7 @@ const NICKNAMES: ReadonlyMap<string, string> = new Map([
 /** A number that is not a step or a count, as the 2 of `FRI#2` is. */
 const WEEKDAY_NUMBER = /(?<![#/\d])\d+/g
 /** A step after a single value, as in `0/5`. */
-const OPEN_STEP = /(?<=^|,)(\w+)\/(\d+)(?=,|$)/g
+const OPEN_STEP = /(?<=^|,)(\d+|[a-z]{3})\/(0*[1-9]\d*)(?=,|$)/gi
 /** These look like abbreviations, but are zones of the IANA database that have one meaning, and follow the summer time of their region. */
 const PLAIN_ZONES = /^(UTC|UCT|GMT|[CEMW]ET|HST|PRC|RO[CK])$/i
 /** A place that people often mean by each abbreviation. */

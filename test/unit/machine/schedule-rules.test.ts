@@ -116,8 +116,31 @@ describe('a repeat', () => {
         job.pass(MINUTE_MS)
       }
       job.close(host)
-      assert.equal(job.record.pending!.notBeforeAt - job.log.machine.at, waitMs)
+      const next = job.log.open()
+      job.pass(waitMs - 1)
+      assert.equal(job.offer(next, chosen).kind, 'queued')
+      job.pass(1)
+      assert.equal(job.offer(next, chosen).kind, 'began')
     })
+
+  it('counts an outage toward atLeast', () => {
+    const job = new Job()
+    const [host, chosen] = [job.log.open(MINUTE_MS), { repeatable: true, atLeastMs: 10 * MINUTE_MS }]
+    job.offer(host, chosen)
+    job.due(0)
+    job.offer(host, chosen)
+    job.close(host)
+    job.log.append([advance(NOON + 10 * MINUTE_MS, [JOB])], MINUTE_MS)
+    assert.partialDeepStrictEqual(job.offer(job.log.open(), chosen), began(0))
+  })
+
+  it('is owed only from the moment at which a long run was given back', () => {
+    const job = new Job()
+    const host = job.begin({ repeatable: true })
+    job.pass(30 * MINUTE_MS)
+    job.do(notDone(host))
+    assert.equal(job.record.owedSinceMs, job.wallMs)
+  })
 
   it('follows a line for the run that was given back, which is not a failure', () => {
     const job = new Job()

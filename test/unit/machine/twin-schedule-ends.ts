@@ -55,7 +55,10 @@ export class TwinScheduleEnds extends TwinScheduleRecords {
     this.endRun(schedule, 'interrupted', reason)
     if (due === undefined) return
     this.addReport(schedule, 'interrupted', reason, due.dueMs, this.at + graceMs)
-    if (offer.repeatable && reason !== 'forced') this.repeatRun(schedule, due, this.at + waitMs, waitMs)
+    const awaitsAtLeast = this.level >= 9 && reason === 'lost'
+    const notBeforeAt = this.at + (awaitsAtLeast ? graceMs : waitMs)
+    if (offer.repeatable && reason !== 'forced')
+      this.repeatRun(schedule, { ...due, awaitsAtLeast }, notBeforeAt, waitMs)
   }
 
   /** Returns false if it yields to a later time. */
@@ -101,7 +104,8 @@ export class TwinScheduleEnds extends TwinScheduleRecords {
     this.saw('run not done')
     schedule.begun = undefined
     schedule.activeAt = this.at
-    if (due && !this.repeatRun(schedule, due, 0, 0)) this.skip(schedule, { ...due, times: [] }, 'superseded')
+    if (due && !this.repeatRun(schedule, { ...due, awaitsAtLeast: false }, 0, 0))
+      this.skip(schedule, { ...due, times: [] }, 'superseded')
   }
 
   override recordOutcome(command: Finish | Settle): string {

@@ -23,6 +23,7 @@ export interface TwinDue {
   /** It has come late, and waits until this cluster time for the run in progress. */
   awaitsUntilAt?: number
   wasReplaced?: boolean
+  awaitsAtLeast?: boolean
 }
 
 export interface TwinLine {

@@ -165,11 +165,12 @@ export class TwinSchedules extends TwinScheduleEnds {
   }
 
   /** To be asked when no rule applies. */
-  isReady({ pending, name, begun }: TwinSchedule): boolean {
+  isReady({ pending, name, begun, atLeastMs }: TwinSchedule): boolean {
     return (
       pending !== undefined &&
       !pending.obstacle &&
       !begun?.claim &&
+      !(pending.awaitsAtLeast && begun && this.msSince(begun.start) < atLeastMs) &&
       !this.hasLeftoverFirst(name) &&
       (pending.notBeforeAt ?? 0) <= this.at
     )

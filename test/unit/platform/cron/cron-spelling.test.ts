@@ -48,6 +48,7 @@ describe('an expression of another scheduler', () => {
   for (const [written, remedy] of [
     ['@every 5m', "give every '5m'"],
     ['@reboot', '@hourly'],
+    ['H/15 * * * *', "has 'H/15' in the minute"],
     ['0 22-2 * * *', "give '22-23,0-2'"],
     ['0 0 * * FRI-MON', "give 'FRI-SAT,SUN-MON'"],
     ['0 0 22-6/3 * * ?', "22-6/3, which ends before it begins; give '22,1,4'"],
