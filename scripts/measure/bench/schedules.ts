@@ -36,8 +36,7 @@ export async function measureSchedules({ schedules, nodes, measuredMs }: Schedul
   )
   const entriesWithout = await entriesDuring(hosts[0]!, measuredMs)
   const singleRun = await delaysOfOne(hosts[0]!, Math.ceil(measuredMs / 1_000))
-  // Without a host, it would still record a skipped run in each second.
-  await runCommand(cluster, 'schedules', 'forget', 'single')
+  await forgetSchedule(cluster, 'single')
   const errors: unknown[] = []
   const delays: number[] = []
   // There is time to make the offers, to watch the log, and to connect the holders.
@@ -93,8 +92,10 @@ async function delaysOfOne(host: Keeper, runs: number) {
   return { runs: delays.length, medianMs: quantile(delays, 0.5), longestMs: delays.at(-1)! }
 }
 
-async function runCommand({ addresses }: LocalCluster, ...args: string[]): Promise<void> {
-  await promisify(execFile)(process.execPath, [mainOf(THIS_CHECKOUT), '--connect', addresses, ...args])
+/** Without a host, a schedule would still record a skipped run at each of its times. */
+export async function forgetSchedule({ addresses }: LocalCluster, name: string): Promise<void> {
+  const args = ['--connect', addresses, 'schedules', 'forget', name]
+  await promisify(execFile)(process.execPath, [mainOf(THIS_CHECKOUT), ...args])
 }
 
 async function entriesDuring(keeper: Keeper, durationMs: number): Promise<number> {

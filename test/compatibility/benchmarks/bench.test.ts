@@ -76,15 +76,31 @@ fullTest('aged nodes have 3,000 cycles in a round', async () => {
 })
 
 test('each feature has a rate through each interface that offers it', { skip: NO_PEERS }, async () => {
-  const times = { firstWarmUpMs: 0, warmUpMs: 0, measuredMs: 100, rounds: 1, commandRuns: 1 }
+  const times = {
+    firstWarmUpMs: 0,
+    warmUpMs: 0,
+    measuredMs: 100,
+    rounds: 1,
+    commandRuns: 1,
+    scheduleMs: 2_000,
+  }
   const interfaces = await measureInterfaces(times, () => undefined)
   assert.deepEqual(interfaces.failures, [])
   for (const [name, { features }] of Object.entries(INTERFACES)) {
     const rows = interfaces.rows.filter(({ service, rounds }) => service === name && rounds.length === 1)
-    assert.deepEqual([...new Set(rows.map(({ workload }) => workload.cycle))], features, name)
+    const cycles = rows.map(({ workload }) => workload.cycle).filter((cycle) => cycle !== 'schedule')
+    assert.deepEqual([...new Set(cycles)], features, name)
   }
   assert.match(interfacesReport(interfaces), /rate of etcd 3.*rate of ZooKeeper 3.*time of etcdctl/s)
-  assert.match(INTERFACE_TABLES.interfaces!({ interfaces }), /^\| TypeScript +\| [\d,.]+ \/ [\d,.]+ /m)
+  const table = INTERFACE_TABLES.interfaces!({ interfaces })
+  assert.match(table, /^\| TypeScript +\| [\d,.]+ \/ [\d,.]+ /m)
+  const [head, , ...lines] = table.split('\n').map((line) => line.split('|').map((cell) => cell.trim()))
+  const namesWith = (column: string, figure = /./) =>
+    lines.filter((cells) => figure.test(cells[head!.indexOf(column)]!)).map((cells) => cells[1]!)
+  const libraries = ['TypeScript', 'Python, threads', 'Python, asyncio', 'Go', 'Java']
+  assert.deepEqual(namesWith('list').slice(0, libraries.length), libraries)
+  assert.deepEqual(namesWith('schedule, ms', /^[\d,]+$/), libraries)
+  for (const column of ['election', 'watch']) assert.match(namesWith(column).at(-1)!, /^etcd 3\S+ itself$/)
 })
 
 test('an idle round counts the zeros and the packed copy of the blocks that it has used', () => {

@@ -26,18 +26,21 @@ export interface DrivenInterface {
   readonly port?: 'adminAddresses' | 'redisAddresses'
   /** It starts a process for each cycle, so it has only one worker, and longer rounds. */
   readonly startsProcesses?: true
+  /** Its driver has the cycle `schedule`. */
+  readonly hostsSchedules?: true
 }
 
 const ALL = Object.keys(FEATURES) as Feature[]
 const allBut = (...missing: Feature[]): Feature[] => ALL.filter((feature) => !missing.includes(feature))
+const LIBRARY = { features: ALL, hostsSchedules: true } as const
 
 /** The rates of the others are shares of the first one's. */
 export const INTERFACES = {
-  TypeScript: { features: ALL, driver: () => nodeDriver('lockkeeper') },
-  'Python, threads': { features: allBut('list'), driver: () => pythonDriver('features.py', 'threads') },
-  'Python, asyncio': { features: allBut('list'), driver: () => pythonDriver('features.py', 'asyncio') },
-  Go: { features: allBut('list'), driver: goDriver },
-  Java: { features: allBut('list'), driver: javaDriver },
+  TypeScript: { ...LIBRARY, driver: () => nodeDriver('lockkeeper') },
+  'Python, threads': { ...LIBRARY, driver: () => pythonDriver('features.py', 'threads') },
+  'Python, asyncio': { ...LIBRARY, driver: () => pythonDriver('features.py', 'asyncio') },
+  Go: { ...LIBRARY, driver: goDriver },
+  Java: { ...LIBRARY, driver: javaDriver },
   'unary gRPC': { features: allBut('watch'), driver: () => nodeDriver('grpc') },
   JSON: { features: allBut('watch'), driver: () => nodeDriver('json'), port: 'adminAddresses' },
   Redis: { features: ['own', 'read', 'list'], driver: () => nodeDriver('redis'), port: 'redisAddresses' },
@@ -78,6 +81,8 @@ export const ON_EMPTY_STATE: readonly Workload[] = [
 export const ON_LARGE_STATE: readonly Workload[] = (['own', 'list'] as const).map((feature) =>
   workloadOf(feature, MANY_WORKERS, 'large state'),
 )
+
+export const SCHEDULED_RUNS: Workload = { title: 'scheduled runs', cycle: 'schedule', workers: 1, clients: 1 }
 
 export const WITH_ETCD = [256, 1].map((workers) => workloadOf('own', workers, "etcd's client"))
 export const WITH_ZOOKEEPER: Workload = {

@@ -6,12 +6,13 @@ import { COMMAND_RUNS, type CommandTime, measureCommandStart } from '../command-
 import { HeldLocks } from '../held-locks.js'
 import { withKeepers } from '../load.js'
 import type { ComparisonRow } from '../peers/compare.js'
-import { type BenchTimes, RunningDriver } from '../peers/measure.js'
 import type { Deployment, LockService } from '../peers/system.js'
 import { etcd } from '../peers/systems/etcd.js'
 import { deploymentOf } from '../peers/systems/lockkeeper.js'
 import { zookeeper } from '../peers/systems/zookeeper.js'
-import { FIXTURE, WORKLOADS, type Workload } from '../peers/workloads.js'
+import { type Entrant, Turns, type TurnTimes } from '../peers/turns.js'
+import { FIXTURE, SCHEDULE, WORKLOADS, type Workload } from '../peers/workloads.js'
+import { forgetSchedule } from '../schedules.js'
 import {
   type DrivenInterface,
   type Feature,
@@ -20,17 +21,18 @@ import {
   MANY_WORKERS,
   ON_EMPTY_STATE,
   ON_LARGE_STATE,
+  SCHEDULED_RUNS,
   WITH_ETCD,
   WITH_ZOOKEEPER,
   workloadOf,
 } from './interfaces.js'
 
-export interface InterfaceTimes extends BenchTimes {
-  /** A new driver first runs for this long. */
-  readonly firstWarmUpMs: number
+export interface InterfaceTimes extends TurnTimes {
   /** The workloads that have a target get this many rounds, and the others one. */
   readonly rounds: number
   readonly commandRuns: number
+  /** A round of scheduled runs lasts this long, and has one run in each second. */
+  readonly scheduleMs: number
 }
 
 export interface InterfaceFigures {
@@ -48,17 +50,12 @@ export const INTERFACE_TIMES: InterfaceTimes = {
   measuredMs: 800,
   rounds: 3,
   commandRuns: COMMAND_RUNS,
+  scheduleMs: 5_000,
 }
-/** A round must have many cycles even if each starts a process. */
-const PROCESS_ROUND_FACTOR = 3
+/** A host makes its offer in this time. */
+const SCHEDULE_WARM_UP_MS = 1_000
 /** The JIT compilers of ZooKeeper's three servers take this many times as long as one driver. */
 const ZOOKEEPER_WARM_UPS = 5
-
-interface Entrant {
-  readonly name: string
-  readonly deployment: Deployment
-  readonly startsProcesses?: boolean
-}
 
 /** A workload that fails is listed in `failures`, and the run goes on. */
 export async function measureInterfaces(
@@ -67,12 +64,12 @@ export async function measureInterfaces(
 ): Promise<InterfaceFigures> {
   await using turns = new Turns(times, onProgress)
   const commands = await measureCommandStart(times.commandRuns)
-  await measureOnCluster(turns)
+  await measureOnCluster(turns, times)
   const release = `Lockkeeper ${version} on Node.js ${process.versions.node}`
   return { release, cores: availableParallelism(), rows: turns.rows, commands, failures: turns.failures }
 }
 
-async function measureOnCluster(turns: Turns): Promise<void> {
+async function measureOnCluster(turns: Turns, times: InterfaceTimes): Promise<void> {
   const programs = new Map<string, Deployment['driver']>()
   for (const [name, { driver }] of Object.entries(INTERFACES))
     await turns.attempt(name, async () => void programs.set(name, driver()))
@@ -83,13 +80,22 @@ async function measureOnCluster(turns: Turns): Promise<void> {
     return program ? [{ ...each, name, deployment: deploymentOf(cluster, program, addresses) }] : []
   })
   const named = (wanted: string): Entrant[] => entrants.filter(({ name }) => name === wanted)
-  const runAll = async (workloads: readonly Workload[], roundsOfLock: number): Promise<void> => {
+  const runAll = async (
+    workloads: readonly Workload[],
+    roundsOfLock: number,
+    etcdItself: readonly Entrant[] = [],
+  ): Promise<void> => {
     for (const workload of workloads) {
       const able = entrants.filter(
         ({ features, startsProcesses }) =>
           features.includes(workload.cycle as Feature) && !(startsProcesses && workload.workers > 1),
       )
-      await turns.run(workload, able, workload.cycle === 'own' && !workload.nameBytes ? roundsOfLock : 1)
+      const peers = able.some(({ name }) => name === 'etcd') ? etcdItself : []
+      await turns.run(
+        workload,
+        [...able, ...peers],
+        workload.cycle === 'own' && !workload.nameBytes ? roundsOfLock : 1,
+      )
     }
   }
   await withKeepers(cluster.addresses, 1, async (keepers) => {
@@ -97,96 +103,71 @@ async function measureOnCluster(turns: Turns): Promise<void> {
     await Promise.all(names.map((name) => keepers[0]!.lock(name)))
     for (const entrant of entrants)
       if (!entrant.startsProcesses) await turns.warmUp(entrant, workloadOf('own', MANY_WORKERS))
-    await runAll(ON_EMPTY_STATE, turns.times.rounds)
-    await compareWith(etcd, 1, named('etcd'), WITH_ETCD, turns)
-    await compareWith(zookeeper, ZOOKEEPER_WARM_UPS, named('TypeScript'), [WITH_ZOOKEEPER], turns)
+    {
+      await using running = new AsyncDisposableStack()
+      const peers = await startPeer(etcd, 1, turns, running)
+      for (const peer of peers) await turns.attempt(peer.name, () => putFixture(peer))
+      await runAll(ON_EMPTY_STATE, times.rounds, peers)
+      for (const workload of WITH_ETCD) await turns.run(workload, [...named('etcd'), ...peers], times.rounds)
+    }
+    {
+      await using running = new AsyncDisposableStack()
+      const both = [
+        ...named('TypeScript'),
+        ...(await startPeer(zookeeper, ZOOKEEPER_WARM_UPS, turns, running)),
+      ]
+      for (const each of both) await turns.warmUp(each, WITH_ZOOKEEPER)
+      await turns.run(WITH_ZOOKEEPER, both, times.rounds)
+    }
+    await measureScheduledRuns(
+      cluster,
+      entrants.filter(({ hostsSchedules }) => hostsSchedules),
+      turns,
+      times,
+    )
     await new HeldLocks(keepers).growTo(LARGE_STATE)
     await runAll(ON_LARGE_STATE, 1)
     await turns[Symbol.asyncDispose]()
   })
 }
 
-function compareWith(
+/** The result is empty if the peer has failed to start. */
+async function startPeer(
   service: LockService,
   warmUps: number,
-  ours: readonly Entrant[],
-  workloads: readonly Workload[],
   turns: Turns,
-): Promise<void> {
-  return turns.attempt(`the peer that needs ${service.packages.join(' and ')}`, async () => {
-    await using deployment = await service.start((address) => address)
+  running: AsyncDisposableStack,
+): Promise<Entrant[]> {
+  const started: Entrant[] = []
+  await turns.attempt(`the peer that needs ${service.packages.join(' and ')}`, async () => {
+    const deployment = running.use(await service.start((address) => address))
     const peer = { name: deployment.release!, deployment }
+    running.defer(() => turns.stop(peer))
     for (let k = 0; k < warmUps; k++) await turns.warmUp(peer, WORKLOADS['256']!)
-    for (const workload of workloads) {
-      if (workload.clients > 1) for (const each of [...ours, peer]) await turns.warmUp(each, workload)
-      await turns.run(workload, [...ours, peer], turns.times.rounds)
-    }
-    await turns.stop(peer)
+    started.push(peer)
   })
+  return started
 }
 
-/** Lets entrants take turns, so that a slow minute of the machine affects all of them. */
-class Turns implements AsyncDisposable {
-  readonly rows: ComparisonRow[] = []
-  readonly failures: string[] = []
-  readonly #drivers = new Map<Entrant, RunningDriver[]>()
+/** The cycle `read` gets this key. */
+async function putFixture({ deployment }: Entrant): Promise<void> {
+  const [leader] = await deployment.servers()
+  const body = JSON.stringify({ key: btoa(FIXTURE.name), value: btoa('value') })
+  const reply = await fetch(`http://${leader!.address}/v3/kv/put`, { method: 'POST', body })
+  if (!reply.ok) throw new Error(await reply.text())
+}
 
-  constructor(
-    readonly times: InterfaceTimes,
-    readonly onProgress: (text: string) => void,
-  ) {}
-
-  async attempt(title: string, task: () => Promise<void>): Promise<void> {
-    try {
-      await task()
-    } catch (error) {
-      this.failures.push(`${title} has failed: ${(error as Error).message}`)
-      this.onProgress(this.failures.at(-1)!)
+async function measureScheduledRuns(
+  cluster: LocalCluster,
+  hosts: readonly Entrant[],
+  turns: Turns,
+  { rounds, scheduleMs }: InterfaceTimes,
+): Promise<void> {
+  for (let round = 0; round < rounds; round++)
+    for (const host of hosts) {
+      await turns.run(SCHEDULED_RUNS, [host], 1, { warmUpMs: SCHEDULE_WARM_UP_MS, measuredMs: scheduleMs })
+      await turns.attempt(`${host.name} (forgetting its schedule)`, () =>
+        forgetSchedule(cluster, SCHEDULE.name),
+      )
     }
-  }
-
-  warmUp(entrant: Entrant, workload: Workload): Promise<void> {
-    const times = { warmUpMs: this.times.firstWarmUpMs, measuredMs: 1 }
-    return this.attempt(entrant.name, async () => void (await this.#measure(entrant, workload, times)))
-  }
-
-  async run(workload: Workload, entrants: readonly Entrant[], rounds: number): Promise<void> {
-    this.onProgress(workload.title)
-    const rows = entrants.map(({ name }): ComparisonRow => ({ workload, service: name, rounds: [] }))
-    this.rows.push(...rows)
-    for (let round = 0; round < rounds; round++)
-      for (const [k, entrant] of entrants.entries()) {
-        if (entrant.startsProcesses && round > 0) continue
-        const measuredMs = this.times.measuredMs * (entrant.startsProcesses ? PROCESS_ROUND_FACTOR : 1)
-        await this.attempt(`${entrant.name} (${workload.title})`, async () => {
-          const measurement = await this.#measure(entrant, workload, { ...this.times, measuredMs })
-          if (measurement.failed > 0) throw new Error(`${measurement.failed} cycles did not succeed`)
-          rows[k]!.rounds.push(measurement)
-        })
-      }
-  }
-
-  async stop(entrant: Entrant): Promise<void> {
-    for (const driver of this.#drivers.get(entrant) ?? []) await driver[Symbol.asyncDispose]()
-    this.#drivers.delete(entrant)
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    await Promise.all([...this.#drivers.keys()].map((entrant) => this.stop(entrant)))
-  }
-
-  async #measure(entrant: Entrant, workload: Workload, times: BenchTimes) {
-    const drivers = this.#drivers.get(entrant) ?? []
-    let driver = drivers.find((each) => each.workload.clients === workload.clients)
-    if (driver === undefined) {
-      driver = new RunningDriver(entrant.deployment.driver, await entrant.deployment.servers(), workload)
-      this.#drivers.set(entrant, [...drivers, driver])
-    }
-    try {
-      return await driver.measure(workload, times)
-    } catch (error) {
-      await this.stop(entrant)
-      throw error
-    }
-  }
 }

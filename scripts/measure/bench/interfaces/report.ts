@@ -3,7 +3,14 @@ import type { ComparisonRow } from '../peers/compare.js'
 import type { Measurement } from '../peers/figures.js'
 import { format, median } from '../peers/report.js'
 import type { Workload } from '../peers/workloads.js'
-import { type InterfaceName, MANY_WORKERS, WITH_ETCD, WITH_ZOOKEEPER, workloadOf } from './interfaces.js'
+import {
+  type InterfaceName,
+  MANY_WORKERS,
+  SCHEDULED_RUNS,
+  WITH_ETCD,
+  WITH_ZOOKEEPER,
+  workloadOf,
+} from './interfaces.js'
 import type { InterfaceFigures } from './measure.js'
 
 const [MANY, ONE] = [workloadOf('own', MANY_WORKERS), workloadOf('own', 1)]
@@ -28,8 +35,10 @@ const LEGEND =
 
 /** In Markdown. */
 export function interfacesReport(figures: InterfaceFigures): string {
-  const lines = figures.rows.map((row, k) => [
-    row.workload === figures.rows[k - 1]?.workload ? '' : row.workload.title,
+  const rates = figures.rows.filter(({ workload }) => workload.cycle !== 'schedule')
+  const delays = figures.rows.filter(({ workload }) => workload.cycle === 'schedule')
+  const lines = rates.map((row, k) => [
+    row.workload === rates[k - 1]?.workload ? '' : row.workload.title,
     row.service,
     format(rateOf(row)),
     shareText(shareOf(figures, row)),
@@ -48,6 +57,10 @@ export function interfacesReport(figures: InterfaceFigures): string {
   })
   return [
     table(['workload', 'interface', 'cycles/s', 'share', 'CPU'], lines),
+    table(
+      [SCHEDULED_RUNS.title, 'delay in ms'],
+      delays.map((row) => [row.service, delayOf(row)]),
+    ),
     table(['path', 'divided by', 'result', 'target', 'CPU'], [...targets, commandTarget(figures)]),
     LEGEND,
     ...figures.failures,
@@ -64,6 +77,11 @@ export function rowOf(
 
 export function rateOf(row: ComparisonRow | undefined): number {
   return medianOf(row, ({ cyclesPerSecond }) => cyclesPerSecond)
+}
+
+/** In whole ms, because the clock of TypeScript's driver has no smaller steps. */
+export function delayOf(row: ComparisonRow): string {
+  return format(Math.round(medianOf(row, ({ p50Ms }) => p50Ms)))
 }
 
 export function shareOf(figures: InterfaceFigures, row: ComparisonRow | undefined): number {

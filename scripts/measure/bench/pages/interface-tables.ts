@@ -4,12 +4,13 @@ import {
   type Feature,
   INTERFACES,
   MANY_WORKERS,
+  SCHEDULED_RUNS,
   WITH_ETCD,
   workerCountsOf,
   workloadOf,
 } from '../interfaces/interfaces.js'
 import type { InterfaceFigures } from '../interfaces/measure.js'
-import { cpuOf, rateOf, rowOf, shareOf, shareText } from '../interfaces/report.js'
+import { cpuOf, delayOf, rateOf, rowOf, shareOf, shareText } from '../interfaces/report.js'
 import { format } from '../peers/report.js'
 
 /** The Markdown for the marks that `--interfaces` can fill by itself. */
@@ -28,12 +29,15 @@ export const INTERFACE_TABLES: Readonly<
 
   interfaces: ({ interfaces }) =>
     table(
-      ['interface', ...Object.values(FEATURES), 'CPU'],
-      Object.keys(INTERFACES).map((name) => {
-        const lock = rowOf(interfaces, name, workloadOf('own', MANY_WORKERS))
-        const cells = (Object.keys(FEATURES) as Feature[]).map((feature) => cellOf(interfaces, name, feature))
-        return [name, ...cells, lock ? cpuOf(lock) : '']
-      }),
+      ['interface', ...Object.values(FEATURES), 'schedule, ms', 'CPU'],
+      [
+        ...Object.keys(INTERFACES).map((name) => {
+          const lock = rowOf(interfaces, name, workloadOf('own', MANY_WORKERS))
+          const runs = rowOf(interfaces, name, SCHEDULED_RUNS)
+          return [name, ...cellsOf(interfaces, name), runs ? delayOf(runs) : '', lock ? cpuOf(lock) : '']
+        }),
+        ...peersIn(interfaces).map((name) => [`${name} itself`, ...cellsOf(interfaces, name), '', '']),
+      ],
     ),
 
   commands: ({ interfaces: { commands } }) =>
@@ -41,6 +45,18 @@ export const INTERFACE_TABLES: Readonly<
       ['command', 'runtime', 'ms'],
       commands.map(({ command, runtime, ms }) => [`\`${command}\``, runtime, count(ms)]),
     ),
+}
+
+/** These other services have run in the same rounds as the interfaces. */
+function peersIn({ rows }: InterfaceFigures): string[] {
+  const { title } = workloadOf('own', MANY_WORKERS)
+  return rows
+    .filter((row) => row.workload.title === title && !(row.service in INTERFACES))
+    .map(({ service }) => service)
+}
+
+function cellsOf(figures: InterfaceFigures, name: string): string[] {
+  return (Object.keys(FEATURES) as Feature[]).map((feature) => cellOf(figures, name, feature))
 }
 
 function cellOf(figures: InterfaceFigures, name: string, feature: Feature): string {

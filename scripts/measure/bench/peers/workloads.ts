@@ -12,6 +12,7 @@
  * - `once`: runs strict work with a new key, whose result is kept for `RESULT_TTL_MS`.
  * - `read`: reads the holder of `FIXTURE.name`.
  * - `list`: lists the names of `FIXTURE`.
+ * - `schedule`: hosts `SCHEDULE`. A cycle lasts from the time of a run until its work is called.
  */
 export type CycleKind =
   | 'own'
@@ -25,9 +26,12 @@ export type CycleKind =
   | 'once'
   | 'read'
   | 'list'
+  | 'schedule'
 
-/** These names are held during the cycles `read` and `list`. The drivers in other languages repeat `name`. */
+/** These names are held during the cycles `read` and `list`. The drivers in other languages repeat these values. */
 export const FIXTURE = { prefix: 'fixture/name-', name: 'fixture/name-0', count: 100 } as const
+/** It is due in each second. The drivers in other languages repeat these values. */
+export const SCHEDULE = { name: 'each-second', cron: '* * * * * *' } as const
 /** Results expire as fast as they are stored, so the rate includes their removal. */
 export const RESULT_TTL_MS = 100
 

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
 
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Scanner;
@@ -24,6 +25,8 @@ import lockkeeper.Keeper;
  */
 public final class Driver {
   private static final String FIXTURE = "fixture/name-0";
+  private static final String FIXTURE_PREFIX = "fixture/name-";
+  private static final int FIXTURE_COUNT = 100;
   private static final Duration RESULT_TTL = Duration.ofMillis(100);
 
   private final Scanner input = new Scanner(System.in, UTF_8);
@@ -61,7 +64,8 @@ public final class Driver {
       boolean isShared = cycle.equals("hot") || cycle.equals("semaphore");
       var name = ProcessHandle.current().pid() + "/" + (isShared ? cycle : String.valueOf(k));
       var padding = "n".repeat(Math.max(0, Integer.parseInt(round[5]) - name.length()));
-      workers.add(threads.submit(() -> work(padding + name)));
+      workers.add(
+          threads.submit(() -> cycle.equals("schedule") ? hostSchedule() : work(padding + name)));
     }
     MILLISECONDS.sleep((long) -nowMs());
     System.out.println("begin");
@@ -91,6 +95,24 @@ public final class Driver {
     return times.build().toArray();
   }
 
+  /** Returns three times for each run. */
+  private double[] hostSchedule() throws InterruptedException {
+    var times = DoubleStream.builder();
+    var schedule = keeper.schedule("each-second").cron("* * * * * *");
+    var started =
+        schedule.start(
+            run -> {
+              double calledMs = nowMs();
+              double delayMs =
+                  Duration.between(run.due().orElseThrow(), Instant.now()).toNanos() / 1e6;
+              if (calledMs >= 0) times.add(calledMs - delayMs).add(calledMs).add(calledMs);
+              return "done";
+            });
+    MILLISECONDS.sleep((long) (measuredMs - nowMs()));
+    started.stop();
+    return times.build().toArray();
+  }
+
   private boolean observe(String name, BlockingQueue<Long> tokens) throws InterruptedException {
     if (cycle.equals("watch"))
       keeper.election(name).observe(leader -> leader.ifPresent(each -> tokens.add(each.token())));
@@ -108,6 +130,11 @@ public final class Driver {
         }
       }
       case "once" -> keeper.once(name + "/" + keys.incrementAndGet(), RESULT_TTL).run(key -> result);
+      case "list" -> {
+        int count = keeper.list(FIXTURE_PREFIX).size();
+        if (count != FIXTURE_COUNT)
+          throw new IllegalStateException("the list has " + count + " names");
+      }
       default -> {
         if (keeper.election(FIXTURE).leader().isEmpty())
           throw new IllegalStateException("the name is free");

@@ -31,6 +31,8 @@ export interface DrivenClient<Client> {
   /** The first half of a cycle. Resolves with the second, if there is one. */
   acquire(client: Client, name: string, worker: number, round: DriverRound): Promise<SecondHalf | undefined>
   close(client: Client): Promise<unknown>
+  /** Hosts `SCHEDULE` until the result is disposed. */
+  schedule?(client: Client, onRun: (due: Date) => void): AsyncDisposable
   /** Resolves with a function that counts the live ones. */
   openIdleSessions?(count: number, spreadMs: number): Promise<() => number>
 }
@@ -115,7 +117,15 @@ async function runRound<Client>(
       }
     }
   }
-  const working = Array.from({ length: workers }, (_, worker) => work(worker))
+  const host = async (worker: number): Promise<void> => {
+    await using _schedule = driven.schedule!(connected[worker % clients]!, (due) => {
+      const calledMs = nowMs()
+      times.push(calledMs - (Date.now() - due.getTime()), calledMs, calledMs, 0)
+    })
+    await until(measuredMs)
+  }
+  const task = round.cycle === 'schedule' ? host : work
+  const working = Array.from({ length: workers }, (_, worker) => task(worker))
   await until(0)
   console.log('begin')
   await until(measuredMs)

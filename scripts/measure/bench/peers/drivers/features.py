@@ -1,49 +1,27 @@
-"""The driver for the Python client, without idle sessions or a fixed rate.
-
-Deployment.driver in system.ts has the contract. Its first argument is `threads` or `asyncio`.
-"""
+"""The driver for the Python client. Its first argument is `threads` or `asyncio`."""
 
 import asyncio
 import itertools
-import os
 import sys
 import time
 from collections.abc import AsyncIterator, Iterator
-from concurrent.futures import ThreadPoolExecutor
 from contextlib import aclosing, closing
-from threading import Thread
+from datetime import datetime
+from threading import Event, Timer
+
+from rounds import Round, drive
 
 import lockkeeper
 from lockkeeper import aio
 
-Times = list[tuple[float, float]]
-
 FIXTURE = "fixture/name-0"
+FIXTURE_PREFIX = "fixture/name-"
+FIXTURE_COUNT = 100
+SCHEDULE = "each-second"
+CRON = "* * * * * *"
 RESULT_TTL = 0.1
 style, address, *_ = sys.argv[1:]
 keys = itertools.count()
-
-
-class Round:
-    def __init__(self, line: str) -> None:
-        _, warm_up_ms, measured_ms, self.cycle, workers, name_bytes, result_bytes = line.split()
-        self.begin = time.monotonic() + int(warm_up_ms) / 1000
-        self.measured_ms = int(measured_ms)
-        self.result = "r" * int(result_bytes)
-        ends = [self.cycle if self.cycle in ("hot", "semaphore") else k for k in range(int(workers))]
-        self.names = [f"{os.getpid()}/{end}".rjust(int(name_bytes), "n") for end in ends]
-
-    def now_ms(self) -> float:
-        return (time.monotonic() - self.begin) * 1000
-
-    def timed(self, times: Times) -> Iterator[None]:
-        """Yields once for each cycle, and records how long the caller has taken."""
-        due_ms = self.now_ms()
-        while due_ms < self.measured_ms:
-            yield
-            ended_ms = self.now_ms()
-            times.append((due_ms, ended_ms))
-            due_ms = ended_ms
 
 
 def run_cycle(keeper: lockkeeper.Keeper, round: Round, name: str, leaders: Iterator[lockkeeper.Holder | None]) -> None:
@@ -60,6 +38,8 @@ def run_cycle(keeper: lockkeeper.Keeper, round: Round, name: str, leaders: Itera
                     pass
         case "once":
             keeper.once(f"{name}/{next(keys)}", lambda _: round.result, ttl=RESULT_TTL)
+        case "list":
+            assert len(list(keeper.list(FIXTURE_PREFIX))) == FIXTURE_COUNT
         case _:
             assert keeper.election(FIXTURE).leader()
 
@@ -84,44 +64,51 @@ async def await_cycle(
                 return round.result
 
             await keeper.once(f"{name}/{next(keys)}", work, ttl=RESULT_TTL)
+        case "list":
+            assert len([info async for info in keeper.list(FIXTURE_PREFIX)]) == FIXTURE_COUNT
         case _:
             assert await keeper.election(FIXTURE).leader()
 
 
-def run_threads(round: Round, times: Times) -> None:
+def record_run(round: Round, due: datetime | None) -> None:
+    assert due
+    called_ms = round.now_ms()
+    round.times.append((called_ms - (time.time() - due.timestamp()) * 1000, called_ms))
+
+
+def end_of(round: Round) -> Event:
+    ended = Event()
+    Timer(round.seconds_until(round.measured_ms), ended.set).start()
+    return ended
+
+
+def run_threads(round: Round) -> None:
     def work(name: str) -> None:
         with closing(keeper.election(name).observe()) as leaders:
-            for _ in round.timed(times):
+            for _ in round.timed():
                 run_cycle(keeper, round, name, leaders)
 
-    with lockkeeper.connect(address) as keeper, ThreadPoolExecutor(len(round.names)) as pool:
-        list(pool.map(work, round.names))
+    with lockkeeper.connect(address) as keeper:
+        if round.cycle == "schedule":
+            keeper.schedule(SCHEDULE, lambda run: record_run(round, run.due), cron=CRON, stop=end_of(round))
+        else:
+            round.in_threads(work)
 
 
-async def run_tasks(round: Round, times: Times) -> None:
+async def run_tasks(round: Round) -> None:
     async def work(name: str) -> None:
         async with aclosing(keeper.election(name).observe()) as leaders:
-            for _ in round.timed(times):
+            for _ in round.timed():
                 await await_cycle(keeper, round, name, leaders)
 
+    async def record(run: aio.Run) -> None:
+        record_run(round, run.due)
+
     async with aio.connect(address) as keeper:
-        await asyncio.gather(*map(work, round.names))
+        if round.cycle == "schedule":
+            await keeper.schedule(SCHEDULE, record, cron=CRON, stop=end_of(round))
+        else:
+            await asyncio.gather(*map(work, round.names))
 
 
-def mark_time(round: Round) -> None:
-    for line, at_ms in [("begin", 0), ("end 0", round.measured_ms)]:
-        time.sleep(max(0, at_ms - round.now_ms()) / 1000)
-        print(line, flush=True)
-
-
-while request := sys.stdin.readline():
-    current = Round(request)
-    cycles: Times = []
-    Thread(target=mark_time, args=[current], daemon=True).start()
-    if style == "asyncio":
-        asyncio.run(run_tasks(current, cycles))
-    else:
-        run_threads(current, cycles)
-    sys.stdin.readline()
-    print(*(f"{due_ms} {ended_ms} {ended_ms}\n" for due_ms, ended_ms in cycles if ended_ms >= 0), sep="", end="")
-    print("done", flush=True)
+drive(run_threads if style == "threads" else lambda round: asyncio.run(run_tasks(round)))

@@ -1,4 +1,4 @@
-"""The driver for the Python client and for redis-py. Deployment.driver in system.ts has the contract.
+"""The driver for the Python client and for redis-py.
 
 It runs only the cycle `handover`. Its first argument is `lockkeeper`, or how often redis-py polls, in seconds.
 """
@@ -6,13 +6,13 @@ It runs only the cycle `handover`. Its first argument is `lockkeeper`, or how of
 import os
 import random
 import sys
-import threading
 import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import AbstractContextManager
 
 import redis
+from rounds import Round, drive
 
 import lockkeeper
 
@@ -29,39 +29,21 @@ def connect() -> Callable[[], AbstractContextManager[object]]:
 
 
 holder, waiter = connect(), connect()
-begin = 0.0
 
 
-def now_ms() -> float:
-    return (time.monotonic() - begin) * 1000
+def run(round: Round) -> None:
+    def wait() -> float:
+        with waiter():
+            return round.now_ms()
 
-
-def wait() -> float:
-    with waiter():
-        return now_ms()
-
-
-def mark_time(measured_ms: int) -> None:
-    for line, at_ms in [("begin", 0), ("end 0", measured_ms)]:
-        time.sleep(max(0, at_ms - now_ms()) / 1000)
-        print(line, flush=True)
-
-
-while request := sys.stdin.readline():
-    warm_up_ms, measured_ms = map(int, request.split()[1:3])
-    begin = time.monotonic() + warm_up_ms / 1000
-    threading.Thread(target=mark_time, args=[measured_ms]).start()
-    cycles = []
     with ThreadPoolExecutor(1) as pool:
-        while now_ms() < measured_ms:
+        while round.now_ms() < round.measured_ms:
             with holder():
                 granted = pool.submit(wait)
                 # The release falls anywhere between two polls.
                 time.sleep(random.uniform(0.01, 0.11))
-                released_ms = now_ms()
-            cycles.append((released_ms, granted.result()))
-    sys.stdin.readline()
-    for released_ms, granted_ms in cycles:
-        if granted_ms >= 0:
-            print(released_ms, granted_ms, granted_ms)
-    print("done", flush=True)
+                released_ms = round.now_ms()
+            round.times.append((released_ms, granted.result()))
+
+
+drive(run)

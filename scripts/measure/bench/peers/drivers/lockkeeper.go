@@ -15,8 +15,10 @@ import (
 )
 
 const (
-	fixture   = "fixture/name-0"
-	resultTTL = 100 * time.Millisecond
+	fixture       = "fixture/name-0"
+	fixturePrefix = "fixture/name-"
+	fixtureCount  = 100
+	resultTTL     = 100 * time.Millisecond
 )
 
 var (
@@ -51,6 +53,15 @@ func runCycle(name string, nextLeader func() (*lockkeeper.Holder, error, bool)) 
 	case "once":
 		work := func(context.Context, *lockkeeper.Lock) (string, error) { return result, nil }
 		must(lockkeeper.Once(ctx, keeper, fmt.Sprint(name, "/", keys.Add(1)), lockkeeper.OnceOptions{TTL: resultTTL}, work))
+	case "list":
+		count := 0
+		for info, err := range keeper.List(ctx, fixturePrefix) {
+			must(info, err)
+			count++
+		}
+		if count != fixtureCount {
+			panic(fmt.Sprint("the list has ", count, " names"))
+		}
 	default:
 		if must(keeper.Election(fixture).Leader(ctx)) == nil {
 			panic("the name is free")
@@ -58,8 +69,29 @@ func runCycle(name string, nextLeader func() (*lockkeeper.Holder, error, bool)) 
 	}
 }
 
+func nowMs() float64 {
+	return time.Since(begin).Seconds() * 1000
+}
+
+func hostSchedule() (runs [][2]float64) {
+	hosting, stop := context.WithDeadline(ctx, end)
+	defer stop()
+	record := func(_ context.Context, run lockkeeper.Run) error {
+		if calledMs := nowMs(); calledMs >= 0 {
+			runs = append(runs, [2]float64{calledMs - time.Since(run.Due).Seconds()*1000, calledMs})
+		}
+		return nil
+	}
+	if err := keeper.Schedule(hosting, "each-second", lockkeeper.ScheduleOptions{Cron: "* * * * * *"}, record); hosting.Err() == nil {
+		panic(err)
+	}
+	return runs
+}
+
 func work(name string) (cycles [][2]float64) {
-	nowMs := func() float64 { return time.Since(begin).Seconds() * 1000 }
+	if cycle == "schedule" {
+		return hostSchedule()
+	}
 	nextLeader, stop := iter.Pull2(keeper.Election(name).Observe(ctx))
 	defer stop()
 	for time.Now().Before(end) {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { connect, type Held, type Keeper, type LeaderEvent } from '../../../../../src/client/index.js'
 import { connectAlone } from '../../own-connection.js'
-import { FIXTURE, RESULT_TTL_MS } from '../workloads.js'
+import { FIXTURE, RESULT_TTL_MS, SCHEDULE } from '../workloads.js'
 import { ADDRESSES, type DriverRound, drive, isReader, newKey, TTL_MS } from './drive.js'
 import { openIdleSessions } from './idle-sessions.js'
 
@@ -66,5 +66,7 @@ await drive({
     }
   },
   close: (keeper) => keeper.close({ waitFor: 'work' }),
+  schedule: (keeper, onRun) =>
+    keeper.schedule(SCHEDULE.name, { cron: SCHEDULE.cron, onError: console.error }, ({ due }) => onRun(due!)),
   openIdleSessions: (count, spreadMs) => openIdleSessions(ADDRESSES, count, spreadMs),
 })
