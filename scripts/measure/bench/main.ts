@@ -9,13 +9,18 @@ import { FENCE_TIMES, measureFences } from './fences.js'
 import { measureFullLoad } from './full-load.js'
 import { INTERFACE_TIMES, measureInterfaces } from './interfaces/measure.js'
 import { interfacesReport } from './interfaces/report.js'
+import { LANGUAGE_TIMES, measureLanguages } from './languages.js'
 import { measureLargeState } from './large-state.js'
 import { THIS_CHECKOUT } from './other-build.js'
+import { FENCE_TABLES } from './pages/fence-tables.js'
+import { INTERFACE_TABLES } from './pages/interface-tables.js'
 import { measurePages } from './pages/measurements.js'
+import { LANGUAGE_TABLES, RATIO_TABLES } from './pages/ratio-tables.js'
 import { compare, SERVICES } from './peers/compare.js'
 import type { BenchTimes } from './peers/measure.js'
 import { comparisonReport } from './peers/report.js'
 import { WORKLOADS } from './peers/workloads.js'
+import { measureRatios, RATIO_TIMES } from './ratios.js'
 import { measureSchedules } from './schedules.js'
 import { measureTwoBuilds } from './two-builds.js'
 
@@ -31,6 +36,8 @@ interface BenchOptions {
   readonly pages?: boolean
   readonly fences?: boolean
   readonly interfaces?: boolean
+  readonly languages?: boolean
+  readonly ratios?: boolean
   readonly rounds: number
   readonly chart?: string
   readonly workers: number
@@ -111,6 +118,27 @@ const program = new Command('npm run bench --')
       '--interfaces',
       'time each feature through each interface, compare the slowest paths with their targets, and write those tables of the page on performance',
     ).conflicts([...LOAD_OPTIONS, 'calls', 'command', 'against', 'pages', 'fences']),
+  )
+  .addOption(
+    new Option(
+      '--languages',
+      "compare the clients for Python, Go and Java with kazoo, aetcd, etcd's client and Curator, and write that table of the page on performance",
+    ).conflicts([...LOAD_OPTIONS, 'calls', 'command', 'against', 'pages', 'fences', 'interfaces']),
+  )
+  .addOption(
+    new Option(
+      '--ratios',
+      'take turns with etcd in short rounds for ten minutes, and write the ratios of the README',
+    ).conflicts([
+      ...LOAD_OPTIONS,
+      'calls',
+      'command',
+      'against',
+      'pages',
+      'fences',
+      'interfaces',
+      'languages',
+    ]),
   )
   .option('--stalls', "also show the longest turn of each node's event loop, and count elections")
   .option('--secure', 'with TLS')
@@ -194,6 +222,8 @@ function measure(options: BenchOptions & BenchTimes): Promise<unknown> {
   if (options.pages) return benchPages()
   if (options.fences) return benchFences()
   if (options.interfaces) return benchInterfaces()
+  if (options.languages) return benchLanguages()
+  if (options.ratios) return benchRatios()
   if (options.command) return benchCommand(options.against)
   if (options.calls) return benchCalls(options.against ?? THIS_CHECKOUT)
   return options.peers ? benchPeers(options, options.peers) : benchAlone(options)
@@ -207,19 +237,36 @@ async function benchPages(): Promise<unknown> {
 }
 
 async function benchFences(): Promise<unknown> {
-  const { writeFences } = await import('./pages/write.js')
+  const { writeSections } = await import('./pages/write.js')
   const figures = await measureFences(FENCE_TIMES)
-  writeFences(figures)
+  console.log(FENCE_TABLES.fences!({ fences: figures }))
+  writeSections(FENCE_TABLES, { fences: figures })
   return figures
 }
 
 async function benchInterfaces(): Promise<unknown> {
-  const { writeInterfaces } = await import('./pages/write.js')
+  const { writeSections } = await import('./pages/write.js')
   const figures = await measureInterfaces(INTERFACE_TIMES, console.error)
   console.log(interfacesReport(figures))
   if (figures.failures.length > 0) process.exitCode = 1
-  else writeInterfaces(figures)
+  else writeSections(INTERFACE_TABLES, { interfaces: figures })
   return figures
+}
+
+async function benchLanguages(): Promise<unknown> {
+  const { writeSections } = await import('./pages/write.js')
+  const languages = await measureLanguages(LANGUAGE_TIMES, console.error)
+  console.log(`${comparisonReport(languages.rows)}\n\n${LANGUAGE_TABLES.languages!({ languages })}`)
+  writeSections(LANGUAGE_TABLES, { languages })
+  return languages
+}
+
+async function benchRatios(): Promise<unknown> {
+  const { writeSections } = await import('./pages/write.js')
+  const ratios = await measureRatios(RATIO_TIMES, console.error)
+  console.log(RATIO_TABLES.ratios!({ ratios }))
+  writeSections(RATIO_TABLES, { ratios })
+  return ratios
 }
 
 async function benchCommand(against: string | undefined): Promise<unknown> {

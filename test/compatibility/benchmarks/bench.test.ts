@@ -2,8 +2,6 @@
 
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
-import { existsSync } from 'node:fs'
-import { join } from 'node:path'
 import { test } from 'node:test'
 import { measureCommandStart } from '../../../scripts/measure/bench/command-start.js'
 import { FENCE_WAYS, measureFences } from '../../../scripts/measure/bench/fences.js'
@@ -21,7 +19,6 @@ import { type CycleTimes, isSustained, summarize } from '../../../scripts/measur
 import { RunningDriver } from '../../../scripts/measure/bench/peers/measure.js'
 import { comparisonReport, median } from '../../../scripts/measure/bench/peers/report.js'
 import { segmentShareBytes } from '../../../scripts/measure/bench/peers/segment-writes.js'
-import { PINNED_PEERS } from '../../../scripts/measure/bench/peers/systems/pinned.js'
 import { WORKLOADS } from '../../../scripts/measure/bench/peers/workloads.js'
 import { measureSchedules } from '../../../scripts/measure/bench/schedules.js'
 import { measureTwoBuilds } from '../../../scripts/measure/bench/two-builds.js'
@@ -29,10 +26,8 @@ import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { socketsTo } from '../../chaos/processes.js'
 import { fullTest } from '../../support/full-run.js'
 import { NO_POSTGRES, NO_REDIS } from '../guards/database-server.js'
+import { NO_PEERS } from './peers.js'
 
-const NO_PEERS =
-  !['etcd', 'zookeeper'].every((peer) => existsSync(join(PINNED_PEERS, peer, 'installed'))) &&
-  'needs Go, a JDK and Maven'
 const TIMES = { warmUpMs: 0, measuredMs: 3_000 }
 /** A slow machine may finish no cycle in this time. */
 const BRIEFLY = { warmUpMs: 0, measuredMs: 500 }

@@ -68,7 +68,7 @@ export function interfacesReport(figures: InterfaceFigures): string {
 }
 
 export function rowOf(
-  { rows }: InterfaceFigures,
+  { rows }: Pick<InterfaceFigures, 'rows'>,
   name: string,
   { title }: Workload,
 ): ComparisonRow | undefined {

@@ -7,7 +7,9 @@ import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { FENCE_TIMES, type FenceFigures, measureFences } from '../fences.js'
 import { INTERFACE_TIMES, type InterfaceFigures, measureInterfaces } from '../interfaces/measure.js'
+import { LANGUAGE_TIMES, type LanguageFigures, measureLanguages } from '../languages.js'
 import { type ComparisonOptions, type ComparisonRow, compare } from '../peers/compare.js'
+import { measureRatios, RATIO_TIMES } from '../ratios.js'
 
 const PROGRAM_MS_MAX = 600_000
 const SETTINGS = {
@@ -39,6 +41,8 @@ export interface PageFigures {
   readonly cores: number
   readonly interfaces: InterfaceFigures
   readonly comparisons: Readonly<Record<ComparisonName, readonly ComparisonRow[]>>
+  readonly languages: LanguageFigures
+  readonly ratios: readonly ComparisonRow[]
   readonly fences: FenceFigures
   readonly failovers: readonly {
     leader: string
@@ -58,6 +62,8 @@ export async function measurePages(): Promise<PageFigures> {
   return {
     cores: availableParallelism(),
     interfaces,
+    languages: await measureLanguages(LANGUAGE_TIMES, console.error),
+    ratios: await measureRatios(RATIO_TIMES, console.error),
     fences: await measureFences(FENCE_TIMES),
     reconnect: await figuresOf('reconnect', '--clients=50000', '--processes=1', '--ttl=10'),
     failovers: await figuresOf('failover', '--trials=7'),

@@ -5,32 +5,22 @@ import { WORKLOADS } from '../peers/workloads.js'
 import { FENCE_TABLES } from './fence-tables.js'
 import { INTERFACE_TABLES } from './interface-tables.js'
 import type { PageFigures } from './measurements.js'
+import { AT_FULL_SPEED, LANGUAGE_TABLES, RATIO_TABLES } from './ratio-tables.js'
 
 type ComparisonRows = readonly ComparisonRow[]
 
 const TWO = ['Lockkeeper', 'etcd']
 const THREE = [...TWO, 'ZooKeeper']
-const AT_FULL_SPEED = {
-  '1': 'one worker',
-  hot: '16 clients that want one lock',
-  '256': '256 workers with their own locks, on one client',
-  '256x256': '256 clients with their own locks',
-}
 
 /** The Markdown for each mark in the pages. */
 export const PAGE_TABLES: Readonly<Record<string, (figures: PageFigures) => string>> = {
   ...FENCE_TABLES,
   ...INTERFACE_TABLES,
+  ...LANGUAGE_TABLES,
+  ...RATIO_TABLES,
 
-  headlines: ({ comparisons: { speed, failover, idle, aged } }) => {
-    const rate = (name: keyof typeof AT_FULL_SPEED): Cells => [
-      `cycles/s of ${AT_FULL_SPEED[name]}`,
-      ...ranges(only(speed, name), 'cyclesPerSecond'),
-    ]
+  headlines: ({ comparisons: { failover, idle, aged } }) => {
     const rows = [
-      rate('1'),
-      rate('hot'),
-      rate('256x256'),
       ['ms without a grant after the leader is killed, at 500 cycles/s', ...ranges(failover, 'outageMs')],
       ['GB that a node writes daily for 50 idle holders', ...gigabytes(only(idle, 'idle-independent'))],
       [

@@ -1,36 +1,39 @@
 import { readFileSync, writeFileSync } from 'node:fs'
-import type { FenceFigures } from '../fences.js'
-import type { InterfaceFigures } from '../interfaces/measure.js'
 import { sweepChart } from '../peers/chart.js'
-import { FENCE_TABLES } from './fence-tables.js'
-import { INTERFACE_TABLES } from './interface-tables.js'
-import { fillMarks, MEASURED_PAGES, PERFORMANCE_PAGE } from './marks.js'
+import { fillMarks, MEASURED_PAGES } from './marks.js'
 import type { PageFigures } from './measurements.js'
+import { withNewSections } from './new-sections.js'
 import { PAGE_TABLES } from './tables.js'
+
+type Tables<Figures> = Readonly<Record<string, (figures: Figures) => string>>
 
 /** Writes nothing until every text has been made, so that the pages never mix two runs. */
 export function writePages(figures: PageFigures): void {
-  const files = new Map([['docs/images/sweep.svg', sweepChart(figures.comparisons.speed)]])
-  for (const path of MEASURED_PAGES)
-    files.set(
-      path,
-      fillMarks(readFileSync(path, 'utf8'), (name) => PAGE_TABLES[name]!(figures)),
-    )
+  write(
+    new Map([
+      ['docs/images/sweep.svg', sweepChart(figures.comparisons.speed)],
+      ...changedPages(PAGE_TABLES, figures),
+    ]),
+  )
+}
+
+/** Such a section may be from another run than the rest of its page. */
+export function writeSections<Figures>(tables: Tables<Figures>, figures: Figures): void {
+  write(changedPages(tables, figures))
+}
+
+/** Returns the new text of each page that these tables change, by its path. */
+export function changedPages<Figures>(tables: Tables<Figures>, figures: Figures): Map<string, string> {
+  const pages = new Map<string, string>()
+  for (const path of MEASURED_PAGES) {
+    const old = readFileSync(path, 'utf8')
+    const text = fillMarks(withNewSections(path, old, Object.keys(tables)), (name) => tables[name]?.(figures))
+    if (text !== old) pages.set(path, text)
+  }
+  return pages
+}
+
+function write(files: ReadonlyMap<string, string>): void {
   for (const [path, text] of files) writeFileSync(path, text)
   console.log(`Wrote ${[...files.keys()].join(', ')}. Check that the sentences around the tables still hold.`)
-}
-
-export function writeFences(fences: FenceFigures): void {
-  console.log(FENCE_TABLES.fences!({ fences }))
-  writeSections((name) => FENCE_TABLES[name]?.({ fences }))
-}
-
-export function writeInterfaces(interfaces: InterfaceFigures): void {
-  writeSections((name) => INTERFACE_TABLES[name]?.({ interfaces }))
-}
-
-/** Such a section states its own conditions, so it may be from another run than the rest of its page. */
-function writeSections(textOf: (name: string) => string | undefined): void {
-  writeFileSync(PERFORMANCE_PAGE, fillMarks(readFileSync(PERFORMANCE_PAGE, 'utf8'), textOf))
-  console.log(`Wrote ${PERFORMANCE_PAGE}. Check that the sentences around the tables still hold.`)
 }

@@ -8,8 +8,11 @@ export const PINNED_PEERS = fileURLToPath(
   new URL('../../../../../../node_modules/.cache/peers', import.meta.url),
 )
 
-/** Builds the pinned server and driver of a service, unless they are up to date. */
-export function installPinned(service: 'etcd' | 'zookeeper'): { directory: string; version: string } {
+/** Builds the pinned server and driver of a service, or installs the libraries for Python, unless they are up to date. */
+export function installPinned(service: 'etcd' | 'zookeeper' | 'python'): {
+  directory: string
+  version: string
+} {
   execFileSync(driverSource('../install'), [service], { stdio: ['ignore', process.stderr, process.stderr] })
   const directory = join(PINNED_PEERS, service)
   return { directory, version: readFileSync(join(directory, 'version'), 'utf8').trim() }

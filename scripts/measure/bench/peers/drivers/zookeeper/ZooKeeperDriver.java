@@ -22,8 +22,10 @@ import org.apache.zookeeper.ZooKeeper;
 /** The driver for ZooKeeper, with ephemeral sequential nodes. Deployment.driver in system.ts has the contract. */
 public class ZooKeeperDriver {
   static final int PERMITS = 4;
+  static final int TTL_MS = 10_000;
   static final int RETRY_PAUSE_MS = 10;
   static final boolean IS_ASYNC = Boolean.getBoolean("async");
+  static final boolean USES_CURATOR = Boolean.getBoolean("curator");
   static final String PREFIX = "/" + ProcessHandle.current().pid() + "-";
   static final Queue<double[]> cycles = new ConcurrentLinkedQueue<>();
   static final ExecutorService closing = Executors.newCachedThreadPool();
@@ -61,7 +63,7 @@ public class ZooKeeperDriver {
   }
 
   static ZooKeeper open() throws Exception {
-    return new ZooKeeper(addresses, 10_000, event -> {});
+    return USES_CURATOR ? CuratorLocks.open(addresses, TTL_MS) : new ZooKeeper(addresses, TTL_MS, event -> {});
   }
 
   /** Closes the session. Waiting for the threads of the client is left to another thread. */
@@ -122,6 +124,7 @@ public class ZooKeeperDriver {
 
   /** Returns when the lock was granted. */
   static double runCycle(ZooKeeper shared, String name, boolean isReader) throws Exception {
+    if (USES_CURATOR) return CuratorLocks.runCycle(name);
     ZooKeeper client = cycle.equals("churn") ? open() : shared;
     try {
       String own = acquire(client, name, isReader);

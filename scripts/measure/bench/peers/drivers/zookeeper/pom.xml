@@ -16,6 +16,11 @@
         </exclusion>
       </exclusions>
     </dependency>
+    <dependency>
+      <groupId>org.apache.curator</groupId>
+      <artifactId>curator-recipes</artifactId>
+      <version>5.9.0</version>
+    </dependency>
     <!-- The server needs these two, and does not bring them. -->
     <dependency>
       <groupId>io.dropwizard.metrics</groupId>
