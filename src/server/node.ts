@@ -95,6 +95,7 @@ export class Node {
 
   #stopGauges(): void {
     this.#stopDirectoryCheck()
+    this.parts.durableIndexGossip.stop()
     this.#ports.heap.stop()
     this.parts.reserves.stop()
   }

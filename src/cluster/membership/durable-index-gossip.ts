@@ -1,5 +1,5 @@
 import { type LogIndex, membersOf, type NodeId } from '../../../raft/index.js'
-import type { Clock } from '../../platform/clock.js'
+import type { Clock, Timer } from '../../platform/clock.js'
 import type { DurableIndexItem, Transport } from '../../replica/ports/transport.js'
 import type { Replica } from '../../replica/replica.js'
 
@@ -22,7 +22,9 @@ export class DurableIndexGossip {
   readonly #parts: DurableIndexGossipParts
   readonly #byPeer = new Map<NodeId, LogIndex>()
   #lastSent: LogIndex = 0
-  #dueMs = Number.NEGATIVE_INFINITY
+  #persisted: LogIndex = 0
+  /** It runs from one report until the next may be sent. */
+  #pause: Timer | undefined
 
   constructor(parts: DurableIndexGossipParts) {
     this.#parts = parts
@@ -38,18 +40,28 @@ export class DurableIndexGossip {
     this.#byPeer.set(from, Math.max(index, this.#byPeer.get(from) ?? 0))
   }
 
-  /** This node has the committed log on disk up to here. To be called regularly, also without a change. */
+  /** This node has the committed log on disk up to here. */
   onPersisted(index: LogIndex): void {
-    const { self, replica, clock } = this.#parts
-    if (index <= this.#lastSent || clock.nowMs() < this.#dueMs) return
-    this.#dueMs = clock.nowMs() + INTERVAL_MS
-    this.#lastSent = index
-    for (const peer of membersOf(replica.status.config)) if (peer !== self) this.#send(peer)
+    this.#persisted = index
+    if (this.#pause === undefined) this.#report()
+  }
+
+  stop(): void {
+    this.#pause?.cancel()
   }
 
   /** This peer may not have any report yet. */
   onConnected(peer: NodeId): void {
     if (this.#lastSent > 0) this.#send(peer)
+  }
+
+  readonly #report = (): void => {
+    const { self, replica, clock } = this.#parts
+    this.#pause = undefined
+    if (this.#persisted <= this.#lastSent) return
+    this.#lastSent = this.#persisted
+    this.#pause = clock.after(INTERVAL_MS, this.#report, true)
+    for (const peer of membersOf(replica.status.config)) if (peer !== self) this.#send(peer)
   }
 
   #send(peer: NodeId): void {

@@ -59,6 +59,7 @@ describe('an error in the data directory', () => {
     const reported: unknown[] = []
     const stop = (await DirectoryCheck.of(directory, disk, await IdentityFile.open(directory, 7))).watch(
       clock,
+      () => 0,
       (error) => reported.push(error),
     )
     const restore = failing(t, 'stat', Object.assign(new Error('EMFILE'), { code: 'EMFILE', errno: -24 }))
