@@ -15,20 +15,23 @@ const UNKNOWN_TIME = refuse(
   'no run was started, because the schedule has no such time; copy one from "lockkeeper schedules NAME"',
 )
 
-/** The permission comes first, so that a stranger costs no search, and learns nothing about the schedule. */
+/**
+ * A stranger costs no search, and learns nothing about the schedule: that request goes to the machine, which refuses it. This node must not,
+ * because its policy may be outdated, and a copy of the request may already be in the log (P5).
+ */
 export function scheduleRefusal(
   command: Command,
   principal: Principal,
   machine: ReadonlyMachine,
 ): Refused | undefined {
-  const { rules } = machine.access
+  const may = (verb: 'acquire' | 'force', name: string): boolean =>
+    machine.access.rules.authorize(principal, verb, name).isAllowed
   if (command.op === 'acquire' && command.offer?.cron && isNew(command, machine))
-    return (
-      rules.check(principal, 'acquire', command.names) ??
-      checkExpression(command.names[0]!, command.offer, machine)
-    )
+    return may('acquire', command.names[0]!)
+      ? checkExpression(command.names[0]!, command.offer, machine)
+      : undefined
   if (command.op === 'runSchedule' && command.dueMs > 0 && isNew(command, machine))
-    return rules.check(principal, 'force', [command.name]) ?? checkEarlierTime(command, machine)
+    return may('force', command.name) ? checkEarlierTime(command, machine) : undefined
   return undefined
 }
 

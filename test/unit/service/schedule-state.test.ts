@@ -124,13 +124,13 @@ describe('an expression that restricts both day fields', () => {
 })
 
 describe('the offer of a stranger', () => {
-  it('is refused before its expression is searched', (t) => {
+  it('is left to the machine, without a search of its expression', (t) => {
     const log = new LogWriter()
     log.setPolicy({})
     const search = t.mock.method(CronTimes, 'of')
     const command = offer({ session: 1, key: 1, slot: 0, seq: 1 }, 'job', { cron: '0 0 30 2 *' })
     const codeFor = (roles: string[]) => scheduleRefusal(command, { name: 'eve', roles }, log.machine)?.code
-    assert.deepEqual([codeFor([]), search.mock.callCount()], ['PERMISSION_DENIED', 0])
+    assert.deepEqual([codeFor([]), search.mock.callCount()], [undefined, 0])
     assert.equal(codeFor(['admin']), 'INVALID')
   })
 })
