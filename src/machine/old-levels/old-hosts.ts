@@ -12,13 +12,11 @@ import type { EndedRun, PendingRun } from '../records/generated.js'
 import { skip } from '../schedules/changes.js'
 import type { OldHostRules, ScheduleContext, ScheduleReading } from '../schedules/context.js'
 import { isRunning, type ScheduleEntry } from '../schedules/schedules.js'
-import { scheduleOfKey } from '../schedules/time-keys.js'
+import { keyOf, scheduleOfKey } from '../schedules/time-keys.js'
 
 const ANNOUNCED = '#due'
 /** Old hosts leave at most this many names for one schedule. */
 const NAMES_MAX = 2_000
-const EARLY_TIMES_MAX = 8
-const DAY_MS = 86_400_000
 
 export const OLD_HOSTS: OldHostRules = {
   useOf,
@@ -30,26 +28,16 @@ export const OLD_HOSTS: OldHostRules = {
   retire,
 }
 
-/** The level is about to rise, after which keys keep nobody out. So each time that an old host holds or has taken is left to it. */
+/** The level is about to rise, after which keys keep nobody out. So a pending time that an old host holds or has taken is left to it. */
 function retire(context: ScheduleContext): void {
-  for (const schedule of [...context.schedules.values()].sort((a, b) => a.id - b.id)) {
+  const concerned = [...context.schedules.values()].filter(
+    ({ pending, heldKeys }) => pending || heldKeys.length > 0,
+  )
+  for (const schedule of concerned.sort((a, b) => a.id - b.id)) {
     const { name, pending } = schedule
     if (pending !== undefined && useOf(context, name, pending)) skip(context, schedule, pending, 'oldHost')
     for (const key of schedule.heldKeys) freeKey(context, schedule, key)
-    const oldHostTimesMs = timesTakenEarly(context, schedule)
-    if (oldHostTimesMs.length > 0) context.schedules.update(schedule, { oldHostTimesMs })
   }
-}
-
-/** An old host follows its own clock, so it may have a time that is not due yet. */
-function timesTakenEarly(context: ScheduleContext, { name, lastDueMs }: ScheduleEntry): number[] {
-  const keys: string[] = []
-  let left = NAMES_MAX
-  for (const key of context.claims.queues.names.from(keyOf(name, lastDueMs + 1))) {
-    if (!key.startsWith(`${name}@`) || left-- === 0) break
-    if (scheduleOfKey(context.schedules, key)?.name === name) keys.push(key)
-  }
-  return keys.slice(-EARLY_TIMES_MAX).map((key) => timeOf(name, key))
 }
 
 /** The latest time that an old host has announced and that has come, as text. A new record makes up for it. */
@@ -167,31 +155,4 @@ function isOpen(schedule: ScheduleEntry, key: string): boolean {
 
 function isFor(name: string, run: PendingRun | undefined, key: string): boolean {
   return run !== undefined && !run.isManual && keyOf(name, run.dueMs) === key
-}
-
-/** Inverts `keyOf` by bisection, because the machine has no calendar. */
-function timeOf(name: string, key: string): number {
-  let timeMs = 0
-  for (let stepMs = 2 ** 46; stepMs >= 1; stepMs /= 2)
-    if (keyOf(name, timeMs + stepMs) <= key) timeMs += stepMs
-  return timeMs
-}
-
-/** The time is written as `toISOString` does, so the keys of a name are ordered by time. */
-function keyOf(name: string, timeMs: number): string {
-  // Years are counted from March of the year 0, so that a leap day is the last day of its year.
-  const days = Math.floor(timeMs / DAY_MS) + 719_468
-  const ofEra = days % 146_097
-  const years = div(ofEra - div(ofEra, 1_460) + div(ofEra, 36_524) - div(ofEra, 146_096), 365)
-  const ofYear = ofEra - (365 * years + div(years, 4) - div(years, 100))
-  const months = div(5 * ofYear + 2, 153)
-  const year = 400 * div(days, 146_097) + years + div(months, 10)
-  const date = [year, ((months + 2) % 12) + 1, ofYear - div(153 * months + 2, 5) + 1]
-  const time = [div(timeMs % DAY_MS, 3_600_000), div(timeMs, 60_000) % 60, div(timeMs, 1_000) % 60]
-  const padded = (part: number): string => String(part).padStart(2, '0')
-  return `${name}@${date.map(padded).join('-')}T${time.map(padded).join(':')}.${String(timeMs % 1_000).padStart(3, '0')}Z`
-}
-
-function div(a: number, b: number): number {
-  return Math.floor(a / b)
 }

@@ -460,8 +460,6 @@ export interface ScheduleRecord {
   readonly restoredAt: number | undefined
   /** Old hosts wait for these keys of the running and the pending time: see `old-levels/old-hosts.ts`. */
   readonly heldKeys: readonly string[]
-  /** Old hosts had taken these times, which were not due yet, when the level rose to 9. */
-  readonly oldHostTimesMs: readonly number[]
   /** A late time that is pending again once the repeat of an earlier one is not. */
   readonly afterRepeat: PendingRun | undefined
 }
@@ -1088,7 +1086,7 @@ function writeAccessRecord(value: AccessRecord): unknown[] {
 }
 
 function writeScheduleRecord(value: ScheduleRecord): unknown[] {
-  if (value.oldHostTimesMs.length === 0 && value.afterRepeat === undefined)
+  if (value.afterRepeat === undefined)
     return [
       15,
       value.id,
@@ -1136,7 +1134,6 @@ function writeScheduleRecord(value: ScheduleRecord): unknown[] {
     value.activeAt,
     value.restoredAt ?? null,
     value.heldKeys,
-    value.oldHostTimesMs,
     value.afterRepeat === undefined ? null : writePendingRun(value.afterRepeat),
   ]
 }
@@ -2536,13 +2533,10 @@ function readScheduleRecord(tuple: readonly unknown[]): ScheduleRecord | undefin
       activeAt,
       restoredAt: restoredAt ?? undefined,
       heldKeys,
-      oldHostTimesMs: [],
       afterRepeat: undefined,
     }
-  const oldHostTimesMs = tuple[22]
-  const afterRepeat = tuple[23] === null ? undefined : readPendingRun(tuple[23])
-  if (tuple.length !== 24 || !isNumbers(oldHostTimesMs) || (afterRepeat === undefined && tuple[23] !== null))
-    return undefined
+  const afterRepeat = tuple[22] === null ? undefined : readPendingRun(tuple[22])
+  if (tuple.length !== 23 || (afterRepeat === undefined && tuple[22] !== null)) return undefined
   return {
     kind: 'schedule',
     id,
@@ -2566,7 +2560,6 @@ function readScheduleRecord(tuple: readonly unknown[]): ScheduleRecord | undefin
     activeAt,
     restoredAt: restoredAt ?? undefined,
     heldKeys,
-    oldHostTimesMs,
     afterRepeat,
   }
 }

@@ -26,6 +26,7 @@ import {
   type RuleStep,
 } from './next-step.js'
 import { areReplaced, isRunning, PERIOD_KEY, type ScheduleEntry, timeKeyOf } from './schedules.js'
+import { isTakenByOldHost } from './time-keys.js'
 import { msSince } from './wall-clock.js'
 
 export function advanceSchedules(lifecycle: ClaimLifecycle, command: AdvanceSchedules): void {
@@ -108,7 +109,8 @@ function makeDue(lifecycle: ClaimLifecycle, schedule: ScheduleEntry, advance: Sc
       firstMissedMs < lastMissedMs ? firstMissedMs : 0,
     )
   }
-  if (schedule.oldHostTimesMs.includes(dueMs)) skip(lifecycle, schedule, run, 'oldHost')
+  const isTaken = !lifecycle.rules.oldHosts && isTakenByOldHost(lifecycle.claims, schedule.name, dueMs)
+  if (isTaken) skip(lifecycle, schedule, run, 'oldHost')
   else makePending(lifecycle, schedule, run)
 }
 

@@ -156,7 +156,6 @@ function create(
     queues: false,
     reservation: undefined,
     heldKeys: [],
-    oldHostTimesMs: [],
   }
   return schedules.create({
     kind: 'schedule',

@@ -154,10 +154,6 @@ export const SCHEDULE_FIELDS = {
 
 export const LATER_SCHEDULE_FIELDS = {
   9: {
-    oldHostTimesMs: [
-      list(NUMBER),
-      'Old hosts had taken these times, which were not due yet, when the level rose to 9.',
-    ],
     afterRepeat: [
       optional(PENDING),
       'A late time that is pending again once the repeat of an earlier one is not.',

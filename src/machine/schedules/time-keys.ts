@@ -1,8 +1,10 @@
 /** Hosts of release 0.10.0 ran each time of a cron expression as the key `NAME@TIME` of `once`. */
+import type { Claims } from '../claims/claims.js'
 import { type Refused, refuse } from '../commands/refusals.js'
 import type { ScheduleEntry, Schedules } from './schedules.js'
 
 const TIME_LENGTH = '2027-01-31T02:00:00.000Z'.length
+const DAY_MS = 86_400_000
 
 const KEY_OF_A_TIME = refuse(
   'CONFLICT',
@@ -19,4 +21,29 @@ export function scheduleOfKey(schedules: Pick<Schedules, 'get'>, key: string): S
 /** Refuses such a key if its schedule has a cron expression, so that an old host gets an error, and no second run of a time. */
 export function checkNoTimeKey(schedules: Pick<Schedules, 'get'>, key: string): Refused | undefined {
   return scheduleOfKey(schedules, key)?.times.some(({ cron }) => cron !== '') ? KEY_OF_A_TIME : undefined
+}
+
+/** An old host follows its own clock, so it may have taken a time early, before the schedule was there to refuse that key. */
+export function isTakenByOldHost({ queues }: Claims, name: string, dueMs: number): boolean {
+  const queue = queues.get(keyOf(name, dueMs))
+  return queue !== undefined && (queue.granted.count > 0 || queue.storedResult !== undefined)
+}
+
+/** The time is written as `toISOString` does, so the keys of a name are ordered by time. */
+export function keyOf(name: string, timeMs: number): string {
+  // Years are counted from March of the year 0, so that a leap day is the last day of its year.
+  const days = Math.floor(timeMs / DAY_MS) + 719_468
+  const ofEra = days % 146_097
+  const years = div(ofEra - div(ofEra, 1_460) + div(ofEra, 36_524) - div(ofEra, 146_096), 365)
+  const ofYear = ofEra - (365 * years + div(years, 4) - div(years, 100))
+  const months = div(5 * ofYear + 2, 153)
+  const year = 400 * div(days, 146_097) + years + div(months, 10)
+  const date = [year, ((months + 2) % 12) + 1, ofYear - div(153 * months + 2, 5) + 1]
+  const time = [div(timeMs % DAY_MS, 3_600_000), div(timeMs, 60_000) % 60, div(timeMs, 1_000) % 60]
+  const padded = (part: number): string => String(part).padStart(2, '0')
+  return `${name}@${date.map(padded).join('-')}T${time.map(padded).join(':')}.${String(timeMs % 1_000).padStart(3, '0')}Z`
+}
+
+function div(a: number, b: number): number {
+  return Math.floor(a / b)
 }

@@ -397,6 +397,14 @@ describe('a host of 0.10.0', () => {
     assert.equal(job.log.machine.claims.queues.get(keyAt(0)), undefined)
   })
 
+  it('keeps a time that it has taken before the first new host has come', () => {
+    const job = new Job()
+    assert.equal(job.do(take(job.log.open(), keyAt(0))).kind, 'granted')
+    job.offer(job.log.open())
+    job.due(0)
+    assert.deepEqual([job.lines, job.record.pending], [['0 skipped oldHost'], undefined])
+  })
+
   for (const isDue of [true, false])
     it(`keeps a time that it holds when the level rises ${isDue ? 'after' : 'before'} that is due`, () => {
       const job = new Job(8)

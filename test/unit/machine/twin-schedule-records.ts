@@ -51,7 +51,6 @@ export interface TwinSchedule {
   period?: { start: TwinMoment; lengthMs: number }
   pending?: TwinDue
   afterRepeat?: TwinDue
-  oldTimes?: number[]
   reserved?: { offer: TwinClaim; untilAt: number }
   /** `claim` is undefined once it has ended. */
   begun?: { claim?: TwinClaim; offer: Offer; token: number; start: TwinMoment; due?: TwinDue }
@@ -174,7 +173,7 @@ export class TwinScheduleRecords extends TwinOnce {
   /** The level is about to rise to 9. */
   retireOldHosts(): void {
     for (const schedule of this.schedules) {
-      const { name, pending, lastDueMs } = schedule
+      const { pending } = schedule
       if (pending && this.oldUse(schedule, pending)) {
         this.saw('a time was left to an old host')
         this.skip(schedule, pending, 'oldHost')
@@ -184,17 +183,6 @@ export class TwinScheduleRecords extends TwinOnce {
         if (cooldown?.isOfRun) this.end(cooldown)
       }
       schedule.heldKeys = []
-      const used = [
-        ...this.claims.flatMap(({ names }) => names),
-        ...this.nameAttributes.map((each) => each.name),
-      ]
-      const times = used
-        .filter((key) => key.startsWith(`${name}@`))
-        .map((key) => Date.parse(key.split('@')[1]!))
-      schedule.oldTimes = [...new Set(times)]
-        .filter((ms) => ms > lastDueMs)
-        .sort()
-        .slice(-8)
     }
   }
 

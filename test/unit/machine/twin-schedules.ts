@@ -72,7 +72,9 @@ export class TwinSchedules extends TwinScheduleEnds {
       if (older) this.skip(schedule, older, this.hasHost(schedule, older) ? 'superseded' : 'noHost')
     if (hasMissed)
       this.skip(schedule, dueAt(lastMissedMs, []), 'missed', firstMissedMs < lastMissedMs ? firstMissedMs : 0)
-    if (schedule.oldTimes?.includes(dueMs)) this.skip(schedule, dueAt(dueMs, times), 'oldHost')
+    const key = this.oldKey(schedule, dueAt(dueMs, times))!
+    const isTaken = this.level >= 9 && (this.holders(key).length > 0 || this.found(key, 'storedResult'))
+    if (isTaken) this.skip(schedule, dueAt(dueMs, times), 'oldHost')
     else this.makePending(schedule, dueAt(dueMs, times))
     this.reviewKey(schedule)
   }
@@ -323,9 +325,9 @@ export class TwinSchedules extends TwinScheduleEnds {
     if (schedule.begun?.claim) return 'CONFLICT'
     const hosted = this.hostedTimes(schedule)
     if (op === 'forgetSchedule') {
-      const { atLeastMs, queues, activeAt, reserved, heldKeys, oldTimes } = schedule
+      const { atLeastMs, queues, activeAt, reserved, heldKeys } = schedule
       const times = schedule.times.filter(({ key }) => hosted.includes(key))
-      const kept = { name, times, atLeastMs, queues, activeAt, reserved, heldKeys, oldTimes }
+      const kept = { name, times, atLeastMs, queues, activeAt, reserved, heldKeys }
       if (hosted.length === 0) this.removeSchedule(schedule)
       else
         this.schedules[this.schedules.indexOf(schedule)] = { ...kept, lastDueMs: 0, lines: [], reports: [] }
