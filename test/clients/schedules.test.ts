@@ -246,7 +246,7 @@ describe('a schedule', { skip: NO_TOOLS }, () => {
 
     await recorded(`${name}/strict`, 'INTERRUPTED')
     void other.schedule(`${name}/repeatable`, { ...ONE_RUN, strict: false })
-    await recorded(`${name}/repeatable`, 'SUCCEEDED')
+    await recorded(`${name}/repeatable`, 'INTERRUPTED', 'SUCCEEDED')
     assert.equal((await operator.get(`${name}/finishing`)).holderCount, 1)
     await closing.driver.call('proceed', {})
     await recorded(`${name}/finishing`, 'SUCCEEDED')
