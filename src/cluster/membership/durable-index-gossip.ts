@@ -23,8 +23,9 @@ export class DurableIndexGossip {
   readonly #byPeer = new Map<NodeId, LogIndex>()
   #lastSent: LogIndex = 0
   #persisted: LogIndex = 0
-  /** It runs from one report until the next may be sent. */
-  #pause: Timer | undefined
+  #dueMs = Number.NEGATIVE_INFINITY
+  /** It runs while a report is held back. */
+  #timer: Timer | undefined
 
   constructor(parts: DurableIndexGossipParts) {
     this.#parts = parts
@@ -42,12 +43,16 @@ export class DurableIndexGossip {
 
   /** This node has the committed log on disk up to here. */
   onPersisted(index: LogIndex): void {
+    const { clock } = this.#parts
     this.#persisted = index
-    if (this.#pause === undefined) this.#report()
+    if (index <= this.#lastSent || this.#timer !== undefined) return
+    const waitMs = this.#dueMs - clock.nowMs()
+    if (waitMs > 0) this.#timer = clock.after(waitMs, this.#report, true)
+    else this.#report()
   }
 
   stop(): void {
-    this.#pause?.cancel()
+    this.#timer?.cancel()
   }
 
   /** This peer may not have any report yet. */
@@ -57,10 +62,9 @@ export class DurableIndexGossip {
 
   readonly #report = (): void => {
     const { self, replica, clock } = this.#parts
-    this.#pause = undefined
-    if (this.#persisted <= this.#lastSent) return
+    this.#timer = undefined
+    this.#dueMs = clock.nowMs() + INTERVAL_MS
     this.#lastSent = this.#persisted
-    this.#pause = clock.after(INTERVAL_MS, this.#report, true)
     for (const peer of membersOf(replica.status.config)) if (peer !== self) this.#send(peer)
   }
 

@@ -68,7 +68,8 @@ it('responses are kept for other watchers, but not as long as the name is watche
   const node = await HandDrivenNode.leading()
   node.submit(open(101))
   node.submit(acquire(1))
-  await node.clock.turn()
+  // The timers that these writes have started must end before the count.
+  await node.clock.pass(100)
   const { attachments, clock, replica } = node
   const { revision } = replica.machine
   const watched = new WatchedName(
