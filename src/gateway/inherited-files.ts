@@ -9,9 +9,16 @@ const DESCRIPTORS = '/proc/self/fd'
 export function closeFilesIn(directory: string): void {
   if (!existsSync(DESCRIPTORS) || !existsSync(directory)) return
   const prefix = `${realpathSync(directory)}/`
-  for (const descriptor of readdirSync(DESCRIPTORS)) {
-    const link = `${DESCRIPTORS}/${descriptor}`
-    // The descriptor of the listing itself is closed by now.
-    if (existsSync(link) && readlinkSync(link).startsWith(prefix)) closeSync(Number(descriptor))
+  for (const descriptor of readdirSync(DESCRIPTORS))
+    if (pathOfDescriptor(descriptor)?.startsWith(prefix)) closeSync(Number(descriptor))
+}
+
+/** Returns undefined if the descriptor has been closed since the listing, as other threads may do at any time. */
+function pathOfDescriptor(descriptor: string): string | undefined {
+  try {
+    return readlinkSync(`${DESCRIPTORS}/${descriptor}`)
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined
+    throw error
   }
 }
