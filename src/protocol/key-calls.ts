@@ -126,6 +126,8 @@ export interface KeysQuery {
 export interface WatchKeysRequest extends KeysQuery {
   /** The watch ends with `NO_LEADER` when this node gives up waiting for a leader. */
   readonly needsLeader?: boolean
+  /** If this is above 0, the first response may show any state from this revision on, which can save a round of heartbeats. */
+  readonly fromRevision?: number
 }
 
 export interface ReadKeysRequest extends KeysQuery {
@@ -325,7 +327,7 @@ export const KEY_CALLS = {
   readKeys: keyCall<ReadKeysRequest, KeysSnapshot, false>('ReadKeys', false),
   swap: keyCall<SwapRequest, SwapResponse, false>('Swap', false),
   /**
-   * Sends the result of the query at once, as a confirmed read, and again after it may have changed: for a queue key
+   * Sends the result of the query at once, as a confirmed read unless `fromRevision` is set, and again after it may have changed: for a queue key
    * when that key changes, and for a raw key or a queue when anything about the name does, such as the end of a cooldown
    * or a suspension. No wakeup is lost, but changes are merged: a key that was removed and created again only has
    * another create revision. A response may equal the one before.

@@ -160,10 +160,12 @@ export class ConnectedCore implements KeyCore {
     turns.watches++
     try {
       await turns.begin()
-      const request = this.#terms.needsLeader ? { ...query, needsLeader: true } : query
+      let request = this.#terms.needsLeader ? { ...query, needsLeader: true } : query
       for (;;) {
         if (signal.aborted || this.#connection.accepted.socket.destroyed) throw CALLER_LEFT
         yield* this.#snapshots(request, signal)
+        // The client has seen later revisions by now.
+        request = { ...request, fromRevision: 0 }
       }
     } catch (error) {
       throw this.#terms.needsLeader && isRefusedAs(error, 'NO_LEADER') ? ETCD_ERRORS.noLeader : error

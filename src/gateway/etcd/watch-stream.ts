@@ -91,7 +91,8 @@ export class WatchStream {
     const hidesDeletes = filters.includes(EtcdFilter.NO_DELETE)
     const watched = watchedKeyOf(creation)
     let before: EtcdKeyValue | undefined
-    for await (const snapshot of this.#core.watch(watched.query, watch.stop.signal)) {
+    const query = { ...watched.query, fromRevision: startRevision }
+    for await (const snapshot of this.#core.watch(query, watch.stop.signal)) {
       const { revision } = snapshot
       const shown = watched.shown(snapshot)
       let events: EtcdEvent[] = []

@@ -1,3 +1,4 @@
+import { NOBODY } from '../../../raft/index.js'
 import { pathOf } from '../../machine/keys/queue-keys.js'
 import type { QueuedWork } from '../../platform/work-queue.js'
 import {
@@ -48,7 +49,7 @@ export class KeyReads {
     put: (response: Buffer) => Promise<void>,
   ): Promise<never> => {
     checkKept(query)
-    await this.#reads.confirm(caller)
+    if (!this.#mayWatchAtOnce(query)) await this.#reads.confirm(caller)
     const { attachments, workQueue } = this.#servedClients.context
     const paths = [
       ...query.keys.map(({ name, key }) => pathOf(name, key)),
@@ -114,6 +115,13 @@ export class KeyReads {
       needsLeader: true,
       onPolicyChanged: () => sender?.wake(),
     })
+  }
+
+  /** A node without a leader must send the client elsewhere, and an outdated policy could refuse a client wrongly. */
+  #mayWatchAtOnce({ fromRevision = 0 }: WatchKeysRequest): boolean {
+    const { machine, status } = this.#servedClients.context.replica
+    const hasReached = fromRevision > 0 && machine.revision >= fromRevision
+    return hasReached && status.leader !== NOBODY && !machine.access.policy.isEnabled
   }
 
   /** Undefined if this node would refuse: its access policy may be out of date. */

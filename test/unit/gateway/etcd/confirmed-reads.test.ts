@@ -72,3 +72,29 @@ describe('the etcd adapter of a node that is cut off, and has missed a release (
       assert.equal(await endOf(read(stale)), 'NO_LEADER')
     })
 })
+
+it('a node that is cut off begins a watch only from a revision that it has, and while it knows a leader', async () => {
+  const cluster = await HandDrivenCluster.start(3)
+  const leader = await cluster.leader()
+  const follower = cluster.nodes.find((node) => node !== leader)!
+  const served = new ServedNode(follower)
+  await cluster.until('keys are served', () => leader.machine.level >= 3)
+  await lock(coreOf(leader), message(wire.EtcdContendRequest, { name: 'door' }), new AbortController().signal)
+  await cluster.agree()
+  cluster.isolate(follower.id)
+  const firstResponse = (fromRevision: number) =>
+    endOf(
+      new Promise((resolve, reject) => {
+        const query = { keys: [{ name: 'door', key: '' }], queues: [], fromRevision }
+        served.service
+          .stream('watchKeys', query, served.clientOf('ann'), async (bytes) => resolve(bytes))
+          .catch(reject)
+      }),
+    )
+  const { revision } = follower.machine
+  const ends = Promise.all([revision, revision + 1, 0].map(firstResponse))
+  await cluster.until('the follower has lost its leader', () => follower.replica.status.leader === 0)
+  const late = firstResponse(revision)
+  await follower.clock.pass(30_000)
+  assert.deepEqual([...(await ends), await late], ['OK', 'NO_LEADER', 'NO_LEADER', 'NO_LEADER'])
+})
