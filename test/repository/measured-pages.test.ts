@@ -3,7 +3,6 @@ import { readFileSync } from 'node:fs'
 import { it } from 'node:test'
 import { fillMarks, MEASURED_PAGES } from '../../scripts/measure/bench/pages/marks.js'
 import type { PageFigures } from '../../scripts/measure/bench/pages/measurements.js'
-import { withNewSections } from '../../scripts/measure/bench/pages/new-sections.js'
 import { PAGE_TABLES } from '../../scripts/measure/bench/pages/tables.js'
 
 it('the benchmark replaces only the table after a mark', () => {
@@ -20,10 +19,7 @@ it('the benchmark replaces only the table after a mark', () => {
 
 it('each table of the benchmark has one place in the pages, and each mark has a table', () => {
   const marks: string[] = []
-  for (const path of MEASURED_PAGES) {
-    const page = withNewSections(path, readFileSync(path, 'utf8'), Object.keys(PAGE_TABLES))
-    fillMarks(page, (name) => String(marks.push(name)))
-  }
+  for (const path of MEASURED_PAGES) fillMarks(readFileSync(path, 'utf8'), (name) => String(marks.push(name)))
   assert.deepEqual(marks.sort(), Object.keys(PAGE_TABLES).sort())
 })
 

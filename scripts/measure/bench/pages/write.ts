@@ -2,7 +2,6 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { sweepChart } from '../peers/chart.js'
 import { fillMarks, MEASURED_PAGES } from './marks.js'
 import type { PageFigures } from './measurements.js'
-import { withNewSections } from './new-sections.js'
 import { PAGE_TABLES } from './tables.js'
 
 type Tables<Figures> = Readonly<Record<string, (figures: Figures) => string>>
@@ -27,7 +26,7 @@ export function changedPages<Figures>(tables: Tables<Figures>, figures: Figures)
   const pages = new Map<string, string>()
   for (const path of MEASURED_PAGES) {
     const old = readFileSync(path, 'utf8')
-    const text = fillMarks(withNewSections(path, old, Object.keys(tables)), (name) => tables[name]?.(figures))
+    const text = fillMarks(old, (name) => tables[name]?.(figures))
     if (text !== old) pages.set(path, text)
   }
   return pages
