@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, it } from 'node:test'
-import { effort, fullTest } from '../../support/full-run.js'
+import { LEFT_TO_FULL_RUN } from '../../support/full-run.js'
 import { Program } from '../../support/harness/program.js'
 import { KEY_MINUTES } from './installation.js'
 import { MonthLedger } from './ledger.js'
@@ -50,11 +50,11 @@ const PLANTED: readonly [RegExp, (ledger: MonthLedger) => unknown][] = [
   [/rows grew from 200 to 300/, ({ sizes }) => Object.assign(sizes, { rows: [100, 200, 300] })],
 ]
 
-describe('a compressed month of the shop', { skip: NO_MONTH }, () => {
+describe('a compressed month of the shop', { skip: LEFT_TO_FULL_RUN || NO_MONTH }, () => {
   let saved: string
 
   it('keeps every promise of the ledger', async (t) => {
-    const output = await month(...effort(['--minutes', '2', '--seed', '1'], []))
+    const output = await month()
     t.diagnostic(output)
     assert.match(output, /The ledger has 0 findings/)
     saved = readFileSync(join(/go to (.*)/.exec(output)![1]!, 'ledger.json'), 'utf8')
@@ -69,7 +69,7 @@ describe('a compressed month of the shop', { skip: NO_MONTH }, () => {
     }
   })
 
-  fullTest('finds the harm if a deployment gives work no time to finish', async () => {
+  it('finds the harm if a deployment gives work no time to finish', async () => {
     assert.match(await month('--minutes', '2', '--planted-bug'), /during a deployment of the shop/)
   })
 })
