@@ -3,7 +3,7 @@ import { buildJava, shell } from '../../clients/tools.js'
 
 const JAVAP = `
   for jar in lib/lockkeeper-{client,spring}-*.jar; do
-    javap -protected -cp "$jar" $(jar --list --file "$jar" | sed -n '/internal/d; s/\\.class$//p')
+    javap -protected -cp "$jar" $(jar --list --file "$jar" | sed -n '/[Ii]nternal/d; s/\\.class$//p')
   done`
 
 /** Lists each public type of the jars, each of its supertypes, and each of its members. */

@@ -17,10 +17,10 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
 import lockkeeper.ErrorCode;
 import lockkeeper.Held;
+import lockkeeper.Internals;
 import lockkeeper.Keeper;
 import lockkeeper.LockkeeperException;
 import lockkeeper.Outcome;
-import lockkeeper.internal.Holds;
 import lockkeeper.jdbc.PostgresGuard;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -55,7 +55,7 @@ class FenceTest {
 
   @AfterEach
   void close() {
-    Holds.tearDown(keeper);
+    Internals.tearDown(keeper);
     pool.close();
   }
 

@@ -14,10 +14,10 @@ import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
 import lockkeeper.ErrorCode;
 import lockkeeper.Held;
+import lockkeeper.Internals;
 import lockkeeper.Keeper;
 import lockkeeper.LockkeeperException;
 import lockkeeper.Outcome;
-import lockkeeper.internal.Holds;
 import lockkeeper.jdbc.GuardedTransaction;
 import lockkeeper.jdbc.PostgresGuard;
 import org.junit.jupiter.api.AfterEach;
@@ -43,7 +43,7 @@ class GuardTest {
 
   @AfterEach
   void close() {
-    Holds.tearDown(keeper);
+    Internals.tearDown(keeper);
     pool.close();
   }
 

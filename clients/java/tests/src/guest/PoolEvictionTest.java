@@ -20,10 +20,10 @@ import java.time.Duration;
 import java.util.Map;
 import javax.sql.DataSource;
 import lockkeeper.Held;
+import lockkeeper.Internals;
 import lockkeeper.Keeper;
 import lockkeeper.LockkeeperException;
 import lockkeeper.Outcome;
-import lockkeeper.internal.Holds;
 import lockkeeper.jdbc.PostgresGuard;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -62,7 +62,7 @@ class PoolEvictionTest {
 
   @AfterEach
   void close() throws ReflectiveOperationException {
-    Holds.tearDown(keeper);
+    Internals.tearDown(keeper);
     observer.close();
     pool.getClass().getMethod("close").invoke(pool);
   }

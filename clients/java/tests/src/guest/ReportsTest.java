@@ -11,8 +11,8 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import lockkeeper.Claim;
+import lockkeeper.Internals;
 import lockkeeper.LockkeeperException;
-import lockkeeper.internal.Holds;
 import lockkeeper.internal.Reports;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -65,7 +65,7 @@ class ReportsTest {
       assertFalse(keeper.tryLock(name).isPresent());
       assertEquals(List.of(), lines.with(kept.names().get(0)));
       kept.release();
-      Holds.tearDown(keeper);
+      Internals.tearDown(keeper);
     }
   }
 

@@ -10,7 +10,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
 import java.util.function.Function;
-import lockkeeper.internal.Holds;
 import lockkeeper.v1.AcquireRequest;
 
 /**
@@ -34,10 +33,6 @@ public final class Keeper implements AutoCloseable {
   public interface Action<E extends Exception> {
     /** Does the work. The lock is released afterwards. */
     void run(Held lock) throws E;
-  }
-
-  static {
-    Holds.set(new HoldsOfClient());
   }
 
   final Acquirer acquirer = new Acquirer(this);

@@ -16,10 +16,10 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 import javax.sql.DataSource;
 import lockkeeper.ErrorCode;
+import lockkeeper.Internals;
 import lockkeeper.Keeper;
 import lockkeeper.LockkeeperException;
 import lockkeeper.Outcome;
-import lockkeeper.internal.Holds;
 import lockkeeper.jdbc.PostgresGuard;
 import lockkeeper.spring.TransactionFence;
 import org.junit.jupiter.api.AfterEach;
@@ -49,7 +49,7 @@ class NestingTest {
 
   @AfterEach
   void close() {
-    Holds.tearDown(keeper);
+    Internals.tearDown(keeper);
   }
 
   private static LockkeeperException refusal(Runnable call) {

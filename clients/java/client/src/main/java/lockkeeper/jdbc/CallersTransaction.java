@@ -3,8 +3,8 @@ package lockkeeper.jdbc;
 import java.sql.Connection;
 import java.sql.SQLException;
 import lockkeeper.Held;
+import lockkeeper.Internals;
 import lockkeeper.LockkeeperException;
-import lockkeeper.internal.Holds;
 
 /**
  * Fences a transaction that the application has begun and will end.
@@ -38,7 +38,7 @@ record CallersTransaction(Connection connection, Held held, Limits limits) {
    * A handle may end before the commit while its claim stays, as for a transaction that keeps it.
    */
   private void assertTokenHeld() {
-    if (!Holds.isClaimed(held)) held.assertHeld();
+    if (!Internals.isClaimed(held)) held.assertHeld();
   }
 
   private void runOrForbidCommit(String failure, Runnable assertHeld, Step step) {

@@ -12,8 +12,8 @@ import java.util.List;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.regex.Pattern;
+import lockkeeper.Internals;
 import lockkeeper.Keeper;
-import lockkeeper.internal.Holds;
 
 /**
  * Gives a test a real node: an empty {@code lockkeeper dev} on free ports. That command must be on

@@ -4,8 +4,8 @@ import java.time.Duration;
 import java.util.Optional;
 import lockkeeper.Claim;
 import lockkeeper.Held;
+import lockkeeper.Internals;
 import lockkeeper.Keeper;
-import lockkeeper.internal.Holds;
 
 /**
  * Tells the cluster that a run may take longer than it has said at first. The lock delay of a claim
@@ -20,7 +20,7 @@ final class Extension {
 
   Extension(Keeper keeper, String name, Duration firstDelay) {
     this.keeper = keeper;
-    claim = Holds.unobserved(Claim.shared(name + "#extended").withSkipReports());
+    claim = Internals.unobserved(Claim.shared(name + "#extended").withSkipReports());
     delay = firstDelay;
   }
 
@@ -36,7 +36,7 @@ final class Extension {
     if (wanted.compareTo(delay) <= 0) return true;
     var longer = keeper.tryAcquire(claim.withLockDelay(wanted));
     if (longer.isEmpty()) return false;
-    Holds.beginWork(longer.get());
+    Internals.beginWork(longer.get());
     release();
     held = longer;
     delay = wanted;

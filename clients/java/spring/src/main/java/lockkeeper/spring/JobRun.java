@@ -12,8 +12,8 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
 import lockkeeper.ErrorCode;
 import lockkeeper.Held;
+import lockkeeper.Internals;
 import lockkeeper.LockkeeperException;
-import lockkeeper.internal.Holds;
 import lockkeeper.spring.internal.TransactionObserver;
 import net.javacrumbs.shedlock.core.LockConfiguration;
 import net.javacrumbs.shedlock.support.LockException;
@@ -74,7 +74,7 @@ final class JobRun {
     held.onLost(
         error -> {
           // The close of the keeper calls this too, but keeps the lock.
-          if (!Holds.isClaimed(held) && end()) cleanUpAfterLoss(error.getMessage());
+          if (!Internals.isClaimed(held) && end()) cleanUpAfterLoss(error.getMessage());
         });
   }
 
@@ -167,7 +167,7 @@ final class JobRun {
   }
 
   private synchronized boolean isInForce() {
-    return !hasEnded && Holds.isClaimed(held) && !timeUntil(atMost).isZero();
+    return !hasEnded && Internals.isClaimed(held) && !timeUntil(atMost).isZero();
   }
 
   /** Returns false if the run had ended before. */

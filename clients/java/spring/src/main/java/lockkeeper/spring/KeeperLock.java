@@ -10,8 +10,8 @@ import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.Lock;
 import lockkeeper.Claim;
 import lockkeeper.Held;
+import lockkeeper.Internals;
 import lockkeeper.Keeper;
-import lockkeeper.internal.Holds;
 import lockkeeper.spring.internal.TransactionObserver;
 
 /**
@@ -32,7 +32,7 @@ public final class KeeperLock implements Lock {
     this.keeper = keeper;
     this.name = name;
     this.locals = locals;
-    claim = Holds.sparingTransaction(Claim.exclusive(name));
+    claim = Internals.sparingTransaction(Claim.exclusive(name));
   }
 
   /**
@@ -95,7 +95,7 @@ public final class KeeperLock implements Lock {
     if (held == null) return false;
     boolean isLocked = false;
     try {
-      Holds.beginWork(held);
+      Internals.beginWork(held);
       isLocked = local.lock.tryLock() || local.lock.tryLock(endNs - System.nanoTime(), NANOSECONDS);
       if (isLocked) local.held = held;
       return isLocked;

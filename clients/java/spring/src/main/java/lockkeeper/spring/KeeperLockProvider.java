@@ -10,9 +10,9 @@ import java.util.concurrent.ConcurrentHashMap;
 import lockkeeper.Claim;
 import lockkeeper.ErrorCode;
 import lockkeeper.Held;
+import lockkeeper.Internals;
 import lockkeeper.Keeper;
 import lockkeeper.LockkeeperException;
-import lockkeeper.internal.Holds;
 import lockkeeper.spring.internal.TransactionObserver;
 import net.javacrumbs.shedlock.core.AbstractSimpleLock;
 import net.javacrumbs.shedlock.core.ExtensibleLockProvider;
@@ -102,9 +102,9 @@ public final class KeeperLockProvider implements ExtensibleLockProvider, AutoClo
               .withMinHold(minHold)
               .withLockDelay(JobRun.delayOf(job));
       var extension = new Extension(keeper, prefix + job.getName(), JobRun.delayOf(job));
-      held = keeper.tryAcquire(Holds.unobserved(claim));
+      held = keeper.tryAcquire(Internals.unobserved(claim));
       if (held.isEmpty() || !extension.admits()) return Optional.empty();
-      Holds.beginWork(held.get());
+      Internals.beginWork(held.get());
       TransactionObserver.refreshEntities(held.get());
       var lock = start(new JobRun(held.get(), extension, job, minHold, running::leave), job);
       hasBegun = true;

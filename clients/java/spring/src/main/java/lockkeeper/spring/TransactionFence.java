@@ -9,9 +9,9 @@ import java.util.List;
 import javax.sql.DataSource;
 import lockkeeper.ErrorCode;
 import lockkeeper.Held;
+import lockkeeper.Internals;
 import lockkeeper.LockkeeperException;
 import lockkeeper.Outcome;
-import lockkeeper.internal.Holds;
 import lockkeeper.jdbc.PostgresGuard;
 import lockkeeper.spring.internal.ManagedConnections;
 import lockkeeper.spring.internal.OpenTransaction;
@@ -149,7 +149,7 @@ public final class TransactionFence {
     @Override
     public void beforeCommit(boolean readOnly) {
       if (refusal != null) throw refusal;
-      if (!isOvertaken || !Holds.isClaimed(lock)) guard.assertFenced(lock, connection);
+      if (!isOvertaken || !Internals.isClaimed(lock)) guard.assertFenced(lock, connection);
     }
   }
 }

@@ -10,9 +10,9 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import lockkeeper.Claim;
 import lockkeeper.Held;
+import lockkeeper.Internals;
 import lockkeeper.Keeper;
 import lockkeeper.LockkeeperException;
-import lockkeeper.internal.Holds;
 import net.javacrumbs.shedlock.core.LockConfiguration;
 
 /**
@@ -48,7 +48,7 @@ final class Turns {
       var turn = HELD.get(key);
       if (turn != null && turn.lock.isHeld()) return new Attempt(turn.use(), time);
     }
-    var lock = keeper.tryAcquire(Holds.unobserved(Claim.exclusive(key.name()))).orElse(null);
+    var lock = keeper.tryAcquire(Internals.unobserved(Claim.exclusive(key.name()))).orElse(null);
     if (lock == null) return null;
     var turn = new Turn(key, lock);
     synchronized (HELD) {
