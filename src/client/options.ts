@@ -26,7 +26,7 @@ export interface ConnectOptions {
    */
   readonly token?: BearerToken
   /**
-   * `auto`: the native protocol, or gRPC where an HTTP/2 proxy or an older node answers. `grpc`: always gRPC. By default the
+   * `auto`: the native protocol, or gRPC where an HTTP/2 proxy answers. `grpc`: always gRPC. By default the
    * environment variable LOCKKEEPER_PROTOCOL, or `auto`.
    */
   readonly protocol?: 'auto' | 'grpc'

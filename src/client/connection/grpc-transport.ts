@@ -39,7 +39,7 @@ const CHANNEL_OPTIONS = {
 
 const asItIs = (bytes: Uint8Array): Buffer => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
 
-/** gRPC, for HTTP/2 proxies and older nodes. This file is loaded on demand, and no other file of the client imports gRPC. */
+/** gRPC, for HTTP/2 proxies. This file is loaded on demand, and no other file of the client imports gRPC. */
 export class GrpcTransport implements CallTransport {
   readonly isDirect = false
   readonly #destination: Destination

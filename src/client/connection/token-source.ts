@@ -6,8 +6,6 @@ import type { Problem } from '../ports.js'
 /** As RFC 6750 defines it. gRPC would show an invalid one in its error. */
 const VALID = /^[\w.~+/-]+=*$/
 const TOKEN_BYTES_MAX = 8 * 1024
-/** A node of release 0.1 has that limit for all headers together. */
-const HEADERS_REFUSED = /^the headers of \d+ bytes/
 
 /**
  * Has the token for each call. If a node refuses it, and there is a function that may give another one, the call fails
@@ -43,7 +41,6 @@ export class TokenSource {
 
   /** What the caller is to get for the problem with which a node has ended its call. */
   problemFor(problem: Problem, isSecondAttempt: boolean): Problem {
-    if (HEADERS_REFUSED.test(problem.message)) return tooLarge(problem.message)
     if (problem.code !== 'UNAUTHENTICATED' || isSecondAttempt || typeof this.#token === 'string')
       return problem
     this.#isRefused = true
@@ -58,8 +55,7 @@ export class TokenSource {
       throw noToken(messageOf(error))
     }
     if (!VALID.test(token)) throw noToken('the token is empty, or has invalid characters')
-    if (token.length > TOKEN_BYTES_MAX)
-      throw tooLarge(`it has ${token.length} bytes, and the limit is ${TOKEN_BYTES_MAX} bytes`)
+    if (token.length > TOKEN_BYTES_MAX) throw tooLarge(token.length)
     return `Bearer ${token}`
   }
 }
@@ -68,9 +64,9 @@ function noToken(reason: string): Problem {
   return new UnreachableError(`there is no token (${reason})`)
 }
 
-function tooLarge(size: string): Problem {
+function tooLarge(bytes: number): Problem {
   return new RefusedError(
     'LIMIT',
-    `the token is too large: ${size}; let its issuer leave out claims, such as groups`,
+    `the token is too large: it has ${bytes} bytes, and the limit is ${TOKEN_BYTES_MAX} bytes; let its issuer leave out claims, such as groups`,
   )
 }
