@@ -3,7 +3,7 @@ export class InvariantError extends Error {
   override readonly name = 'InvariantError'
 }
 
-/** Throws an `InvariantError` with `figures` unless `condition` holds. Stays on in production. */
+/** Throws an `InvariantError` unless `condition` holds. Assertions stay on in production. */
 export function assert(condition: boolean, invariant: string, figures: object = {}): asserts condition {
   if (!condition) throw new InvariantError(`broken invariant: ${invariant} ${JSON.stringify(figures)}`)
 }

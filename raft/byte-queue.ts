@@ -1,10 +1,10 @@
 const PAGE_BYTES = 64 * 1024
-/** Enough for what a usual checkpoint drops. */
+/** The limit on spare pages, which is enough for the pages that a typical compaction frees. */
 const SPARE_PAGES_MAX = 64
 
 /**
- * Bytes that are appended at one end and dropped at the other. A position counts all bytes that were ever appended. Pages are used
- * again, because the garbage collector would free them only in a full collection, and those are rare.
+ * A queue of bytes, stored in pages. A position counts all bytes that were ever appended. Dropped pages are
+ * reused, because only a rare full garbage collection would free them.
  */
 export class ByteQueue {
   readonly #pages: Uint8Array[] = []
@@ -23,7 +23,7 @@ export class ByteQueue {
     }
   }
 
-  /** A copy of the bytes from position `from` up to, but without, position `to`. */
+  /** Copies the bytes from position `from` (inclusive) to `to` (exclusive). */
   read(from: number, to: number): Uint8Array {
     const bytes = new Uint8Array(to - from)
     for (let position = from; position < to;) {

@@ -5,15 +5,15 @@ import type { NodeState } from './node-state.js'
 import type { Campaign, RoleState, Transition } from './role.js'
 import { NOBODY, type NodeId } from './types.js'
 
-/** After a split vote, candidates retry within this share of an election timeout, since there is no leader meanwhile. */
+/** After a split vote, candidates retry within this fraction of an election timeout. */
 const RETRY_SHARE = 1 / 4
 
 /**
- * Requests votes (§3.4), first as a pre-vote (§9.6): that asks whether a majority *would* vote for this node, without
- * entering the next term, so that a node that can't win doesn't disturb the others.
+ * Requests votes (§3.4), first in a pre-vote (§9.6). A pre-vote asks whether a majority *would* vote for this
+ * node, without entering the next term, so that a node that can't win doesn't disturb the cluster.
  *
- * When an election times out, the pre-vote for the next one begins. Until that succeeds, late votes still count, so the
- * timeout need not allow for the disks of the voters.
+ * When an election times out, the next pre-vote begins. Late votes still count until that pre-vote succeeds,
+ * so the timeout need not allow for slow disks.
  */
 export class CandidateRole implements RoleState {
   readonly kind = 'candidate'
@@ -40,8 +40,8 @@ export class CandidateRole implements RoleState {
   }
 
   /**
-   * Requests the votes of all who have not responded. A pre-vote starts over each time, because its grants grow old: a
-   * peer may find or lose its leader at any moment.
+   * Requests the vote of each voter that has not responded. A pre-vote starts over each time, because its
+   * grants go stale: a peer may find or lose its leader at any moment.
    */
   requestVotes(): Transition {
     const { config, configuration } = this.#node
@@ -59,7 +59,10 @@ export class CandidateRole implements RoleState {
     return this.countVotes()
   }
 
-  /** A node that has not asked for votes in this role ignores them: it may have led in this term already. */
+  /**
+   * A candidate that has only asked for pre-votes ignores votes, because it may already have led in this
+   * term.
+   */
   voteReceived(voter: NodeId, granted: boolean): Transition {
     if (this.#campaign === 'pre_vote') return 'stay'
     if (granted) this.#granted.add(voter)
@@ -68,8 +71,8 @@ export class CandidateRole implements RoleState {
   }
 
   /**
-   * Nothing counts before the own vote is on disk. A restarted node could give it to another candidate (§3.8), or win
-   * the same term again.
+   * No vote counts until this node's own vote is on disk. Otherwise, after a restart, it could vote for
+   * another candidate (§3.8), or win the same term again.
    */
   countVotes(): Transition {
     if (!this.#node.hardStatePersisted) return 'stay'
@@ -104,7 +107,10 @@ export class CandidateRole implements RoleState {
     return quorumValue(configuration, (id) => (id === config.id || peers.has(id) ? 1 : 0)) === 1
   }
 
-  /** A refusal means that there is a rival. The vote may be split, which should not cost a whole election timeout. */
+  /**
+   * Shortens the timeout. A refusal means that there is a rival, and a split vote should not cost a whole
+   * election timeout.
+   */
   #voteRefused(voter: NodeId): void {
     if (this.#refused.size === 0) {
       const { electionTicks } = this.#node.config
@@ -115,8 +121,8 @@ export class CandidateRole implements RoleState {
   }
 
   /**
-   * The voters write their votes while this node writes its own. But the log that the request describes must be on
-   * disk: see "Messages that wait for the disk" in README.md.
+   * Sends the request without waiting for this node's own vote to reach the disk. Only the log that the
+   * request describes must be on disk. See "Messages that wait for the disk" in README.md.
    */
   #requestVote(peer: NodeId): void {
     const { term, log, output } = this.#node

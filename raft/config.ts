@@ -2,23 +2,34 @@ import { assert } from './assert.js'
 import { isNodeId } from './membership.js'
 import type { NodeId } from './types.js'
 
-/** With ticks of 10 ms, the defaults mean a heartbeat every 100 ms and election timeouts of 600 to 1,200 ms. */
+/**
+ * With ticks of 10 ms, the defaults mean a heartbeat every 100 ms and election timeouts of 600 to 1,200 ms.
+ */
 export interface RaftConfig {
   readonly id: NodeId
   readonly heartbeatTicks: number
-  /** Requests for votes and signs of life are repeated this often, or with each heartbeat interval if that is shorter. */
+  /**
+   * The interval at which vote requests and signs of life are repeated. `heartbeatTicks` applies if it is
+   * shorter.
+   */
   readonly repeatTicks: number
-  /** The minimum election timeout. A random part of the same length is added to it. */
+  /** The minimum election timeout. Each timeout is chosen at random, up to twice this value. */
   readonly electionTicks: number
-  /** After the connection to the leader broke, a pre-vote begins within this time, chosen at random. */
+  /**
+   * A follower that loses the connection to its leader begins a pre-vote after a random delay of at most this
+   * many ticks.
+   */
   readonly disconnectTicks: number
-  /** Bytes of entries sent to a follower and not acknowledged. */
+  /** The limit on unacknowledged bytes of entries for each follower. */
   readonly inflightBytesMax: number
-  /** Bytes of entries in one append. A larger entry is sent alone. */
+  /** The limit on the bytes of entries in one append. A larger entry is sent alone. */
   readonly appendBytesMax: number
-  /** Reads that wait for confirmation. Further reads are refused. */
+  /** The limit on reads that wait for confirmation. Further reads are refused. */
   readonly pendingReadsMax: number
-  /** While no entry has the members, a leader's no-op repeats them. Then a first member, too, may start with `NO_MEMBERS`. */
+  /**
+   * If true, a leader's no-op lists the members unless an earlier entry does. A founding member may then
+   * start with `NO_MEMBERS` too.
+   */
   readonly logsFirstMembers?: boolean
 }
 
@@ -36,7 +47,6 @@ export function repeatInterval({ repeatTicks, heartbeatTicks }: RaftConfig): num
   return Math.min(repeatTicks, heartbeatTicks)
 }
 
-/** Throws an `InvariantError` that names the violated rule. */
 export function checkConfig(config: RaftConfig): void {
   const { id, heartbeatTicks, electionTicks, disconnectTicks, inflightBytesMax, appendBytesMax } = config
   assert(isNodeId(id), 'a node id is a positive integer', { id })

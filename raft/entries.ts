@@ -1,29 +1,37 @@
 import { ByteQueue } from './byte-queue.js'
 import type { Configuration, Entry, LogIndex, Term } from './types.js'
 
-/** Index, term, checksum and key: an empty entry is not free either. */
+/** What an entry costs besides its payload: index, term, checksum and key. */
 const ENTRY_OVERHEAD_BYTES = 64
-/** Entries are packed once there are this many, or this many bytes of them. The newest ones are those that are read. */
+/** Committed entries are packed once this many entries or bytes have accumulated. */
 const PACKED_AT_ONCE = { entries: 32, bytes: 256 * 1024 } as const
-/** Older entries are packed even if they are not committed. Followers have at most this many in flight. */
+/**
+ * Beyond this many unpacked entries, the oldest are packed even if uncommitted. This equals the limit on
+ * entries in flight to a follower.
+ */
 const UNPACKED_MAX = 4_096
-/** Iteration makes this many objects at a time. */
+/** An iteration unpacks this many entries at a time. */
 const UNPACKED_AT_ONCE = 32
 
-/** What an entry takes on disk or in a message, approximately. A packed entry takes less than that in memory. */
+/** The approximate size of an entry on disk or in a message. */
 export function entryBytes({ payload }: Entry): number {
   return payload.length + ENTRY_OVERHEAD_BYTES
 }
 
 /**
- * The entries of a log. As an object, a small entry takes some 400 bytes of the heap, and its payload may keep a much larger buffer
- * alive. So all but the newest entries are packed: each then takes its payload outside of the heap and one number in it, and is an
- * object again only when it is read. Callers pass only indexes that are here. `length`, `at` and `findLast` are those of an array.
+ * The entries of a log. As an object, a small entry takes about 400 bytes of heap, and its payload may keep a
+ * much larger buffer alive. So all but the newest entries are packed: their payloads are stored outside the
+ * heap, and objects are created only when they are read.
+ *
+ * Callers must pass only indexes that are in the log. `length`, `at` and `findLast` work as on an array.
  */
 export class Entries implements Iterable<Entry> {
   /** The index before the first entry. */
   #start: LogIndex
-  /** For the start and each entry: the position in `#payloads` at which its payload ends, or will end once it is packed. */
+  /**
+   * The position in `#payloads` at which each entry's payload ends, or will end once it is packed. Element 0
+   * belongs to `#start`.
+   */
   readonly #ends: number[] = [0]
   readonly #payloads = new ByteQueue()
   /** The first packed entry of each term, newest first. */
@@ -37,7 +45,7 @@ export class Entries implements Iterable<Entry> {
     this.#lastPacked = start
   }
 
-  /** `entries` are contiguous, from the entry after `start` on. */
+  /** `entries` must be contiguous and begin at `start + 1`. */
   static from(start: LogIndex, entries: Iterable<Entry>): Entries {
     const all = new Entries(start)
     for (const entry of entries) all.append(entry)
@@ -82,14 +90,14 @@ export class Entries implements Iterable<Entry> {
     return this.#terms.find((first) => first.index <= index)!.term
   }
 
-  /** The entries from `from` to `to`, both included. */
+  /** Both bounds are inclusive. */
   slice(from: LogIndex, to: LogIndex): Entry[] {
     const packed = this.#lastPacked
     const unpacked = this.#unpacked.slice(Math.max(0, from - packed - 1), Math.max(0, to - packed))
     return from > packed ? unpacked : this.#unpack(from, Math.min(to, packed)).concat(unpacked)
   }
 
-  /** The sum of `entryBytes` of the entries after `after` up to `upTo`. */
+  /** The sum of `entryBytes` over the entries in (`after`, `upTo`]. */
   bytesBetween(after: LogIndex, upTo: LogIndex): number {
     return this.#endOf(upTo) - this.#endOf(after) + (upTo - after) * ENTRY_OVERHEAD_BYTES
   }
@@ -108,7 +116,7 @@ export class Entries implements Iterable<Entry> {
       this.#pack(index)
   }
 
-  /** Drops the entries from `from` on, which are not committed. */
+  /** Drops the entries from `from` on. They must not be committed. */
   truncate(from: LogIndex): void {
     if (from <= this.#lastPacked) {
       this.#payloads.dropFrom(this.#endOf(from - 1))
@@ -120,7 +128,7 @@ export class Entries implements Iterable<Entry> {
     this.#ends.length = from - this.#start
   }
 
-  /** Drops the entries up to `index`, which are committed. */
+  /** Drops the entries up to `index`. They must be committed. */
   compact(index: LogIndex): void {
     if (index > this.#lastPacked) this.#pack(index)
     this.#payloads.dropBefore(this.#endOf(index))

@@ -18,16 +18,16 @@ export class FollowerRole implements RoleState {
   readonly #reads: ForwardedReads
   #leader: NodeId = NOBODY
   /**
-   * The election timer: reset by messages of the leader, by a vote that this node grants, and when the leader
-   * disconnects.
+   * The election timer. It restarts when the leader sends a message or disconnects, and when this node grants
+   * a vote.
    */
   #elapsedTicks = 0
   #timeoutTicks: number
-  /** Up to here, this log is that of the current term's leader. */
+  /** This log is known to match the current leader's log up to this index. */
   #match: LogIndex = 0
   /**
-   * The responses of this step: one for all appends that were accepted, and one for the last that was refused. They are
-   * lost with this role, and so never outlive its term.
+   * The responses of this step: one for all accepted appends, and one for the last refused append. They are
+   * dropped when this role ends, so they never outlive their term.
    */
   #accepted: AppendEntriesResponse | undefined
   #refused: AppendEntriesResponse | undefined
@@ -48,17 +48,22 @@ export class FollowerRole implements RoleState {
     return this.#leader !== NOBODY && this.#elapsedTicks < this.#node.config.electionTicks
   }
 
-  /** A slow disk has held this node's vote back until just now. It may have decided the election, and the winner needs time to say so. */
+  /**
+   * True shortly after a slow disk has delayed this node's vote. The vote may have decided the election, and
+   * the winner needs time to announce itself.
+   */
   get awaitsWinner(): boolean {
     return this.#node.now < this.#awaitsWinnerUntil
   }
 
-  /** Never beyond the last entry: a leader does not take back what it sent in its term. */
   get match(): LogIndex {
     return this.#match
   }
 
-  /** The tick of the timeout comes alone: if the driver stalls before it, a heartbeat that waits is read first. */
+  /**
+   * Stops one tick short of the timeout. After a stall, the driver then reads any waiting heartbeat before
+   * the timeout can fire.
+   */
   get quietTicks(): number {
     const untilTimeout = this.#timeoutTicks - this.#elapsedTicks
     return Math.max(1, Math.min(untilTimeout - 1, 2 * this.#node.config.heartbeatTicks))
@@ -67,7 +72,8 @@ export class FollowerRole implements RoleState {
   tick(): Transition {
     const { now, config, log, hardStatePersisted, logPersisted } = this.#node
     this.#reads.expire(now - config.electionTicks)
-    // A candidate's time to win begins when this node's vote can be sent.
+    // The election timer pauses while this node's vote is being written, so that the candidate gets its full
+    // time to win.
     if (hardStatePersisted || this.#leader !== NOBODY) this.#elapsedTicks++
     else if (log.writes.latency(now) >= repeatInterval(config))
       this.#awaitsWinnerUntil = now + repeatInterval(config)
@@ -77,15 +83,16 @@ export class FollowerRole implements RoleState {
     return this.#node.canCampaign ? 'pre_vote' : 'follow'
   }
 
-  /** TimeoutNow (§3.10): the leader transfers its leadership to this node. */
+  /** Handles TimeoutNow (§3.10), with which the leader transfers its leadership to this node. */
   timeoutNow(leader: NodeId): Transition {
     this.#heardFrom(leader)
     return this.#node.canCampaign && !this.#node.isDiskStalled() ? 'transfer' : 'stay'
   }
 
   /**
-   * A peer's checkpoint replaced the log. All of it is committed, so it matches the log of any leader that can still commit. One that lacks
-   * some of it is of a term before that commit: a majority has moved on, and refuses it.
+   * Called after a peer's checkpoint has replaced the log. The checkpoint is committed, so it matches the log
+   * of every leader that can still commit. A leader that lacks part of it is outdated, and a majority refuses
+   * that leader.
    */
   onRestored(): void {
     this.#match = this.#node.log.lastIndex
@@ -93,12 +100,13 @@ export class FollowerRole implements RoleState {
     if (this.#leader !== NOBODY) this.#accept(0)
   }
 
-  /** AppendEntries (§3.5). */
+  /** Handles AppendEntries (§3.5). */
   appendEntries(leader: NodeId, request: AppendEntries): void {
     this.#heardFrom(leader)
     const { log } = this.#node
     const { prevIndex, prevTerm, entries, round } = request
-    // The leader has all entries that are committed here (§3.6.3), so only the entries after them are compared.
+    // The leader has all entries that are committed here (§3.6.3), so only the entries after them are
+    // compared.
     if (prevIndex > log.commitIndex && log.termAt(prevIndex) !== prevTerm) {
       this.#refuse(request)
       return
@@ -123,12 +131,15 @@ export class FollowerRole implements RoleState {
     this.#reads.resolve(id, index === 0 ? undefined : index)
   }
 
-  /** This node granted its vote: the candidate gets time to win (§3.4). */
+  /** Restarts the election timer, so that the candidate has time to win (§3.4). */
   voteGranted(): void {
     this.#elapsedTicks = 0
   }
 
-  /** The leader's process has probably died. A pre-vote disturbs nobody if it has not. */
+  /**
+   * Campaigns early if the peer is the leader, whose process has probably died. If the leader is alive, the
+   * pre-vote does no harm.
+   */
   onDisconnected(peer: NodeId): void {
     if (peer !== this.#leader) return
     this.#leader = NOBODY
@@ -153,15 +164,19 @@ export class FollowerRole implements RoleState {
     this.#reads.refuseAll()
   }
 
-  /** The delay is random, because the other followers lose their leader and finish their writes at the same moment. */
+  /**
+   * The delay is random, because all followers may lose their leader or finish their writes at the same
+   * moment.
+   */
   #campaignSoon(): Transition {
     this.#timeoutTicks = this.#elapsedTicks + 1 + this.#node.randomBelow(this.#node.config.disconnectTicks)
     return 'stay'
   }
 
   /**
-   * While its responses wait for a slow disk, this node shows once per repeat interval that it still follows. That also confirms
-   * reads: the term on its disk is no later than the one in memory, so it has not voted for a later leader.
+   * Sends a sign of life once per repeat interval while responses wait for a slow disk. The leader can safely
+   * confirm reads with it: the term on disk is never later than the term in memory, so this node has not
+   * voted for a later leader.
    */
   #showLife(round: number): void {
     const { now, config, log, output, term } = this.#node
@@ -182,8 +197,8 @@ export class FollowerRole implements RoleState {
 
   #refuse({ prevIndex, prevTerm, round }: AppendEntries): void {
     const { log } = this.#node
-    // The leader has all entries that are committed here. A hint before them would be useless, and perhaps before the
-    // start.
+    // The hint is never below the commit index: the leader has all committed entries, and this log may have
+    // compacted them.
     const index = Math.max(log.commitIndex, log.lastWithTermAtMost(prevIndex, prevTerm))
     this.#refused = this.#response(false, prevIndex, { index, term: log.termAt(index)! }, round)
   }

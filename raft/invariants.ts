@@ -10,7 +10,7 @@ import {
   type Term,
 } from './types.js'
 
-/** The state of a node for checks. All values are of one moment, except that `entryAt` reads the current log. */
+/** The state of a node at one moment, for the invariant checks. Only `entryAt` reads the live log. */
 export interface NodeView {
   readonly id: NodeId
   readonly role: Role
@@ -18,7 +18,7 @@ export interface NodeView {
   readonly vote: NodeId
   readonly leader: NodeId
   readonly start: LogStart
-  /** In force, committed or not. */
+  /** The configuration in force, whether committed or not. */
   readonly config: Configuration
   readonly configIndex: LogIndex
   readonly commitIndex: LogIndex
@@ -28,7 +28,7 @@ export interface NodeView {
   readonly entryAt: (index: LogIndex) => Entry | undefined
 }
 
-/** Holds in every state of a node. Cheap, and checked in production after every step. */
+/** Checks what must hold in every state of a node. Runs after every step, also in production. */
 export function checkState(node: NodeView): void {
   assert(node.start.index <= node.commitIndex, 'only committed entries are compacted', node)
   assert(node.commitIndex <= node.lastIndex, 'every committed entry is in the log', node)
@@ -40,7 +40,10 @@ export function checkState(node: NodeView): void {
   assert(node.lastTerm === node.term, 'a leader has an entry of its own term', node)
 }
 
-/** Holds between any two states of a node, `after` being the later one. Also cheap, and checked in production. */
+/**
+ * Checks what must hold between an earlier and a later state of a node. Runs after every step, also in
+ * production.
+ */
 export function checkTransition(before: NodeView, after: NodeView): void {
   const figures = { before, after }
   assert(after.term >= before.term, 'terms never decrease', figures)
@@ -56,7 +59,7 @@ export function checkTransition(before: NodeView, after: NodeView): void {
   assert(oneChange, 'a change of members begins after the previous one is committed', figures)
 }
 
-/** Checks the whole log, entry by entry: for tests and the simulation. */
+/** Checks every entry of the log. Only tests and the simulation call this. */
 export function checkLog(node: NodeView): void {
   let { term } = node.start
   for (let index = node.start.index + 1; index <= node.lastIndex; index++) {

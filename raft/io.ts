@@ -11,51 +11,58 @@ import type {
   Term,
 } from './types.js'
 
-/** An event for a node. A step takes a batch of these, in order. */
+/** An event that a node handles in a step. */
 export type Input =
   /**
-   * One tick of the local clock has passed. The driver does not make up for ticks that it `missed`, because messages may
-   * wait in its sockets. Those count only towards the next heartbeat: the followers' clocks have continued.
+   * One tick of the local clock has passed. A driver that has stalled does not replay the `missed` ticks,
+   * because messages may be waiting in its sockets. Missed ticks count only towards the next heartbeat, since
+   * the followers' clocks have kept running.
    */
   | { readonly kind: 'tick'; readonly missed?: number }
   | { readonly kind: 'message'; readonly from: NodeId; readonly message: Message }
   | LeaderRequest
-  /** Requests a read index (§6.4). The `reads` of this step or a later one answer it exactly once, with the same id. */
+  /**
+   * Requests a read index (§6.4). It is answered exactly once, under the same id, in the `reads` of this or a
+   * later step.
+   */
   | { readonly kind: 'read_index'; readonly id: number }
   /** The write with this id, and every write before it, is on disk. */
   | { readonly kind: 'written'; readonly write: number }
-  /** The connection to this peer broke. A hint: it may start a pre-vote early, and safety never depends on it. */
+  /** The connection to this peer broke. This hint may start a pre-vote early; safety never depends on it. */
   | { readonly kind: 'disconnected'; readonly peer: NodeId }
   /**
-   * Drops the entries up to `index`, which a durable checkpoint covers. Only entries that were reported as committed.
+   * Drops the entries up to `index`. They must have been reported as committed, and a durable checkpoint must
+   * cover them.
    */
   | { readonly kind: 'compact'; readonly index: LogIndex }
   /**
-   * A peer's checkpoint has replaced this node's log and its own checkpoint on disk. Allowed only if
-   * `canRestore(start)`, with no step and no write between that question and this input, which comes first in its step.
+   * A peer's checkpoint has replaced this node's log and checkpoint on disk. `canRestore(start)` must have
+   * returned true, with no step or write since. This input must come first in its step.
    */
   | { readonly kind: 'restored'; readonly start: LogStart }
   /** The transfer of a snapshot to this peer has ended, whether or not the snapshot arrived. */
   | { readonly kind: 'snapshot_ended'; readonly peer: NodeId }
 
-/** A request that only a leader can carry out. If this node does not, `ignored` in the output says why. */
+/** A request that only a leader can carry out. If it has no effect, `Output.ignored` says why. */
 export type LeaderRequest =
   /** Appends one entry. */
   | { readonly kind: 'propose'; readonly payload: Uint8Array }
   /**
-   * Changes the members. A change of voters takes two entries (§4.3), both with this payload; a change of learners
-   * alone takes one. It is complete when `status` shows the target as committed.
+   * Changes the members. A change of voters takes two entries (§4.3), both with this payload; a change of
+   * learners alone takes one entry. The change is complete when `status` shows the target as committed.
    */
   | { readonly kind: 'reconfigure'; readonly target: MemberSet; readonly payload: Uint8Array }
   /**
-   * Transfers leadership to this voter (§3.10). It ends when this node no longer leads, or reports the request as
-   * ignored.
+   * Transfers leadership to this voter (§3.10). The transfer ends when this node stops leading, or reports
+   * the request as ignored.
    */
   | { readonly kind: 'transfer'; readonly to: NodeId }
 
 /** A request without effect. It may succeed later, or on another node. */
 export interface IgnoredRequest {
-  /** The same object that was passed to the step; for a transfer, possibly to an earlier step. */
+  /**
+   * The very object that was passed to `step`. A failed transfer may have been requested in an earlier step.
+   */
   readonly request: LeaderRequest
   readonly reason: IgnoredReason
 }
@@ -64,61 +71,71 @@ export type IgnoredReason =
   | 'not_leader'
   /** The no-op of this leader is not committed yet. */
   | 'not_serving'
-  /** A transfer is in progress: the leader accepts no proposals, no changes of members and no other transfer. */
+  /**
+   * A transfer is in progress: the leader accepts no proposals, no changes of members and no other transfer.
+   */
   | 'transferring'
-  /** The leader has just given up a transfer. Proposals that waited for it go first; try again in the next tick. */
+  /**
+   * The leader has just given up a transfer, and the proposals that waited for it go first. Retry after the
+   * next tick.
+   */
   | 'too_soon'
   /** The previous change of members is not complete. */
   | 'change_in_progress'
   /** The target is not a valid set of members, or the transferee is not another voter. */
   | 'invalid'
   /**
-   * The transfer began and was given up, because the connection broke or the transferee took too long. This node still
+   * The transfer was given up, because the connection broke or the transferee took too long. This node still
    * leads.
    */
   | 'transfer_failed'
 
 /**
- * A peer sent a message that no correct peer sends. The message had no effect, except with `term_leap`. The driver
- * should close the connection on which it came.
+ * A peer sent a message that no correct peer sends. The driver should close the connection on which it came.
+ * The message had no effect, unless the reason is `term_leap`.
  */
 export interface Violation {
   readonly from: NodeId
   readonly reason: ViolationReason
-  /** For logs: what the peer sent, with its figures. */
+  /** A description of what the peer sent, for logging. */
   readonly message: string
 }
 
 export type ViolationReason =
-  /** The message is invalid in itself. */
   | 'malformed'
   /** Another node leads, or led, in this term. */
   | 'second_leader'
-  /** The entries contradict what is committed here, or what this leader sent before. */
+  /** The entries contradict this node's committed entries, or what the same leader sent before. */
   | 'conflict'
-  /** The response belongs to no request of this leader. */
+  /** The response matches no request of this leader. */
   | 'unsolicited'
-  /** The term is far beyond what elections can have reached. This node went only part of the way there. */
+  /**
+   * The term is far beyond what elections can have reached. This node has raised its own term only part of
+   * the way.
+   */
   | 'term_leap'
 
 /**
- * The effects of a step. `send` depends on no write: send it first, or while `write` is in progress. `sendAfterWrite`
- * must wait until the newest write so far (this one, if there is one) is on disk.
+ * The effects of a step. The messages in `send` may go out at once. Those in `sendAfterWrite` must wait until
+ * all writes so far, including `write`, are on disk.
  */
 export interface Output {
   readonly write: Write | undefined
   readonly send: readonly OutgoingMessage[]
   readonly sendAfterWrite: readonly OutgoingMessage[]
-  /** Newly committed entries: contiguous, each reported exactly once. See `RaftNode.step` for a driver that reads them itself. */
+  /**
+   * The newly committed entries, contiguous and each reported exactly once. Empty if `step` was called with
+   * `listsCommitted: false`.
+   */
   readonly committed: readonly Entry[]
   readonly reads: readonly ReadResult[]
   /**
-   * These followers need entries that this log has compacted: send them a checkpoint, then report `snapshot_ended`.
-   * Until then a follower is not named again.
+   * The followers that need compacted entries. The driver must send each a checkpoint, and then report
+   * `snapshot_ended`. Until then, that follower is not listed again.
    */
   readonly snapshots: readonly NodeId[]
   readonly ignored: readonly IgnoredRequest[]
-  /** At most one for each peer. */
+  /** At most one violation is reported for each peer. */
   readonly violations: readonly Violation[]
   readonly status: Status
 }
@@ -138,41 +155,40 @@ export interface Write {
 }
 
 /**
- * The answer to a `read_index` input. Read once the state machine has applied the entry at `index`. If that is
- * undefined, no leader could confirm the read: request it again.
+ * The answer to a `read_index` input. The read may proceed once the state machine has applied the entry at
+ * `index`. If `index` is undefined, no leader could confirm the read, and the driver should request it again.
  */
 export interface ReadResult {
   readonly id: number
   readonly index: LogIndex | undefined
 }
 
-/** As of the end of the step. */
+/** The state of a node at the end of a step. */
 export interface Status {
   readonly id: NodeId
   readonly role: Role
   readonly term: Term
-  /** `NOBODY` if unknown. */
+  /** The current leader, or `NOBODY` if unknown. */
   readonly leader: NodeId
   readonly lastIndex: LogIndex
   readonly commitIndex: LogIndex
   /**
-   * This node leads and its no-op is committed (§6.4). Only then may it serve reads, stamp time and expire sessions.
+   * True if this node leads and its no-op is committed (§6.4). Only then may it serve reads, timestamp
+   * entries and expire sessions.
    */
   readonly serving: boolean
-  /** In force, committed or not. */
+  /** The configuration in force, whether committed or not. */
   readonly config: Configuration
-  /** Of the newest entry that changed the members, or of the start of the log if that entry was compacted. */
+  /** The index of the entry that contains `config`, or the start of the log if that entry was compacted. */
   readonly configIndex: LogIndex
   readonly configCommitted: boolean
-  /** This node leads and transfers its leadership: it ignores requests meanwhile. */
+  /** True while this node transfers its leadership. It ignores requests meanwhile. */
   readonly transferring: boolean
 }
 
-/** A follower as the leader sees it. */
 export interface FollowerProgress {
   readonly id: NodeId
-  /** The follower has the leader's log up to here on its disk. */
+  /** The follower's disk has the leader's log up to this index. */
   readonly match: LogIndex
-  /** A snapshot is being sent. */
   readonly inSnapshot: boolean
 }

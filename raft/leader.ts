@@ -9,9 +9,14 @@ import type { RoleState, Transition } from './role.js'
 import type { Configuration, LogIndex, NodeId } from './types.js'
 
 const NO_OP = new Uint8Array(0)
-/** A leader with a stalled disk hands over if the others commit this many times as fast. */
+/**
+ * A leader with a stalled disk hands over once the stall has lasted this many times as long as any commit
+ * during it.
+ */
 const OUTPACED_FACTOR = 4
-/** A transferee may take this many times as long as a majority to write the whole log. */
+/**
+ * With slow disks, a transfer may take this many times as long as a majority needs to commit the whole log.
+ */
 const TRANSFEREE_FACTOR = 3
 
 type ReconfigureRequest = Extract<LeaderRequest, { kind: 'reconfigure' }>
@@ -19,34 +24,37 @@ type TransferRequest = Extract<LeaderRequest, { kind: 'transfer' }>
 
 interface Transfer {
   readonly request: TransferRequest
-  /** Tick at which it began. */
+  /** The tick at which the transfer began. */
   readonly since: number
-  /** How long it has waited for the whole log to be committed. */
+  /** How long the transfer has waited for the whole log to be committed. */
   commitTicks: number
   timeoutNowSent: boolean
 }
 
-/** Appends entries, replicates and commits them (§3.5, §3.6), changes the members (§4) and confirms reads (§6.4). */
+/**
+ * Appends entries, replicates and commits them (§3.5, §3.6), changes the members (§4) and confirms reads
+ * (§6.4).
+ */
 export class LeaderRole implements RoleState {
   readonly kind = 'leader'
-  /** §4.2.3: a node leads only as long as a majority responds, so nobody needs another leader. */
+  /** Always true, because a leader steps down when a majority stops responding (§4.2.3). */
   readonly hasLiveLeader = true
   readonly #node: NodeState
   readonly #replication: Replication
   readonly #reads: ReadRounds
   readonly #noOpIndex: LogIndex
   #ticksSinceHeartbeat = 0
-  /** At the end of this step each follower gets an append, even if it has no entries. */
+  /** If true, each follower gets an append at the end of this step, even an empty one. */
   #heartbeatDue = false
   #transfer: Transfer | undefined
   /**
-   * Proposals that waited for a failed transfer go before the next one. The driver learns of the failure only when the
-   * step has ended, so this is the first tick after that step, and infinite until then.
+   * The first tick at which a transfer may begin. A failed transfer blocks the next one until the tick after
+   * that step, so that the driver learns of the failure and its waiting proposals go first.
    */
   #nextTransferAt = 0
-  /** The newest configuration that was committed and acted upon. */
+  /** The index of the newest configuration whose commit has been handled. */
   #completedConfigIndex: LogIndex = 0
-  /** The longest wait of an entry for its commit during the write in progress. */
+  /** The longest time that an entry has waited for its commit since the current disk write began. */
   #slowestCommitTicks = 0
 
   constructor(node: NodeState) {
@@ -66,7 +74,7 @@ export class LeaderRole implements RoleState {
     return this.#node.config.id
   }
 
-  /** §6.4: a leader knows what is committed only once its no-op is. */
+  /** A leader knows which entries are committed only once its no-op is committed (§6.4). */
   get serving(): boolean {
     return this.#node.log.commitIndex >= this.#noOpIndex
   }
@@ -132,8 +140,8 @@ export class LeaderRole implements RoleState {
   }
 
   /**
-   * One change at a time, and none before an entry of this term is committed. Otherwise two leaders could each have a
-   * majority that shares no node with the other's (§4.1, and Ongaro's correction of 2015).
+   * One change at a time, and none before an entry of this term is committed. Otherwise two leaders could
+   * each have a majority that shares no node with the other's (§4.1, and Ongaro's correction of 2015).
    */
   #reconfigure({ target, payload }: ReconfigureRequest): IgnoredReason | undefined {
     const { configuration, configurationCommitted } = this.#node
@@ -201,13 +209,16 @@ export class LeaderRole implements RoleState {
     for (const read of this.#reads.takeAll()) this.#resolveRead(read, undefined)
   }
 
-  /** Check-quorum (§6.2): a majority has responded within an election timeout. */
+  /** Check-quorum (§6.2): true if a majority has responded within an election timeout. */
   #hasActiveQuorum(): boolean {
     const { now, config } = this.#node
     return this.#replication.quorumValue(now, lastResponseOf) > now - config.electionTicks
   }
 
-  /** True if this node's disk stalls while the others commit quickly without it. To be called at every tick. */
+  /**
+   * True if this node's disk stalls while the followers commit quickly without it. Must be called at every
+   * tick.
+   */
   #isOutpaced(): boolean {
     const { log, now } = this.#node
     const stalledTicks = log.writes.stalledTicks(now)
@@ -216,7 +227,7 @@ export class LeaderRole implements RoleState {
     return this.#node.isDiskStalled() && stalledTicks > OUTPACED_FACTOR * this.#slowestCommitTicks
   }
 
-  /** §3.6.2, figure 3.7: only entries of the leader's own term are committed by counting copies. */
+  /** Only entries of the leader's own term are committed by counting replicas (§3.6.2, figure 3.7). */
   #advanceCommit(): void {
     const { log, term } = this.#node
     if (log.commitIndex === log.lastIndex) return
@@ -225,8 +236,8 @@ export class LeaderRole implements RoleState {
   }
 
   /**
-   * Once a joint configuration is committed, the next one follows (§4.3). Once that is committed, removed nodes are
-   * dropped.
+   * Appends the final configuration once the joint one is committed (§4.3). Drops the removed followers once
+   * the final configuration is committed.
    */
   #continueReconfiguration(): void {
     const { log } = this.#node
@@ -244,16 +255,16 @@ export class LeaderRole implements RoleState {
     log.append({ index: log.lastIndex + 1, term, payload, config })
   }
 
-  /**
-   * §4.2.2: the change that leaves this node without a vote is committed, and the followers have been sent the commit
-   * index.
-   */
+  /** True once the change that removes this node from the voters is committed (§4.2.2). */
   get #isRemoved(): boolean {
     const { configuration, config } = this.#node
     return !isVoter(configuration, config.id) && this.#node.configurationCommitted
   }
 
-  /** Asks the voter with the longest log to take over. Otherwise the cluster would wait for an election timeout. */
+  /**
+   * Asks the voter with the longest log to take over, so that the cluster need not wait for an election
+   * timeout.
+   */
   #stepDown(): Transition {
     let transferee: NodeId | undefined
     let longest = -1
@@ -273,7 +284,7 @@ export class LeaderRole implements RoleState {
     this.#sendTimeoutNow(to)
   }
 
-  /** A transfer gets an election timeout, and more only if the disks of a majority are slow. */
+  /** Gives up a transfer after an election timeout, or later if the disks of a majority are slow. */
   #limitTransfer(transfer: Transfer): void {
     const { log, now, config } = this.#node
     if (log.commitIndex < log.lastIndex) transfer.commitTicks++
@@ -299,7 +310,7 @@ export class LeaderRole implements RoleState {
     this.#confirmReads()
     if (!this.#reads.begin(this.#node.log.commitIndex)) return
     this.#heartbeatDue = true
-    // A sole voter needs no response.
+    // A sole voter can confirm the new round at once.
     this.#confirmReads()
   }
 

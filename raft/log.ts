@@ -11,24 +11,30 @@ const NONE: readonly Entry[] = Object.freeze([])
 export interface RecoveredState {
   readonly hardState: HardState
   readonly start: LogStart
-  /** Contiguous, from the entry after `start` on. The node takes `Entries` over, so that a long log is in memory only once. */
+  /**
+   * The contiguous entries after `start`. The node takes ownership of an `Entries`, so that a long log is in
+   * memory only once.
+   */
   readonly entries: Entries | readonly Entry[]
   /**
-   * The checkpoint of the state machine covers the log up to here. These entries are committed and not reported again.
-   * From `start.index` to the last entry.
+   * The last entry that the checkpoint covers, between `start.index` and the end of the log. Entries up to
+   * this index are committed, and are not reported again.
    */
   readonly appliedIndex: LogIndex
 }
 
-/** The log in memory (§3.5) and its commit index. `writes` knows how much of it is on disk. */
+/** The log in memory (§3.5) and its commit index. `writes` tracks how much of the log is on disk. */
 export class Log {
   #start: LogStart
   #entries: Entries
-  /** The index and term of the last entry, or of the start if there is none. Every step reads them several times. */
+  /**
+   * The index and term of the last entry, or of the start if the log is empty. They are cached because every
+   * step reads them.
+   */
   #lastIndex: LogIndex
   #lastTerm: Term
   #commitIndex: LogIndex
-  /** Entries up to here were returned by `takeCommitted`. */
+  /** The last index that `takeCommitted` has reported. */
   #reportedIndex: LogIndex
   readonly configurations: ConfigurationHistory
   readonly writes: WriteTracker
@@ -51,7 +57,6 @@ export class Log {
     this.writes = new WriteTracker(this.lastIndex)
   }
 
-  /** The last entry that was compacted. */
   get start(): LogStart {
     return this.#start
   }
@@ -72,40 +77,40 @@ export class Log {
     return this.#commitIndex
   }
 
-  /** Undefined if the log has no such entry. */
   entryAt(index: LogIndex): Entry | undefined {
     return index > this.#start.index && index <= this.#lastIndex ? this.#entries.get(index) : undefined
   }
 
-  /** Undefined if the log has no such entry. The term of the start is known, although its entry was compacted. */
+  /**
+   * Returns undefined if the log has no such entry. The exception is `start.index`, whose term is kept after
+   * compaction.
+   */
   termAt(index: LogIndex): Term | undefined {
     if (index === this.#start.index) return this.#start.term
     return index > this.#start.index && index <= this.#lastIndex ? this.#entries.termAt(index) : undefined
   }
 
-  /** The start of this log once it is compacted up to `index`. */
+  /** Returns the start that this log would have after a compaction up to `index`. */
   startAt(index: LogIndex): LogStart {
     const term = this.termAt(index)
     assert(term !== undefined, 'a log starts at an entry that it has', { index, start: this.#start.index })
     return { index, term, config: this.configurations.at(index) }
   }
 
-  /** The entries from `from` to `to`, both included; none if `to` is less than `from`. */
+  /** Both bounds are inclusive. */
   slice(from: LogIndex, to: LogIndex): readonly Entry[] {
     return from > to ? NONE : this.#entries.slice(from, to)
   }
 
-  /**
-   * Bytes of the entries after `after` up to `upTo`. Infinity if some of them were compacted: their size is unknown.
-   */
+  /** The size of the entries in (`after`, `upTo`], or infinity if some of them were compacted. */
   bytesBetween(after: LogIndex, upTo: LogIndex): number {
     if (after < this.#start.index) return Number.POSITIVE_INFINITY
     return this.#entries.bytesBetween(after, upTo)
   }
 
   /**
-   * The last entry of the longest batch that begins at `from` and has at most `bytesMax`. A batch has at least one
-   * entry.
+   * Returns the last index of the longest batch that begins at `from` and fits into `bytesMax`. A batch has
+   * at least one entry.
    */
   batchEnd(from: LogIndex, bytesMax: number): LogIndex {
     let end = from
@@ -114,8 +119,8 @@ export class Log {
   }
 
   /**
-   * How far this log can be compacted if at least `bytesKept` of the entries up to `index` are to stay. The current
-   * start if it has fewer.
+   * Returns the highest index to which the log can be compacted while keeping `bytesKept` of the entries up
+   * to `index`.
    */
   compactionIndex(index: LogIndex, bytesKept: number): LogIndex {
     let low = this.#start.index
@@ -128,16 +133,18 @@ export class Log {
     return low
   }
 
-  /** §3.6.1: whether a log with this last entry is at least as up-to-date as this one. */
+  /** True if a log that ends with the given entry is at least as up-to-date as this log (§3.6.1). */
   isUpToDate(lastIndex: LogIndex, lastTerm: Term): boolean {
     return lastTerm > this.lastTerm || (lastTerm === this.lastTerm && lastIndex >= this.lastIndex)
   }
 
   /**
-   * The highest index up to `index` whose term is at most `term`. Terms never decrease along a log, so this is the
-   * highest point at which this log can match another one that has `term` at `index`. Leader and follower both use it,
-   * so that each refused append skips at least a whole term (§3.5). If the point was compacted, returns an index before
-   * the start.
+   * Returns the highest index up to `index` whose term is at most `term`, or an index before the start if
+   * that entry was compacted.
+   *
+   * Terms never decrease along a log, so this is the last point at which this log can match a log that has
+   * `term` at `index`. Leader and follower both use it, so that each refused append skips at least a whole
+   * term (§3.5).
    */
   lastWithTermAtMost(index: LogIndex, term: Term): LogIndex {
     if (index < this.#start.index || term < this.#start.term) return Math.min(index, this.#start.index - 1)
@@ -167,9 +174,8 @@ export class Log {
   }
 
   /**
-   * Takes over entries of a leader, which are contiguous and match this log at the entry before them (§3.5). Entries
-   * that are here already stay, so that a delayed append never undoes a newer one. The first conflict truncates the
-   * log.
+   * Adds a leader's entries, whose predecessor must match this log (§3.5). Matching entries stay, so that a
+   * delayed append never undoes a newer one. The first conflict truncates the log.
    */
   merge(entries: readonly Entry[]): void {
     for (const entry of entries) {
@@ -180,7 +186,9 @@ export class Log {
     }
   }
 
-  /** Whether the append has an entry up to `upTo` that differs from this log. Compacted entries are not compared. */
+  /**
+   * True if the append differs from this log at an index up to `upTo`. Compacted entries are not compared.
+   */
   conflictsWith({ prevIndex, prevTerm, entries }: AppendEntries, upTo: LogIndex): boolean {
     if (this.#differs(prevIndex, prevTerm, upTo)) return true
     for (const { index, term } of entries) {
@@ -190,7 +198,7 @@ export class Log {
     return false
   }
 
-  /** Raises the commit index; a lower one comes from a delayed message and is ignored. */
+  /** Raises the commit index. A lower index comes from a delayed message, and is ignored. */
   commitTo(index: LogIndex): void {
     if (index <= this.#commitIndex) return
     const last = this.#lastIndex
@@ -198,7 +206,10 @@ export class Log {
     this.#commitIndex = index
   }
 
-  /** The entries committed since the last call. Unless they are listed, they only count as reported. */
+  /**
+   * Returns the entries committed since the last call, and marks them as reported. If `isListed` is false, it
+   * only marks them.
+   */
   takeCommitted(isListed = true): readonly Entry[] {
     if (this.#reportedIndex === this.#commitIndex) return NONE
     const from = this.#reportedIndex + 1
@@ -208,7 +219,6 @@ export class Log {
     return committed
   }
 
-  /** Drops the entries up to `index`, which a checkpoint covers. */
   compact(index: LogIndex): void {
     if (index <= this.#start.index) return
     assert(index <= this.#reportedIndex, 'only entries reported as committed are compacted', {
@@ -222,15 +232,13 @@ export class Log {
   }
 
   /**
-   * Whether a peer's checkpoint that ends at this point may replace this log. Not if the log has that entry: this node
-   * may have acknowledged the entries after it, and they would be lost. If the log has another entry there, or none,
-   * everything from there on is wrong or missing.
+   * True if a peer's checkpoint that ends at this entry may replace the log. A log that contains the entry
+   * must stay, because this node may have acknowledged later entries, which would be lost.
    */
   canRestore({ index, term }: LogStart): boolean {
     return index > this.#commitIndex && this.termAt(index) !== term
   }
 
-  /** A peer's checkpoint has replaced the log on disk. */
   restore(start: LogStart): void {
     this.writes.onRestored(start.index)
     this.#entries = new Entries(start.index)

@@ -17,29 +17,29 @@ export function isResponse({ kind }: Message): boolean {
   )
 }
 
-/** Whether only the leader of its term sends such a message. */
+/** True if only a leader sends this kind of message. */
 export function isFromLeader({ kind }: Message): boolean {
   return kind === 'append_entries' || kind === 'commit' || kind === 'timeout_now'
 }
 
 /**
- * RequestVote (§3.4), and with `preVote` its pre-vote (§9.6). A pre-vote carries the term in which the sender *would*
- * campaign, and changes no state of the receiver.
+ * RequestVote (§3.4), or a pre-vote (§9.6). A pre-vote carries the term in which the sender *would* campaign,
+ * and changes nothing at the receiver.
  */
 export interface RequestVote {
   readonly kind: 'request_vote'
   readonly term: Term
   readonly preVote: boolean
   /**
-   * The leader asked for this election: voters consider it although they have a live leader (§4.2.3). Never with
-   * `preVote`.
+   * True if the leader asked for this election, so that voters consider it despite a live leader (§4.2.3).
+   * Never true in a pre-vote.
    */
   readonly transfer: boolean
   readonly lastIndex: LogIndex
   readonly lastTerm: Term
 }
 
-/** A granted pre-vote echoes the term of the request; every other response has the receiver's own term. */
+/** A granted pre-vote echoes the term of the request. Every other response carries the voter's own term. */
 export interface RequestVoteResponse {
   readonly kind: 'request_vote_response'
   readonly term: Term
@@ -54,9 +54,11 @@ export interface AppendEntries {
   readonly prevIndex: LogIndex
   readonly prevTerm: Term
   readonly entries: readonly Entry[]
-  /** The leader's commit index. */
   readonly commit: LogIndex
-  /** The newest heartbeat round (§6.4). The response echoes it, so that an old response never confirms a newer read. */
+  /**
+   * The newest heartbeat round (§6.4). The response echoes it, so that an old response never confirms a newer
+   * read.
+   */
   readonly round: number
 }
 
@@ -65,17 +67,17 @@ export interface AppendEntriesResponse {
   readonly term: Term
   readonly accepted: boolean
   /**
-   * If accepted, the receiver has the leader's log up to here on its disk. If refused, the `prevIndex` of the refused
-   * request. A refusal with 0 says nothing about the log: see `signOfLife`.
+   * If accepted, the follower's disk has the leader's log up to this index. If refused, this is the
+   * `prevIndex` of the request, or 0 in a `signOfLife`.
    */
   readonly index: LogIndex
-  /** If refused: the receiver's last entry at or before `index` that may match the leader's log (§3.5). */
+  /** In a refusal, the follower's last entry at or before `index` that may match the leader's log (§3.5). */
   readonly hintIndex: LogIndex
   readonly hintTerm: Term
   readonly round: number
 }
 
-/** This response shows the term of its sender, and acknowledges no entry. */
+/** Creates a response that shows its sender's term and acknowledges no entry. */
 export function signOfLife(term: Term, round: number): AppendEntriesResponse {
   return {
     kind: 'append_entries_response',
@@ -89,7 +91,8 @@ export function signOfLife(term: Term, round: number): AppendEntriesResponse {
 }
 
 /**
- * Advances the receiver's commit index without waiting for the next append. Never beyond its match index. No response.
+ * Advances a follower's commit index, at most to its match index, without waiting for the next append. The
+ * follower does not respond.
  */
 export interface Commit {
   readonly kind: 'commit'
@@ -104,7 +107,7 @@ export interface ReadIndexRequest {
   readonly id: number
 }
 
-/** `index` 0: refused, because the receiver is not a leader that can serve reads. */
+/** An `index` of 0 means that the request was refused. */
 export interface ReadIndexResponse {
   readonly kind: 'read_index_response'
   readonly term: Term
@@ -112,7 +115,10 @@ export interface ReadIndexResponse {
   readonly index: LogIndex
 }
 
-/** The leader transfers its leadership: the receiver, which has the leader's whole log, campaigns at once (§3.10). */
+/**
+ * The leader transfers its leadership: the receiver, which has the leader's whole log, campaigns at once
+ * (§3.10).
+ */
 interface TimeoutNow {
   readonly kind: 'timeout_now'
   readonly term: Term

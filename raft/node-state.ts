@@ -6,12 +6,13 @@ import { isVoter, votersOf } from './membership.js'
 import { OutputBuffer } from './output-buffer.js'
 import { type Configuration, type HardState, NOBODY, type NodeId, TERM_MAX, type Term } from './types.js'
 
-/** A disk that finishes nothing for this many election timeouts is frozen. By default, that leaves room for two syncs of 3 s. */
+/**
+ * A disk that finishes no write for this many election timeouts counts as frozen. The defaults leave room for
+ * two syncs of 3 s.
+ */
 const FROZEN_TIMEOUTS = 12
 
-/**
- * The state of a node in every role (figure 3.1): term, vote and log, the count of ticks, and the output of this step.
- */
+/** The state that a node has in every role (figure 3.1). */
 export class NodeState {
   readonly log: Log
   readonly output = new OutputBuffer()
@@ -25,7 +26,7 @@ export class NodeState {
   constructor(
     readonly config: RaftConfig,
     recovered: RecoveredState,
-    /** In [0, 1). */
+    /** Returns a number in [0, 1). */
     readonly random: () => number,
   ) {
     this.log = new Log(recovered)
@@ -41,7 +42,7 @@ export class NodeState {
     return this.#hardState.vote
   }
 
-  /** In force, committed or not. */
+  /** The configuration in force, whether committed or not. */
   get configuration(): Configuration {
     return this.log.configurations.newest.config
   }
@@ -50,31 +51,29 @@ export class NodeState {
     return this.log.configurations.newest.index <= this.log.commitIndex
   }
 
-  /** Learners and non-members don't campaign, and nobody does in the last term. */
+  /** Learners and non-members never campaign, and no node campaigns once the terms are used up. */
   get canCampaign(): boolean {
     return this.#mayBeVoter && this.term < TERM_MAX
   }
 
   /**
-   * Also true for a node that loses its vote by an entry that may not be committed. It still campaigns, without
-   * counting its own vote (§4.2.2): it may be the only node whose log is good enough to win.
+   * True for a voter, and for a node that an uncommitted entry removes from the voters. Such a node still
+   * campaigns, without counting its own vote (§4.2.2), because it may be the only node whose log can win.
    */
   get #mayBeVoter(): boolean {
     const { configurations, commitIndex } = this.log
     return configurations.since(commitIndex).some((config) => isVoter(config, this.config.id))
   }
 
-  /** Whether the current term and vote would survive a crash. */
   get hardStatePersisted(): boolean {
     return !this.#hardStateChanged && this.log.writes.hardStatePersisted
   }
 
-  /** Whether every entry of the log would survive a crash. */
   get logPersisted(): boolean {
     return this.log.writes.persistedIndex === this.log.lastIndex
   }
 
-  /** The node that leads, or led, in this term, as far as this process knows. No other node may. */
+  /** The node that leads, or led, in this term, as far as this process knows. */
   get termLeader(): NodeId {
     return this.#termLeader
   }
@@ -96,40 +95,37 @@ export class NodeState {
   }
 
   /**
-   * An id for a request to a peer. The first one is random, because a response may outlive this process and must not
-   * match a request of the next one.
+   * Ids start at a random number, so that a late response to an earlier process never matches a request of
+   * this process.
    */
   nextRequestId(): number {
     return ++this.#newestRequest
   }
 
-  /** There can be no other leader to wait for. */
   get isOnlyVoter(): boolean {
     const voters = votersOf(this.configuration)
     return voters.length === 1 && voters[0] === this.config.id
   }
 
-  /** A randomized election timeout (§3.4), in ticks. */
   electionTimeout(): number {
     return this.config.electionTicks + this.randomBelow(this.config.electionTicks)
   }
 
-  /** An integer in [0, limit). */
   randomBelow(limit: number): number {
     return Math.floor(this.random() * limit)
   }
 
-  /** The disk has finished nothing for an election timeout. It may only be slow, and so may all others. */
+  /** True if the disk has finished no write for an election timeout. It may merely be slow. */
   isDiskStalled(): boolean {
     return this.log.writes.stalledTicks(this.now) > this.config.electionTicks
   }
 
-  /** A node with such a disk neither leads nor keeps a leader in office. */
+  /** A node with a frozen disk stops leading, and stops sending signs of life to its leader. */
   isDiskFrozen(): boolean {
     return this.log.writes.stalledTicks(this.now) > FROZEN_TIMEOUTS * this.config.electionTicks
   }
 
-  /** Everything in this step that must reach the disk, as one write. */
+  /** Combines all changes of this step that must reach the disk into one write. */
   takeWrite(): Write | undefined {
     const { log } = this
     const hardState = this.#hardStateChanged ? this.#hardState : undefined

@@ -30,14 +30,15 @@ import {
 import { isWellFormed } from './well-formed.js'
 
 /**
- * One message advances the term by at most this part of the terms that are left: see "Peers that break the protocol" in
- * README.md.
+ * One message can raise the term by at most this fraction of the remaining terms. See "Peers that break the
+ * protocol" in README.md.
  */
 const TERM_LEAP_SHARE = 1 / 2 ** 16
 
 /**
- * One node of a Raft cluster. It takes inputs and returns effects; it has no clock and does no I/O. Two nodes with the
- * same inputs and the same `random` do the same. Throws `InvariantError` if it detects a bug in itself.
+ * One node of a Raft cluster. It takes inputs and returns effects; it has no clock and does no I/O. The same
+ * inputs and the same `random` always give the same outputs. Throws an `InvariantError` if it detects a bug
+ * in itself.
  */
 export class RaftNode {
   readonly #state: NodeState
@@ -53,9 +54,11 @@ export class RaftNode {
   }
 
   /**
-   * Handles a batch of inputs in order and returns the effects. The driver carries out every output, in the order of
-   * the steps. One step can commit more entries than fit into the heap as objects. So a driver may do without the list
-   * `committed`, and read them with `committedEntries` as it applies them.
+   * Handles a batch of inputs in order and returns the effects. The driver must carry out all outputs in the
+   * order of the steps.
+   *
+   * One step can commit more entries than fit into the heap as objects. So a driver may set `listsCommitted`
+   * to false, and read them with `committedEntries` instead.
    */
   step(inputs: readonly Input[], options?: { readonly listsCommitted: boolean }): Output {
     for (const input of inputs) this.#handle(input)
@@ -87,8 +90,9 @@ export class RaftNode {
   }
 
   /**
-   * The driver may report this many ticks together, at least 1, unless another input comes first. That delays no heartbeat
-   * and no election; a leader may step down, and a read may expire, up to this much later.
+   * Returns how many ticks the driver may batch, at least 1, unless another input arrives first. Batching
+   * delays no heartbeat and no election. It may delay a leader's stepping down, or the expiry of a read, by
+   * this many ticks.
    */
   quietTicks(): number {
     return this.#role.quietTicks
@@ -104,7 +108,7 @@ export class RaftNode {
     return log.slice(from, to)
   }
 
-  /** The sum of `entryBytes` of the entries after `after` up to `upTo`, which must be in the log. */
+  /** The sum of `entryBytes` over the entries in (`after`, `upTo`], which must be in the log. */
   bytesBetween(after: LogIndex, upTo: LogIndex): number {
     return this.#state.log.bytesBetween(after, upTo)
   }
@@ -114,27 +118,33 @@ export class RaftNode {
     return this.#role.kind === 'leader' ? this.#role.progress() : []
   }
 
-  /** The number of the newest round of heartbeats (§6.4); 0 if this node doesn't lead. A read begins the next round. */
+  /**
+   * The number of the newest round of heartbeats (§6.4); 0 if this node doesn't lead. A read begins the next
+   * round.
+   */
   heartbeatRound(): number {
     return this.#role.kind === 'leader' ? this.#role.heartbeatRound : 0
   }
 
-  /** The followers that have responded to a later round of this term. A sign of life counts, so slow disks make no difference. */
+  /**
+   * Returns the followers that have responded to a round after `round` in this term. A sign of life counts as
+   * a response, so slow disks make no difference.
+   */
   respondersAfter(round: number): readonly NodeId[] {
     return this.#role.kind === 'leader' ? this.#role.respondersAfter(round) : []
   }
 
   /**
-   * The start of the log if it is compacted up to `index`. A checkpoint of the state machine at `index` has to include
-   * it. The entry must be in this log, or be its start.
+   * Returns the start that the log would have after a compaction up to `index`. A checkpoint at `index` must
+   * include that start. `index` must be in the log, or be its current start.
    */
   startAt(index: LogIndex): LogStart {
     return this.#state.log.startAt(index)
   }
 
   /**
-   * How far the log can be compacted if at least `bytesKept` of the entries up to `index` are to stay. The current
-   * start if it has fewer.
+   * Returns the highest index to which the log can be compacted while keeping `bytesKept` of the entries up
+   * to `index`. If they are smaller than that, returns the current start.
    */
   compactionIndex(index: LogIndex, bytesKept: number): LogIndex {
     return this.#state.log.compactionIndex(index, bytesKept)
@@ -145,7 +155,7 @@ export class RaftNode {
     return this.#role.kind !== 'leader' && start.term <= this.#state.term && this.#state.log.canRestore(start)
   }
 
-  /** As of the last step, for the checks in `invariants.ts`. */
+  /** Returns the state after the last step, for the checks in `invariants.ts`. */
   view(): NodeView {
     return this.#view
   }
@@ -192,10 +202,11 @@ export class RaftNode {
   }
 
   /**
-   * The only place where the terms of messages are compared (§3.3). Messages that pass are of the current term, except
-   * for votes and pre-votes, which have their own rules. The sender need not be a member as far as this node knows,
-   * because its log may be behind (§4.1). But a leader ignores responses of nodes that it no longer leads: their terms
-   * must not depose it.
+   * Compares the message's term with the current term (§3.3), so that roles see only messages of the current
+   * term. Vote requests and pre-votes have their own rules.
+   *
+   * The sender need not be a known member, because this node's log may be behind (§4.1). But a leader ignores
+   * responses from nodes that it has removed, so that their terms can't depose it.
    */
   #receive(from: NodeId, message: Message): void {
     const { config, output, term } = this.#state
@@ -217,8 +228,11 @@ export class RaftNode {
   }
 
   /**
-   * The leader has all that is committed here (§3.6.3), and does not take back what it sent in this term. The exception is harmless: a
-   * checkpoint may have entries that were committed in a later term than this node knows, and an outdated leader is then reported.
+   * True if the append contradicts a committed entry (§3.6.3), or what the same leader sent earlier in this
+   * term.
+   *
+   * There is one harmless false alarm: after this node has restored a checkpoint from a later term, an
+   * outdated leader may conflict with it.
    */
   #isConflict(message: AppendEntries): boolean {
     const { log, term } = this.#state
@@ -247,8 +261,8 @@ export class RaftNode {
   }
 
   /**
-   * Enters the later term of a peer (§3.3) and returns true. If elections can't have reached that term, this node goes
-   * only part of the way and returns false, so that no message can use up the terms.
+   * Enters the later term of a peer (§3.3) and returns true. If elections can't have reached that term,
+   * raises the term only part of the way and returns false, so that no message can use up the terms.
    */
   #enterLaterTerm(from: NodeId, term: Term): boolean {
     const { term: before, output } = this.#state
@@ -288,7 +302,8 @@ export class RaftNode {
   }
 
   /**
-   * A message of the current term's leader proves that it won the election, so a candidate becomes a follower (§3.4).
+   * Returns the follower role, and enters it if necessary: a message from this term's leader proves that the
+   * election is over (§3.4).
    */
   #followerOf(leader: NodeId): FollowerRole {
     this.#state.recordLeader(leader)
@@ -304,9 +319,11 @@ export class RaftNode {
   }
 
   /**
-   * §9.6: tells whether this node would grant its vote. Changes no state, so the response need not wait for a write.
-   * While its term or vote is being written, or a late vote is on its way, an election is still in progress, and the next one would only
-   * interrupt it.
+   * Answers whether this node would grant its vote (§9.6). This changes no state, so the response need not
+   * wait for a write.
+   *
+   * The answer is no while the term or vote is being written, or a late vote is on its way: an election is
+   * then in progress, and a new one would interrupt it.
    */
   #respondToPreVote(from: NodeId, { term, lastIndex, lastTerm }: RequestVote): void {
     const { log, output, term: current, hardStatePersisted } = this.#state
@@ -322,7 +339,10 @@ export class RaftNode {
     })
   }
 
-  /** RequestVote (§3.4). While a leader is alive, a candidate of a later term gets no response (§4.2.3). */
+  /**
+   * Handles RequestVote (§3.4). While a leader is alive, a candidate of a later term gets no response
+   * (§4.2.3).
+   */
   #respondToVote(from: NodeId, request: RequestVote): void {
     const state = this.#state
     if (request.term > state.term) {
@@ -353,7 +373,7 @@ export class RaftNode {
     if (this.#role.kind === 'follower') this.#role.voteGranted()
   }
 
-  /** A grant echoes the term of the request, which no node has entered. Only a refusal can tell of a later term. */
+  /** A grant only echoes the term of the request, so only a refusal can make this node enter a later term. */
   #preVoteReceived(from: NodeId, { term, granted }: RequestVoteResponse): void {
     const role = this.#role
     const isAwaited = role.kind === 'candidate' && role.isPreVote && term === this.#state.term + 1
@@ -361,15 +381,15 @@ export class RaftNode {
     if (!granted && term > this.#state.term) this.#enterLaterTerm(from, term)
   }
 
-  /** The message is of an earlier term. A sender that waits for a response learns the current term from it. */
+  /** Refuses a request of an earlier term. The response tells its sender the current term. */
   #refuseStale(from: NodeId, message: Message): void {
     if (message.kind === 'read_index') this.#refuseReadIndex(from, message.id)
     if (message.kind === 'append_entries') this.#refuseStaleAppend(from)
   }
 
   /**
-   * The response has the term and no other information. Its receiver may lead that term by now, and must not take a
-   * round of its earlier term for the one that it is waiting for.
+   * Responds with the current term and round 0. The sender may lead this term by now, and must not mistake a
+   * round of its earlier term for a current one.
    */
   #refuseStaleAppend(from: NodeId): void {
     const { term, output } = this.#state

@@ -13,7 +13,7 @@ import type { LogIndex, NodeId } from './types.js'
 
 const NONE = Object.freeze([])
 
-/** Collects the output of one step, in order. Each list is allocated with its first item. */
+/** Collects the output of one step, in order. The lists are allocated lazily. */
 export class OutputBuffer {
   #send: OutgoingMessage[] | undefined
   #sendAfterWrite: OutgoingMessage[] | undefined
@@ -27,7 +27,7 @@ export class OutputBuffer {
     this.#send.push({ to, message })
   }
 
-  /** For messages that depend on this node's disk (§3.8): votes requested or granted, entries accepted. */
+  /** Use this for messages that depend on this node's disk (§3.8), such as votes and accepted appends. */
   sendAfterWrite(to: NodeId, message: Message): void {
     this.#sendAfterWrite ??= []
     this.#sendAfterWrite.push({ to, message })
@@ -48,14 +48,12 @@ export class OutputBuffer {
     this.#ignored.push({ request, reason })
   }
 
-  /** Keeps only the first violation of each peer in a step. */
   reportViolation(from: NodeId, reason: ViolationReason, message: string): void {
     if (this.#violations?.some((known) => known.from === from)) return
     this.#violations ??= []
     this.#violations.push({ from, reason, message })
   }
 
-  /** Returns the output of the step: these parts, and what was collected since the last call. */
   take(write: Output['write'], committed: Output['committed'], status: Output['status']): Output {
     const output = {
       write,

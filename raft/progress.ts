@@ -1,8 +1,8 @@
 import type { LogIndex } from './types.js'
 
 /**
- * What the leader knows about a follower's log. `match` is certain: the follower has acknowledged the log up to there. `next`
- * is an estimate: the first entry to send. `match` is always less than `next`.
+ * What the leader knows about a follower's log. `match` is certain: the follower has acknowledged the log up
+ * to there. `next` is an estimate: the first entry to send. `match` is always less than `next`.
  *
  *   probe      The leader doesn't know where the logs match. It sends one append at a time; `next` waits for the response.
  *   replicate  The logs match. Appends are pipelined: `next` advances without waiting for responses.
@@ -14,11 +14,13 @@ export class Progress {
   #probeSent = false
   #match: LogIndex = 0
   #next: LogIndex
-  /** The highest commit index sent to this follower. An estimate too: if the message was lost, heartbeats repeat it. */
+  /**
+   * The highest commit index sent to this follower. If that message was lost, heartbeats repeat the index.
+   */
   sentCommit: LogIndex = 0
-  /** The newest heartbeat round to which it has responded (§6.4). */
+  /** The newest heartbeat round to which the follower has responded (§6.4). */
   round = 0
-  /** Tick of its last response. */
+  /** The tick of the follower's last response. */
   lastResponseAt: number
 
   constructor(next: LogIndex, now: number) {
@@ -38,17 +40,19 @@ export class Progress {
     return this.#state === 'snapshot'
   }
 
-  /** Whether entries may be sent now. */
   get canSend(): boolean {
     return this.#state !== 'snapshot' && !this.#probeSent
   }
 
-  /** The entries after this one and before `next` are in flight. While probing, none count as such. */
+  /**
+   * The entries between this index and `next`, both exclusive, are in flight. While probing, none count as in
+   * flight.
+   */
   get inFlightAfter(): LogIndex {
     return this.#state === 'probe' ? this.#next - 1 : this.#match
   }
 
-  /** An append with entries up to `last` was sent. */
+  /** Records that the entries up to `last` were sent. */
   sent(last: LogIndex): void {
     if (this.#state === 'replicate') this.#next = last + 1
     else this.#probeSent = true
@@ -62,12 +66,12 @@ export class Progress {
   }
 
   /**
-   * The follower refused an append whose `prevIndex` was `refused`. `hint` is the highest index at which the logs may
-   * match.
+   * Handles the refusal of an append whose `prevIndex` was `refused`. `hint` is the highest index at which
+   * the logs may match.
    *
-   * Delayed refusals are ignored: while replicating, those at or before `match`; while probing, those of any append but
-   * the one in flight. A probe that is refused at `match` itself is new, and bad: the follower lost entries that it had
-   * acknowledged.
+   * Stale refusals are ignored. While replicating, a refusal at or before `match` is stale; while probing,
+   * only the refusal of the current probe counts. If a probe is refused at `match` itself, the follower has
+   * lost entries that it had acknowledged.
    */
   onRefused(refused: LogIndex, hint: LogIndex): void {
     if (this.#state === 'snapshot' || refused >= this.#next) return
@@ -78,7 +82,8 @@ export class Progress {
   }
 
   /**
-   * The connection broke, and what was in flight may be lost. Entries are sent again after the response to a heartbeat.
+   * The appends in flight may be lost. Their entries are sent again once the follower responds to a
+   * heartbeat.
    */
   onDisconnected(): void {
     if (this.#state === 'snapshot') return
@@ -86,14 +91,14 @@ export class Progress {
     this.#probeSent = true
   }
 
-  /** Whether the follower needs an entry up to `start`, the last one that the leader has compacted. */
+  /** `start` is the index of the last entry that the leader has compacted. */
   needsSnapshot(start: LogIndex): boolean {
     return this.#next <= start
   }
 
   /**
-   * Returns true, once, if the follower needs an entry up to `start` and is to be sent a checkpoint. If it has not responded yet, this is not certain: the leader then probes at
-   * `start`.
+   * Enters the snapshot state and returns true if the follower needs compacted entries. While a probe is
+   * unanswered, that need is not certain, so the leader first probes at `start`.
    */
   beginSnapshotIfNeeded(start: LogIndex): boolean {
     if (!this.needsSnapshot(start)) return false
@@ -103,7 +108,10 @@ export class Progress {
     return true
   }
 
-  /** The transfer has ended. Unless the snapshot is known to have arrived, the response to the next heartbeat tells. */
+  /**
+   * Returns to probing. Unless the follower has acknowledged the snapshot, entries wait for its response to
+   * the next heartbeat.
+   */
   snapshotEnded(): void {
     if (this.#state !== 'snapshot') return
     this.#probeFrom(this.#next)

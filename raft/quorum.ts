@@ -1,12 +1,10 @@
-/** The size of a majority of `voters` voters. */
 export function majorityOf(voters: number): number {
   return Math.floor(voters / 2) + 1
 }
 
 /**
- * The greatest value that a majority has reached, given the value of each voter. For match indexes that is the index
- * that may be committed (§3.6.2), for heartbeat rounds the newest one confirmed (§6.4), and for the ticks of last
- * contact the tick since which the leader has had no majority (§6.2). There must be at least one value.
+ * Returns the greatest value that a majority has reached, given one value for each voter. For example, match
+ * indexes give the index that may be committed (§3.6.2). There must be at least one value.
  */
 export function quorumValueOf(values: readonly number[]): number {
   // This runs several times for each commit. With so few voters, counting is cheaper than sorting a copy.

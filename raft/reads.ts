@@ -1,7 +1,7 @@
 import type { OutputBuffer } from './output-buffer.js'
 import type { LogIndex, NodeId } from './types.js'
 
-/** A read that waits at the leader, for this node's driver or for a follower. */
+/** A read that waits at the leader. It comes from the leader's own driver or from a follower. */
 export interface PendingRead {
   readonly from: NodeId
   readonly id: number
@@ -9,15 +9,15 @@ export interface PendingRead {
 
 interface ReadRound {
   readonly number: number
-  /** The commit index when the round began: the read index of all its reads. */
+  /** The commit index when the round began, which is the read index of all its reads. */
   readonly index: LogIndex
   readonly reads: readonly PendingRead[]
 }
 
 /**
- * ReadIndex at the leader (§6.4). Reads are confirmed in batches, each by a new round of heartbeats. Once a majority
- * has responded to that round or a later one, this node was still the leader after all reads of the batch had arrived.
- * One round is in flight at a time, so any number of reads costs one round trip per batch.
+ * ReadIndex at the leader (§6.4). Reads are confirmed in batches, each by a new round of heartbeats. Once a
+ * majority has responded to that round or a later one, this node was still the leader after all reads of the
+ * batch had arrived. One round is in flight at a time, so any number of reads costs one round trip per batch.
  */
 export class ReadRounds {
   #waiting: PendingRead[] = []
@@ -26,7 +26,6 @@ export class ReadRounds {
 
   constructor(readonly max: number) {}
 
-  /** The number of the newest round. */
   get newest(): number {
     return this.#newest
   }
@@ -58,7 +57,6 @@ export class ReadRounds {
     return round
   }
 
-  /** Removes and returns all reads. */
   takeAll(): readonly PendingRead[] {
     const all = [...(this.#inFlight?.reads ?? []), ...this.#waiting]
     this.#inFlight = undefined
@@ -67,10 +65,10 @@ export class ReadRounds {
   }
 }
 
-/** The reads of a follower's driver. Those of one step go to the leader as one request. */
+/** The reads that a follower forwards to its leader. All reads of one step share one request. */
 export class ForwardedReads {
   #batch: number[] = []
-  /** By request id, oldest first. */
+  /** The unanswered requests by id, oldest first. */
   readonly #requests = new Map<number, { readonly reads: readonly number[]; readonly sentAt: number }>()
   #pending = 0
 
@@ -79,7 +77,6 @@ export class ForwardedReads {
     readonly output: OutputBuffer,
   ) {}
 
-  /** Refuses the read if too many are pending. */
   add(id: number): void {
     if (this.#pending < this.max) {
       this.#batch.push(id)
@@ -87,18 +84,17 @@ export class ForwardedReads {
     } else this.output.resolveRead(id, undefined)
   }
 
-  /** Whether reads wait to be sent. */
   get hasBatch(): boolean {
     return this.#batch.length > 0
   }
 
-  /** The waiting reads were sent to the leader as this request. */
+  /** Records that the waiting reads were sent to the leader under this request id. */
   sent(request: number, now: number): void {
     this.#requests.set(request, { reads: this.#batch, sentAt: now })
     this.#batch = []
   }
 
-  /** Resolves the reads of this request. Ignores a request that has been resolved or belongs to an earlier process. */
+  /** Ignores a request that was already resolved, or that belongs to an earlier process. */
   resolve(request: number, index: LogIndex | undefined): void {
     const pending = this.#requests.get(request)
     if (pending === undefined) return

@@ -4,8 +4,8 @@ import { Progress } from './progress.js'
 import type { LogIndex, NodeId } from './types.js'
 
 /**
- * Limits on the number of entries in one append, and in flight to one follower. To write a small entry costs a disk as
- * much as a KiB, and the follower may write all that is in flight at once, in one turn of its event loop.
+ * Limits on the number of entries in one append, and in flight to one follower. Even a tiny entry costs as
+ * much to write as 1 KiB, and a follower may write all entries in flight in one turn of its event loop.
  */
 const APPEND_ENTRIES_MAX = 1_024
 const INFLIGHT_ENTRIES_MAX = 4_096
@@ -23,7 +23,7 @@ export class Replication {
     return this.#followers
   }
 
-  /** Adds those of `members` that are not followers yet. The first guess is that their logs are complete. */
+  /** Adds the members that are not followers yet. The leader first assumes that their logs are complete. */
   addFollowers(members: readonly NodeId[]): void {
     const { log, now, config } = this.#node
     for (const id of members) {
@@ -32,10 +32,7 @@ export class Replication {
     }
   }
 
-  /**
-   * Removes the followers that are not in `members`. A last append with the commit index tells them that they are
-   * removed.
-   */
+  /** Each removed follower gets a last append with the commit index, so that it learns of its removal. */
   removeFollowersExcept(members: readonly NodeId[], round: number): void {
     for (const [id, progress] of this.#followers) {
       if (members.includes(id)) continue
@@ -46,20 +43,19 @@ export class Replication {
     }
   }
 
-  /**
-   * The greatest value that a majority has reached, or both majorities of a joint configuration; `own` is this node's
-   * value.
-   */
+  /** Returns the greatest value that a quorum has reached. `own` is the leader's value. */
   quorumValue(own: number, reachedBy: (progress: Progress) => number): number {
     const { config, configuration } = this.#node
     return quorumValue(configuration, (id) => (id === config.id ? own : reachedBy(this.#followers.get(id)!)))
   }
 
   /**
-   * Sends each follower the entries that it lacks, or else a heartbeat if one is due, or else a newer commit index.
+   * Sends each follower the entries that it lacks, or else a heartbeat if one is due, or else a newer commit
+   * index.
    *
-   * Learners get entries only once the leader's no-op is committed. A learner with a later term in its log than all surviving
-   * voters could not campaign, and would refuse its vote to a candidate whose log has promoted it.
+   * Learners get entries only once the leader's no-op is committed. Otherwise a learner's log could end in a
+   * later term than those of all surviving voters. It could not campaign, yet would refuse its vote to a
+   * candidate whose log has promoted it.
    */
   sendUpdates(heartbeatDue: boolean, round: number, noOpIndex: LogIndex): void {
     const { start, lastIndex, commitIndex } = this.#node.log
@@ -74,7 +70,6 @@ export class Replication {
     }
   }
 
-  /** Never beyond what the follower has acknowledged. */
   #sendCommit(peer: NodeId, progress: Progress): void {
     const commit = Math.min(this.#node.log.commitIndex, progress.match)
     if (commit <= progress.sentCommit) return
@@ -97,13 +92,12 @@ export class Replication {
     return sent
   }
 
-  /** Whether the entries after `after` up to `end` are more than may be in flight. */
   #exceedsLimits(after: LogIndex, end: LogIndex): boolean {
     const { log, config } = this.#node
     return log.bytesBetween(after, end) > config.inflightBytesMax || end - after > INFLIGHT_ENTRIES_MAX
   }
 
-  /** Sends the entries from `next` to `end`; none if `end` is `next - 1`. */
+  /** Sends the entries from `progress.next` to `end`. If there are none, the append is a heartbeat. */
   #sendAppend(peer: NodeId, progress: Progress, end: LogIndex, round: number): void {
     const { log, term, output } = this.#node
     const prevIndex = progress.next - 1

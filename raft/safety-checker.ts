@@ -5,19 +5,22 @@ import { isVoter } from './membership.js'
 import type { Configuration, Entry, LogIndex, NodeId, Term } from './types.js'
 
 /**
- * Checks the four properties of figure 3.2 that concern more than one node, and the rules of chapter 4 on which they
- * rest. It remembers the whole history of a cluster, across crashes, restarts and compactions. Pass it every output of
- * every node; the cost is proportional to the new entries.
+ * Checks the four properties of figure 3.2 that concern more than one node, and the rules of chapter 4 on
+ * which they rest. It remembers the whole history of a cluster, across crashes and compactions. Pass it every
+ * output of every node.
  */
 export class SafetyChecker {
   readonly #leaders = new Map<Term, NodeId>()
-  /** By index, then by term: the entry, and the term of the entry before it. */
+  /** Every entry seen, with the term of its predecessor, by index and then by term. */
   readonly #entries: Map<Term, { readonly entry: Entry; readonly prevTerm: Term }>[] = []
   readonly #committed: Entry[] = []
-  /** For each of them, the earliest term in which it was committed: that of the entry with which its leader has committed it (§3.6.2). */
+  /**
+   * For each committed entry, the earliest term in which a leader committed it (§3.6.2). That may be later
+   * than the entry's own term.
+   */
   readonly #commitTerms: Term[] = []
   readonly #committedTerms = new Set<Term>()
-  /** By node: the start of its log when it was last observed. */
+  /** The start of each node's log when it was last observed. */
   readonly #starts = new Map<NodeId, LogIndex>()
 
   /** All entries that any node has committed, from index 1 on. */
@@ -58,7 +61,8 @@ export class SafetyChecker {
     const { id } = node
     assert(entry.index <= this.#committed.length + 1, 'entries are committed without a gap', { id, entry })
     if (entry.index > this.#committed.length) this.#committed.push(entry)
-    // With late acknowledgements, the leader of an earlier term may commit it again. A follower may know only a part of a commit.
+    // With late acknowledgements, the leader of an earlier term may commit the entry again. Only a leader may
+    // lower the recorded term, because a follower may see only part of a commit.
     const first = this.#commitTerms[entry.index - 1] ?? commitTerm
     const isOwn = node.role === 'leader' && node.term === commitTerm
     this.#commitTerms[entry.index - 1] = isOwn ? Math.min(first, commitTerm) : first
@@ -67,7 +71,7 @@ export class SafetyChecker {
     assert(isSame(known, entry), 'state machine safety', { id, known, entry })
   }
 
-  /** The start of a log is a committed entry, with the members that were in force there. */
+  /** Checks that the log starts at a committed entry, with the members that were in force there. */
   #checkStart({ id, start }: NodeView): void {
     if (this.#starts.get(id) === start.index) return
     this.#starts.set(id, start.index)
@@ -89,7 +93,10 @@ export class SafetyChecker {
     )
   }
 
-  /** §4.1: one change at a time, after an entry of the leader's term is committed, and with majorities that overlap. */
+  /**
+   * Checks the rules of §4.1: one change at a time, only after an entry of the leader's term is committed,
+   * and with overlapping majorities.
+   */
   #checkChange(node: NodeView, { index, term, config }: Entry): void {
     if (config === undefined) return
     let prev = index - 1
@@ -110,7 +117,7 @@ export class SafetyChecker {
     })
   }
 
-  /** Election safety, and leader completeness when the leader is new. */
+  /** Checks election safety and, for a new leader, leader completeness. */
   #checkLeader(node: NodeView): void {
     const { id, term } = node
     const known = this.#leaders.get(term)
@@ -120,7 +127,8 @@ export class SafetyChecker {
     const mayVote = isVoter(node.config, id) || node.configIndex > node.commitIndex
     assert(mayVote, 'a leader is a voter, or is being removed', { id, term, config: node.config })
     for (const entry of this.#committed) {
-      // With late votes, a node can win its term after the leader of a later one has committed entries of earlier ones.
+      // With late votes, a node can win its term after the leader of a later term has committed entries. The
+      // winner need not have those entries.
       if (this.#commitTerms[entry.index - 1]! > term) return
       if (entry.index <= node.start.index) continue
       const own = node.entryAt(entry.index)
@@ -150,7 +158,7 @@ function isSameConfiguration(a: Configuration, b: Configuration): boolean {
 }
 
 /**
- * Two majorities of the same set overlap. So it is enough that one set of voters takes part in the decisions of both.
+ * Two majorities of the same set overlap, so it is enough that both configurations share one set of voters.
  */
 function majoritiesOverlap(a: Configuration, b: Configuration): boolean {
   const sets = [b.voters, b.outgoing].filter((ids) => ids.length > 0)

@@ -3,7 +3,8 @@ import type { AppendEntries, Message } from './message.js'
 import { type Configuration, type Entry, TERM_MAX } from './types.js'
 
 /**
- * Whether a message of a peer is valid in itself. Checked at runtime, because an invalid one must not stop this node.
+ * Validates a peer's message without regard to this node's state, so that a malformed message can't stop the
+ * node.
  */
 export function isWellFormed(message: Message): boolean {
   if (!isCount(message?.term) || message.term === 0 || message.term > TERM_MAX) return false
@@ -41,7 +42,10 @@ export function isWellFormed(message: Message): boolean {
   }
 }
 
-/** The entries follow `prevIndex` without a gap. Their terms never decrease, and don't exceed that of the leader. */
+/**
+ * True if the entries follow `prevIndex` without a gap, and their terms never decrease or exceed the leader's
+ * term.
+ */
 function isContiguous({ prevIndex, prevTerm, entries, term }: AppendEntries): boolean {
   if (!isCount(prevIndex) || !isCount(prevTerm) || !Array.isArray(entries)) return false
   let index = prevIndex

@@ -4,11 +4,11 @@ import type { Entry, HardState, LogIndex } from './types.js'
 
 interface WriteInFlight {
   readonly id: number
-  /** Once this write is done, the log up to here is on disk. A later truncation lowers it. */
+  /** Once this write is done, the log is on disk up to this index. A later truncation lowers the index. */
   lastIndex: LogIndex
-  /** Tick at which the write was issued. */
+  /** The tick at which the write was issued. */
   readonly since: number
-  /** Tick at which the disk could begin it, after the writes before it. */
+  /** The tick at which the disk could begin this write, having finished the earlier writes. */
   beganAt: number
 }
 
@@ -18,7 +18,7 @@ export class WriteTracker {
   #issuedIndex: LogIndex
   #truncateFrom: LogIndex | undefined
   #newestWrite = 0
-  /** The newest write that has a hard state. */
+  /** The id of the newest write that contains a hard state. */
   #hardStateWrite = 0
   readonly #inFlight: WriteInFlight[] = []
 
@@ -27,24 +27,23 @@ export class WriteTracker {
     this.#issuedIndex = recoveredIndex
   }
 
-  /** Up to here, the log on disk is that in memory. */
+  /** The log on disk equals the log in memory up to this index. */
   get persistedIndex(): LogIndex {
     return this.#persistedIndex
   }
 
-  /** Up to here, the log is on disk or part of a write that was issued. */
+  /** The last index that is on disk or in an issued write. */
   get issuedIndex(): LogIndex {
     return this.#issuedIndex
   }
 
-  /** Whether every hard state that was issued is on disk. */
   get hardStatePersisted(): boolean {
     return this.#inFlight.length === 0 || this.#inFlight[0]!.id > this.#hardStateWrite
   }
 
   /**
-   * The log in memory lost its entries from `from` on. Writes in flight may still bring the old entries to disk. They
-   * don't count as persisted, so each of these writes now vouches only for the entries before `from`.
+   * Called when the log in memory drops its entries from `from` on. Writes in flight may still store the
+   * dropped entries, so those writes count only for the entries before `from`.
    */
   onTruncated(from: LogIndex): void {
     if (from > this.#issuedIndex) return
@@ -54,7 +53,6 @@ export class WriteTracker {
     for (const write of this.#inFlight) write.lastIndex = Math.min(write.lastIndex, from - 1)
   }
 
-  /** The log was replaced, on disk and in memory, by an empty one that begins after `index`. */
   onRestored(index: LogIndex): void {
     assert(this.#inFlight.length === 0, 'no write is in progress while the log is replaced', {
       inFlight: this.#inFlight.length,
@@ -64,7 +62,9 @@ export class WriteTracker {
     this.#persistedIndex = index
   }
 
-  /** The next write, or undefined if there is nothing to write. `entries` follow `issuedIndex`. */
+  /**
+   * Returns the next write, or undefined if there is nothing to write. `entries` must follow `issuedIndex`.
+   */
   issue(hardState: HardState | undefined, entries: readonly Entry[], now: number): Write | undefined {
     if (hardState === undefined && this.#truncateFrom === undefined && entries.length === 0) return undefined
     const write = { id: ++this.#newestWrite, hardState, truncateFrom: this.#truncateFrom, entries }
@@ -75,7 +75,7 @@ export class WriteTracker {
     return write
   }
 
-  /** This write, and every write before it, is on disk. Repeated reports are harmless. */
+  /** Records that this write and all earlier ones are on disk. Repeated reports are harmless. */
   written(id: number, now: number): void {
     assert(id <= this.#newestWrite, 'only an issued write is reported as written', {
       id,
@@ -92,12 +92,12 @@ export class WriteTracker {
     return now - (this.#inFlight[0]?.since ?? now)
   }
 
-  /** As `latency`, but only writes with an entry after `index` count. */
+  /** Like `latency`, but counts only writes that reach beyond `index`. */
   latencyAfter(index: LogIndex, now: number): number {
     return now - (this.#inFlight.find(({ lastIndex }) => lastIndex > index)?.since ?? now)
   }
 
-  /** Ticks for which the disk has had work, and has finished none. */
+  /** The number of ticks for which the disk has been working on its current write. */
   stalledTicks(now: number): number {
     return now - (this.#inFlight[0]?.beganAt ?? now)
   }

@@ -1,13 +1,14 @@
 export interface PoolLimits {
   readonly totalBytes: number
-  /** Each share may have this much, however full the pool is. */
+  /** Each share may hold this many bytes, however full the pool is. */
   readonly shareBytesMin: number
   readonly shareBytesMax: number
 }
 
 /**
- * Bytes that many holders share. A holder may have as much as is still free (dynamic thresholds, Choudhury and Hahne
- * 1998). So one greedy holder gets half of the pool, nine get a tenth each, and there is always room for one more.
+ * A budget of bytes that many holders share. Each holder may have as much as is still free (dynamic
+ * thresholds, Choudhury and Hahne 1998). So one greedy holder gets half of the pool, nine get a tenth each,
+ * and there is always room for one more.
  */
 export class BytePool {
   bytes = 0
@@ -28,7 +29,10 @@ export class PoolShare {
     return this.#bytes
   }
 
-  /** A full share is never empty, so its holder only has to look again when it gives bytes back. */
+  /**
+   * True if the holder may take no more. A full share is never empty, so the holder need only check again
+   * when it gives bytes back.
+   */
   get isFull(): boolean {
     const { totalBytes, shareBytesMin, shareBytesMax } = this.pool.limits
     return this.#bytes >= Math.max(shareBytesMin, Math.min(shareBytesMax, totalBytes - this.pool.bytes))

@@ -1,6 +1,6 @@
 import { Fifo } from './fifo.js'
 
-/** What a flow may take before it is the next one's turn. */
+/** The bytes that a flow may take in one turn. */
 export const QUANTUM_BYTES = 4 * 1024
 
 export interface Queued<T> {
@@ -12,23 +12,24 @@ interface Flow<T> {
   readonly id: unknown
   readonly queued: Fifo<Queued<T>>
   bytes: number
-  /** What it may still take in its next turn, or in this one. Positive. */
+  /** The bytes that the flow may still take in its current or next turn. Always positive. */
   deficit: number
 }
 
 /**
- * A bounded queue that many flows share. Items of one flow keep their order. The flows take turns by bytes (deficit
- * round robin, Shreedhar and Varghese 1996), so a small flow does not wait for the backlog of another. After a large
- * item, a flow skips rounds without being visited in them, so `take` is fast however many flows there are.
+ * A bounded queue that many flows share. The items of one flow keep their order. Flows take turns by bytes
+ * (deficit round robin, Shreedhar and Varghese 1996), so a small flow does not wait for the backlog of
+ * another. After a large item, a flow skips rounds without being visited, so `take` stays fast with many
+ * flows.
  *
- * A flow may hold as much as is free (dynamic thresholds, Choudhury and Hahne 1998). So one flow never has more than
- * half of the queue, n greedy flows leave room for one more such share, and small flows are refused last.
+ * A flow may hold as much as is still free (dynamic thresholds, Choudhury and Hahne 1998). So one flow never
+ * has more than half of the queue, and small flows are refused last.
  */
 export class FairQueue<T> {
   readonly #bytesMax: number
   /** The flows that have items. */
   readonly #flows = new Map<unknown, Flow<T>>()
-  /** The same flows by the round of their next turn, in the order of their turns. */
+  /** The flows that have a turn in each round, in the order of their turns. */
   readonly #byRound = new Map<number, Fifo<Flow<T>>>()
   #round = 0
   #bytes = 0
@@ -41,12 +42,14 @@ export class FairQueue<T> {
     return this.#bytes === 0
   }
 
-  /** Of all items in the queue. */
   get bytes(): number {
     return this.#bytes
   }
 
-  /** Returns false, and does not add the item, if the flow already has its share. `bytes`: a whole number, at least 1. */
+  /**
+   * Returns false, and does not add the item, if the flow would exceed its share. `bytes` must be a positive
+   * integer.
+   */
   push(id: unknown, item: T, bytes: number): boolean {
     let flow = this.#flows.get(id)
     if ((flow?.bytes ?? 0) + bytes > this.#bytesMax - this.#bytes) return false
@@ -61,7 +64,6 @@ export class FairQueue<T> {
     return true
   }
 
-  /** Removes and returns the next item with its bytes. */
   take(): Queued<T> | undefined {
     if (this.isEmpty) return undefined
     const turns = this.#nextTurns()
@@ -85,14 +87,14 @@ export class FairQueue<T> {
     this.#bytes = 0
   }
 
-  /** Its next turn is the last one of the round that is this many after the present one. */
+  /** Gives the flow the last turn of the round that is `rounds` ahead. */
   #schedule(flow: Flow<T>, rounds: number): void {
     const turns = this.#byRound.get(this.#round + rounds) ?? new Fifo()
     turns.push(flow)
     this.#byRound.set(this.#round + rounds, turns)
   }
 
-  /** Goes on to the first round in which a flow has a turn. The queue must not be empty. */
+  /** Advances to the first round in which a flow has a turn. The queue must not be empty. */
   #nextTurns(): Fifo<Flow<T>> {
     for (;;) {
       const turns = this.#byRound.get(this.#round)

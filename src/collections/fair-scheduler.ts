@@ -2,17 +2,19 @@ import { type Linked, LinkedList } from './linked-list.js'
 
 /** The time that a user gets in one round. */
 export const QUANTUM_MS = 0.125
-/** A measured time includes garbage collections and other processes, for which a user should not wait many rounds. */
+/**
+ * The most time that is charged for one item. A measurement may include garbage collection or other
+ * processes, which should not cost a user many rounds.
+ */
 export const CHARGE_MS_MAX = 2
 
-/** An item in a scheduler. It is linked to the other items of its user. */
 export interface Scheduled<Item> extends Linked<Scheduled<Item>> {
   readonly item: Item
   readonly share: UserShare<Item>
   readonly arrival: Arrival<Item>
 }
 
-/** The place of an item in the list of all users' items, which is in the order of arrival. */
+/** The place of an item in the list of all items, which is in order of arrival. */
 interface Arrival<Item> extends Linked<Arrival<Item>> {
   readonly share: UserShare<Item>
 }
@@ -20,24 +22,27 @@ interface Arrival<Item> extends Linked<Arrival<Item>> {
 interface UserShare<Item> extends Linked<UserShare<Item>> {
   readonly user: string
   readonly items: LinkedList<Scheduled<Item>>
-  /** Of its quantum. Negative after an item that took longer. */
+  /** The time left of the user's quantum. It is negative after an item has overrun the quantum. */
   leftMs: number
 }
 
 /**
- * Decides which item runs next. Half of the time is divided equally among users, by the time that their items take
- * (deficit round robin, Shreedhar and Varghese 1996). The other half goes to the oldest items: otherwise a service with a thousand
- * connections would get no more than any busy user with one. The items of one user keep their order.
+ * Decides which item runs next. Half of the time is divided equally among users (deficit round robin,
+ * Shreedhar and Varghese 1996). The other half goes to the oldest items: otherwise a service with a thousand
+ * connections would get no more time than a busy user with one. The items of one user keep their order.
  *
- * Unlike in a `FairQueue`, the cost of an item is known only afterwards, and items can be removed.
+ * Unlike in a `FairQueue`, the cost of an item is known only after it has run, and items can be removed.
  */
 export class FairScheduler<Item> {
-  /** A user without items stays until its debt is paid. Otherwise it could avoid that by adding one item at a time. */
+  /**
+   * A user without items stays here until it has paid for any overrun. Otherwise it could avoid paying by
+   * adding one item at a time.
+   */
   readonly #byUser = new Map<string, UserShare<Item>>()
-  /** The first one is being served. */
+  /** The users in round-robin order. The first is being served. */
   readonly #shares = new LinkedList<UserShare<Item>>()
   readonly #arrivals = new LinkedList<Arrival<Item>>()
-  /** The time that was divided among users, less the time that went to the oldest items. */
+  /** The time spent in round robin, minus the time spent on the oldest items. */
   #balanceMs = 0
 
   get isEmpty(): boolean {
@@ -53,13 +58,12 @@ export class FairScheduler<Item> {
     return scheduled
   }
 
-  /** It must not have been taken or removed before. */
+  /** The item must still be in the scheduler. */
   remove(scheduled: Scheduled<Item>): void {
     this.#arrivals.remove(scheduled.arrival)
     scheduled.share.items.remove(scheduled)
   }
 
-  /** Removes and returns the next item. */
   take(): Item | undefined {
     if (this.isEmpty) return undefined
     const share = this.#balanceMs > 0 ? this.#arrivals.oldest!.share : this.#nextShare()
@@ -68,7 +72,7 @@ export class FairScheduler<Item> {
     return scheduled.item
   }
 
-  /** The item that `take` returned last has run for this long. */
+  /** Records the running time of the item that `take` returned last. */
   charge(ms: number): void {
     const chargedMs = Math.min(ms, CHARGE_MS_MAX)
     if (this.#balanceMs > 0) this.#balanceMs -= chargedMs
@@ -86,7 +90,7 @@ export class FairScheduler<Item> {
     return share
   }
 
-  /** Goes on to the first user that has items and time left. There must be items. */
+  /** Advances to the first user that has items and time left. The scheduler must not be empty. */
   #nextShare(): UserShare<Item> {
     for (;;) {
       const share = this.#shares.oldest!

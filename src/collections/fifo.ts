@@ -1,5 +1,6 @@
 /**
- * A linked list used as a queue: `push` and `shift` take constant time. `shift` of a long array moves all its items.
+ * A queue whose `push` and `shift` take constant time. An array would not do: `shift` on a long array moves
+ * all its items.
  */
 export class Fifo<Item> {
   #head: FifoEntry<Item> | undefined
@@ -20,7 +21,7 @@ export class Fifo<Item> {
     const head = this.#head
     if (head === undefined) return undefined
     this.#head = head.next
-    // As garbage in the old generation, it would keep all later items alive.
+    // Unlink the entry: as garbage in the old generation, it would keep all later entries alive.
     head.next = undefined
     if (this.#head === undefined) this.#tail = undefined
     return head.item

@@ -1,24 +1,27 @@
 import { assert } from '../../raft/assert.js'
 
 const CHUNK_MAX = 128
-/** A merge moves all later chunks, which takes up to 0.2 ms. A chunk needs more deletions than this to get sparse. */
+/**
+ * After a merge, the sweep pauses for this many deletions, because a merge takes up to 0.2 ms. The sweep
+ * still keeps up, since a chunk needs more deletions than this to become sparse.
+ */
 const DELETIONS_PER_MERGE = 48
 
 interface IdChunk<V> {
-  /** Ascending. */
+  /** The ids in ascending order. */
   readonly ids: number[]
-  /** Undefined where the id was deleted. */
+  /** The value of each id, or undefined if it was deleted. */
   readonly values: (V | undefined)[]
-  /** Of the values that were not deleted. */
+  /** The number of values that were not deleted. */
   size: number
 }
 
 /**
- * A map for ids that come from a counter, in their order. Ids that are added or deleted one after the other are next to
- * each other in memory, where a hash table of a million entries would miss the processor's cache for each of them.
+ * An ordered map for ids that come from a counter. Consecutive ids are adjacent in memory, whereas a hash
+ * table with a million entries would miss the CPU cache for each id.
  *
- * The ids are in chunks, of which the last one is being filled. Deletions sweep over the others, and merge two that have
- * few values together. So memory depends on the size of the map, and not on how many ids it has had.
+ * The ids are stored in chunks. Deletions drive a sweep that merges sparse neighbouring chunks, so memory use
+ * depends on the current size of the map, and not on how many ids it has ever had.
  */
 export class IdMap<V extends object> {
   readonly #chunks: IdChunk<V>[] = [newChunk()]
@@ -39,7 +42,7 @@ export class IdMap<V extends object> {
     return ids[index] === id ? values[index] : undefined
   }
 
-  /** `id` must be greater than all that were added before. */
+  /** `id` must be greater than every id that was added before. */
   add(id: number, value: V): void {
     const last = this.#chunks.at(-1)!
     assert(id > (last.ids.at(-1) ?? 0), 'ids are added in ascending order', { id })
@@ -57,7 +60,10 @@ export class IdMap<V extends object> {
     if (--this.#deletionsUntilSweep <= 0) this.#sweep()
   }
 
-  /** Those with the id `first` or a greater one, by id. The map must not change during the iteration. */
+  /**
+   * Yields the values whose id is at least `first`, in order of id. The map must not change during the
+   * iteration.
+   */
   *values(first = 0): Generator<V, void> {
     for (let at = lastUpTo(this.#starts, first); at < this.#chunks.length; at++) {
       const { ids, values } = this.#chunks[at]!
@@ -73,7 +79,10 @@ export class IdMap<V extends object> {
     return chunk
   }
 
-  /** One step. Merging where an id was deleted would let a client cause a merge with each deletion of a log entry. */
+  /**
+   * Takes one step of the sweep. Merging right at the deleted id would let a client cause a merge with every
+   * deletion.
+   */
   #sweep(): void {
     const chunks = this.#chunks
     const at = this.#sweptAt

@@ -1,12 +1,12 @@
-/** Buckets are in pages, so that no array is copied when the map grows. */
+/** Buckets are stored in pages, so that no array is copied when the map grows. */
 const PAGE_SIZE = 256
 
-/** What a `LinearHashTable` keeps in each of its entries. */
+/** The fields that a `LinearHashTable` needs in each entry. */
 export interface HashEntry<E> {
-  /** It is `hashOf` its key. */
+  /** This must equal `hashOf(key)`. */
   readonly hash: number
   readonly key: string
-  /** The next entry of its bucket. Only the table writes it. */
+  /** The next entry in the same bucket. Only the table writes this field. */
   next: E | undefined
 }
 
@@ -17,20 +17,24 @@ interface MapEntry<V> extends HashEntry<MapEntry<V>> {
 type BucketPage<E> = (E | undefined)[]
 
 /**
- * A map for millions of keys that clients choose, in which every operation takes expected constant time. It grows by one bucket at a
- * time (linear hashing, Litwin 1980), and keeps its buckets, 8 bytes each, when it shrinks.
+ * A map for millions of client-chosen keys, in which every operation takes expected constant time. It grows
+ * by one bucket at a time (linear hashing, Litwin 1980), and keeps its buckets, 8 bytes each, when it
+ * shrinks.
  *
- * A Map can't do this. It is rehashed as a whole, which takes a tenth of a second for a million entries. And it keeps deleted
- * entries until then, so a key that is added and deleted again and again gets slower each time, and so does a search for any
- * other key of its bucket. So a Map with thousands of keys that clients add and delete must not be read while a log entry is applied.
+ * A Map is rehashed as a whole, which takes 100 ms for a million entries. Until then it keeps deleted
+ * entries, so repeatedly adding and deleting a key slows down every lookup in its bucket. So a Map with
+ * thousands of keys that clients add and delete must not be read while a log entry is applied.
  *
- * The names of all locks must not even pass through a small Map or Set. Node.js 26 then adds them to its table of all unique strings, which is
- * rehashed as a whole too, and read in the pause of every full garbage collection.
+ * Lock names must not even pass through a small Map or Set. Node.js 26 would add them to its table of
+ * interned strings, which is also rehashed as a whole, and is scanned in the pause of every full garbage
+ * collection.
  */
 export class LinearHashMap<V> {
   readonly #table: LinearHashTable<MapEntry<V>>
 
-  /** `seed`: 32 secret bits. A client that knew them could choose keys that are all in one bucket. */
+  /**
+   * `seed` must be 32 secret bits. A client that knew them could choose keys that all fall into one bucket.
+   */
   constructor(seed: number) {
     this.#table = new LinearHashTable(seed)
   }
@@ -54,18 +58,20 @@ export class LinearHashMap<V> {
     this.#table.delete(key)
   }
 
-  /** See `LinearHashTable.values`. */
   *values(): Generator<V, void> {
     for (const { value } of this.#table.values()) yield value
   }
 }
 
-/** The table of a `LinearHashMap`. Values that are their own entries can be in it directly, which saves an object for each. */
+/**
+ * The hash table behind `LinearHashMap`. Values that implement `HashEntry` can be stored in it directly,
+ * which saves an object per value.
+ */
 export class LinearHashTable<E extends HashEntry<E>> {
   readonly #seed: number
   readonly #pages: BucketPage<E>[] = [newPage()]
   #buckets = PAGE_SIZE
-  /** The smallest power of two that is not less than `buckets`. */
+  /** The smallest power of two that is at least `#buckets`. */
   #span = PAGE_SIZE
   #size = 0
 
@@ -87,7 +93,7 @@ export class LinearHashTable<E extends HashEntry<E>> {
     return entry
   }
 
-  /** The table must not have its key. */
+  /** The entry's key must not be in the table yet. */
   add(entry: E): void {
     this.#insert(entry)
     if (++this.#size > this.#buckets) this.#splitBucket()
@@ -101,14 +107,17 @@ export class LinearHashTable<E extends HashEntry<E>> {
       if (entry.hash !== hash || entry.key !== key) continue
       if (previous === undefined) this.#setFirst(bucket, entry.next)
       else previous.next = entry.next
-      // The entry may be kept, and must not keep its bucket in memory.
+      // Unlink the entry: the caller may keep it, and it must not keep the rest of its bucket alive.
       entry.next = undefined
       this.#size--
       return
     }
   }
 
-  /** Bucket by bucket: the order depends on the seed, and so differs between nodes. The map must not change meanwhile. */
+  /**
+   * The order depends on the seed, and so differs between nodes. The table must not change during the
+   * iteration.
+   */
   *values(): Generator<E, void> {
     for (const page of this.#pages)
       for (const first of page) for (let entry = first; entry !== undefined; entry = entry.next) yield entry
@@ -120,7 +129,10 @@ export class LinearHashTable<E extends HashEntry<E>> {
     this.#setFirst(bucket, entry)
   }
 
-  /** Adds a bucket, which takes its entries from the one whose number lacks its highest bit. */
+  /**
+   * Adds a bucket, and moves entries into it from the bucket that has the same number without the highest
+   * bit.
+   */
   #splitBucket(): void {
     const added = this.#buckets++
     if (added === this.#span) this.#span *= 2
@@ -153,7 +165,10 @@ function newPage<E>(): BucketPage<E> {
   return new Array(PAGE_SIZE).fill(undefined)
 }
 
-/** 30 bits, which V8 stores without an object. The end is the finalizer of MurmurHash3. */
+/**
+ * Returns a hash of 30 bits, which V8 stores without allocating. The last steps are the finalizer of
+ * MurmurHash3.
+ */
 export function hashOfKey(seed: number, key: string): number {
   let hash = seed | 0
   for (let i = 0; i < key.length; i++) {

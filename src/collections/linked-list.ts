@@ -1,17 +1,18 @@
 import { assert } from '../../raft/assert.js'
 
-/** Only the list that has the item writes these. */
+/** The links of an item in a `LinkedList`. Only that list may write them. */
 export interface Linked<T> {
   previous: T | undefined
   next: T | undefined
 }
 
 /**
- * A list whose items hold its links, so each can be in one list. Unlike a Set, it is never rehashed, and its first items are
- * read in constant time: a Set keeps deleted entries until it is three quarters empty, and each iteration skips them.
+ * An intrusive linked list: the items hold the links, so an item can be in only one list. Unlike a Set, it is
+ * never rehashed, and its first item is read in constant time. A Set keeps deleted entries until it is three
+ * quarters empty, and each iteration must skip them.
  *
- * It also keeps no garbage alive. V8 rehashes an old Set or Map into the old generation, and each discarded table there keeps its items
- * until the next full collection.
+ * The list also keeps no garbage alive. V8 rehashes an old Set or Map into the old generation, where each
+ * discarded table keeps its items until the next full collection.
  */
 export class LinkedList<T extends Linked<T>> {
   #first: T | undefined
@@ -43,7 +44,7 @@ export class LinkedList<T extends Linked<T>> {
   remove(item: T): void {
     assert(this.has(item), 'an item is removed only from its own list')
     const { previous, next } = item
-    // As garbage in the old generation, it would keep its neighbours alive, and they theirs.
+    // Unlink the item: as garbage in the old generation, it would keep a chain of its neighbours alive.
     item.previous = undefined
     item.next = undefined
     if (previous === undefined) this.#first = next

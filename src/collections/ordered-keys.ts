@@ -1,33 +1,45 @@
-/** Keys or children of one node. A fuller one is split in two. */
+/** A node with more keys than this is split in two. */
 const NODE_MAX = 128
-/** Two neighbours with no more than this together are merged. Otherwise a client could make each key take a leaf of its own. */
+/**
+ * Two neighbours are merged if they have at most this many keys together. Otherwise a client could make each
+ * key occupy its own leaf.
+ */
 const MERGED_MAX = NODE_MAX / 2
-/** This many changes are sorted in at once, which takes one or two microseconds each. */
+/** Pending changes are applied to the tree once there are this many. Each takes 1 to 2 µs. */
 const CHANGED_MAX = 1_024
-/** Their keys have at most this many characters, because long keys with a common prefix take up to 20 µs each. */
+/**
+ * Pending changes are also applied once their keys total this many characters, because long keys with a
+ * common prefix take up to 20 µs each.
+ */
 const CHANGED_LENGTH_MAX = 64 * CHANGED_MAX
 
-/** This is a node of a B+ tree. Only the root can be empty. */
+/** A node of a B+ tree. Only the root can be empty. */
 interface KeyNode<K> {
-  /** Ascending. With children, the lowest key of each: a bound that is no longer a key would keep its text in memory. */
+  /**
+   * The keys in ascending order. An inner node holds exactly the lowest key of each child, so that it keeps
+   * no deleted key in memory.
+   */
   keys: K[]
   readonly children: KeyNode<K>[] | undefined
 }
 
 /**
- * The keys of a map in ascending order, so that reading a page takes time for that page only. Keys change far more
- * often than they are read in order. So changes are only noted, and sorted in when somebody reads, or when there are
- * many. A key that has come and gone by then is never sorted.
+ * The keys of a map in ascending order, so that a page of keys can be read without sorting them all. Keys
+ * change far more often than they are listed, so changes are buffered until the next read, or until there are
+ * many. A key that is added and removed in between never enters the tree.
  */
 export class OrderedKeys<K extends number | string> {
   readonly #hashOf: (key: K) => number
   readonly #changedMax: number
   #root: KeyNode<K> = emptyLeaf()
-  /** The keys about which the tree is wrong, by their hashes: see `LinearHashMap` for why not by themselves. */
+  /**
+   * The keys that are yet to be toggled in the tree. They are stored by hash, because a Map would intern
+   * string keys (see `LinearHashMap`).
+   */
   readonly #changed = new Map<number, K | undefined>()
   #changedLength = 0
 
-  /** `hashOf`: should differ for most keys. `changedMax`: this many changes are sorted in at once. */
+  /** `hashOf` should rarely collide. `changedMax` limits the number of buffered changes. */
   constructor(hashOf: (key: K) => number, changedMax = CHANGED_MAX) {
     this.#hashOf = hashOf
     this.#changedMax = changedMax
@@ -44,7 +56,7 @@ export class OrderedKeys<K extends number | string> {
       this.#applyChanges()
   }
 
-  /** The keys from `first` on, in order. The map must not change during the iteration. */
+  /** Yields the keys from `first` on, in order. The keys must not change during the iteration. */
   from(first: K): Generator<K, void> {
     this.#applyChanges()
     return keysFrom(this.#root, first)
@@ -68,7 +80,10 @@ function emptyLeaf<K>(): KeyNode<K> {
   return { keys: [], children: undefined }
 }
 
-/** If the node gets too full, this returns its upper half, for which the caller must find a place. */
+/**
+ * Adds or removes the key in this subtree. If the node splits, returns its upper half, which the caller must
+ * insert.
+ */
 function toggleIn<K>(node: KeyNode<K>, key: K): KeyNode<K> | undefined {
   const { keys, children } = node
   const at = indexIn(node, key)
@@ -89,12 +104,13 @@ function toggleIn<K>(node: KeyNode<K>, key: K): KeyNode<K> | undefined {
     }
   }
   if (keys.length <= NODE_MAX) return undefined
-  // An array that is shortened keeps its memory, and ascending keys would never fill it again.
+  // Copy the lower half: a shortened array would keep its memory, and ascending keys would never fill it
+  // again.
   node.keys = keys.slice(0, NODE_MAX / 2)
   return { keys: keys.slice(NODE_MAX / 2), children: children?.splice(NODE_MAX / 2) }
 }
 
-/** Merges the child at this index into the one before it, if both exist. */
+/** Merges the child at `at` into its left neighbour, if both exist and are small enough. */
 function mergeIfSparse<K>(parent: KeyNode<K>, at: number): void {
   const lower = at > 0 ? parent.children![at - 1] : undefined
   const upper = parent.children![at]
@@ -117,7 +133,7 @@ function* keysFrom<K>(node: KeyNode<K>, first: K): Generator<K, void> {
   }
 }
 
-/** The index of the key in a leaf, or of the child that has it; if it is not there, where it would be. */
+/** Returns the index at which the key belongs: its position in a leaf, or its child in an inner node. */
 function indexIn<K>({ keys, children }: KeyNode<K>, key: K): number {
   const isLeaf = children === undefined
   let low = 0

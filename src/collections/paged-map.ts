@@ -1,14 +1,17 @@
-/** A Map with so few entries is rehashed within a few microseconds. */
+/** Pages are small, so that rehashing one takes only a few microseconds. */
 const PAGE_SIZE = 512
 
 /**
- * A map for whole numbers that are close to each other, of which small ones are the most frequent. A single Map is
- * rehashed as a whole when it is full, and one log entry can fill up those of many sessions or queues. This one has a
- * Map for each 512 numbers.
+ * A map for whole numbers that lie close together and are mostly small. It keeps one Map for every 512
+ * numbers, to avoid pauses: a large Map is rehashed as a whole, and one log entry could trigger that for many
+ * sessions or queues at once.
  */
 export class PagedMap<V> {
   readonly #first = new Map<number, V>()
-  /** By `number / PAGE_SIZE`, from 1. Undefined until there are any: most sessions need only the first page. */
+  /**
+   * The pages after the first, by page number. Undefined while there are none, because most sessions need
+   * only the first page.
+   */
   #others: Map<number, Map<number, V>> | undefined
   #size = 0
 
@@ -27,7 +30,6 @@ export class PagedMap<V> {
     this.#size += page.size - before
   }
 
-  /** Returns whether the number was there. */
   delete(number: number): boolean {
     const page = this.#pageOf(number)
     if (!page?.delete(number)) return false
@@ -37,7 +39,7 @@ export class PagedMap<V> {
     return true
   }
 
-  /** Removes the page with the greatest numbers, and returns what was on it, in no particular order. */
+  /** Removes the page with the greatest numbers, and returns its values in no particular order. */
   takeLastPage(): readonly V[] {
     const last = this.#others === undefined ? 0 : Math.max(...this.#others.keys())
     const page = this.#others?.get(last) ?? this.#first
@@ -49,7 +51,7 @@ export class PagedMap<V> {
     return values
   }
 
-  /** In no particular order. */
+  /** Yields the values in no particular order. */
   *values(): Generator<V, void> {
     yield* this.#first.values()
     for (const page of this.#others?.values() ?? []) yield* page.values()

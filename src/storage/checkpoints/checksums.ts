@@ -3,21 +3,22 @@ import { minus, NO_RECORDS, plus, type Totals } from './totals.js'
 
 const SHARDS = 256
 const FIRST_CAPACITY = 16
-/** A shard grows when it is fuller than this. */
 const FILL_MAX = 0.75
-/** A cell: two words of the key's hash, then the checksum. A free cell has a hash of 0. */
+/** A cell holds the two words of the key's hash, then the checksum. A free cell starts with 0. */
 const CELL_WORDS = 3
-/** Clients influence the keys. With a known hash they could choose some that are slow to find, or that count as the same key. */
+/** The seed is random, because clients influence the keys and could otherwise make them collide. */
 const SEED = getRandomValues(new Int32Array(2))
 
 /**
- * The checksum of every record on disk, by key. LevelDB may lose a record, keep a deleted one, or return an outdated value, each
- * with a valid checksum of its own; only the totals over all records show it. To update the totals, the checksum that a change
- * replaces must be known: this table has it in 16 to 32 bytes a record, outside the heap and without reading from disk.
- * Keys are identified by 64 bits of hash. Among ten million keys, two have the same hash in one of 400,000 processes, which is
- * then reported as damage when the checkpoint is loaded.
+ * The checksum of every record on disk, by key.
  *
- * The table grows shard by shard, so that no single step takes long.
+ * LevelDB may lose a record, keep a deleted one, or return an outdated value. Each record then still has a
+ * valid checksum, so only the totals over all records reveal the damage. Updating the totals requires the
+ * checksum that a change replaces. This table keeps it outside the heap, in 16 to 32 bytes per record, and
+ * grows one shard at a time to keep pauses short.
+ *
+ * Keys are identified by a 64-bit hash. With ten million keys, one process in 400,000 has a collision, which
+ * is reported as damage when the checkpoint is loaded.
  */
 export class Checksums {
   readonly #shards = Array.from({ length: SHARDS }, () => new Shard())
@@ -41,12 +42,11 @@ export class Checksums {
   }
 }
 
-/** Open addressing, linear probing. */
+/** A hash table with open addressing and linear probing. */
 class Shard {
   #cells = new Uint32Array(FIRST_CAPACITY * CELL_WORDS)
   #used = 0
 
-  /** Returns the checksum that was replaced. */
   set(low: number, high: number, checksum: number): number | undefined {
     const at = this.#find(low, high)
     if (this.#cells[at] !== 0) {
@@ -59,7 +59,7 @@ class Shard {
     return undefined
   }
 
-  /** Returns the checksum that was deleted. Cells that were placed further on because this one was taken move up. */
+  /** Returns the deleted checksum. Displaced cells shift back to fill the hole. */
   delete(low: number, high: number): number | undefined {
     let hole = this.#find(low, high)
     if (this.#cells[hole] === 0) return undefined
@@ -79,7 +79,7 @@ class Shard {
     return this.#cells.length / CELL_WORDS
   }
 
-  /** The key's cell, or the free one where it belongs. */
+  /** Returns the offset of the key's cell, or of the free cell where it belongs. */
   #find(low: number, high: number): number {
     let at = this.#home(low)
     while (this.#cells[at] !== 0 && (this.#cells[at] !== low || this.#cells[at + 1] !== high))
@@ -112,13 +112,12 @@ class Shard {
     return at + CELL_WORDS === this.#cells.length ? 0 : at + CELL_WORDS
   }
 
-  /** From `from` to `to`, wrapping around the end. */
   #distance(from: number, to: number): number {
     return to >= from ? to - from : to - from + this.#cells.length
   }
 }
 
-/** Two words, each mixed as in MurmurHash3; `low` is never 0. */
+/** Hashes the key to two words, each mixed as in MurmurHash3. `low` is never 0. */
 function hashOf(key: string): { low: number; high: number } {
   let low = SEED[0]! ^ key.length
   let high = SEED[1]! ^ ~key.length

@@ -4,10 +4,11 @@ import { CHECKSUM_BYTES, checksumOf, faultOf, withChecksum } from '../files/chec
 import { areEqual, NO_RECORDS, plus, type Totals } from './totals.js'
 
 /**
- * A snapshot on the wire: chunks of rows, then one with the totals. The checksum of each also covers the snapshot's id.
+ * A snapshot is sent as chunks of rows, followed by one chunk with the totals. Each chunk's checksum also
+ * covers the snapshot's id.
  *
- *     sequence: 48 bits, last: 8 bits, then rows, or the totals: 2 × 48 bits
- *     row: bytes of the key: 32 bits, bytes of the value: 32 bits, key, value with its checksum
+ *     chunk   checksum, sequence (48 bits), is last (8 bits), then rows or the totals (2 × 48 bits)
+ *     row     key length (32 bits), value length (32 bits), key, value with its checksum
  */
 export const CHUNK_BYTES_MAX = 256 * 1024
 const NUMBER_BYTES = 6
@@ -15,13 +16,12 @@ const HEADER_BYTES = CHECKSUM_BYTES + NUMBER_BYTES + 1
 const ROW_HEADER_BYTES = 8
 const LAST_BYTES = HEADER_BYTES + 2 * NUMBER_BYTES
 
-/** The entry that the snapshot is of. */
+/** The last log entry that a snapshot covers. */
 export type SnapshotId = Pick<LogStart, 'index' | 'term'>
 
 /** A record's key, and its value with the checksum as on the sender's disk. */
 export type SnapshotRow = readonly [key: string, checksummed: Buffer]
 
-/** Collects rows until a chunk is full. */
 export class ChunkBuilder {
   readonly #rows: SnapshotRow[] = []
   #bytes = HEADER_BYTES
@@ -30,7 +30,7 @@ export class ChunkBuilder {
     return this.#rows.length === 0
   }
 
-  /** Returns false if the row does not fit, and is not added; the first row always fits. */
+  /** Returns false, and does not add the row, if the chunk is full. The first row always fits. */
   add([key, checksummed]: SnapshotRow): boolean {
     const bytes = ROW_HEADER_BYTES + Buffer.byteLength(key) + checksummed.length
     if (!this.isEmpty && this.#bytes + bytes > CHUNK_BYTES_MAX) return false
@@ -59,7 +59,7 @@ export function lastChunk(start: LogStart, sequence: number, { count, sum }: Tot
   return { sequence, isLast: true, data: withChecksum(idOf(start), data) }
 }
 
-/** What is wrong with a chunk of this snapshot; undefined if it is intact. */
+/** Returns what is wrong with a chunk of this snapshot, or undefined if it is intact. */
 export function chunkFault(snapshot: SnapshotId, data: Buffer): string | undefined {
   return faultOf(idOf(snapshot), data, HEADER_BYTES)
 }
@@ -75,12 +75,14 @@ export class ChunkReader {
     this.#snapshot = snapshot
   }
 
-  /** The number of the chunk that is needed next; undefined when all of them have been read. */
   get next(): number | undefined {
     return this.#next
   }
 
-  /** The rows of the chunk; none if it is the last, undefined if it is not the next. Throws a `DamagedSnapshotError`. */
+  /**
+   * Returns the chunk's rows, or undefined if the chunk is out of sequence. The last chunk has no rows.
+   * Throws a `DamagedSnapshotError`.
+   */
   read(chunk: Uint8Array): readonly SnapshotRow[] | undefined {
     const data = Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length)
     const fault = chunkFault(this.#snapshot, data)
@@ -89,13 +91,16 @@ export class ChunkReader {
     return data[HEADER_BYTES - 1] === 1 ? this.#readTotals(data) : this.#readRows(data)
   }
 
-  /** To be called when the rows that `read` returned are stored. */
+  /** Call this once the rows that `read` returned are stored. */
   advance(rows: readonly SnapshotRow[]): void {
     for (const [, checksummed] of rows) this.#received = plus(this.#received, checksumOf(checksummed))
     this.#next = this.#announced === undefined ? this.#next! + 1 : undefined
   }
 
-  /** Of the whole snapshot. Throws a `DamagedSnapshotError` if they are not those that the sender announced. */
+  /**
+   * Returns the totals of the whole snapshot. Throws a `DamagedSnapshotError` if they differ from what the
+   * sender announced.
+   */
   totals(): Totals {
     const { count, sum } = this.#received
     const announced = this.#announced

@@ -6,7 +6,6 @@ import { damaged } from './format.js'
 
 const PREFIX = 'records-'
 
-/** The database with the records of one generation, inside the data directory. */
 export function recordsName(generation: number): string {
   return PREFIX + generation
 }
@@ -15,7 +14,7 @@ export function isRecordsName(name: string): boolean {
   return name.startsWith(PREFIX)
 }
 
-/** In no particular order, with generations that were never put in force. */
+/** Lists the generations in no particular order, including any that never became current. */
 export async function generationsIn(directory: string): Promise<number[]> {
   const generations = (await readdir(directory))
     .filter(isRecordsName)
@@ -23,12 +22,17 @@ export async function generationsIn(directory: string): Promise<number[]> {
   return generations.filter(Number.isInteger)
 }
 
-/** Creates the database, empty, if it does not exist. Rejects as `openDatabase`, and with a `DamagedRecordsError`. */
+/**
+ * Creates an empty database if there is none. Rejects like `openDatabase`, with a `DamagedRecordsError` for
+ * damage.
+ */
 export function openRecords(directory: string, generation: number): Promise<Database> {
   return openDatabase({ directory, name: recordsName(generation), first: [], damaged })
 }
 
-/** Removes the generations that a crash left over: those that were never put in force, and those that were replaced. */
+/**
+ * Removes all generations except the given one. A crash can leave unfinished or replaced generations behind.
+ */
 export async function removeOthers(directory: string, generation: number): Promise<void> {
   const others = (await readdir(directory)).filter(
     (name) => isRecordsName(name) && name !== recordsName(generation),
@@ -37,7 +41,7 @@ export async function removeOthers(directory: string, generation: number): Promi
   if (others.length > 0) await syncDirectory(directory)
 }
 
-/** Resolves when everything in a closed database will survive a power cut. LevelDB itself syncs only the newest of its logs. */
+/** Makes all files of a closed database durable. LevelDB itself syncs only its newest log. */
 export async function syncFiles(location: string): Promise<void> {
   for (const name of await readdir(location)) {
     const file = await open(join(location, name))

@@ -9,24 +9,24 @@ import { CHECKPOINT_KEY, encodeCheckpoint, encodeRecord, rowKey } from './format
 import { BATCH_BYTES_MAX, PendingChanges, settlePending } from './pending.js'
 
 /**
- * LevelDB keeps the changes outside the heap until they are written: otherwise the garbage collector would move a hundred
- * thousand waiting records, and their buffers would make it run more often.
+ * A checkpoint that is being prepared. Its changes wait in a LevelDB batch, outside the heap, where they
+ * don't burden the garbage collector.
  *
- * A usual checkpoint is one batch. What does not fit into that is written before it as pending changes, which take effect
- * together with the checkpoint, and then replace the records: a redo log.
+ * A typical checkpoint is one batch. Changes that don't fit are written beforehand as pending changes. These
+ * form a redo log: they take effect with the checkpoint, and are then applied to the records.
  */
 export class LevelDraft implements CheckpointDraft {
   readonly start: LogStart
   readonly #database: Database
   readonly #checksums: Checksums
-  /** Written last, with the checkpoint. */
+  /** This batch is written last, and commits the checkpoint. */
   readonly #batch: DatabaseBatch
   #bytes = 0
-  /** False once `write` is called, because the next draft reuses the batch. */
+  /** False once `write` is called. The batch must then stay untouched, because the next draft reuses it. */
   #isOpen = true
   #pending: PendingChanges | undefined
 
-  /** `checksums` are those of the newest checkpoint, and become those of this one. */
+  /** `checksums` must be those of the newest checkpoint. The draft updates them in place. */
   constructor(database: Database, checksums: Checksums, start: LogStart) {
     this.start = start
     this.#database = database
@@ -52,7 +52,10 @@ export class LevelDraft implements CheckpointDraft {
     }
   }
 
-  /** No record changes until `unread` resolves. Pending changes are rows of their own, which the readers of records do not see. */
+  /**
+   * No record changes until `unread` resolves. Pending changes may be written earlier, because readers of
+   * records do not see them.
+   */
   async write(unread?: Promise<void>): Promise<void> {
     assert(this.#isOpen, 'a draft is written once')
     this.#isOpen = false

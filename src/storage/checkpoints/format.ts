@@ -5,25 +5,26 @@ import { CHECKSUM_BYTES, damageOf, withChecksum } from '../files/checksum.js'
 import type { Totals } from './totals.js'
 
 /**
- * Keys and values on disk, each value with a checksum that also covers its record's key:
+ * The rows of a checkpoint database. Each value has a checksum that also covers its record's key.
  *
  *     checkpoint   {"start": …, "totals": …, "hasPending": …} as JSON; absent until the first checkpoint
  *     r/<key>      the record's value
- *     p/<key>      a change of the record that `settlePending` applies; empty: the record is deleted
+ *     p/<key>      a pending change, which `settlePending` applies; an empty value deletes the record
  */
 export const CHECKPOINT_KEY = 'checkpoint'
 const RECORD_PREFIX = 'r/'
 
-/** The rows that are records. */
 export const RECORD_ROWS = { gt: RECORD_PREFIX, lt: 'r0' } as const
-/** The rows that are pending changes. */
 export const PENDING_ROWS = { gt: 'p/', lt: 'p0' } as const
 
 export interface Checkpoint {
   readonly start: LogStart
-  /** Of its records, with the pending changes. */
+  /** The totals of the records once the pending changes are applied. */
   readonly totals: Totals
-  /** The pending changes belong to it. Otherwise they are those of a checkpoint that was not completed. */
+  /**
+   * True if the pending changes on disk belong to this checkpoint. Otherwise any that exist are left from an
+   * unfinished checkpoint.
+   */
   readonly hasPending: boolean
 }
 
@@ -31,7 +32,6 @@ export function rowKey(key: string): string {
   return RECORD_PREFIX + key
 }
 
-/** `row`: of a record, or of a pending change. */
 export function recordKey(row: string): string {
   return row.slice(RECORD_PREFIX.length)
 }
@@ -42,7 +42,7 @@ export function encodeRecord(key: string, value: Uint8Array): Buffer {
   return withChecksum(key, checksummed)
 }
 
-/** The value is a view of `checksummed`. Throws a `DamagedRecordsError`. */
+/** The returned value is a view of `checksummed`. Throws a `DamagedRecordsError`. */
 export function decodeRecord(key: string, checksummed: Buffer): StateRecord {
   verify(key, checksummed)
   return { key, value: checksummed.subarray(CHECKSUM_BYTES) }
@@ -52,7 +52,7 @@ export function encodeCheckpoint(checkpoint: Checkpoint): Buffer {
   return encodeRecord(CHECKPOINT_KEY, Buffer.from(JSON.stringify(checkpoint)))
 }
 
-/** Throws a `DamagedRecordsError`. */
+/** Throws a `DamagedRecordsError` if the value is damaged. */
 export function decodeCheckpoint(checksummed: Buffer): Checkpoint {
   verify(CHECKPOINT_KEY, checksummed)
   return JSON.parse(checksummed.toString('utf8', CHECKSUM_BYTES)) as Checkpoint

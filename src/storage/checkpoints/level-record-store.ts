@@ -13,24 +13,31 @@ import { SharedSnapshot } from './shared-snapshot.js'
 import { CopyMemory } from './snapshot-copy.js'
 import { LevelStaging } from './staging.js'
 
-/** The checkpoints, in a LevelDB of their own: so the synced writes of the log do not queue behind a large one. */
+/**
+ * Stores the checkpoints in a LevelDB of their own, so that the synced writes of the log do not queue behind
+ * a large checkpoint.
+ */
 export class LevelRecordStore implements RecordStore {
   readonly #directory: string
   #generation: number
   #database: Database
   #start: LogStart | undefined
-  /** Of what is on disk; undefined until that has been loaded. */
+  /** The checksums of the records on disk; undefined until they are loaded. */
   #checksums: Checksums | undefined
   #draft: LevelDraft | undefined
-  /** The one that was opened last, until it comes into force. It may have been abandoned. */
+  /**
+   * The most recently opened area for receiving a snapshot, until it is adopted. It may have been abandoned.
+   */
   #staging: LevelStaging | undefined
-  /** The newest checkpoint, if it has been opened for reading. */
   #snapshot: SharedSnapshot | undefined
   readonly #copyMemory = new CopyMemory()
   #writing = false
-  /** Resolves when the last write is over. Meanwhile the records may be neither those of the old checkpoint nor of the new one. */
+  /**
+   * Resolves when the latest write has ended. During a write, the records may be a mix of the old and the new
+   * checkpoint.
+   */
   #written: Promise<unknown> = Promise.resolve()
-  /** Why a write failed. After that nothing is written any more. */
+  /** The error of a failed write, after which the store refuses all writes. */
   #failure: unknown
 
   private constructor(directory: string, generation: number, database: Database) {
@@ -39,13 +46,12 @@ export class LevelRecordStore implements RecordStore {
     this.#database = database
   }
 
-  /** Removes the generations that are not in force. */
   static async open(directory: string, generation: number): Promise<LevelRecordStore> {
     await removeOthers(directory, generation)
     return new LevelRecordStore(directory, generation, await openRecords(directory, generation))
   }
 
-  /** The newest of all generations with an undamaged checkpoint; undefined if there is none. Removes nothing. */
+  /** Opens the generation with the newest undamaged checkpoint, if there is one. Removes nothing. */
   static async openIntact(directory: string): Promise<LevelRecordStore | undefined> {
     let newest: LevelRecordStore | undefined
     for (const generation of await generationsIn(directory)) {
@@ -70,7 +76,6 @@ export class LevelRecordStore implements RecordStore {
     }
   }
 
-  /** The path of the database that is in force. */
   get location(): string {
     return this.#database.location
   }
@@ -121,7 +126,10 @@ export class LevelRecordStore implements RecordStore {
     return this.#staging
   }
 
-  /** Puts the staging in force, once the log says so: the records that were here are removed. */
+  /**
+   * Makes the staged generation current, and removes the old records. The log must already name the new
+   * generation.
+   */
   async adopt(staging: LevelStaging): Promise<void> {
     const { generation, start } = staging
     assert(!this.#writing, 'nothing is written while a snapshot is installed', { generation })
@@ -138,7 +146,8 @@ export class LevelRecordStore implements RecordStore {
   }
 
   async close(): Promise<void> {
-    // If its snapshot was interrupted, its files would stay locked until this process ends.
+    // Close the staging too: after an interrupted snapshot, its files would stay locked until this process
+    // ends.
     await this.#staging?.close()
     await this.#database.close()
   }

@@ -24,8 +24,8 @@ export interface LoadedRecords {
 }
 
 /**
- * Reads and verifies all records, a batch in each turn of the event loop. Rejects with a `DamagedRecordsError` if one was
- * altered, or if their totals are not those of the checkpoint.
+ * Reads and verifies all records, one batch per turn of the event loop. Rejects with a `DamagedRecordsError`
+ * if a record was altered, or if the totals differ from the checkpoint's.
  */
 export async function loadRecords(
   database: Database,
@@ -67,7 +67,7 @@ async function readAll(
   return checksums
 }
 
-/** `found`: of the records that were read. Throws a `DamagedRecordsError`. */
+/** Throws a `DamagedRecordsError` unless the totals that were `found` match the checkpoint. */
 export function verifyTotals(checkpoint: Checkpoint | undefined, found: Totals): void {
   if (checkpoint === undefined) {
     if (found.count > 0) throw damaged(CHECKPOINT_KEY, `it is missing, but there are ${found.count} records`)

@@ -13,20 +13,25 @@ import {
   rowKey,
 } from './format.js'
 
-/** LevelDB copies a batch whenever it has doubled. At 64 MiB, that blocks the event loop for 70 ms. */
+/**
+ * Batches are kept small, because LevelDB copies a batch whenever it doubles. At 64 MiB, that blocks the
+ * event loop for 70 ms.
+ */
 export const BATCH_BYTES_MAX = 4 * 1024 * 1024
-/** A deletion that is pending. A record has a checksum, and so is never empty. */
+/** Marks a pending deletion. A record is never empty, because it has a checksum. */
 const DELETED = Buffer.alloc(0)
 const PENDING_PREFIX = PENDING_ROWS.gt
-/** Read at a time: some milliseconds of work. */
+/** The pending changes are applied in parts of this size, each a few milliseconds of work. */
 const PART_SIZE = { rows: 1_024, bytes: 1024 * 1024 }
 
-/** Pending changes of the checkpoint that is being prepared. Each batch is written as soon as it is full. */
+/**
+ * The pending changes of the checkpoint that is being prepared. Each batch is written as soon as it is full.
+ */
 export class PendingChanges {
   readonly #database: Database
   #batch: DatabaseBatch | undefined
   #bytes = 0
-  /** One at a time: the log of the node needs the threads that write, too. */
+  /** Batches are written one at a time, to leave room in the thread pool for the Raft log. */
   #written: Promise<void> = Promise.resolve()
   #unwrittenBatches = 0
 
@@ -34,12 +39,12 @@ export class PendingChanges {
     this.#database = database
   }
 
-  /** A full batch waits for the one that is being written. */
+  /** True if a full batch is waiting behind the batch that is being written. */
   get isFull(): boolean {
     return this.#unwrittenBatches > 1
   }
 
-  /** `checksummed`: the new value of the record; undefined: it is deleted. */
+  /** An undefined `checksummed` deletes the record. */
   put(key: string, checksummed: Buffer | undefined): void {
     this.#batch ??= takeBatch(this.#database)
     this.#batch.put(PENDING_PREFIX + key, checksummed ?? DELETED)
@@ -47,7 +52,7 @@ export class PendingChanges {
     if (this.#bytes >= BATCH_BYTES_MAX) this.#flush()
   }
 
-  /** Resolves when all of them will survive a power cut. */
+  /** Resolves when all changes are durable. */
   async write(): Promise<void> {
     this.#flush()
     await this.#written
@@ -58,7 +63,7 @@ export class PendingChanges {
     if (batch === undefined) return
     this.#unwrittenBatches++
     this.#written = this.#written.then(() => writeBatch(batch)).finally(() => this.#unwrittenBatches--)
-    // `write` reports it.
+    // Ignore the rejection here, because `write` reports it.
     this.#written.catch(() => undefined)
     this.#batch = undefined
     this.#bytes = 0
@@ -66,9 +71,9 @@ export class PendingChanges {
 }
 
 /**
- * Makes the pending changes those of the records, if the checkpoint is complete; otherwise they are dropped. It can be
- * interrupted at any time, and repeated. Returns the checkpoint as it is now on disk. Rejects with a `FailedDiskError`, or a
- * `DamagedRecordsError`.
+ * Applies the pending changes to the records if they belong to the checkpoint, and drops them otherwise. This
+ * is safe to interrupt and repeat. Resolves with the checkpoint that is then on disk. Rejects with a
+ * `FailedDiskError` or a `DamagedRecordsError`.
  */
 export async function settlePending(
   database: Database,
@@ -96,7 +101,9 @@ async function pendingAfter(database: Database, gt: string): Promise<LevelRow[]>
   }
 }
 
-/** Synced: LevelDB may otherwise lose this, and keep what comes after it, such as the checkpoint without `hasPending`. */
+/**
+ * The batch is synced. Otherwise LevelDB could lose it, yet keep the later write that clears `hasPending`.
+ */
 async function settle(database: Database, rows: readonly LevelRow[], isComplete: boolean): Promise<void> {
   const batch = takeBatch(database)
   for (const [row, value] of rows) {

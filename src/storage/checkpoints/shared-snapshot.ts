@@ -4,15 +4,14 @@ import { closedSnapshot, LevelSnapshotSource } from './snapshot.js'
 import { type CopyMemory, SnapshotCopy } from './snapshot-copy.js'
 
 /**
- * One checkpoint, for all backups and peers that read it. They read the records themselves until the next checkpoint is to be
- * written, and a copy from then on. So a checkpoint waits for the disk, and never for a reader.
+ * One checkpoint, shared by all backups and peers that read it. They read from the database until the next
+ * checkpoint is due, and from a copy after that. So writing a checkpoint never waits for a reader.
  */
 export class SharedSnapshot {
   readonly #database: Database
   readonly #source: Promise<LevelSnapshotSource>
   readonly #memory: CopyMemory
   #copy: SnapshotCopy | undefined
-  /** Why the copy has failed. */
   #failure: unknown
   #readers = 0
   #isClosed = false
@@ -25,7 +24,6 @@ export class SharedSnapshot {
     database.attachResource(this)
   }
 
-  /** Its last reader has left, or its database is closed. */
   get isClosed(): boolean {
     return this.#isClosed
   }
@@ -49,7 +47,10 @@ export class SharedSnapshot {
     }
   }
 
-  /** Resolves when the records may change. Never rejects: if the copy fails, it is freed, and the readers get the error. */
+  /**
+   * Copies the snapshot, and resolves when the records may change. Never rejects: if copying fails, the
+   * readers get the error.
+   */
   async detach(): Promise<void> {
     try {
       const source = await this.#source
@@ -59,7 +60,7 @@ export class SharedSnapshot {
     } catch (error) {
       this.#failure = error
     }
-    // A read of the records may have been queued before the copy failed.
+    // Wait for any read of the records that was queued before the copy failed.
     await this.#newest
     if (this.#failure !== undefined) await this.#copy?.close()
   }

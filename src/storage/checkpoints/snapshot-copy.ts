@@ -4,14 +4,19 @@ import { ClosedSnapshotError, type SnapshotChunk } from '../../replica/ports/sna
 import { isDiskError } from '../files/errors.js'
 import { chunkFault, type SnapshotId } from './chunks.js'
 
-/** A copy leaves this much of the disk free. That exceeds the reserve below which a leader hands over, with any `checkpointMiB`. */
+/**
+ * A copy leaves this much disk space free. This exceeds the reserve below which a leader hands over, whatever
+ * `checkpointMiB` is.
+ */
 const FREE_BYTES_MIN = 512 * 1024 * 1024
 const FILE_NAME = 'snapshot-copy'
 
-/** The copies of one node keep at most this much in memory together. A single one may keep more, so that some reader always finishes. */
+/**
+ * The memory limit for all copies of one node together. A copy that is alone in memory may exceed it, so that
+ * some reader always finishes.
+ */
 export const COPIES_IN_MEMORY_BYTES_MAX = 64 * 1024 * 1024
 
-/** Counts what the copies of all checkpoints of a node keep in memory. */
 export class CopyMemory {
   bytes = 0
 }
@@ -22,8 +27,8 @@ interface FileRange {
 }
 
 /**
- * The chunks of a snapshot, in a file that has no name. A kill just after its creation leaves it empty, and the next copy replaces it.
- * Chunks that the disk has no room for stay in memory, up to `COPIES_IN_MEMORY_BYTES_MAX`. Calls must not overlap.
+ * Holds the chunks of a snapshot in an unlinked file. Chunks for which the disk has no room stay in memory,
+ * up to `COPIES_IN_MEMORY_BYTES_MAX`. Calls must not overlap.
  */
 export class SnapshotCopy {
   readonly #directory: string
@@ -41,7 +46,6 @@ export class SnapshotCopy {
     this.#id = id
   }
 
-  /** The number of chunks so far. */
   get length(): number {
     return this.#chunks.length
   }
@@ -56,7 +60,10 @@ export class SnapshotCopy {
     this.#isComplete = isLast
   }
 
-  /** Rejects with a `ClosedSnapshotError` if the file is unreadable: the checkpoint in force is intact, so the reader can start over. */
+  /**
+   * Rejects with a `ClosedSnapshotError` if the file is unreadable. The current checkpoint is still intact,
+   * so the reader can start over.
+   */
   async chunk(sequence: number): Promise<SnapshotChunk> {
     const stored = this.#chunks[sequence]!
     const data = stored instanceof Uint8Array ? stored : await this.#read(stored)
@@ -67,7 +74,7 @@ export class SnapshotCopy {
     this.#chunks.length = 0
     this.#memory.bytes -= this.#memoryBytes
     this.#memoryBytes = 0
-    // A delayed write may have failed, but nobody needs the content any more.
+    // Closing may report a failed write, which is ignored because the content is not needed.
     await this.#file?.close().catch(() => undefined)
   }
 
@@ -82,7 +89,7 @@ export class SnapshotCopy {
     return data
   }
 
-  /** Undefined if the disk does not take it. */
+  /** Resolves with undefined if the disk is too full or the write fails. */
   async #write(data: Uint8Array): Promise<FileRange | undefined> {
     try {
       const { bavail, bsize } = await statfs(this.#directory)

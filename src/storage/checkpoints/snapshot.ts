@@ -20,13 +20,16 @@ import { NO_RECORDS, plus } from './totals.js'
 
 const READ_SIZE = { rows: 512, bytes: CHUNK_BYTES_MAX / 4 }
 
-/** Divides the records in a database into chunks. No checkpoint may be written while it is in use: see `SharedSnapshot`. */
+/**
+ * Divides the records of a database into chunks. No checkpoint may be written meanwhile; `SharedSnapshot`
+ * ensures that.
+ */
 export class LevelSnapshotSource {
   readonly #database: Database
   readonly #checkpoint: Checkpoint
-  /** The row before each chunk that was read so far, and before the next one. */
+  /** Element n is the key after which chunk n begins. It is known once chunk n - 1 has been read. */
   readonly #after: string[] = [RECORD_ROWS.gt]
-  /** Of the chunks read so far. */
+  /** The totals of the chunks read so far. */
   #totals = NO_RECORDS
   #busy = false
 
@@ -49,12 +52,12 @@ export class LevelSnapshotSource {
     return this.#checkpoint.start
   }
 
-  /** As `SnapshotSource.chunk`. */
+  /** Implements `SnapshotSource.chunk`. */
   async chunk(sequence: number): Promise<SnapshotChunk> {
     assert(!this.#busy, 'one chunk at a time', { sequence })
     this.#busy = true
     try {
-      // Where a chunk begins is known once the one before it has been read.
+      // Read any skipped chunks first, because only that shows where this chunk begins.
       while (this.#after[sequence] === undefined) {
         const { isLast } = await this.#read(this.#after.length - 1)
         if (isLast) throw new NoSuchChunkError(this.start, sequence)
@@ -92,7 +95,6 @@ export class LevelSnapshotSource {
   }
 }
 
-/** What LevelDB says of a database that has been closed. */
 const CLOSED = /^LEVEL_(DATABASE|ITERATOR)_NOT_OPEN$/
 
 export function closedSnapshot(options?: ErrorOptions): ClosedSnapshotError {

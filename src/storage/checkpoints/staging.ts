@@ -11,7 +11,7 @@ import { openRecords, recordsName, syncFiles } from './directories.js'
 import { CHECKPOINT_KEY, encodeCheckpoint, rowKey } from './format.js'
 import { type LoadedRecords, loadRecords } from './load.js'
 
-/** A snapshot that is being received into `records-<generation>`, which is not in force yet. */
+/** A snapshot that is being received into `records-<generation>`, a generation that is not current yet. */
 export class LevelStaging implements Staging {
   readonly start: LogStart
   readonly generation: number
@@ -19,7 +19,7 @@ export class LevelStaging implements Staging {
   #database: Database
   #loaded: LoadedRecords | undefined
   readonly #reader: ChunkReader
-  /** Its database is verified, durable and closed. */
+  /** True once the database is verified, durable and closed. */
   #isComplete = false
   #busy = false
 
@@ -36,7 +36,6 @@ export class LevelStaging implements Staging {
     return new LevelStaging(directory, generation, start, await openRecords(directory, generation))
   }
 
-  /** It has been read again after it was completed. */
   get isLoaded(): boolean {
     return this.#loaded !== undefined
   }
@@ -76,13 +75,13 @@ export class LevelStaging implements Staging {
     try {
       this.#loaded = await loadRecords(this.#database, take)
     } catch (error) {
-      // It was whole when it was completed, and is not in force: no acknowledged data is lost with it.
+      // Damage here means a failing disk, because the snapshot was intact when it was completed. It is not
+      // installed yet, so no acknowledged data is lost.
       if (!(error instanceof DamagedRecordsError)) throw error
       throw new FailedDiskError('a snapshot was not read back as it was written', { cause: error })
     }
   }
 
-  /** Its open database and what was loaded from it, for the store in which it comes into force. */
   detach(): LoadedRecords & { readonly database: Database } {
     assert(this.#loaded !== undefined, 'a staging is loaded before it comes into force')
     return { ...this.#loaded, database: this.#database }
@@ -97,7 +96,7 @@ export class LevelStaging implements Staging {
     await rm(join(this.#directory, recordsName(this.generation)), { recursive: true, force: true })
   }
 
-  /** Not synced: a staging that is not complete is not used after a power cut. */
+  /** The batch is not synced, because an incomplete staging is discarded after a crash. */
   async #batch(rows: { type: 'put'; key: string; value: Buffer }[]): Promise<void> {
     try {
       await this.#database.batch(rows)

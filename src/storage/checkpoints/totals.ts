@@ -9,8 +9,8 @@ export const NO_RECORDS: Totals = { count: 0, sum: 0 }
 const SUM_MODULUS = 2 ** 48
 
 /**
- * The order does not matter, and what was added can be subtracted again. A sum, not an exclusive or: CRCs are linear, and
- * two records of one length that swap their values would go unnoticed.
+ * Adds a record to the totals. A sum is used instead of XOR because CRCs are linear: with XOR, two records of
+ * equal length could swap their values unnoticed.
  */
 export function plus({ count, sum }: Totals, checksum: number): Totals {
   return { count: count + 1, sum: (sum + checksum) % SUM_MODULUS }

@@ -2,7 +2,10 @@ import type { StateRecord } from '../../replica/ports/state-record.js'
 import { ChunkReader, type SnapshotId } from './chunks.js'
 import { decodeRecord } from './format.js'
 
-/** Reads the records of a snapshot from its chunks, in order. Throws a `DamagedSnapshotError` unless all of it is there. */
+/**
+ * Reads the records of a snapshot from its chunks, in order. Throws a `DamagedSnapshotError` if the snapshot
+ * is damaged or incomplete.
+ */
 export class SnapshotUnpacker {
   readonly #reader: ChunkReader
 
@@ -10,7 +13,7 @@ export class SnapshotUnpacker {
     this.#reader = new ChunkReader(snapshot)
   }
 
-  /** The records of the next chunk; none of any other. */
+  /** Returns the chunk's records, or none if the chunk is out of sequence. */
   take(chunk: Uint8Array): readonly StateRecord[] {
     const rows = this.#reader.read(chunk)
     if (rows === undefined) return []
@@ -18,7 +21,7 @@ export class SnapshotUnpacker {
     return rows.map(([key, checksummed]) => decodeRecord(key, checksummed))
   }
 
-  /** To be called when all chunks have been taken. */
+  /** Verifies the totals. Call this after the last chunk. */
   finish(): void {
     this.#reader.totals()
   }

@@ -3,8 +3,9 @@ import { laterFormat } from '../../platform/other-format-error.js'
 import { writeUnsigned } from '../../protocol/schema/big-endian.js'
 
 /**
- * Every value on disk begins with a format version (1 byte) and a CRC-32. The checksum also covers the key and the version, so
- * a value is valid under its own key only. Format 0 has used the byte 2, and the write counter of format 2 has the byte 3.
+ * Every value on disk begins with a format byte and a CRC-32. The checksum also covers the key and the format
+ * byte, so a value is valid only under its own key. A later format must not use the byte 2 (taken by format
+ * 0) or 3 (taken by the write counter).
  */
 const FORMAT = 1
 export const CHECKSUM_BYTES = 5
@@ -16,7 +17,7 @@ export function withChecksum(key: string, value: Buffer, firstByte = FORMAT): Bu
   return value
 }
 
-/** What is wrong with a checksummed value; undefined if it is as it was written. */
+/** Returns what is wrong with a checksummed value, or undefined if it is intact. */
 export function faultOf(key: string, value: Buffer, bytesMin: number): string | undefined {
   if (value.length < bytesMin) return `it has ${value.length} bytes, at least ${bytesMin} are expected`
   if (computeChecksum(key, value) !== checksumOf(value)) return 'its checksum does not match'
@@ -24,7 +25,10 @@ export function faultOf(key: string, value: Buffer, bytesMin: number): string | 
   return undefined
 }
 
-/** As `faultOf`, for a value on this node's disk. Throws an `OtherFormatError` if it is intact, but of a later format. */
+/**
+ * Like `faultOf`, for a value on this node's disk. Throws an `OtherFormatError` if the value is intact but
+ * has a later format.
+ */
 export function damageOf(key: string, value: Buffer, bytesMin: number): string | undefined {
   const fault = faultOf(key, value, bytesMin)
   const format = fault === undefined ? FORMAT : (formatOf(key, value) ?? FORMAT)
@@ -32,13 +36,12 @@ export function damageOf(key: string, value: Buffer, bytesMin: number): string |
   return fault
 }
 
-/** The first byte of a value; undefined unless its checksum matches. */
+/** Returns the value's format byte, or undefined if its checksum does not match. */
 export function formatOf(key: string, value: Buffer): number | undefined {
   const isIntact = value.length >= CHECKSUM_BYTES && computeChecksum(key, value) === checksumOf(value)
   return isIntact ? value[0] : undefined
 }
 
-/** The checksum that is stored in the value. */
 export function checksumOf(value: Buffer): number {
   return value.readUInt32BE(1)
 }

@@ -12,11 +12,14 @@ export async function exists(path: string): Promise<boolean> {
   }
 }
 
-/** Data has the keys of sessions. */
+/** Only the owner may read the data, because it contains session keys. */
 const OWNER_ONLY = 0o700
 const ANYBODY = 0o777
 
-/** With those above it, which anybody may read. Only its owner can read the directory itself, if it is new. */
+/**
+ * Creates the directory if it is missing, by default for its owner only. Missing parents are created with the
+ * usual permissions.
+ */
 export async function makeDirectory(directory: string, mode = OWNER_ONLY): Promise<void> {
   try {
     await mkdir(directory, { mode })
@@ -29,7 +32,6 @@ export async function makeDirectory(directory: string, mode = OWNER_ONLY): Promi
   }
 }
 
-/** Resolves when what was created, renamed or removed in it will survive a power cut. */
 export async function syncDirectory(directory: string): Promise<void> {
   const handle = await open(directory)
   try {

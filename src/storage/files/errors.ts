@@ -1,9 +1,11 @@
 import { DataError } from '../../platform/data-error.js'
 import { FailedDiskError } from '../../replica/ports/disk-errors.js'
 
-/** Why a node can't use its data directory. Each message says what to do, here and nowhere else. */
+/**
+ * The errors for a data directory that a node can't use. Each message includes the remedy, so callers need
+ * not add one.
+ */
 
-/** The data directory belongs to another node or another cluster. */
 export class ForeignDataError extends DataError {
   override readonly name = 'ForeignDataError'
 
@@ -14,7 +16,6 @@ export class ForeignDataError extends DataError {
   }
 }
 
-/** Another process has the data directory open. */
 export class LockedDirectoryError extends DataError {
   override readonly name = 'LockedDirectoryError'
 
@@ -26,7 +27,6 @@ export class LockedDirectoryError extends DataError {
   }
 }
 
-/** The data directory can't be created, read or written, or not by a new node, because it is not empty. */
 export class UnusableDirectoryError extends DataError {
   override readonly name = 'UnusableDirectoryError'
 
@@ -35,39 +35,38 @@ export class UnusableDirectoryError extends DataError {
   }
 }
 
-/** As LevelDB and Node.js write it. */
 const FULL = /No space left|ENOSPC/
 const FAILING = /Input\/output error|\bEIO\b/
-/** Node.js names the call that has failed, and LevelDB only the path. */
+/** Matches a failed sync. Node.js names the system call, whereas LevelDB names only the path. */
 const UNSYNCABLE = /\b(EINVAL|ENOTSUP)\b.*sync|IO error: .*: (Invalid argument|Operation not supported)/
-/** What LevelDB reports of the disk. Its other codes are about wrong calls. */
+/** The LevelDB codes that report a disk problem. Its other codes report misuse of the API. */
 const REPORTS: readonly unknown[] = ['LEVEL_CORRUPTION', 'LEVEL_IO_ERROR', 'LEVEL_LOCKED']
-/** What the process lacks, and not the disk: the next process may read what this one can't. */
+/** These errors concern the process and not the disk, so they are not damage. */
 const LACKS = /Too many open files|Permission denied|Cannot allocate memory/
 
-/** Whether the operating system or LevelDB reports that the disk can't be used. Any other error is a bug, and passed on as it is. */
+/** True if the operating system or LevelDB reports that the disk can't be used. Any other error is a bug. */
 export function isDiskError(error: unknown): error is Error {
   const isOfOpening = reasonOf(error) !== error
   return isOfOpening || REPORTS.includes(codeOf(error)) || (error instanceof Error && 'errno' in error)
 }
 
-/** Reading met bytes that LevelDB can't make sense of, or files that are gone. */
+/** True if LevelDB found corrupt bytes or missing files. */
 export function isUnreadable(error: unknown): boolean {
   const code = codeOf(error)
   return code === 'LEVEL_CORRUPTION' || (code === 'LEVEL_IO_ERROR' && !LACKS.test(textOf(error)))
 }
 
-/** To be thrown if a read failed. `damaged` makes the error for data that can't be read. */
+/** Returns the error to throw for a failed read. `damaged` creates the error for unreadable data. */
 export function failedRead(error: unknown, damaged: (what: string, options: ErrorOptions) => Error): unknown {
   return isUnreadable(error) ? damaged("LevelDB can't read it", { cause: error }) : failedDisk(error)
 }
 
-/** To be thrown if a write failed; after one failure a store refuses every further one with the same. */
+/** Returns the error to throw for a failed write. */
 export function failedDisk(error: unknown): unknown {
   return isDiskError(error) ? new FailedDiskError(textOf(error), { cause: error }) : error
 }
 
-/** To be thrown if `directory` can't be used. It may be whole. */
+/** Returns the error to throw if `directory` can't be used, although its data may be intact. */
 export function unusable(directory: string, error: unknown): unknown {
   if (!isDiskError(error)) return error
   const options = { cause: error }
@@ -85,7 +84,7 @@ function remedyFor(text: string): string {
     : 'check its path and permissions'
 }
 
-/** Does `work` in the data directory. If the disk can't be used, rejects with a `LockedDirectoryError` or an `UnusableDirectoryError`. */
+/** Runs `work`, and turns a disk error into a `LockedDirectoryError` or an `UnusableDirectoryError`. */
 export async function inDirectory<T>(directory: string, work: () => Promise<T>): Promise<T> {
   try {
     return await work()
@@ -99,7 +98,6 @@ export function notEmpty(directory: string, found: string): UnusableDirectoryErr
   return new UnusableDirectoryError(directory, `${found}, so it is not empty`, remedy)
 }
 
-/** What the operating system or LevelDB says. */
 export function textOf(error: unknown): string {
   const reason = reasonOf(error)
   return reason instanceof Error ? reason.message : String(reason)
@@ -110,7 +108,10 @@ export function codeOf(error: unknown): unknown {
   return reason instanceof Error && 'code' in reason ? reason.code : undefined
 }
 
-/** Why a database could not be opened is in the cause. Without one it has been closed: a wrong call. */
+/**
+ * Unwraps the cause of a failure to open a database. `LEVEL_DATABASE_NOT_OPEN` without a cause is a bug: the
+ * use of a closed database.
+ */
 function reasonOf(error: unknown): unknown {
   const isOfOpening = error instanceof Error && 'code' in error && error.code === 'LEVEL_DATABASE_NOT_OPEN'
   return isOfOpening && error.cause instanceof Error ? error.cause : error

@@ -9,20 +9,26 @@ interface FileState {
   expected?: { readonly content: Buffer; readonly at: number }
 }
 
-/** A file or directory that only this process may replace or remove. A file never shrinks in place. */
+/**
+ * Detects foreign changes to a file or directory that only this process may replace or remove. The file must
+ * never shrink in place.
+ */
 export class OwnedFile {
-  /** Undefined while the file does not exist, or this process is replacing it. */
+  /** The expected state; undefined while the file does not exist, or while this process is replacing it. */
   #known: FileState | undefined
 
   constructor(readonly path: string) {}
 
-  /** Takes the file that has the path now for the right one. */
+  /** Records the file that is currently at the path as the expected one. */
   async remember(): Promise<this> {
     this.#known = await stateOf(this.path)
     return this
   }
 
-  /** Names the bytes that were written last. They expose an earlier copy of the same size that is written over the file. */
+  /**
+   * Records the bytes that were written last, to detect an older copy of the same size being written over the
+   * file.
+   */
   expect(content: Buffer, at: number): void {
     if (this.#known !== undefined) this.#known.expected = { content, at }
   }
@@ -38,7 +44,6 @@ export class OwnedFile {
     return rm(this.path, { force: true })
   }
 
-  /** What another process has done to the file, if anything. */
   async foreignChange(): Promise<FileChange | undefined> {
     const known = this.#known
     const change = known && (await this.#changeSince(known))

@@ -3,20 +3,23 @@ import { dirname, join } from 'node:path'
 import { exists, makeDirectory } from './directory.js'
 
 /**
- * Closes all that this process and its children create from now on to other users. LevelDB offers no other way, and a data
- * directory that existed may be open to everybody.
+ * Denies other users access to all files that this process and its children create. The umask is the only way
+ * to set the mode of LevelDB's files, and an existing data directory may be open to everybody.
  */
 export function keepFilesPrivate(): void {
   process.umask(0o077)
 }
 
-/** For directories that were made while others could read them. One that belongs to another user stays as it is. */
+/** Makes a directory private if everybody has access to it, unless it belongs to another user. */
 export async function closeToOthers(directory: string): Promise<void> {
   const { uid, mode } = await stat(directory)
   if (uid === process.getuid?.() && (mode & 0o007) !== 0) await chmod(directory, mode & ~0o077)
 }
 
-/** If root has made `path`, gives it and all below it to the owner of `model`, as whom the node runs. */
+/**
+ * If this process runs as root, gives `path` and its contents to the owner of `model`, which is the user that
+ * runs the node.
+ */
 export async function ownLike(model: string, path: string): Promise<void> {
   if (process.getuid?.() !== 0) return
   const { uid, gid } = await stat(model)
@@ -25,7 +28,7 @@ export async function ownLike(model: string, path: string): Promise<void> {
   for (const name of [...below, '']) await lchown(join(path, name), uid, gid)
 }
 
-/** As `makeDirectory`. What root makes belongs to the owner of the directory above it. */
+/** Like `makeDirectory`, but root gives the new directories to the owner of their parent. */
 export async function makeOwnedDirectory(directory: string): Promise<void> {
   let highestNew: string | undefined
   for (let path = directory; !(await exists(path)); path = dirname(path)) highestNew = path

@@ -3,12 +3,12 @@ import { constants } from 'node:os'
 import { basename, dirname } from 'node:path'
 import { DamagedLogError } from '../../replica/ports/disk-errors.js'
 
-/** Linux has this number, and Node.js has no name for it. */
+/** A Linux error number for which Node.js has no constant. */
 const EUCLEAN = 117
-/** A disk reports a bad sector with these, and a file system a checksum that does not match. */
+/** The errors that report a bad sector, or a checksum mismatch in the file system. */
 const BAD_DATA = [constants.errno.EIO, constants.errno.EBADMSG, EUCLEAN]
 const PAGE_BYTES = 4096
-/** Zeros would look like space that was never written. */
+/** The filler for lost pages. Zeros would look like space that was never written. */
 const GARBAGE = 0xff
 
 export type FileReader = (path: string) => Promise<Buffer>
@@ -20,7 +20,7 @@ export class UnreadableFileError extends DamagedLogError {
   }
 }
 
-/** Reads a file of a data directory. Rejects with an `UnreadableFileError` if the disk has lost a part of it. */
+/** Rejects with an `UnreadableFileError` if the disk has lost part of the file. */
 export async function readStored(path: string): Promise<Buffer> {
   try {
     return await readFile(path)
@@ -29,7 +29,9 @@ export async function readStored(path: string): Promise<Buffer> {
   }
 }
 
-/** Reads what is left of a file. Each page that the disk has lost is filled with bytes that pass no checksum. */
+/**
+ * Reads what is left of a file. Each page that the disk has lost is filled with bytes that pass no checksum.
+ */
 export async function readRemains(path: string): Promise<Buffer> {
   return (
     (await readFile(path).catch(ignoreBadData)) ??

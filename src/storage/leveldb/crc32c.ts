@@ -5,7 +5,7 @@ export function crc32c(bytes: Uint8Array): number {
   return ~crc >>> 0
 }
 
-/** LevelDB rotates a stored checksum and adds a constant. */
+/** Undoes LevelDB's masking of a stored checksum. */
 export function unmasked(stored: number): number {
   const rotated = (stored - 0xa282ead8) >>> 0
   return ((rotated >>> 17) | (rotated << 15)) >>> 0

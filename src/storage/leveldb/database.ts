@@ -11,18 +11,17 @@ export type Database = Level<string, Buffer>
 export type DatabaseBatch = ReturnType<Database['batch']>
 
 export interface DatabaseSpec {
-  /** The data directory. */
   readonly directory: string
-  /** Of the database inside it. */
+  /** The name of the database within the data directory. */
   readonly name: string
-  /** What is in it when it is created. */
+  /** The rows with which a new database is created. */
   readonly first: readonly (readonly [string, Buffer])[]
   readonly damaged: (key: string, what: string, options?: ErrorOptions) => Error
 }
 
 /**
- * Opens a LevelDB inside the data directory; creates it if there is none. Rejects with a `LockedDirectoryError`, an
- * `UnusableDirectoryError`, or what `damaged` gives.
+ * Opens a LevelDB in the data directory, and creates it if it is missing. Rejects with a
+ * `LockedDirectoryError`, an `UnusableDirectoryError`, or the result of `spec.damaged`.
  */
 export async function openDatabase(spec: DatabaseSpec): Promise<Database> {
   const { directory, name, damaged } = spec
@@ -31,7 +30,8 @@ export async function openDatabase(spec: DatabaseSpec): Promise<Database> {
     if (!(await exists(location))) await create(spec)
     const fault = (await faultInTables(location)) ?? (await faultInLogs(location))
     if (fault !== undefined) throw damaged('files', fault)
-    // LevelDB would take files without its CURRENT for an empty database, and this node for a new one.
+    // With `createIfMissing`, a database that has lost its CURRENT file would open as empty, and the node
+    // would seem new.
     return await openLevel(location, { createIfMissing: false })
   } catch (error) {
     if (error instanceof UnreadableFileError) throw damaged('files', error.found, { cause: error })
@@ -40,7 +40,7 @@ export async function openDatabase(spec: DatabaseSpec): Promise<Database> {
   }
 }
 
-/** Prepared under another name, so that it is there whole or not at all. */
+/** Builds the database under a temporary name, so that it appears atomically. */
 async function create({ directory, name, first }: DatabaseSpec): Promise<void> {
   await makeDirectory(directory)
   const unfinished = join(directory, `${name}.unfinished`)
@@ -57,7 +57,10 @@ async function create({ directory, name, first }: DatabaseSpec): Promise<void> {
   await syncDirectory(directory)
 }
 
-/** The least that LevelDB accepts: 64 tables, most of 2 to 4 MiB. It maps them into memory, and would keep 990. */
+/**
+ * The lowest limit that LevelDB accepts, which allows 64 open tables of 2 to 4 MiB. The default would map up
+ * to 990 tables into memory.
+ */
 const OPEN_FILES_MAX = 74
 
 export async function openLevel(
@@ -68,7 +71,7 @@ export async function openLevel(
     createIfMissing,
     keyEncoding: 'utf8',
     valueEncoding: 'buffer',
-    // So that `faultInTables` can read them.
+    // Compression is off, because `faultInTables` can't read compressed tables.
     compression: false,
     maxOpenFiles: OPEN_FILES_MAX,
   })
@@ -76,12 +79,11 @@ export async function openLevel(
   return database
 }
 
-/** Whether LevelDB has begun a database there. */
 export function isDatabase(location: string): Promise<boolean> {
   return exists(join(location, 'CURRENT'))
 }
 
-/** As LevelDB writes it: the database is there, and a file that it needs is not. */
+/** Matches LevelDB's messages for a database that lacks one of its files. */
 const MISSING_FILE = /does not exist|No such file/
 
 function isDamage(error: unknown): boolean {

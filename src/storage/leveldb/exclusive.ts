@@ -1,6 +1,7 @@
 /**
- * No row may be written while a snapshot of LevelDB is open, and every iterator and `get` takes one. A compaction would keep two versions of
- * a key, and LevelDB 1.20 can later move the newer one below the older one: a deleted row comes back (google/leveldb#320).
+ * No row may be written while a LevelDB snapshot is open, and every iterator and `get` takes a snapshot. A
+ * compaction would then keep two versions of a key, and LevelDB 1.20 can later move the newer version below
+ * the older one. That brings a deleted row back (google/leveldb#320).
  */
 
 import type { Database } from './database.js'
@@ -8,11 +9,11 @@ import type { Database } from './database.js'
 const newest = new WeakMap<Database, Promise<unknown>>()
 
 /**
- * Runs one read or write of a database at a time, in the order of the calls. A read closes its iterator before it ends, and never
- * waits for a client or a peer.
+ * Runs the reads and writes of a database one at a time, in the order of the calls. A read must close its
+ * iterator before it ends, and must never wait for a client or a peer.
  *
- * This also leaves threads for the log. LevelDB skips any number of deleted rows in one read, which can take seconds. Four such
- * reads would occupy the whole pool, and the leader would step down because its log is not written.
+ * This also leaves threads for the Raft log. One read can take seconds to skip deleted rows. Four such reads
+ * would occupy the whole thread pool, and the leader would step down because its log is not written.
  */
 export function exclusively<T>(database: Database, work: () => Promise<T>): Promise<T> {
   const result = newest.get(database)?.then(work) ?? work()

@@ -1,19 +1,21 @@
 import { crc32c, unmasked } from './crc32c.js'
 
 /**
- * LevelDB's logs and manifests are blocks of fragments: checksum (32 bits), length (16 bits), type, payload. A record is one
- * fragment, or several in a row. (doc/log_format.md of LevelDB)
+ * LevelDB's logs and manifests are blocks of fragments, each with a checksum (32 bits), a length (16 bits), a
+ * type and a payload. A record consists of one or more consecutive fragments. See doc/log_format.md in
+ * LevelDB.
  */
 const BLOCK_BYTES = 32 * 1024
 const HEADER_BYTES = 7
 const TYPE = { full: 1, first: 2, middle: 3, last: 4 } as const
 
-/** In place of what can't be read: bytes that were altered, or a record that was never finished. */
+/** Stands for data that can't be read: altered bytes, or a record that was never finished. */
 export const GAP = undefined
 
 /**
- * The records of a log, in order, each as it was written. After a gap, reading continues at the next fragment that the damaged
- * header points to, or else at the next block. It never searches for bytes that look like a fragment: a client may have sent them.
+ * Yields the records of a log in order. After a gap, reading continues at the fragment that the damaged
+ * header points to, or else at the next block. It never searches for bytes that look like a fragment, because
+ * a client may have sent such bytes.
  */
 export function* recordsIn(log: Buffer): Generator<Buffer | typeof GAP> {
   let parts: Buffer[] | undefined

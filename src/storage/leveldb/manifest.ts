@@ -4,7 +4,7 @@ import { readStored } from '../files/read-file.js'
 import { GAP, recordsIn } from './log-file.js'
 import { Varints } from './varints.js'
 
-/** The fields of an edit. (db/version_edit.cc of LevelDB) */
+/** The field tags of a manifest edit, from db/version_edit.cc in LevelDB. */
 const TAG = {
   comparator: 1,
   logNumber: 2,
@@ -19,9 +19,8 @@ const TAG = {
 const MANIFEST = /^MANIFEST-\d+$/
 
 /**
- * The tables that belong to the database, by their numbers, each with its level. Of a key's values the newest is on the lowest
- * level, and on level 0 in the table with the greatest number. Other tables were left unfinished by a crash, and LevelDB removes
- * them. Empty if the manifest is missing or can't be read: LevelDB notices that by itself.
+ * Returns the level of each live table, by table number. Other tables are left over from a crash, and LevelDB
+ * removes them. The map is empty if the manifest is missing or malformed, which LevelDB detects by itself.
  */
 export async function liveTables(location: string, read = readStored): Promise<ReadonlyMap<number, number>> {
   const live = new Map<number, number>()

@@ -15,7 +15,10 @@ interface ReadSize {
   readonly bytes: number
 }
 
-/** The first rows of a range, read past LevelDB's cache; none only if the range is empty. No iterator stays open. */
+/**
+ * Reads the first rows of a range, without filling LevelDB's cache. The result is empty only if the range is.
+ * No iterator stays open.
+ */
 export function readRows(
   database: Database,
   range: RowRange,
@@ -31,7 +34,7 @@ export function readRows(
   })
 }
 
-/** All rows of a range, one read at a time. The caller may write between two reads. */
+/** Yields all rows of a range in batches. The caller may write between two batches. */
 export async function* rowsIn(
   database: Database,
   range: RowRange,

@@ -8,14 +8,16 @@ import { Varints } from './varints.js'
 
 const TABLE = /^\d+\.ldb$/
 const LOG = /^\d+\.log$/
-/** Number of the first change, number of changes. The changes of the batch follow. */
+/** A batch begins with its first sequence number and its number of changes. */
 const BATCH_HEADER_BYTES = 12
 
 /**
- * Every value that can be read in the files of a database that nobody has open. LevelDB is not used: it would drop what follows
- * a damaged byte, and rewrite the rest. Values that were replaced or deleted since are among them; the caller must tell by their
- * content. Older values come before newer ones: first tables, by level and number, then logs. `GAP` stands for what can't be
- * read, except for rows of a table that are not its first ones. It also comes last if it is unknown which table is newer.
+ * Yields every readable value in the files of a closed database, including replaced and deleted values. It
+ * bypasses LevelDB, which would drop whatever follows a damaged byte and rewrite the rest.
+ *
+ * Older values come first: the tables from the highest level down, then the logs. `GAP` marks unreadable
+ * data, but within a table only at its beginning. If a table has a gap and the order of the tables is
+ * unknown, another `GAP` follows them all.
  */
 export async function* recoverableRows(location: string): AsyncGenerator<RecoverableRow | typeof GAP> {
   const names = (await readdir(location)).sort((a, b) => numberOf(a) - numberOf(b))
@@ -37,7 +39,7 @@ async function* rowsOfTables(
   const levels = await liveTables(location, readRemains)
   const isLive = (name: string): boolean => levels.has(numberOf(name))
   const live = [...levels].sort(([a, levelA], [b, levelB]) => levelB - levelA || a - b)
-  // Tables that a crash left unfinished were made of older ones.
+  // Tables that a crash left unfinished come first, because they only repeat rows of other files.
   const ordered = [...names.filter((name) => !isLive(name)), ...live.map(([number]) => tableName(number))]
   let hasGap = false
   for (const name of ordered)
@@ -53,8 +55,8 @@ function numberOf(name: string): number {
 }
 
 /**
- * What is wrong with a log of the database at `location`: something in it can't be read, although later records can. If the
- * unreadable part is at the end, it was never finished or is lost: this function can't tell which, and reports nothing.
+ * Describes a LevelDB log that is unreadable in the middle, if there is one. An unreadable end is not
+ * reported, because it may be an unfinished write.
  */
 export async function faultInLogs(location: string): Promise<string | undefined> {
   for (const name of (await readdir(location)).filter((each) => LOG.test(each))) {

@@ -7,20 +7,21 @@ import { liveTables } from './manifest.js'
 import { Varints } from './varints.js'
 
 /**
- * LevelDB checksums the blocks of its tables, and verifies none of them when it merges tables: an altered block gets a
- * valid checksum in the new table, or ends the process by a failed assertion. So they are verified before it is opened.
+ * Verifies LevelDB's tables before the database is opened. LevelDB does not verify block checksums when it
+ * merges tables, so an altered block would get a valid checksum in the new table, or abort the process.
  *
- * A table is blocks, each with a trailer, then the footer. The index block has the handle (offset, size) of every data
- * block, the metaindex block those of the others. (doc/table_format.md of LevelDB)
+ * A table consists of blocks, each with a trailer, and a footer. The index block has the handle (offset and
+ * size) of every data block, and the metaindex block has the remaining handles. See doc/table_format.md in
+ * LevelDB.
  */
 const FOOTER_BYTES = 48
 const MAGIC = Buffer.from('57fb808b247547db', 'hex')
-/** Kind of compression, checksum. */
+/** A block's trailer holds its compression type and its checksum. */
 const TRAILER_BYTES = 5
-/** As this node writes them. Any other program that opens the database may compress its tables. */
+/** A node writes uncompressed blocks, but another program that opens the database may compress them. */
 const UNCOMPRESSED = 0
 const KEY_TRAILER_BYTES = 8
-/** The kind of a change that is not a deletion. */
+/** LevelDB's type tag for a put, as opposed to a deletion. */
 export const PUT = 1
 
 interface BlockHandle {
@@ -30,7 +31,10 @@ interface BlockHandle {
 
 export type RecoverableRow = readonly [key: string, value: Buffer]
 
-/** What is wrong with a table of the database at `location`; undefined if nothing is. Takes a turn of the event loop for each table. */
+/**
+ * Describes the first damaged table of the database at `location`, if there is one. Yields to the event loop
+ * between tables.
+ */
 export async function faultInTables(location: string): Promise<string | undefined> {
   for (const number of (await liveTables(location)).keys()) {
     const name = tableName(number)
@@ -49,7 +53,7 @@ async function faultInFile(path: string): Promise<string | undefined> {
     return faultInTable(await readStored(path))
   } catch (error) {
     if (error instanceof RangeError) return 'it points beyond its end'
-    // LevelDB knows which files it needs.
+    // LevelDB reports a missing table by itself.
     if (codeOf(error) === 'ENOENT') return undefined
     throw error
   }
@@ -67,8 +71,8 @@ function faultInTable(table: Buffer): string | undefined {
 }
 
 /**
- * The rows in the intact blocks of a table, without deleted ones. There is a gap where its first rows, or all of them, can't be
- * read. Bytes that are not a table are one gap.
+ * Yields the rows in the intact blocks of a table, without deletions. Yields `GAP` if the index or the first
+ * block can't be read.
  */
 export function* rowsOfTable(table: Buffer): Generator<RecoverableRow | typeof GAP> {
   const blocks = dataBlocksOf(table)
@@ -79,7 +83,7 @@ export function* rowsOfTable(table: Buffer): Generator<RecoverableRow | typeof G
   }
 }
 
-/** Undefined if the index can't be read. */
+/** Returns undefined if the index block can't be read. */
 function dataBlocksOf(table: Buffer): BlockHandle[] | undefined {
   const footerAt = table.length - FOOTER_BYTES
   if (footerAt < 0) return undefined
@@ -101,7 +105,7 @@ function isReadable(table: Buffer, block: BlockHandle): boolean {
   return isInside && faultInBlock(table, block) === undefined && table[offset + size] === UNCOMPRESSED
 }
 
-/** A key ends with 64 bits, little-endian, of which the lowest eight are the kind of the change. */
+/** A stored key ends with 8 extra bytes, the first of which is the type of the change. */
 function* valuesIn(block: Buffer): Generator<RecoverableRow> {
   for (const [key, value] of rowsIn(block)) {
     const end = key.length - KEY_TRAILER_BYTES
@@ -109,7 +113,6 @@ function* valuesIn(block: Buffer): Generator<RecoverableRow> {
   }
 }
 
-/** In the blocks to which the rows of `index` point. */
 function faultInBlocksOf(table: Buffer, index: BlockHandle): string | undefined {
   const { offset, size } = index
   if (table[offset + size] !== UNCOMPRESSED) return undefined
@@ -130,7 +133,10 @@ function handlesIn(block: Buffer): BlockHandle[] {
   return [...rowsIn(block)].map(([, value]) => handleIn(new Varints(value)))
 }
 
-/** A row: bytes of the key that it shares with the row before, other bytes of the key, bytes of the value, key, value. Restart points follow. */
+/**
+ * Each row has three lengths (shared key prefix, rest of the key, value), then the rest of the key and the
+ * value. Restart points follow the last row.
+ */
 function* rowsIn(block: Buffer): Generator<readonly [key: Buffer, value: Buffer]> {
   const restarts = block.readUInt32LE(block.length - 4)
   const rows = new Varints(block.subarray(0, block.length - 4 * (restarts + 1)))

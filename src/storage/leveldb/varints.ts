@@ -1,4 +1,7 @@
-/** Reads LevelDB's variable-length numbers: seven bits a byte, least significant first. Throws a `RangeError` beyond the end. */
+/**
+ * Reads LevelDB's varints: seven bits per byte, least significant first. Throws a `RangeError` when reading
+ * past the end.
+ */
 export class Varints {
   readonly #bytes: Buffer
   #at = 0
@@ -20,7 +23,6 @@ export class Varints {
     }
   }
 
-  /** The next `length` bytes. */
   take(length: number): Buffer {
     if (this.#at + length > this.#bytes.length) throw new RangeError('beyond the end')
     this.#at += length

@@ -6,10 +6,13 @@ import { decodeEntry, type LoggedEntry, logKey } from './format.js'
 import { firstIndexOf } from './log-record.js'
 import type { Segment } from './segment.js'
 
-/** About how many bytes of entries `IntactParts.logUpTo` gives at a time. */
+/** The approximate size of the entries that one call of `IntactParts.logUpTo` returns. */
 export const PART_BYTES = 256 * 1024
 
-/** Peers send each other entries as they are on disk. Throws a `DamagedLogError` if the bytes are not the entry at this position. */
+/**
+ * Decodes an entry that a peer has sent in its on-disk form. Throws a `DamagedLogError` if it is not the
+ * entry at this position.
+ */
 export function decodeChecksummed(checksummed: Uint8Array, { index, term }: LogPosition): LoggedEntry {
   const value = Buffer.from(checksummed.buffer, checksummed.byteOffset, checksummed.length)
   const logged = decodeEntry(logKey(index), value)
@@ -24,7 +27,10 @@ export function before({ entry, previousTerm }: LoggedEntry): LogPosition {
   return { index: entry.index - 1, term: previousTerm }
 }
 
-/** As `IntactParts.logUpTo`, of a log that is intact. Rejects with a `DamagedLogError` or a `FailedDiskError`. */
+/**
+ * Implements `IntactParts.logUpTo` for an intact log. Rejects with a `DamagedLogError` or a
+ * `FailedDiskError`.
+ */
 export async function checksummedUpTo(
   segments: readonly Segment[],
   startIndex: LogIndex,
@@ -46,7 +52,7 @@ export async function checksummedUpTo(
   return entries
 }
 
-/** Resolves with none if a compaction has just removed the segment. */
+/** Resolves with no entries if a compaction has just removed the segment. */
 async function entriesIn(segment: Segment): Promise<(readonly [LogIndex, Buffer])[]> {
   try {
     const { records } = await segment.read()

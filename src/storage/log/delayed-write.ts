@@ -1,4 +1,7 @@
-/** Combines the requests of a short time into one write. One runs at a time, so that a disk that stalls gets no more of them. */
+/**
+ * Combines the requests within a short delay into one write. Only one write runs at a time, so that writes
+ * don't pile up on a stalled disk.
+ */
 export class DelayedWrite {
   readonly #delayMs: number
   readonly #write: () => Promise<unknown>
@@ -12,7 +15,10 @@ export class DelayedWrite {
     this.#write = write
   }
 
-  /** A write begins after this call, within the delay from now or from the end of the one in progress. Throws if one has failed. */
+  /**
+   * Schedules a write. The delay counts from now, or from the end of the write in progress. Throws if an
+   * earlier write has failed.
+   */
   request(): void {
     if (this.#failure !== undefined) throw this.#failure
     if (this.#isRequested) return
@@ -20,7 +26,7 @@ export class DelayedWrite {
     if (this.#writing === undefined) this.#schedule()
   }
 
-  /** Makes a requested write without the delay. No request may follow. Never rejects. */
+  /** Performs any requested write at once. No request may follow. Never rejects. */
   async finish(): Promise<void> {
     await this.#writing
     clearTimeout(this.#timer)

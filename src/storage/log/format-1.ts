@@ -1,4 +1,4 @@
-/** Format 1 has kept the log in LevelDB. This reads such a log, and converts it to segments. */
+/** Format 1 keeps the log in LevelDB. This file reads such a log, and converts it to segments. */
 import { randomBytes } from 'node:crypto'
 import { statfs } from 'node:fs/promises'
 import { dirname } from 'node:path'
@@ -29,15 +29,18 @@ import type { WriteCounter } from './write-counter.js'
 
 const READ_SIZE = { rows: 4096, bytes: 4 * 1024 * 1024 }
 const MIB = 1024 * 1024
-/** This covers the record of an entry, a copy of its row and the deletion of that row, all without the payload. */
+/**
+ * The disk space needed to convert one entry, without its payload: its record, a copy of its row, and the
+ * deletion of that row.
+ */
 const ROOM_PER_ENTRY_BYTES = 200
-/** The start of the log and its entries. */
+/** The rows that hold the start of the log and its entries. */
 const OLD_ROWS = { gte: LOG_START_KEY, lt: 'log0' } as const
 
 /**
- * Copies the log into segments, and resolves with their marker. The one write that stores the marker puts them in force; after a
- * crash before it, the next start begins again. Rejects with a `DamagedLogError` or, for lack of room, an
- * `UnusableDirectoryError` before it has changed anything.
+ * Copies the log into segments, and resolves with their marker. Storing the marker commits the conversion;
+ * after a crash before that, the next start converts again. Rejects without changing the log if it is damaged
+ * (`DamagedLogError`) or the disk lacks room (`UnusableDirectoryError`).
  */
 export async function convertLog(
   database: Database,
@@ -53,13 +56,14 @@ export async function convertLog(
   try {
     await writeSegments(new Segment(location, marker, 1), old)
   } catch (error) {
-    // If the disk is full, the earlier version needs the room to start again.
+    // Remove the partial segments: if the disk is full, the earlier release needs the room to start again.
     for (const segment of await Segment.list(location)) await segment.remove()
     throw error
   }
   const { log } = await replaySegments(location, marker)
   assert(log.entries.length === old.entries.length, 'a converted log has all entries')
-  // Release 0.2.0 reads the counter first, and from here on it refuses the directory because of its format.
+  // This rewrites the counter in the new format. Release 0.2.0 reads the counter first, so from here on it
+  // refuses the directory.
   await writeCounter.store(writeCounter.acknowledged)
   await database
     .batch()
@@ -69,7 +73,10 @@ export async function convertLog(
   return marker
 }
 
-/** Each payload is copied to a segment, and LevelDB may copy it once more while it deletes the rows. */
+/**
+ * Each payload counts twice: it is copied to a segment, and LevelDB may copy it again while deleting the
+ * rows.
+ */
 async function checkRoom(directory: string, { entries }: LoadedLog): Promise<void> {
   if (entries.length === 0) return
   let neededBytes = MIB
@@ -83,20 +90,24 @@ async function checkRoom(directory: string, { entries }: LoadedLog): Promise<voi
   )
 }
 
-/** Frees the space of a log that has been converted. The hard state goes last, and until then shows that work is left. */
+/**
+ * Frees the space of a converted log. The hard state is deleted last, so its presence shows that the removal
+ * is unfinished.
+ */
 export async function removeOldLog(database: Database): Promise<void> {
   if (!(await database.has(HARD_STATE_KEY))) return
-  // `clear` would write while its iterator is open.
+  // `database.clear` is not used, because it would write while its iterator is open.
   for await (const rows of rowsIn(database, OLD_ROWS, READ_SIZE))
     await database.batch(rows.map(([key]) => ({ type: 'del', key })))
-  // In Node.js, `Level` is this class.
+  // The cast is safe, because in Node.js `Level` is `ClassicLevel`.
   await (database as unknown as ClassicLevel).compactRange(HARD_STATE_KEY, OLD_ROWS.lt)
   await database.del(HARD_STATE_KEY)
 }
 
 /**
- * Each entry gets a record of its own, so that a damaged byte costs only one. The base comes last, so that no part of the
- * records is taken for a log. The numbers of the writes continue, so that the write counter exposes a copy of the old log.
+ * Each entry gets its own record, so that a damaged byte costs only one entry. The base comes last, so that
+ * an incomplete set of records is never taken for a log. The write numbers continue from the old log, so that
+ * the write counter detects a restored copy of it.
  */
 async function writeSegments(first: Segment, old: LoadedLog): Promise<void> {
   const { hardState, generation, start } = old
@@ -120,8 +131,8 @@ async function writeSegments(first: Segment, old: LoadedLog): Promise<void> {
 }
 
 /**
- * Reads the whole database in one pass and verifies all of it: LevelDB opens without complaint although entries are missing
- * from the middle. Rejects with a `DamagedLogError`; never returns part of a log.
+ * Reads and verifies the whole database, because LevelDB opens without complaint even if entries are missing.
+ * Rejects with a `DamagedLogError` rather than return part of a log.
  */
 async function readOldLog(database: Database): Promise<LoadedLog> {
   const reader = new LogReader()

@@ -4,13 +4,14 @@ import { DamagedLogError } from '../../replica/ports/disk-errors.js'
 import { CHECKSUM_BYTES, damageOf, withChecksum } from '../files/checksum.js'
 
 /**
- * The values of the log. Each begins with a checksum that also covers its key (`checksum.ts`). The identity and the marker are
- * rows in LevelDB. The others are parts of records (`log-record.ts`); in format 1 they were rows, too.
+ * The encodings of the log's values. Each begins with a checksum that also covers its key (`checksum.ts`).
+ * The identity and the marker are rows in LevelDB. The other values are parts of records (`log-record.ts`),
+ * or rows in format 1.
  *
- *     hard-state              term, vote, then the log's head: last index, last term, number of the write
+ *     hard-state              term, vote, then the log's head: last index, last term, write number
  *     identity                {"clusterId": …, "nodeId": …, "votes": …, "disk": …} as JSON
  *     log-start               {"generation": …, "start": …, "firstWrite": …} as JSON
- *     log/<index, 16 digits>  index, term, term of the entry before, bytes of the configuration, that as JSON, payload
+ *     log/<index, 16 digits>  index, term, previous term, configuration length, configuration as JSON, payload
  *     marker                  {"marker": …} as JSON; absent in format 1
  *
  * Numbers are big-endian, 48 bits.
@@ -30,17 +31,19 @@ const INDEX_DIGITS = 16
 export interface Identity {
   readonly clusterId: string
   readonly nodeId: number
-  /** Of a later incarnation only: whether it is to have a vote, as the one before had. */
+  /** Set only on a node that rejoins as a new member: true if it was a voter, and is to become one again. */
   readonly votes?: boolean
 }
 
-/** What a data directory is: never changed, and never created twice. */
+/** The identity of a data directory, which is unique and never changes. */
 export interface DiskIdentity extends Identity {
-  /** Drawn at random when the directory was created: a directory that was emptied comes back as another disk. */
+  /**
+   * A random number drawn when the directory is created, so that an emptied directory counts as another disk.
+   */
   readonly disk: number
 }
 
-/** Where the log ends, written with every record: entries missing from its end are noticed. */
+/** The end of the log. Every record repeats it, so that entries missing from the end are detected. */
 export interface Head {
   readonly lastIndex: LogIndex
   readonly lastTerm: Term
@@ -48,20 +51,20 @@ export interface Head {
   readonly writes: number
 }
 
-/** Where the log begins, and in which `records-<generation>` the checkpoint of the entries before is. */
+/** Where the log begins, and which `records-<generation>` holds the checkpoint of the earlier entries. */
 export interface LogBase {
   readonly generation: number
-  /** Undefined: nothing was compacted yet. */
+  /** Undefined until the first compaction. */
   readonly start: LogStart | undefined
-  /** The records before this one are not needed any more. Format 1 does not have it. */
+  /** The number of the oldest write that the log still needs. Absent in format 1. */
   readonly firstWrite?: number
 }
 
 export const FIRST_BASE: LogBase = { generation: 1, start: undefined }
 
 /**
- * With the term of the entry before it, an entry vouches for all entries before it: two logs that agree on index and term of
- * an entry agree on everything before it (Log Matching, §3.5). So a truncation that the disk lost is noticed, too.
+ * An entry with the term of its predecessor. By log matching (§3.5), that term identifies all earlier
+ * entries, so a truncation that the disk has lost is detected.
  */
 export interface LoggedEntry {
   readonly entry: Entry
@@ -105,7 +108,7 @@ export function encodeHardState({ term, vote }: HardState, { lastIndex, lastTerm
   return withChecksum(HARD_STATE_KEY, value)
 }
 
-/** Throws a `DamagedLogError`, as the functions below. */
+/** Throws a `DamagedLogError` if the value is damaged, as do the decoders below. */
 export function decodeHardState(value: Buffer): { hardState: HardState; head: Head } {
   verify(HARD_STATE_KEY, value, HARD_STATE_BYTES)
   return {
@@ -123,7 +126,10 @@ export function decodeIdentity(value: Buffer): DiskIdentity {
   return { ...identity, clusterId: identity.clusterId.replace(CONVERTED, '') }
 }
 
-/** Release 0.1.0 takes any unknown format for damage, and would repair it. It does leave the directory of another cluster alone. */
+/**
+ * Alters the cluster id, so that release 0.1.0 leaves the directory alone as another cluster's. It would
+ * otherwise take the unknown format for damage, and repair it.
+ */
 export function encodeConvertedIdentity(identity: DiskIdentity): Buffer {
   return encodeIdentity({ ...identity, clusterId: identity.clusterId + CONVERTED })
 }
@@ -144,7 +150,10 @@ export function decodeMarker(value: Buffer): Buffer {
   return Buffer.from((decodeJson(MARKER_KEY, value) as { marker: string }).marker, 'hex')
 }
 
-/** True if the node has never had a term or an entry. It has acknowledged nothing, so its write counter stays at 0. */
+/**
+ * True if the node has never had a term or an entry. Such a node has acknowledged nothing, so its write
+ * counter stays at 0.
+ */
 export function isBlank({ hardState, head }: { hardState: HardState; head: Head }): boolean {
   return hardState.term === 0 && head.lastIndex === 0
 }
@@ -153,7 +162,6 @@ export function damaged(key: string, what: string, options?: ErrorOptions): Dama
   return new DamagedLogError(`the log on disk is damaged at key '${key}': ${what}`, options)
 }
 
-/** `name`: a file or a database in the data directory. */
 export function missingFile(name: string): DamagedLogError {
   return new DamagedLogError(`the log on disk is damaged: '${name}' is missing, and this node has run before`)
 }
@@ -175,7 +183,6 @@ function verify(key: string, value: Buffer, bytesMin: number): void {
   if (fault !== undefined) throw damaged(key, fault)
 }
 
-/** The k-th number after the checksum. */
 function numberIn(value: Buffer, k: number): number {
   return value.readUIntBE(CHECKSUM_BYTES + k * NUMBER_BYTES, NUMBER_BYTES)
 }

@@ -19,7 +19,10 @@ export interface LoadedLog extends RecoveredLog, LogBase {
   readonly head: Head
 }
 
-/** Verifies a log. Takes its values in the order of their keys: what the entries are checked against comes before them. */
+/**
+ * Assembles and verifies a log. It takes the values in key order, so that the start of the log arrives before
+ * the entries.
+ */
 export class LogReader {
   #hardState: HardState | undefined
   #head: Head | undefined
@@ -28,7 +31,6 @@ export class LogReader {
   #lastIndex: LogIndex = 0
   #lastTerm: Term = 0
 
-  /** The key of the next entry, if there is another one. */
   get nextKey(): string {
     return logKey(this.#lastIndex + 1)
   }
@@ -37,7 +39,7 @@ export class LogReader {
     return this.#lastIndex + 1
   }
 
-  /** Drops the entries from `from` on, which is after the start and at most `nextIndex`. */
+  /** Drops the entries from `from` on. `from` must be after the start, and at most `nextIndex`. */
   truncate(from: LogIndex): void {
     if (from === this.nextIndex) return
     this.#entries.truncate(from)
@@ -100,7 +102,7 @@ export class LogReader {
     this.#lastTerm = entry.term
   }
 
-  /** In LevelDB, a compaction may have been interrupted after it had moved the start of the log. */
+  /** A log of format 1 may still have rows before its start, if a compaction was interrupted. */
   #isCompacted(key: string): boolean {
     const start = this.#base.start
     return start !== undefined && key.startsWith(LOG_PREFIX) && key <= logKey(start.index)

@@ -8,9 +8,9 @@
  *     base      its length and its value; empty unless the write moves the start of the log
  *     entries   the length and the value of each; the last one is the last of the log
  *
- * Lengths are big-endian, 32 bits; `format.ts` has the values. A truncation needs no field, because the head says where the log
- * ends. The marker is drawn at random for each log and never leaves its node. So a reader can search for the next record after
- * padding or damage, and no client can send bytes that look like one.
+ * Lengths are big-endian, 32 bits; `format.ts` has the values. A truncation needs no field, because the head
+ * says where the log ends. The marker is drawn at random for each log and never leaves its node. So a reader
+ * can search for the next record after padding or damage, and no client can send bytes that look like one.
  */
 
 import { crc32 } from 'node:zlib'
@@ -38,13 +38,15 @@ export interface LogRecord {
 export interface SegmentContent {
   /** The intact records, in the order of the file. */
   readonly records: readonly LogRecord[]
-  /** The greatest number of a write that was begun in the file, even if only its head is intact. */
+  /** The highest write number in the file, including records of which only the head is intact. */
   readonly newestWrite: number
-  /** What follows the last intact record: only zeros, what an interrupted write leaves, or anything else. */
+  /**
+   * What follows the last intact record: only zeros, the remains of an interrupted write, or anything else.
+   */
   readonly tail: 'empty' | 'torn' | 'damaged'
-  /** The head of a damaged last record, if only the content of its values is altered. */
+  /** The head of a damaged last record, if its structure is intact and only its values are altered. */
   readonly lastHead: Pick<LogRecord, 'hardState' | 'head'> | undefined
-  /** True if packing would free most of the file. */
+  /** True if at least half of the file is padding or otherwise unused. */
   readonly isSparse: boolean
 }
 
@@ -63,7 +65,10 @@ export function encodeLogRecord(marker: Buffer, { hardState, head, base, entries
   return bytes
 }
 
-/** Skips whatever can't be read: the numbers of the writes show whether something is missing. The values are views of `file`. */
+/**
+ * Skips whatever can't be read; the caller detects missing records by their write numbers. The values are
+ * views of `file`.
+ */
 export function decodeSegment(marker: Buffer, file: Buffer): SegmentContent {
   const records: LogRecord[] = []
   let [newestWrite, end, usedBytes] = [0, 0, 0]
@@ -91,7 +96,10 @@ function tailOf(marker: Buffer, file: Buffer, end: number): SegmentContent['tail
   return isZeros(file.subarray(end, next)) && isTorn(marker, file.subarray(next)) ? 'torn' : 'damaged'
 }
 
-/** An interrupted write leaves one record, which is well-formed up to a sector of zeros or the end of the file. */
+/**
+ * True if the tail looks like an interrupted write: one record that is well-formed up to a sector of zeros or
+ * the end of the file.
+ */
 function isTorn(marker: Buffer, tail: Buffer): boolean {
   if (tail.includes(marker, 1)) return false
   const written = tail.subarray(0, bytesBeforeZeroSector(tail))
@@ -101,7 +109,10 @@ function isTorn(marker: Buffer, tail: Buffer): boolean {
   return written.length < length && !contradictsLength(written, length)
 }
 
-/** Returns the head only if all lengths of the record agree and zeros follow it, so that it can't hide a later write. */
+/**
+ * Returns the head of a damaged record, provided that its lengths are consistent and only zeros follow it.
+ * Otherwise the damage could hide a later write.
+ */
 function headOfOnlyRecord(marker: Buffer, file: Buffer, from: number): SegmentContent['lastHead'] {
   const at = file.indexOf(marker, from)
   const bytes = file.subarray(at)
@@ -116,7 +127,10 @@ function hasHead(marker: Buffer, record: Buffer): boolean {
   return damage === undefined && record.subarray(0, MARKER_BYTES).equals(marker)
 }
 
-/** Follows the lengths of the values until the bytes end or a length is zero, which that of an entry never is. */
+/**
+ * Follows the length fields of the values until the bytes end or an entry's length is zero, which no valid
+ * entry has.
+ */
 function endOfValues(record: Buffer): number {
   let end = VALUES_AT
   while (end + FIELD_BYTES <= record.length && (end === VALUES_AT || record.readUInt32BE(end) > 0))
@@ -124,7 +138,10 @@ function endOfValues(record: Buffer): number {
   return end
 }
 
-/** An altered length would make the zeros after a complete record look like its missing part. */
+/**
+ * True if the values show that the record's length field is wrong. An altered length would make a complete
+ * record, followed by zeros, look torn.
+ */
 function contradictsLength(written: Buffer, length: number): boolean {
   const end = endOfValues(written)
   if (end + FIELD_BYTES <= written.length) return true
@@ -134,12 +151,12 @@ function contradictsLength(written: Buffer, length: number): boolean {
   return crc32(corrected) === written.readUInt32BE(MARKER_BYTES)
 }
 
-/** True if the record has a sector of zeros by itself, so that any damage would make it look torn. */
+/** True if the intact record contains a sector of zeros, so that any damage would make it look torn. */
 export function resemblesTorn(record: Buffer): boolean {
   return bytesBeforeZeroSector(record) < record.length
 }
 
-/** The record replaces the log from this index on. */
+/** Returns the index from which the record replaces the log. */
 export function firstIndexOf({ head, entries }: LogRecord): LogIndex {
   return head.lastIndex - entries.length + 1
 }

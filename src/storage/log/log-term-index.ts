@@ -11,14 +11,18 @@ import type { LogPosition } from '../../replica/ports/log-store.js'
 const BEGINNING: LogPosition = { index: 0, term: 0 }
 
 /**
- * A log without its payloads: the hard state, the start, the last index, and where each term begins. It checks that a write
- * continues what is on disk, so that a bug stops the node before it reaches the disk.
+ * A summary of the log without payloads: the hard state, the start, the last index, and where each term
+ * begins. It checks that each write continues the log, so that a bug stops the node before a bad write
+ * reaches the disk.
  */
 export class LogTermIndex {
   #hardState: HardState
   #start: LogIndex = 0
   #lastIndex: LogIndex = 0
-  /** First index of each term, both increasing. The first element is the term of the start, if that is not 0. */
+  /**
+   * The first index of each term, in ascending order. The list begins with the term at the start of the log,
+   * unless that is 0.
+   */
   #terms: { readonly term: Term; readonly first: LogIndex }[] = []
 
   constructor(hardState: HardState, start: LogPosition | undefined, entries: Iterable<Entry>) {
@@ -35,14 +39,13 @@ export class LogTermIndex {
     return this.#lastIndex
   }
 
-  /** Term of the last entry, or of the start if there is none; 0 at the beginning. */
   get lastTerm(): Term {
     return this.#terms.at(-1)?.term ?? 0
   }
 
   /**
-   * Applies a write. `onAppend` is called for each of its entries with the term of the entry before it. Throws an
-   * `InvariantError` if the write leaves a hole, overlaps what it does not truncate, or goes back in terms.
+   * Applies a write, and calls `onAppend` for each entry with the term of its predecessor. Throws an
+   * `InvariantError` if the write leaves a gap, overwrites entries without truncating, or lowers a term.
    */
   apply(write: Write, onAppend?: (entry: Entry, previousTerm: Term) => void): void {
     if (write.hardState !== undefined) this.#setHardState(write.hardState)
@@ -54,7 +57,9 @@ export class LogTermIndex {
     }
   }
 
-  /** Drops the entries up to `index`. Throws an `InvariantError` if that is not in the log with this term. */
+  /**
+   * Drops the entries up to `index`. Throws an `InvariantError` unless the log has that entry with this term.
+   */
   compact({ index, term }: LogPosition): void {
     assert(index >= this.#start && index <= this.#lastIndex, 'a log begins within itself', {
       index,
@@ -66,7 +71,7 @@ export class LogTermIndex {
     this.#start = index
   }
 
-  /** Becomes an empty log that starts after `start`. */
+  /** Resets to an empty log that starts after the given entry. */
   restart({ index, term }: LogPosition): void {
     this.#checkTerm({ index, term })
     this.#start = index

@@ -4,14 +4,19 @@ import { paddingAfter } from './sectors.js'
 import type { Segment } from './segment.js'
 import { SyncedFile } from './synced-file.js'
 
-/** A file is filled in pieces, so that a write of the log never waits for much in the queue of the disk. */
+/** A file is filled in pieces of this size, so that a write of the log never queues behind much data. */
 const ZEROS = Buffer.alloc(256 * 1024)
 
-/** A segment that takes writes. It is filled with zeros beforehand, so that a write changes no metadata of the file system. */
+/**
+ * A segment that is open for writing. It is filled with zeros beforehand, so that a write changes no file
+ * system metadata.
+ */
 export class OpenSegment {
   readonly #file: SyncedFile
   #at = 0
-  /** The records without their padding, as long as they take at most half of the file. */
+  /**
+   * A copy of the records without padding. If they fit into this buffer, `finish` replaces the file with it.
+   */
   readonly #packed: Buffer
   #recordBytes = 0
 
@@ -24,7 +29,7 @@ export class OpenSegment {
     this.#packed = Buffer.allocUnsafeSlow(bytes / 2)
   }
 
-  /** Resolves when the file will survive a power cut. Leaves no file if the disk has no room for it. */
+  /** Resolves when the file is durable. Leaves no file behind if it fails. */
   static async create(segment: Segment, bytes: number): Promise<OpenSegment> {
     const file = await SyncedFile.create(segment.path)
     try {
@@ -39,13 +44,16 @@ export class OpenSegment {
     }
   }
 
-  /** The share of the zeros that has been overwritten. Beyond 1 the file grows, which is slower but just as durable. */
+  /**
+   * The fraction of the preallocated space that is used. Beyond 1 the file grows, which is slower but just as
+   * durable.
+   */
   get usedShare(): number {
     return this.#at / this.bytes
   }
 
   async append(record: LogRecord, bytes: Buffer): Promise<void> {
-    // To write a part of a block, the kernel might have to read it first.
+    // Write whole blocks, because the kernel might have to read a block before writing part of it.
     const padding = ZEROS.subarray(0, paddingAfter(bytes.length))
     const at = this.#at
     const written = this.#file.write([bytes, padding], at)
@@ -57,7 +65,10 @@ export class OpenSegment {
     this.segment.file.expect(this.segment.marker, at)
   }
 
-  /** Closes the file, and packs it if it is mostly padding: small writes would otherwise take thirty times their size. */
+  /**
+   * Closes the file, and rewrites it without padding if it is mostly padding. Small writes would otherwise
+   * take thirty times their size.
+   */
   async finish(): Promise<void> {
     await this.close()
     if (this.#recordBytes <= this.#packed.length)

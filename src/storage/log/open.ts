@@ -26,8 +26,8 @@ import { SegmentWriter } from './segment-writer.js'
 import { WRITE_COUNTER, WriteCounter } from './write-counter.js'
 
 /**
- * In the data directory: the segments, and a LevelDB that says whose they are. They share a folder, so that one rename replaces
- * both. Every version takes the lock of this LevelDB as the lock of the directory.
+ * The folder with the segments and the LevelDB that records their owner. They share a folder so that one
+ * rename replaces both. Every release uses this LevelDB's lock as the lock of the data directory.
  */
 export const LOG_DATABASE = 'db'
 const FIRST_HARD_STATE = { term: 0, vote: NOBODY }
@@ -36,18 +36,21 @@ const DISKS = 2 ** 48 - 1
 
 export interface OpenedLog {
   readonly log: SegmentLogStore
-  /** Of the `records-<generation>` in force. */
+  /** The number of the current `records-<generation>`. */
   readonly generation: number
-  /** Its `nodeId` may be a later incarnation of the node that was asked for: see `member-id.ts`. */
+  /**
+   * The stored identity, whose `nodeId` may be a later incarnation than the caller asked for: see
+   * `member-id.ts`.
+   */
   readonly identity: DiskIdentity
-  /** The write that opening has dropped. */
+  /** The interrupted write that was dropped while opening, if any. */
   readonly torn: TornWrite | undefined
 }
 
 /**
- * The log of one node in `directory`, which is created at the node's first start and from then on belongs to that node of that
- * cluster. A new directory gets a disk number of its own, unless `identity` has one. Rejects with a `ForeignDataError`,
- * `LockedDirectoryError`, `UnusableDirectoryError` or `DamagedLogError`.
+ * Opens the log in `directory`, and creates it at the node's first start. From then on, the directory belongs
+ * to that node and cluster. A new directory gets a random disk number unless `identity` has one. Rejects with
+ * a `ForeignDataError`, `LockedDirectoryError`, `UnusableDirectoryError` or `DamagedLogError`.
  */
 export async function openLog(
   directory: string,
@@ -59,7 +62,8 @@ export async function openLog(
     database = await openDatabase({
       directory,
       name: LOG_DATABASE,
-      // A new log begins as an empty one of format 1, so that segments come into force in only one way.
+      // A new log begins as an empty log of format 1, so that conversion is the only way to create the first
+      // segment.
       first: [
         [IDENTITY_KEY, encodeIdentity({ disk: randomInt(1, DISKS), ...identity })],
         [HARD_STATE_KEY, encodeHardState(FIRST_HARD_STATE, FIRST_HEAD)],
@@ -90,7 +94,7 @@ async function openSegments(
   await removeOldLog(database)
   const writer = await SegmentWriter.after(found)
   try {
-    // From now on the node acts on all that it has found, whether it had acknowledged it or not.
+    // Mark all recovered writes as acknowledged, because the node is about to act on them.
     if (!isBlank(log) && log.head.writes > writeCounter.synced) await writeCounter.store(log.head.writes)
     return { log: new SegmentLogStore(database, writeCounter, writer, log), generation: log.generation, torn }
   } catch (error) {
@@ -100,8 +104,8 @@ async function openSegments(
 }
 
 /**
- * Whose `directory` is; undefined if no node has acknowledged anything in it. Rejects with an `UnusableDirectoryError` or a
- * `DamagedLogError`.
+ * Resolves with the node that owns `directory`, or undefined if it never had a log. Rejects with an
+ * `UnusableDirectoryError` or a `DamagedLogError`.
  */
 export async function ownerOf(directory: string): Promise<Identity | undefined> {
   const writeCounter = await WriteCounter.open(directory)
@@ -119,7 +123,9 @@ export async function ownerOf(directory: string): Promise<Identity | undefined> 
   }
 }
 
-/** Whether a node may have acknowledged a write in `directory`. Also true if that can't be read: opening it reports why. */
+/**
+ * True if a node may have acknowledged a write in `directory`. Also true if the write counter can't be read.
+ */
 export async function hasWrites(directory: string): Promise<boolean> {
   try {
     const writeCounter = await WriteCounter.open(directory)
@@ -130,7 +136,10 @@ export async function hasWrites(directory: string): Promise<boolean> {
   }
 }
 
-/** Created before the database, so that a database that was lost is not taken for one that never existed. */
+/**
+ * The counter is created before the database, so that a lost database is not mistaken for one that never
+ * existed.
+ */
 async function openWriteCounter(directory: string): Promise<WriteCounter> {
   try {
     const writeCounter = await WriteCounter.open(directory)

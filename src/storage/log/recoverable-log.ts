@@ -36,19 +36,18 @@ export interface LogEnd {
 /** What can still be read of a damaged log of format 1 or 2. Reading changes nothing on disk. */
 export class RecoverableLog {
   #identity: DiskIdentity | undefined
-  /** Undefined in format 1. */
+  /** The marker of the segments; undefined in format 1. */
   #marker: Buffer | undefined
   #head: (Head & { readonly hardState: HardState }) | undefined
-  /** Something that can't be read may have been a newer head. */
+  /** True if unreadable data may contain a head that is newer than `#head`. */
   #mayHideHead = false
   #firstStart: LogStart | undefined
-  /** By position. */
   readonly #entries = new Map<string, { at: LogPosition; previous: LogPosition; checksummed: Buffer }>()
   #acknowledgedWrites: number | undefined
 
   private constructor() {}
 
-  /** `directory` is a data directory that nobody has open. */
+  /** No process may have `directory` open. */
   static async read(directory: string): Promise<RecoverableLog> {
     const log = new RecoverableLog()
     log.#acknowledgedWrites = await acknowledgedWritesIn(directory)
@@ -67,8 +66,8 @@ export class RecoverableLog {
   }
 
   /**
-   * Where the log ended when it was last written; undefined unless that is certain: what can't be read may have been written
-   * later, and may have been a vote.
+   * Where the log ended when it was last written. Undefined unless that is certain, because unreadable data
+   * may hide a later write, such as a vote.
    */
   get end(): LogEnd | undefined {
     const head = this.#head
@@ -82,7 +81,10 @@ export class RecoverableLog {
     return this.#firstStart
   }
 
-  /** As `IntactParts.logUpTo`. Truncated entries are among them, but each is found by its own index and term only. */
+  /**
+   * Implements `IntactParts.logUpTo`. Truncated entries do no harm, because entries are looked up by index
+   * and term.
+   */
   upTo(last: LogPosition): Buffer[] {
     const entries: Buffer[] = []
     let bytes = 0
@@ -109,8 +111,8 @@ export class RecoverableLog {
   }
 
   /**
-   * Without a marker, the segments are those of an unfinished conversion, or the marker is damaged. Then their entries are still
-   * right, but they do not show where the log ends.
+   * Without a marker row, either a conversion is unfinished or the row is damaged. The entries in the
+   * segments are then still valid, but do not show where the log ends.
    */
   async #readSegments(location: string): Promise<void> {
     const marker = this.#marker
@@ -142,7 +144,7 @@ export class RecoverableLog {
     }
   }
 
-  /** Heads come in no particular order: the newest is the one with the most writes. */
+  /** Keeps the head with the highest write number, because heads arrive in no particular order. */
   #takeHead({ hardState, head }: { hardState: HardState; head: Head }): void {
     if (head.writes < (this.#head?.writes ?? 0)) return
     this.#head = { ...head, hardState }
@@ -162,7 +164,7 @@ export class RecoverableLog {
   }
 }
 
-/** Undefined if the write counter is missing or can't be read. */
+/** Resolves with undefined if the write counter is missing or damaged. */
 async function acknowledgedWritesIn(directory: string): Promise<number | undefined> {
   try {
     const writeCounter = await WriteCounter.open(directory)

@@ -8,16 +8,17 @@ import { Segment } from './segment.js'
 
 export interface FoundSegment {
   readonly segment: Segment
-  /** Whether the log needs any of its records. */
   readonly isNeeded: boolean
-  /** This has the needed records without their padding, if the file is sparse or the last one that is needed. */
+  /**
+   * The needed records without padding, if the file is to be rewritten. That applies to sparse segments and
+   * to the last needed segment.
+   */
   packed: Buffer | undefined
 }
 
-/** How a file ends. */
 interface SegmentEnd extends Pick<SegmentContent, 'tail'> {
   readonly segment: Segment
-  /** The number of its last intact write, whether the log needs that or not. */
+  /** The number of the segment's last intact write, whether or not the log needs it. */
   readonly lastWrite: number | undefined
 }
 
@@ -35,11 +36,13 @@ export interface ReplayedLog {
 }
 
 /**
- * Reads and verifies the segments in `location`, and changes nothing. A write begins only when the one before it is durable, so
- * only the newest can be torn: it is dropped if it looks as an interrupted write leaves it. The caller checks with the write counter
- * that it was not acknowledged. If a write is missing or altered in any other way, this rejects with a `DamagedLogError`.
+ * Reads and verifies the segments in `location`, and changes nothing. A write begins only when the previous
+ * one is durable, so only the newest can be torn. A torn write is dropped, and the caller must check with the
+ * write counter that it was not acknowledged. Any other missing or altered write rejects with a
+ * `DamagedLogError`.
  *
- * The records of a long log do not fit into the heap together. So each file is read twice: to find the start of the log, and for its entries.
+ * A long log does not fit into the heap as records. So each file is read twice: first to find the start of
+ * the log, then for its entries.
  */
 export async function replaySegments(location: string, marker: Buffer): Promise<ReplayedLog> {
   const { segments, base } = await survey(location, marker)
@@ -86,7 +89,10 @@ async function survey(location: string, marker: Buffer) {
   return { segments, base: newest.base }
 }
 
-/** Checks what follows the last intact write, which is in the first of these segments. */
+/**
+ * Returns the torn write at the end of the log, if any, and throws if the end is damaged. `ends` begins with
+ * the segment of the last intact write.
+ */
 function tornWriteIn(ends: readonly SegmentEnd[], write: number): TornWrite | undefined {
   let torn: TornWrite | undefined
   for (const { segment, lastWrite, tail } of ends) {
@@ -101,13 +107,17 @@ function tornWriteIn(ends: readonly SegmentEnd[], write: number): TornWrite | un
   return torn
 }
 
-/** Repeats the writes of a log in memory. */
+/** Replays the writes of a log in memory. */
 class Replay {
   nextWrite: number
   readonly #reader = new LogReader()
   readonly #firstIndex: LogIndex
   #last: Pick<LogRecord, 'hardState' | 'head'> | undefined
-  /** Why the next entry did not continue the log. A later write may still replace it: it may follow a compacted entry that was replaced too. */
+  /**
+   * The error for an entry that did not continue the log. It is thrown only at the end of the replay, because
+   * a later write may still replace the entry. That happens when the entry follows a replaced entry that was
+   * later compacted.
+   */
   #damage: DamagedLogError | undefined
 
   constructor(base: Buffer) {

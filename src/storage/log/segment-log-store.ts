@@ -12,14 +12,16 @@ import { replaySegments } from './replay.js'
 import type { SegmentWriter } from './segment-writer.js'
 import type { WriteCounter } from './write-counter.js'
 
-/** The log in segment files: one synced record for each write, compaction and snapshot. */
+/**
+ * Stores the log in segment files, with one synced record for each write, compaction and installed snapshot.
+ */
 export class SegmentLogStore implements LogStore {
-  /** It stays open only because it locks the data directory. */
+  /** The database stays open only to hold the lock of the data directory. */
   readonly #database: Database
   readonly #writeCounter: WriteCounter
   readonly #writer: SegmentWriter
   readonly #termIndex: LogTermIndex
-  /** What was read when the log was opened, until it is loaded or outdated. */
+  /** The log as it was read on opening. It is kept until the first `load` or write. */
   #opened: LoadedLog | undefined
   #generation: number
   #startIndex: LogIndex
@@ -27,7 +29,10 @@ export class SegmentLogStore implements LogStore {
   #writes: number
   #writing = false
   #compacting = false
-  /** The newest change. Once one has failed, all later ones reject with its error and write nothing. */
+  /**
+   * The end of the chain of changes. Once a change has failed, all later ones reject with its error and write
+   * nothing.
+   */
   #changed: Promise<void> = Promise.resolve()
 
   constructor(database: Database, writeCounter: WriteCounter, writer: SegmentWriter, log: LoadedLog) {
@@ -83,8 +88,8 @@ export class SegmentLogStore implements LogStore {
   }
 
   /**
-   * In one record, makes the log an empty one that starts after `start`, and puts `records-<generation>` in force. Neither
-   * a write nor a compaction may be in progress.
+   * Atomically empties the log, makes it start after `start`, and makes `records-<generation>` current. No
+   * write or compaction may be in progress.
    */
   async install({ generation, start }: LogBase & { readonly start: LogStart }): Promise<void> {
     assert(!this.#writing && !this.#compacting, 'nothing is written while a snapshot is installed', { start })
@@ -96,7 +101,7 @@ export class SegmentLogStore implements LogStore {
     await this.#removeUnneeded()
   }
 
-  /** Makes a synced write that changes nothing, and takes as long as a small write of the log. */
+  /** Tests the disk with a synced write that takes as long as a small write of the log. */
   async probe(): Promise<void> {
     try {
       await this.#writeCounter.sync()
@@ -105,14 +110,14 @@ export class SegmentLogStore implements LogStore {
     }
   }
 
-  /** As `IntactParts.logUpTo`. */
+  /** Implements `IntactParts.logUpTo`. */
   async upTo(last: LogPosition): Promise<Uint8Array[]> {
     if (last.index > this.#termIndex.lastIndex) return []
     return await checksummedUpTo(this.#writer.segments, this.#startIndex, last)
   }
 
   async close(): Promise<void> {
-    // The caller of the change gets its error.
+    // A failed change has already reported its error to its caller.
     await this.#changed.catch(() => undefined)
     try {
       await this.#writer.close().finally(() => this.#writeCounter.close())
@@ -121,13 +126,16 @@ export class SegmentLogStore implements LogStore {
     }
   }
 
-  /** A change never begins in the caller's turn, so a leader has sent its entries to the peers before it encodes them for its disk. */
+  /**
+   * Queues a change. It never begins synchronously, so that a leader sends its entries to its peers before it
+   * encodes them for the disk.
+   */
   #inOrder(change: () => Promise<void>): Promise<void> {
     this.#changed = this.#changed.then(change)
     return this.#changed
   }
 
-  /** By default, no record before this one is needed any more. */
+  /** Appends a record that moves the start of the log. By default, it makes all earlier records obsolete. */
   #appendBase(start: LogStart, firstWrite = this.#writes + 1): Promise<void> {
     this.#startIndex = start.index
     this.#firstWrite = Math.max(this.#firstWrite, firstWrite)

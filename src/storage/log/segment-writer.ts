@@ -5,11 +5,17 @@ import { OpenSegment } from './open-segment.js'
 import type { FoundSegment } from './replay.js'
 import type { Segment } from './segment.js'
 
-/** Each segment of a process has twice the size of the one before, so that a quiet node needs little. */
+/**
+ * The size of a process's first segment, which is small so that a quiet node needs little space. Each later
+ * segment doubles in size, up to the maximum.
+ */
 const FIRST_BYTES = 128 * 1024
 export const SEGMENT_BYTES_MAX = 8 * 1024 * 1024
 
-/** Appends records to the newest segment. Files are created, packed and removed in the background, and no write waits for that. */
+/**
+ * Appends records to the newest segment. Files are created, packed and removed in the background, without
+ * delaying writes.
+ */
 export class SegmentWriter {
   #finished: Segment[]
   #active: OpenSegment
@@ -24,9 +30,11 @@ export class SegmentWriter {
   }
 
   /**
-   * Continues a log in a new segment, and never writes into a file of an earlier process. The last segment is written again.
-   * That drops a torn write, and makes a write durable that is only in the page cache because its sync failed or was interrupted.
-   * That write may be a compaction, so the segments that it has outdated are removed only afterwards.
+   * Continues a log in a new segment, so that no file of an earlier process is modified in place.
+   *
+   * The last needed segment is replaced by a synced copy. That drops a torn write, and persists a write that
+   * reached only the page cache. Such a write may be a compaction, so obsolete segments are removed only
+   * afterwards.
    */
   static async after(found: readonly FoundSegment[]): Promise<SegmentWriter> {
     const needed = found.filter(({ isNeeded }) => isNeeded)
@@ -47,7 +55,7 @@ export class SegmentWriter {
     return this.#active.segment
   }
 
-  /** Oldest first. */
+  /** All segments, oldest first. */
   get segments(): readonly Segment[] {
     return [...this.#finished, this.active]
   }
@@ -56,7 +64,10 @@ export class SegmentWriter {
     return [...this.segments, this.#spare?.segment].flatMap((segment) => segment?.file ?? [])
   }
 
-  /** Resolves when the record is durable; only then may the next one be appended. Throws if work in the background has failed. */
+  /**
+   * Resolves when the record is durable; only then may the next record be appended. Throws if a background
+   * task has failed.
+   */
   append(record: LogRecord, bytes: Buffer): Promise<void> {
     if (this.#failure !== undefined) throw this.#failure
     if (this.#spare !== undefined && this.#active.usedShare >= 1) this.#switchTo(this.#spare)
@@ -65,7 +76,10 @@ export class SegmentWriter {
     return written
   }
 
-  /** Removes the segments that end before this write. That is not synced: loading ignores any of them that come back. */
+  /**
+   * Removes the segments that end before this write. The removal is not synced, because replay ignores
+   * obsolete segments.
+   */
   async removeBefore(write: number): Promise<void> {
     const unneeded = this.#finished.filter(({ lastWrite }) => lastWrite < write)
     this.#finished = this.#finished.slice(unneeded.length)
@@ -96,7 +110,10 @@ export class SegmentWriter {
     this.#inBackground(() => full.finish())
   }
 
-  /** Tasks run in order, so that packing never brings a removed file back, and they take only one thread of the pool. */
+  /**
+   * Tasks run one at a time, so that packing never brings a removed file back, and they use only one thread
+   * of the pool.
+   */
   #inBackground(task: () => Promise<void>): void {
     this.#background = this.#background.then(task).catch((error: unknown) => {
       this.#failure ??= error

@@ -12,12 +12,15 @@ import {
 } from './log-record.js'
 import { SyncedFile } from './synced-file.js'
 
-/** The name has the marker of the records, so that they can be found whatever else is damaged. */
+/**
+ * A segment's name contains the marker of its records, so that they can be found even if the database is
+ * damaged.
+ */
 export const SEGMENT_NAME = /^(\d{12})-([0-9a-f]{16})\.segment$/
 const NUMBER_DIGITS = 12
 const UNFINISHED = 'segment.unfinished'
 
-/** One file of the log, and the range of what it contains. */
+/** One file of the log, with the ranges of writes and indexes that it contains. */
 export class Segment {
   readonly path: string
   readonly file: OwnedFile
@@ -38,7 +41,7 @@ export class Segment {
     this.file = new OwnedFile(this.path)
   }
 
-  /** Lists the segments in `location`, oldest first. Their ranges are empty until their records are included. */
+  /** Lists the segments in `location`, oldest first. Their ranges are empty until `include` is called. */
   static async list(location: string): Promise<Segment[]> {
     return (await readdir(location)).sort().flatMap((name) => {
       const match = SEGMENT_NAME.exec(name)
@@ -70,7 +73,10 @@ export class Segment {
     return Buffer.concat(records.map((record) => encodeLogRecord(this.marker, record)))
   }
 
-  /** Until the directory is synced, a power cut leaves the old file or the new one. Only one segment is replaced at a time. */
+  /**
+   * Replaces the file atomically. The change is durable only once the directory is synced. Only one segment
+   * may be replaced at a time.
+   */
   async replace(bytes: Buffer): Promise<void> {
     const unfinished = join(this.location, UNFINISHED)
     const file = await SyncedFile.create(unfinished)

@@ -1,7 +1,7 @@
 import { constants } from 'node:fs'
 import { type FileHandle, open } from 'node:fs/promises'
 
-/** A file of which each write survives a power cut once it has resolved. */
+/** A file whose writes are durable once they resolve. */
 export class SyncedFile {
   readonly #handle: FileHandle
   readonly #needsSync: boolean
@@ -12,8 +12,8 @@ export class SyncedFile {
   }
 
   /**
-   * On Linux, `O_DSYNC` writes and syncs in one call. On macOS it leaves the data in the cache of the drive, which `datasync`
-   * flushes, and Windows does not have it.
+   * Uses `O_DSYNC` on Linux, which writes and syncs in one call. Other systems need `datasync`: on macOS the
+   * flag leaves the data in the drive's cache, and Windows lacks it.
    */
   static async open(path: string, flags = 0, platform = process.platform): Promise<SyncedFile> {
     const syncFlag = platform === 'linux' ? constants.O_DSYNC : 0
@@ -27,7 +27,7 @@ export class SyncedFile {
 
   async write(parts: readonly Buffer[], at: number): Promise<void> {
     const { bytesWritten } = await this.#handle.writev(parts, at)
-    // A disk that fills up takes a part, and reports the error with the next write.
+    // A disk that fills up accepts part of the data, and reports the error on the next write.
     if (bytesWritten < bytesOf(parts))
       await this.write([Buffer.concat(parts).subarray(bytesWritten)], at + bytesWritten)
     else if (this.#needsSync) await this.#handle.datasync()

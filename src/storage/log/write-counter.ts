@@ -9,43 +9,48 @@ import { DelayedWrite } from './delayed-write.js'
 import { damaged } from './format.js'
 import { SyncedFile } from './synced-file.js'
 
-/** In the data directory. */
 export const WRITE_COUNTER = 'write-counter'
 const UNFINISHED = `${WRITE_COUNTER}.unfinished`
 /**
- * The first byte of each slot. Release 0.2.0 refuses the directory because of the second. Release 0.1.0 skips that one, and would
- * repair a directory without a slot that it can read; it stops at the identity.
+ * The format byte of each synced slot. The 3 makes release 0.2.0 refuse the directory. Release 0.1.0 would
+ * repair a directory without a readable slot, so the other slot keeps the 1; `encodeConvertedIdentity` stops
+ * that release.
  */
 const FIRST_BYTES = [1, 3] as const
 const NUMBER_BYTES = 6
 const VALUE_BYTES = CHECKSUM_BYTES + NUMBER_BYTES
-/** Each slot in a page of its own, so that a torn write of one leaves the other intact. */
+/** Each slot has its own page, so that a torn write of one slot leaves the other intact. */
 const SLOT_BYTES = 4096
 const SLOTS = FIRST_BYTES.length
-/** A third slot follows, which is never synced. It may be missing or torn, and releases up to 0.3.0 ignore it. */
+/** The third slot is never synced, so it may be missing or torn. Releases up to 0.3.0 ignore it. */
 const CACHED_SLOT = SLOTS
-/** To note each write by itself would take a tenth of the time of a commit. */
+/**
+ * The cached slot is updated at most this often. An update for each write would add a tenth to the time of a
+ * commit.
+ */
 const NOTE_EVERY_MS = 4
-/** Each sync costs as much as a write of the log. */
+/** The count is synced at most this often, because each sync costs as much as a write of the log. */
 const SYNC_EVERY_MS = 100
 
 /**
- * How many writes this node has acknowledged. A log whose end was lost looks like one whose last write was torn or never begun,
- * so this is kept in a file of its own. The counter is behind by about 5 ms after kill -9, and by a tenth of a second after a power
- * cut. It is never ahead of the log, so it never reports a healthy disk as damaged.
+ * Counts the writes that this node has acknowledged, in a separate file. Without the count, a log that has
+ * lost its end would look like one whose last write was torn or never begun.
+ *
+ * The counter lags by about 5 ms after kill -9, and by 100 ms after a power cut. It is never ahead of the
+ * log, so it never reports a healthy disk as damaged.
  */
 export class WriteCounter {
   readonly #file: SyncedFile
-  /** The same file, for writes that go only to the page cache. */
+  /** A second handle of the file, for writes that go only to the page cache. */
   readonly #cached: FileHandle
   #newest: number
   #syncs: number
   #lastSync: Promise<void> = Promise.resolve()
   readonly #caching = new DelayedWrite(NOTE_EVERY_MS, () => this.#cache())
   readonly #syncing = new DelayedWrite(SYNC_EVERY_MS, () => this.sync())
-  /** As found when it was opened. */
+  /** The count that was found when the file was opened. */
   readonly acknowledged: number
-  /** The part of `acknowledged` that would have survived a power cut. */
+  /** Like `acknowledged`, but from the synced slots only. */
   readonly synced: number
 
   private constructor(file: SyncedFile, cached: FileHandle, counts: readonly number[]) {
@@ -55,11 +60,14 @@ export class WriteCounter {
     this.acknowledged = Math.max(...counts)
     this.synced = Math.max(...synced)
     this.#newest = this.acknowledged
-    // The older slot is written first: it may be torn, and then the other one is all that is left.
+    // Write the older slot first, so that the newer count survives if the write is torn.
     this.#syncs = synced.indexOf(Math.min(...synced))
   }
 
-  /** Undefined if there is none. Rejects with a `DamagedLogError` if neither slot can be read. */
+  /**
+   * Resolves with undefined if the file is missing. Rejects with a `DamagedLogError` if neither synced slot
+   * can be read.
+   */
   static async open(directory: string): Promise<WriteCounter | undefined> {
     const path = join(directory, WRITE_COUNTER)
     let bytes: Buffer
@@ -84,7 +92,10 @@ export class WriteCounter {
     return new WriteCounter(file, await open(join(directory, WRITE_COUNTER), 'r+'), [0])
   }
 
-  /** Throws a `DamagedLogError` if a log that ends with this write lacks an acknowledged one. */
+  /**
+   * Throws a `DamagedLogError` if the log, which ends with write number `writes`, lacks an acknowledged
+   * write.
+   */
   check(writes: number): void {
     if (writes >= this.acknowledged) return
     throw damaged(
@@ -93,20 +104,20 @@ export class WriteCounter {
     )
   }
 
-  /** Resolves when both slots have this number, and are durable. To be called before the first `note`. */
+  /** Durably writes this count to both synced slots. Call it only before the first `note`. */
   async store(writes: number): Promise<void> {
     this.#newest = writes
     for (let k = 0; k < SLOTS; k++) await this.sync()
   }
 
-  /** Soon stores this number, or a later one. Throws if an earlier one could not be stored. */
+  /** Schedules storing this count. Throws if an earlier count could not be stored. */
   note(writes: number): void {
     this.#newest = writes
     this.#caching.request()
     this.#syncing.request()
   }
 
-  /** Resolves when the newest number is durable. Only one slot is written at a time. */
+  /** Resolves when the newest count is durable. The slots are written alternately, one at a time. */
   sync(): Promise<void> {
     this.#lastSync = this.#lastSync.then(() => {
       const k = this.#syncs++ % SLOTS
@@ -115,7 +126,7 @@ export class WriteCounter {
     return this.#lastSync
   }
 
-  /** Stores the newest number at once. */
+  /** Stores any pending count before closing. */
   async close(): Promise<void> {
     await Promise.allSettled([this.#caching.finish(), this.#syncing.finish(), this.#lastSync])
     await Promise.all([this.#file.close(), this.#cached.close()])
@@ -136,7 +147,7 @@ function slotValue(k: number, writes: number): Buffer {
   return withChecksum(WRITE_COUNTER, value, FIRST_BYTES[k])
 }
 
-/** The number in each slot, or -1 if it can't be read. */
+/** Returns the count in each slot, or -1 for a slot that can't be read. */
 function countsIn(bytes: Buffer): number[] {
   const counts = Array.from({ length: SLOTS + 1 }, (_, k) => {
     const value = bytes.subarray(k * SLOT_BYTES, k * SLOT_BYTES + VALUE_BYTES)

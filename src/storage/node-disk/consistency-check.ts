@@ -2,7 +2,10 @@ import type { Entries, LogIndex, LogStart, Term } from '../../../raft/index.js'
 import { DamagedLogError, DamagedRecordsError } from '../../replica/ports/disk-errors.js'
 import type { RecoveredDisk } from '../../replica/ports/node-disk.js'
 
-/** Throws a `DamagedLogError` or a `DamagedRecordsError` unless the checkpoint is of an entry in the log, or of its start. */
+/**
+ * Throws a `DamagedLogError` or a `DamagedRecordsError` unless the checkpoint ends at an entry of the log, or
+ * at its start.
+ */
 export function checkConsistency({ start, entries, checkpoint }: Omit<RecoveredDisk, 'hardState'>): void {
   if (checkpoint === undefined) {
     if (start === undefined || start.index === 0) return

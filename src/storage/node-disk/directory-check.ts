@@ -9,10 +9,9 @@ import { LOG_DATABASE, WRITE_COUNTER } from '../log/index.js'
 import type { IdentityFile } from './identity-file.js'
 import type { LevelNodeDisk } from './level-node-disk.js'
 
-/** A check takes some twenty calls of the file system, which an idle node should rarely pay for. */
+/** An idle node checks less often, because a check takes about twenty file system calls. */
 const INTERVAL_MS = { writing: 1_000, idle: 5_000 } as const
 
-/** The data directory of a running node, or files in it, have been removed, renamed or replaced. */
 export class LostDirectoryError extends DataError {
   override readonly name = 'LostDirectoryError'
 
@@ -29,8 +28,8 @@ const PERMANENT = /^(LOCK|CURRENT|MANIFEST-\d+)$/
 const NUMBERED = /^\d+\.(log|ldb)$/
 
 /**
- * Notices that a data directory is no longer the one that this process writes to: the operating system lets it continue to write
- * to files that were removed. LevelDB itself notices a missing table when it reads it next.
+ * Detects that the data directory was removed or replaced under the running node. Writes would not fail,
+ * because the operating system lets a process keep writing to removed files.
  */
 export class DirectoryCheck {
   readonly #disk: LevelNodeDisk
@@ -45,7 +44,7 @@ export class DirectoryCheck {
     this.#records = new DatabaseCheck(disk.records.location)
   }
 
-  /** To be called when the directory has just been opened. */
+  /** Call this right after the directory has been opened. */
   static async of(directory: string, disk: LevelNodeDisk, identity: IdentityFile): Promise<DirectoryCheck> {
     const files = [new OwnedFile(directory), new OwnedFile(join(directory, WRITE_COUNTER)), identity.file]
     for (const file of files) await file.remember()
@@ -54,7 +53,10 @@ export class DirectoryCheck {
     return check
   }
 
-  /** Checks until `onLost` has been called, or the function that this returns. `lastIndex` shows whether the log grows. */
+  /**
+   * Checks periodically until `onLost` is called or the returned function stops it. Checks are more frequent
+   * while `lastIndex` changes.
+   */
   watch(clock: Clock, lastIndex: () => number, onLost: (error: unknown) => void): () => void {
     let timer: Timer
     let isStopped = false
@@ -86,7 +88,10 @@ export class DirectoryCheck {
     )
   }
 
-  /** A snapshot puts another database in force and removes this one, also during the check. */
+  /**
+   * Installing a snapshot replaces the checkpoint database, possibly during this check. That must not be
+   * reported as a loss.
+   */
   async #checkRecords(): Promise<LostDirectoryError | undefined> {
     const { location } = this.#disk.records
     if (location !== this.#records.location) this.#records = new DatabaseCheck(location)
@@ -95,9 +100,9 @@ export class DirectoryCheck {
   }
 }
 
-/** Checks the files of an open LevelDB, each from when it is first seen. */
+/** Checks the files of an open LevelDB for changes since each was first seen. */
 class DatabaseCheck {
-  /** By name. The directory itself comes first. */
+  /** The known files by name, beginning with the directory itself. */
   readonly #files = new Map<string, OwnedFile>()
 
   constructor(readonly location: string) {}
@@ -125,7 +130,10 @@ async function lossAmong(files: readonly OwnedFile[]): Promise<LostDirectoryErro
   return undefined
 }
 
-/** A directory that can't be read at the moment is not lost. If its disk has failed, the next write notices that. */
+/**
+ * Ignores disk errors: a directory that can't be read at the moment is not lost, and the next write detects a
+ * failed disk.
+ */
 function unlessDiskError(error: unknown): unknown {
   return isDiskError(error) ? undefined : error
 }

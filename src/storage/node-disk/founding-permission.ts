@@ -7,7 +7,10 @@ import { hasWrites } from '../log/index.js'
 import { QUARANTINE } from './quarantine.js'
 import { hasStagedDisk } from './staged-disk.js'
 
-/** In the data directory, from `lockkeeper init` until the node has a log entry. */
+/**
+ * The file that allows a node to found a cluster. It exists from `lockkeeper init` until the node has a log
+ * entry.
+ */
 export const FOUNDING_PERMISSION = 'may-found'
 
 /** A node, and the first voters of its cluster. */
@@ -18,7 +21,10 @@ export interface Founder {
   readonly nodes: readonly { readonly id: number }[]
 }
 
-/** Opens no database, so a node may be running. Rejects with an `UnusableDirectoryError`. */
+/**
+ * Rejects with an `UnusableDirectoryError` if the directory has a node's data. Opens no database, so the node
+ * may be running.
+ */
 export function assertNoData(directory: string): Promise<void> {
   return inDirectory(directory, async () => {
     const hasData =
@@ -29,7 +35,10 @@ export function assertNoData(directory: string): Promise<void> {
   })
 }
 
-/** It has no effect on a node that has a log. Rejects with an `UnusableDirectoryError`. */
+/**
+ * The permission has no effect on a node that already has log entries. Rejects with an
+ * `UnusableDirectoryError`.
+ */
 export function permitFounding(founder: Founder): Promise<void> {
   const { data: directory } = founder
   const path = join(directory, FOUNDING_PERMISSION)
@@ -42,7 +51,10 @@ export function permitFounding(founder: Founder): Promise<void> {
   })
 }
 
-/** A permission holds only for the cluster, the node and the voters for which it was given. Rejects with an `UnusableDirectoryError`. */
+/**
+ * A permission holds only for the cluster, the node and the voters for which it was given. Rejects with an
+ * `UnusableDirectoryError`.
+ */
 export function mayFound(founder: Founder): Promise<boolean> {
   return inDirectory(founder.data, async () => {
     try {

@@ -8,11 +8,10 @@ import { codeOf, failedDisk, inDirectory } from '../files/errors.js'
 import { OwnedFile } from '../files/owned-file.js'
 import { readRemains } from '../files/read-file.js'
 
-/** In the data directory. It stays when the databases are restored. */
+/** This file in the data directory is kept when the databases are repaired. */
 export const IDENTITY_FILE = 'identity'
 const UNFINISHED = `${IDENTITY_FILE}.unfinished`
 
-/** `IdentityFacts` in a file of their own. */
 export class IdentityFile implements IdentityStore {
   readonly file: OwnedFile
   #facts: IdentityFacts
@@ -23,7 +22,10 @@ export class IdentityFile implements IdentityStore {
     this.#facts = facts
   }
 
-  /** `disk`: the one that is in `directory`. Rejects with a `DamagedIdentityError` or an `UnusableDirectoryError`. */
+  /**
+   * `disk` is the number of the disk in `directory`. Rejects with a `DamagedIdentityError` or an
+   * `UnusableDirectoryError`.
+   */
   static async open(directory: string, disk: number): Promise<IdentityFile> {
     const found = await inDirectory(directory, () => read(directory))
     if (found?.disk === disk) return new IdentityFile(directory, found)
@@ -41,7 +43,7 @@ export class IdentityFile implements IdentityStore {
     return this.#facts
   }
 
-  /** The facts of each call are written before those of the next. Rejects with a `FailedDiskError`. */
+  /** Writes happen in the order of the calls. Rejects with a `FailedDiskError`. */
   save(facts: IdentityFacts): Promise<void> {
     this.#facts = facts
     this.#writing = this.#writing.then(() => write(this.file, facts))
@@ -53,12 +55,18 @@ export class IdentityFile implements IdentityStore {
   }
 }
 
-/** The other nodes that the node in `directory` knows; none if its file is damaged. Rejects with an `UnusableDirectoryError`. */
+/**
+ * Resolves with the peers that the node knows, or none if its identity file is damaged. Rejects with an
+ * `UnusableDirectoryError`.
+ */
 export async function contactsIn(directory: string): Promise<readonly Contact[]> {
   return (await intactFactsIn(directory))?.contacts ?? []
 }
 
-/** Unlike the log, they can be read while the node runs. Undefined if the file is missing or damaged. */
+/**
+ * Reads the identity file, which is safe while the node runs. Resolves with undefined if the file is missing
+ * or damaged.
+ */
 export async function intactFactsIn(directory: string): Promise<IdentityFacts | undefined> {
   try {
     return await inDirectory(directory, () => read(directory))

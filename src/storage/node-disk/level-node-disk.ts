@@ -16,9 +16,9 @@ import { checkConsistency } from './consistency-check.js'
 import { finishReplacement } from './replace.js'
 
 /**
- * All that one node keeps, in `directory`, which is created at the node's first start and from then on belongs to that node of
- * that cluster. Finishes the replacement of the disk that a crash interrupted. Rejects with a `ForeignDataError`,
- * `LockedDirectoryError`, `UnusableDirectoryError`, `DamagedLogError` or `DamagedRecordsError`.
+ * Opens a node's log and checkpoints, and creates `directory` at the node's first start. First finishes any
+ * disk replacement that a crash interrupted. Rejects with a `ForeignDataError`, `LockedDirectoryError`,
+ * `UnusableDirectoryError`, `DamagedLogError` or `DamagedRecordsError`.
  */
 export function openNodeDisk(
   directory: string,
@@ -38,7 +38,10 @@ export function openNodeDisk(
   })
 }
 
-/** The log says which generation of the records is in force; its lock is the lock of the directory. */
+/**
+ * A node's log and checkpoints. The log names the current generation of the checkpoints, and holds the lock
+ * of the directory.
+ */
 export class LevelNodeDisk implements NodeDisk, IntactParts {
   readonly identity: DiskIdentity
   readonly log: SegmentLogStore

@@ -5,12 +5,12 @@ import { makeDirectory, syncDirectory } from '../files/directory.js'
 import { readRemains } from '../files/read-file.js'
 import { LOG_DATABASE, WRITE_COUNTER } from '../log/index.js'
 
-/** In the data directory: the databases that were replaced last, for people to examine. */
+/** The folder that keeps the most recently replaced databases, for an operator to examine. */
 export const QUARANTINE = 'quarantine'
 
 /**
- * Moves the databases of a node there, and copies the write counter. The log is moved first: without it a directory is damaged,
- * so nothing starts on the rest if this is interrupted.
+ * Moves a node's databases into the quarantine, and copies the write counter. The log is moved first: a
+ * directory without it counts as damaged, so no node starts on the rest after an interruption.
  */
 export async function quarantine(directory: string): Promise<void> {
   const names = await readdir(directory)

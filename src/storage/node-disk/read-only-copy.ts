@@ -9,11 +9,16 @@ import { type Database, openLevel } from '../leveldb/database.js'
 import { LOG_DATABASE, SEGMENT_NAME, WRITE_COUNTER } from '../log/index.js'
 
 const LOCK = 'LOCK'
-/** The names of copies begin with this. */
 const COPY = 'lockkeeper-copy-'
-/** LevelDB creates and removes tables, and never changes them: a link is enough. The same is true of the segments of an earlier process. */
+/**
+ * Tables are linked instead of copied, because LevelDB never modifies them. The same holds for the segments
+ * of an earlier process.
+ */
 const TABLE = /^\d+\.(ldb|sst)$/
-/** The other files that LevelDB needs. Not its lock: a process that closes this file anywhere releases the lock. */
+/**
+ * The LevelDB files that are copied. LOCK is left out, because a process releases its lock when it closes any
+ * handle of that file.
+ */
 const COPIED = /^(CURRENT|MANIFEST-\d+|\d+\.log)$/
 
 export interface ReadOnlyCopy {
@@ -24,9 +29,12 @@ export interface ReadOnlyCopy {
 }
 
 /**
- * Copies the data directory `original`, so that it can be read without a change: to open it would make LevelDB rewrite its logs
- * as tables, and destroy the evidence of damage. No node can start on the original until the copy is closed. Rejects
- * with a `LockedDirectoryError` if a node runs there, with an `UnusableDirectoryError`, or as `read` does.
+ * Copies the data directory `original`, so that it can be read without being changed. Opening the original
+ * would make LevelDB rewrite its logs and destroy the evidence of damage. No node can start on the original
+ * until the copy is closed.
+ *
+ * Rejects with a `LockedDirectoryError` if a node runs there, with an `UnusableDirectoryError`, or with the
+ * error of `read`.
  */
 export async function openReadOnlyCopy(original: string, read = readStored): Promise<ReadOnlyCopy> {
   const root = await makeRoot(original)
@@ -47,7 +55,7 @@ export async function openReadOnlyCopy(original: string, read = readStored): Pro
   }
 }
 
-/** In a container, the data directory may be all that can be written. */
+/** Falls back to the data directory, which may be the only writable place in a container. */
 async function makeRoot(original: string): Promise<string> {
   try {
     return await mkdtemp(join(tmpdir(), COPY))
@@ -56,7 +64,10 @@ async function makeRoot(original: string): Promise<string> {
   }
 }
 
-/** Removes the copies that killed processes have left in the data directory, if `root` shows that it can be written. */
+/**
+ * Removes the copies that killed processes have left in the data directory. Does so only if `root` is there
+ * too, which proves that the directory is writable.
+ */
 async function removeAbandoned(original: string, root: string): Promise<void> {
   const paths = (await readdir(original))
     .filter((name) => name.startsWith(COPY))
@@ -65,7 +76,10 @@ async function removeAbandoned(original: string, root: string): Promise<void> {
   for (const path of paths) if (path !== root) await rm(path, { recursive: true, force: true })
 }
 
-/** LevelDB can only lock what it opens: here an empty database whose lock file is that of the original. */
+/**
+ * Takes the lock of the original. LevelDB can lock only what it opens, so this opens an empty database whose
+ * lock file links to the original's.
+ */
 async function borrowLock(file: string, location: string): Promise<Database | undefined> {
   if (!(await exists(file))) return undefined
   await mkdir(location)

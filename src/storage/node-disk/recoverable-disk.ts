@@ -8,7 +8,10 @@ import { readRemains } from '../files/read-file.js'
 import { RecoverableLog } from '../log/index.js'
 import { openReadOnlyCopy, type ReadOnlyCopy } from './read-only-copy.js'
 
-/** What can still be read of a damaged disk. The disk is not changed, and no node can start on it until this is closed. */
+/**
+ * What can still be read of a damaged disk. The disk is not changed, and no node can start on it until
+ * `close` is called.
+ */
 export class RecoverableDisk implements IntactParts {
   readonly log: RecoverableLog
   readonly #copy: ReadOnlyCopy
@@ -32,7 +35,7 @@ export class RecoverableDisk implements IntactParts {
     }
   }
 
-  /** A path for temporary files, which are removed when this is closed. */
+  /** A path for temporary files, which `close` removes. */
   get scratch(): string {
     return join(this.#copy.directory, 'scratch')
   }

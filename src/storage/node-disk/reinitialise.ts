@@ -3,8 +3,8 @@ import { contactsIn, IdentityFile } from './identity-file.js'
 import { replaceNodeDisk } from './replace.js'
 
 /**
- * Replaces the disk in `directory` by the empty one of another incarnation of the node. Of its identity facts, only the
- * contacts stay. Rejects as `replaceNodeDisk`.
+ * Replaces the disk in `directory` with an empty disk for a new incarnation of the node. The identity file
+ * keeps only its contacts. Rejects like `replaceNodeDisk`.
  */
 export async function reinitialiseNodeDisk(directory: string, identity: Identity): Promise<void> {
   const contacts = await contactsIn(directory)

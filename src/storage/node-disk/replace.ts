@@ -5,15 +5,16 @@ import { inDirectory } from '../files/errors.js'
 import { LOG_DATABASE } from '../log/index.js'
 import { quarantine } from './quarantine.js'
 
-/** In the data directory: a disk that is being built. */
+/** The folder in which a new disk is built. */
 export const UNFINISHED = 'unfinished'
-/** In the data directory: a complete disk, which takes the place of what is there. */
+/** The folder of a complete new disk that is about to replace the current one. */
 export const REPLACEMENT = 'replacement'
 
 /**
- * Has `build` make a disk in a directory of its own, and puts it in place of the one in `directory`, which is moved to
- * `quarantine`. The old disk is unchanged until the new one is complete and durable; after a crash later on, the next start
- * finishes the replacement. Files that are not a node's stay. Rejects as `build` does, or with an `UnusableDirectoryError`.
+ * Replaces the disk in `directory` with the one that `build` creates, and moves the old disk to the
+ * quarantine. The old disk is unchanged until the new one is complete and durable; after a later crash, the
+ * next start finishes the replacement. Unrelated files stay. Rejects with the error of `build`, or with an
+ * `UnusableDirectoryError`.
  */
 export function replaceNodeDisk(
   directory: string,
@@ -29,7 +30,9 @@ export function replaceNodeDisk(
   })
 }
 
-/** Puts the new disk in place, if there is one. Can be repeated: after a crash, the next call completes the replacement. */
+/**
+ * Puts the new disk in place, if there is one. After a crash, calling this again completes the replacement.
+ */
 export async function finishReplacement(directory: string): Promise<void> {
   const replacement = join(directory, REPLACEMENT)
   if (!(await exists(replacement))) return
@@ -37,7 +40,7 @@ export async function finishReplacement(directory: string): Promise<void> {
     await quarantine(directory)
     await move(replacement, LOG_DATABASE, directory)
   }
-  // From here on, only single files in the directory are old, such as the write counter. They are replaced.
+  // The old databases are gone. The remaining old files, such as the write counter, are simply overwritten.
   for (const name of await readdir(replacement)) await move(replacement, name, directory)
   await rmdir(replacement)
   await syncDirectory(directory)

@@ -6,30 +6,28 @@ import { replaceNodeDisk } from './replace.js'
 
 const WRITE_BYTES = 1024 * 1024
 
-/** Everything that the disk of a node contained. */
 export interface DiskContent {
   readonly identity: DiskIdentity
   readonly hardState: HardState
   readonly start: LogStart
-  /** Of `start`; undefined if the log begins with entry 1. */
+  /** The checkpoint at `start`; undefined if the log begins with entry 1. */
   readonly checkpoint: SnapshotSource | undefined
-  /** Those after `start`. */
+  /** The entries after `start`. */
   readonly entries: readonly Entry[]
 }
 
 /**
- * Replaces the disk in `directory` by one with this content, which is the same disk of the same member. Rejects as
- * `replaceNodeDisk`, and as the chunks of the checkpoint.
+ * Rebuilds the disk in `directory` from this content, as the same disk of the same member. Rejects like
+ * `replaceNodeDisk`, or with the error of a checkpoint chunk.
  */
 export async function restoreNodeDisk(directory: string, content: DiskContent): Promise<void> {
   await replaceNodeDisk(directory, async (unfinished) => {
     await withDisk(unfinished, content, (disk) => write(disk, content))
-    // Verifies all of it.
+    // Verify the new disk by loading it.
     await withDisk(unfinished, content, async (disk) => void (await disk.load(() => {})))
   })
 }
 
-/** Opens the disk in `directory` for `work`, and closes it afterwards. */
 export async function withDisk(
   directory: string,
   { identity }: Pick<DiskContent, 'identity'>,
@@ -46,7 +44,7 @@ export async function withDisk(
 async function write(disk: LevelNodeDisk, content: DiskContent): Promise<void> {
   const { hardState, start, checkpoint, entries } = content
   await disk.load(() => {})
-  // First, because no entry may be ahead of the term.
+  // The hard state comes first, because no entry may be ahead of the current term.
   await disk.log.write({ id: 0, hardState, truncateFrom: undefined, entries: [] })
   if (checkpoint === undefined) await disk.log.compact(start)
   else await install(disk, checkpoint)

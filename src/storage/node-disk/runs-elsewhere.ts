@@ -3,7 +3,10 @@ import { join } from 'node:path'
 import { exists, syncDirectory } from '../files/directory.js'
 import { inDirectory } from '../files/errors.js'
 
-/** This file is in the data directory from when its process has found that its node runs elsewhere until an operator deletes it. */
+/**
+ * A process creates this file when it finds that its node is running elsewhere. The file stays until an
+ * operator deletes it.
+ */
 export const RUNS_ELSEWHERE = 'runs-elsewhere'
 
 /** Only the existence of the file counts: `note` is for people. Rejects with an `UnusableDirectoryError`. */

@@ -24,14 +24,15 @@ import { QUARANTINE } from './quarantine.js'
 import { replaceNodeDisk, UNFINISHED } from './replace.js'
 import { STAGED } from './staged-disk.js'
 
-/** At the root of a new file system. */
 const LOST_AND_FOUND = 'lost+found'
 
 /**
- * Makes the disk of a new node whose cluster begins with a checkpoint: the records as of `start`, and an empty log after it.
- * `directory` must be missing, or have nothing to lose: the disk of a node that has never received anything is replaced,
- * by that node itself if it runs. `expected`: paths that may lie in the directory, and stay. Otherwise rejects with an
- * `UnusableDirectoryError` or a `LockedDirectoryError`, and nothing is written.
+ * Creates the disk of a node whose cluster begins with a checkpoint: the records as of `start`, and an empty
+ * log.
+ *
+ * `directory` may contain only the `expected` paths, which are kept, and the disk of a node that has never
+ * received data. If that node is running, the new disk is staged for it to install. With any other content,
+ * this writes nothing, and rejects with an `UnusableDirectoryError` or a `LockedDirectoryError`.
  */
 export async function seedNodeDisk(
   directory: string,
@@ -42,7 +43,7 @@ export async function seedNodeDisk(
 ): Promise<void> {
   await inDirectory(directory, async () => {
     await makeOwnedDirectory(directory)
-    // Peers may have met the node on this disk, and would take another number for a loss.
+    // Keep the disk number: peers may already know it, and would take a new number for a lost disk.
     const facts = await intactFactsIn(directory)
     const disk = isDeepStrictEqual(facts?.waitedAs, identity) ? facts?.disk : undefined
     const build = async (unfinished: string): Promise<void> => {
@@ -55,7 +56,7 @@ export async function seedNodeDisk(
       if (!(error instanceof LockedDirectoryError) || disk === undefined) throw error
       return await stage(directory, build)
     }
-    // It may name the cluster that the node has waited for.
+    // Remove the old identity file, because it may name the cluster that the node was waiting for.
     await rm(join(directory, IDENTITY_FILE), { force: true })
     await replaceNodeDisk(directory, build)
     await rm(join(directory, QUARANTINE), { recursive: true, force: true })
@@ -74,7 +75,10 @@ async function stage(directory: string, build: (unfinished: string) => Promise<v
   await syncDirectory(directory)
 }
 
-/** As `seedNodeDisk`, in place of the disk in `directory`, which is moved to the quarantine. Rejects as `replaceNodeDisk`. */
+/**
+ * Like `seedNodeDisk`, but replaces an existing disk, which is moved to the quarantine. Rejects like
+ * `replaceNodeDisk`.
+ */
 export function reseedNodeDisk(
   directory: string,
   identity: Identity,
@@ -82,14 +86,15 @@ export function reseedNodeDisk(
   records: readonly StateRecordChange[],
 ): Promise<void> {
   return replaceNodeDisk(directory, async (unfinished) => {
-    // The present file has the founding id of the old cluster.
+    // Write a new identity file, because the current one has the founding id of the old cluster.
     const file = await IdentityFile.open(unfinished, await write(unfinished, identity, start, records))
     await file.save(file.facts)
   })
 }
 
 async function assertUnused(directory: string, expected: readonly string[]): Promise<void> {
-  // What has the name of a node's own files would be deleted with them.
+  // A path that is named like a node's own files never counts as expected, because it would be deleted with
+  // them.
   const isExpected = (name: string): boolean =>
     name !== QUARANTINE &&
     !isRecordsName(name) &&
@@ -100,7 +105,7 @@ async function assertUnused(directory: string, expected: readonly string[]): Pro
   if (await hasData(directory, names)) throw notEmpty(directory, 'it has the data of a node')
 }
 
-/** What `init` and a node's first start write, and what an interrupted restore leaves. */
+/** True for the files that `init`, a node's first start or an interrupted restore creates. */
 function isOfNewDisk(name: string): boolean {
   const finished = name.replace(/\.unfinished$/, '')
   const isRecords = isRecordsName(finished) && /^\D+\d+$/.test(finished)
@@ -111,7 +116,8 @@ function isOfNewDisk(name: string): boolean {
 }
 
 async function hasData(directory: string, names: readonly string[]): Promise<boolean> {
-  // The counter comes first, because opening a database rewrites its files. It may lag behind the log.
+  // Check the counter first, because opening a database rewrites its files. A count of 0 proves nothing,
+  // since it may lag behind the log.
   const counter = await WriteCounter.open(directory)
   await counter?.close()
   if (counter !== undefined && counter.acknowledged > 0) return true
@@ -139,7 +145,7 @@ async function write(
     try {
       await log.load()
       await records.load(() => {})
-      // First, because no entry may be ahead of the term.
+      // The hard state comes first, because no entry may be ahead of the current term.
       const hardState = { term: start.term, vote: NOBODY }
       await log.write({ id: 1, hardState, truncateFrom: undefined, entries: [] })
       const draft = records.begin(start)

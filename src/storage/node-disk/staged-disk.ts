@@ -1,4 +1,7 @@
-/** A restore cannot replace the disk of a node that runs and waits. It leaves the new disk next to that one, and the node takes it. */
+/**
+ * A restore cannot replace the disk of a node that is running and waiting for its cluster. So it stages the
+ * new disk in the data directory, and the node installs it.
+ */
 import { rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { exists, syncDirectory } from '../files/directory.js'
@@ -7,7 +10,7 @@ import { hasWrites } from '../log/index.js'
 import { QUARANTINE } from './quarantine.js'
 import { finishReplacement, REPLACEMENT } from './replace.js'
 
-/** In the data directory: a complete disk. */
+/** The folder of the staged disk. It appears only when that disk is complete. */
 export const STAGED = 'restored'
 
 export function hasStagedDisk(directory: string): Promise<boolean> {
@@ -18,7 +21,10 @@ export function dropStagedDisk(directory: string): Promise<void> {
   return inDirectory(directory, () => rm(join(directory, STAGED), { recursive: true, force: true }))
 }
 
-/** To be called before the disk is opened. A node that has voted or received anything meanwhile keeps its own. */
+/**
+ * Installs the staged disk, unless the node has voted or received data meanwhile. Call this before the disk
+ * is opened.
+ */
 export async function takeStagedDisk(directory: string): Promise<void> {
   if (!(await hasStagedDisk(directory))) return
   if (await hasWrites(directory)) return await dropStagedDisk(directory)
