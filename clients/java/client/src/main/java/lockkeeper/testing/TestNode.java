@@ -86,7 +86,7 @@ public final class TestNode implements AutoCloseable {
   @Override
   public void close() {
     try {
-      keepers.forEach(Holds::tearDown);
+      keepers.forEach(Internals::tearDown);
     } finally {
       stop();
       try {
