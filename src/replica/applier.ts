@@ -9,40 +9,50 @@ import { isMigrated, MigratedEntries } from './migrated-entry.js'
 import { commandsOf, decodePayload } from './payload.js'
 import type { ProposalBatch } from './ports/proposal-batch.js'
 
-/** How much is applied in one turn of the event loop: no further entry is begun once either is spent. */
+/**
+ * Limits the work of one turn of the event loop. No further entry is applied once `ms` or `commands` is used
+ * up.
+ */
 export interface ApplyBudget {
   readonly ms: number
-  /** Also bounds what follows in the same turn, such as the replies to clients. An entry counts as one command in addition. */
+  /**
+   * This limit also bounds the replies to clients that follow in the same turn. Each entry counts as one
+   * extra command.
+   */
   readonly commands: number
-  /** While the committed entries that wait to be applied take more than this, no entries are written to disk or acknowledged. */
+  /**
+   * While the committed but unapplied entries exceed this size, the node neither writes nor acknowledges new
+   * entries.
+   */
   readonly backlogBytes: number
 }
 
 /**
- * Ten milliseconds, so that a node with many entries to apply still acknowledges new ones, and hears its leader. The backlog may be
- * about the longest log that a leader keeps by default (`LogWindow`), so a node that catches up rarely reaches the limit.
+ * The time is short, so that a node with a backlog still hears its leader and acknowledges new entries.
+ * `backlogBytes` is about the longest log that a leader keeps by default (`LogWindow`), so it is rarely
+ * reached.
  */
 export const APPLY_BUDGET: ApplyBudget = { ms: 10, commands: 2_048, backlogBytes: 128 * 1024 * 1024 }
 
-/** What one entry did: the replies to each batch's commands, and the events in the order in which they took effect. */
+/**
+ * The result of applying one entry: the replies for each batch, and the events in the order in which they
+ * took effect.
+ */
 export interface AppliedEntry {
   readonly index: number
   readonly batches: readonly { readonly batch: ProposalBatch; readonly replies: readonly CommandReply[] }[]
   readonly events: readonly MachineEvent[]
-  /** Watches get these changes of names. */
   readonly changes: readonly NameChange[]
-  /** See `EntryResult`. */
   readonly otherNames: readonly string[]
   readonly refusedNames: readonly string[]
   readonly scheduleNames: readonly string[]
   readonly steadySessions: readonly number[]
   readonly expiries: readonly Expiry[]
-  /** This node took this long to decode and apply the entry. */
   readonly tookMs: number
 }
 
 export interface ApplierParts {
-  /** The machine is as of `index`. */
+  /** The state machine, which has applied the log up to `index`. */
   readonly machine: Machine
   readonly index: LogIndex
   readonly raft: Pick<RaftNode, 'committedEntries' | 'bytesBetween'>
@@ -52,22 +62,19 @@ export interface ApplierParts {
 }
 
 export interface ApplierHandlers {
-  /** The machine has performed the commands of an entry. */
   readonly onApplied: (applied: AppliedEntry) => void
-  /** A command of this node was not performed: see `commandsOf`. */
+  /** Called if a node has proposed a command that it may not propose: see `commandsOf`. */
   readonly onForbidden: (origin: NodeId, op: Command['op']) => void
-  /** Migrated entries have replaced the machine. */
+  /** Called when migrated entries have replaced the state machine. */
   readonly onReplaced: () => void
-  /** Called for each entry once it is applied, also for those without commands (no-ops, changes of members). */
+  /** Called after each applied entry, even one without commands (a no-op or a change of members). */
   readonly onEntryDone: (entry: Entry, isFirstOfTerm: boolean) => void
 }
 
-/** Entries wait in the log, where they are packed. This many are read at a time. */
+/** The number of entries that are unpacked from the log at a time. */
 const READ_AT_ONCE = 32
 
-/**
- * Applies committed entries to the machine, in the order of the log. What one turn of the event loop has no time for waits for the next.
- */
+/** Applies committed entries to the state machine in log order, spread over turns of the event loop. */
 export class Applier {
   readonly #raft: ApplierParts['raft']
   readonly #clock: Clock
@@ -75,11 +82,16 @@ export class Applier {
   readonly #divergence: DivergenceDetector
   readonly #handlers: ApplierHandlers
   readonly #migrated = new MigratedEntries()
-  /** Only this class changes these three fields. The machine has applied the entries up to `index`. */
+  /**
+   * The state machine has applied the log up to `index`. Only this class may change `machine`, `index` and
+   * `term`.
+   */
   machine: Machine
-  /** The entry with this index was applied last. */
   index: LogIndex
-  /** Its term; 0 if this process has applied none yet, until `onCheckpointCurrent`. */
+  /**
+   * The term of the entry at `index`. After a start, it is 0 until an entry is applied or
+   * `onCheckpointCurrent` is called.
+   */
   term: Term = 0
   #appliedAtMs: number
   #commitIndex: LogIndex
@@ -96,27 +108,24 @@ export class Applier {
     this.#appliedAtMs = clock.nowMs()
   }
 
-  /** When the cluster time was last taken from an entry, by the monotonic clock of this node. */
+  /** When the state machine last took the cluster time from an entry, on this node's monotonic clock. */
   get appliedAtMs(): number {
     return this.#appliedAtMs
   }
 
-  /** Committed entries wait to be applied. */
   get isBehind(): boolean {
     return this.index < this.#commitIndex
   }
 
-  /** See `ApplyBudget.backlogBytes`. */
   get isFarBehind(): boolean {
     return this.#raft.bytesBetween(this.index, this.#commitIndex) > this.#budget.backlogBytes
   }
 
-  /** The entries up to here are to be applied. */
   onCommitted(index: LogIndex): void {
     this.#commitIndex = index
   }
 
-  /** Applies as many of the waiting entries as one turn has time for, and at least one. */
+  /** Applies as many committed entries as the budget allows, and at least one. */
   apply(): void {
     let nowMs = this.#clock.nowMs()
     const endMs = nowMs + this.#budget.ms
@@ -124,7 +133,7 @@ export class Applier {
     while (this.isBehind) {
       const last = Math.min(this.#commitIndex, this.index + READ_AT_ONCE)
       for (const entry of this.#raft.committedEntries(this.index + 1, last)) {
-        // Migrated entries are applied together.
+        // Skip the entries that `#applyMigrated` has already covered.
         if (entry.index <= this.index) continue
         if (isMigrated(entry.payload)) this.#applyMigrated()
         else commands -= 1 + this.#applyEntry(entry, nowMs)
@@ -134,12 +143,15 @@ export class Applier {
     }
   }
 
-  /** Nothing was committed after the checkpoint that this process started from, whose last entry has this term. */
+  /**
+   * Sets `term` to that of the initial checkpoint, once it is known that nothing was committed after that
+   * checkpoint.
+   */
   onCheckpointCurrent(term: Term): void {
     this.term = term
   }
 
-  /** The machine has been replaced by that of a peer's snapshot, which has applied all waiting entries, and more. */
+  /** Switches to the state machine from a peer's snapshot, which already covers all waiting entries. */
   onRestored(machine: Machine, { index, term }: LogStart): void {
     this.machine = machine
     this.index = index
@@ -149,7 +161,10 @@ export class Applier {
     this.#divergence.onRestored()
   }
 
-  /** Applies all waiting entries up to the last migrated one, in one step. Those between them have no commands. */
+  /**
+   * Applies all committed entries up to the last migrated one, in one step. Any other entries among them have
+   * no commands.
+   */
   #applyMigrated(): void {
     const waiting = this.#raft.committedEntries(this.index + 1, this.#commitIndex)
     const entries = waiting.slice(0, waiting.map(({ payload }) => isMigrated(payload)).lastIndexOf(true) + 1)
@@ -167,7 +182,8 @@ export class Applier {
     const isFirstOfTerm = entry.term !== this.term
     this.index = entry.index
     this.term = entry.term
-    // A new leader continues from the last time in the log, however old that is.
+    // A new leader continues from the last logged time, however old, so the estimate of the cluster time
+    // restarts here.
     if (isFirstOfTerm) this.#appliedAtMs = beganMs
     const isForMachine = entry.payload.length > 0 && entry.config === undefined
     const count = isForMachine ? this.#perform(entry, beganMs) : 0

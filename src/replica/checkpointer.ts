@@ -7,34 +7,35 @@ import type { CheckpointDraft } from './ports/record-store.js'
 import type { Backup } from './ports/snapshot.js'
 import { encodeChange } from './record-codec.js'
 
-/** A slice usually takes a millisecond or two. There is an interval between two slices, because requests come first. */
+/**
+ * A slice of this many records takes a millisecond or two. Requests are served in the pauses between slices.
+ */
 const SLICE_RECORDS = 500
-/** Encoded. A slice of this size takes no further records. */
 const SLICE_BYTES = 512 * 1024
-/** A slice ends after this time, because clients choose how long a record takes. */
+/** A slice also has a time limit, because clients control how large a record is. */
 const SLICE_MS = 8
-/** Records taken at a time: the largest have some 50 KB. */
+/** The limits of a slice are checked after this many records. The largest records have some 50 KB. */
 const TAKEN_RECORDS = 10
 const SLICE_INTERVAL_MS = { min: 4, max: 20 } as const
 /**
- * A checkpoint is spread over this share of the log's growth until the next one, so that requests never pay for much at once.
- * The remaining share is for writing it to disk. As PostgreSQL's `checkpoint_completion_target`.
+ * A checkpoint is spread over this share of the interval between checkpoints, like PostgreSQL's
+ * `checkpoint_completion_target`. The rest of the interval is for writing it to disk.
  */
 const SHARE_OF_INTERVAL = 0.8
 /**
- * After a large checkpoint, the log must grow by this share of it before the next one, up to `INTERVALS_MAX` intervals: a small request can
- * change a large record. The expansion factor of the thesis, §5.1.2.
+ * The next checkpoint waits until the log has grown by this share of the last checkpoint's size, up to
+ * `INTERVALS_MAX` intervals, because a small request can change a large record (thesis §5.1.2).
  */
 const SHARE_OF_CHECKPOINT = 1 / 8
 const INTERVALS_MAX = 8
-/** A checkpoint is overdue when the log has grown by this many intervals since one was last due. */
 const OVERDUE_INTERVALS = 16
-/** From an entry about members or disks to a checkpoint that contains it: other such entries often follow. */
+/**
+ * The checkpoint after a change of members or disks waits this long, because further changes often follow.
+ */
 const MEMBERS_MS = 1_000
-/** How long an orderly stop waits for its checkpoint: twice what the changes of a usual interval take. */
+/** How long an orderly stop waits for its checkpoint: twice the time of a usual one. */
 const FINAL_MS_MAX = 1_000
 
-/** A machine, and the entry that it has applied last. */
 export interface MachineAtEntry {
   readonly machine: CheckpointSource
   readonly start: LogStart
@@ -42,11 +43,8 @@ export interface MachineAtEntry {
 
 interface CheckpointInProgress extends MachineAtEntry {
   readonly draft: CheckpointDraft
-  /** Number of changes in the draft. */
   changes: number
-  /** Their encoded size. */
   bytes: number
-  /** Those that asked for this checkpoint. */
   readonly requests: readonly CheckpointRequest[]
   readonly at: number
   readonly nextToken: number
@@ -54,60 +52,55 @@ interface CheckpointInProgress extends MachineAtEntry {
   isComplete: boolean
 }
 
-/** Asks for a checkpoint before the next one is due. */
 interface CheckpointRequest {
-  /** The checkpoint is on disk. Awaited before another one is written. */
+  /**
+   * Called when the checkpoint is on disk. The next checkpoint is not written until the result has settled.
+   */
   readonly onDurable: (checkpoint: CheckpointInProgress) => Promise<void> | void
-  /** The checkpoint will not be written. */
   readonly reject: (reason: Error) => void
 }
 
-/** A checkpoint that is on disk. */
 export interface WrittenCheckpoint {
-  /** The last entry in it. */
   readonly index: LogIndex
-  /** Records that were written or deleted. */
   readonly changes: number
-  /** From its beginning until it was on disk and the log before it was truncated. */
+  /** The time from the beginning of the checkpoint until it was on disk and the log was compacted. */
   readonly ms: number
 }
 
 export interface CheckpointerParts {
   readonly disk: NodeDisk
-  /** The log grows by this much from the beginning of one checkpoint to that of the next, or by more after a large one. */
+  /** A checkpoint begins whenever the log has grown by this much, or by more after a large checkpoint. */
   readonly intervalBytes: number
   readonly clock: Clock
 }
 
 export interface CheckpointerHandlers {
-  /** The machine as it is now. */
   readonly current: () => MachineAtEntry
-  /** Where the log is to begin, now that there is a checkpoint at `index`; undefined: no change. */
+  /** Returns the new start of the log after a checkpoint at `index`, or undefined to keep the whole log. */
   readonly logStart: (index: LogIndex) => LogStart | undefined
-  /** The log on disk begins after this index now. */
+  /** Called when the entries up to `index` have been dropped from the disk. */
   readonly onCompacted: (index: LogIndex) => void
   readonly onWritten: (checkpoint: WrittenCheckpoint) => void
   readonly onFailed: (error: unknown) => void
 }
 
 /**
- * Writes checkpoints while the state machine continues: the records that have changed since the last one, in slices, and then in one atomic
- * change of the disk. So the cost depends on what has changed, not on what exists. Older log entries are then deleted, except for those that
- * other nodes may need.
+ * Writes checkpoints while the state machine keeps running. The records that have changed since the last
+ * checkpoint are encoded in slices, and then committed to disk atomically, so the cost does not depend on the
+ * size of the state. Older log entries are then deleted, unless other nodes may need them.
  */
 export class Checkpointer {
   readonly #disk: NodeDisk
   readonly #intervalBytes: number
   readonly #clock: Clock
   readonly #handlers: CheckpointerHandlers
-  /** Bytes of entries applied since the last checkpoint was due. */
+  /** The size of the entries applied since a checkpoint was last due. */
   #bytes = 0
-  /** The number of those entries. */
   #entries = 0
-  /** With this many bytes, the next one is due. */
+  /** The next checkpoint is due when `#bytes` reaches this value. */
   #dueBytes: number
   #inProgress: CheckpointInProgress | undefined
-  /** For the next checkpoint: the one in progress began before they were made. */
+  /** These requests wait for the next checkpoint, because the one in progress began before them. */
   #requests: CheckpointRequest[] = []
   #membersRevision: number
   #membersTimer: Timer | undefined
@@ -127,12 +120,18 @@ export class Checkpointer {
     this.#membersRevision = machine.membersRevision
   }
 
-  /** The log has grown much faster than the checkpoint in progress proceeds. All of it stays in memory until the next one. */
+  /**
+   * True if the log has far outgrown the checkpoint in progress. The whole log stays in memory until it is
+   * compacted.
+   */
   get isOverdue(): boolean {
     return this.#bytes >= OVERDUE_INTERVALS * this.#intervalBytes && this.#inProgress !== undefined
   }
 
-  /** On a slow disk, a checkpoint waits as long as it may, because dropping the log before it delays the next write by a sync. */
+  /**
+   * Begins a checkpoint if one is due. On a slow disk it is postponed as long as possible, because compaction
+   * delays the next log write by a sync.
+   */
   onApplied(entry: Entry, machine: ReadonlyMachine, isDiskSlow = false): void {
     this.#bytes += entryBytes(entry)
     this.#entries++
@@ -145,8 +144,8 @@ export class Checkpointer {
   }
 
   /**
-   * Opens a snapshot that contains at least everything applied so far. The caller closes it. Rejects if the snapshot of
-   * a peer is installed meanwhile, or the node stops.
+   * Opens a snapshot with at least everything applied so far, which the caller must close. Rejects if the
+   * node stops or installs a peer's snapshot meanwhile.
    */
   backup(): Promise<Backup> {
     return new Promise((resolve, reject) => {
@@ -159,7 +158,10 @@ export class Checkpointer {
     })
   }
 
-  /** Before an orderly stop, so that the next start has fewer entries to apply. Resolves when it is on disk, or would take too long. */
+  /**
+   * Writes a checkpoint before an orderly stop, to shorten the next start. Resolves when it is on disk, or
+   * after `FINAL_MS_MAX`.
+   */
   writeFinal(): Promise<void> {
     if (this.#stopped || (!this.#paused && this.#has(this.#handlers.current()))) return Promise.resolve()
     return new Promise((resolve) => {
@@ -172,19 +174,22 @@ export class Checkpointer {
     })
   }
 
-  /** This node's own log is durable up to here: a checkpoint is never ahead of it. */
+  /** Records how far this node's log is durable. A checkpoint is never written ahead of that index. */
   onPersisted(index: LogIndex): void {
     this.#persistedIndex = index
     this.#writeIfReady()
   }
 
-  /** Nothing is added to a draft or written until `resume`. Resolves when the write in progress is done. */
+  /** Suspends checkpointing until `resume`. Resolves when the write in progress is done. */
   pause(): Promise<void> {
     this.#paused = true
     return this.#settled
   }
 
-  /** With `restored`: the checkpoint and the machine of a peer have replaced those of this node. */
+  /**
+   * Ends a pause. If `restored` is set, a peer's snapshot was installed, and the checkpoint in progress is
+   * discarded.
+   */
   resume(restored: LogStart | undefined): void {
     this.#paused = false
     if (restored !== undefined) {
@@ -205,7 +210,7 @@ export class Checkpointer {
     return this.#settled
   }
 
-  /** The growth of the log since the last checkpoint was due. At 1, the next one is. */
+  /** The growth of the log since a checkpoint was last due, scaled so that the next is due at 1. */
   get #growth(): number {
     const dueBytes = Math.min(this.#dueBytes, LOG_BUDGET.bytes)
     return Math.max(this.#bytes / dueBytes, this.#entries / LOG_BUDGET.entries)
@@ -215,11 +220,14 @@ export class Checkpointer {
     return this.#disk.records.start()?.index === start.index
   }
 
-  /** A node that restarts must know the members, their disks, the founding id of the cluster and who has access before anything else. */
+  /**
+   * True if the entry changed the members, their disks, the founding id or the access rules. It then gets a
+   * checkpoint soon, because a restarting node needs these first.
+   */
   #isAboutMembers({ index, config }: Entry, { membersRevision }: ReadonlyMachine): boolean {
     const before = this.#membersRevision
     this.#membersRevision = membersRevision
-    // The first entry only repeats the first members.
+    // Entry 1 only repeats the initial members.
     return (config !== undefined && index > 1) || this.#membersRevision !== before
   }
 
@@ -284,13 +292,15 @@ export class Checkpointer {
     return isUrgent ? SLICE_INTERVAL_MS.min : SLICE_INTERVAL_MS.max
   }
 
-  /** The log grows faster than this checkpoint proceeds, or more records have changed again than fit into a slice. */
+  /**
+   * True if the log grows faster than this checkpoint advances, or if more than a slice of its remaining
+   * records have changed again.
+   */
   #isBehind({ machine: { dirtyRecords }, changes }: CheckpointInProgress): boolean {
     const done = changes / (changes + dirtyRecords.untaken)
     return done < this.#growth / SHARE_OF_INTERVAL || dirtyRecords.overtaken > SLICE_RECORDS
   }
 
-  /** Somebody waits for this checkpoint or the next. */
   #isAwaited({ requests }: CheckpointInProgress): boolean {
     return requests.length + this.#requests.length > 0
   }

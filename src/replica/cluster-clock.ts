@@ -1,25 +1,28 @@
 /**
- * The cluster time, as this leader counts it: see P7 in docs/reference/guarantees.md. It continues from the last `at` in the log, and counts only the
- * time in which the event loop of this leader was running. After a stall it advances by at most its sleep and one turn, so that renewals that waited in the
- * sockets are read before anything expires (fault 39). It is never faster than the monotonic clock, so a holder can compute its own deadline
- * (P6).
+ * The cluster time, as this leader counts it: see P7 in docs/reference/guarantees.md. It continues from the
+ * last time in the log, and advances only while the leader's event loop runs. A stall adds at most the
+ * planned sleep plus one turn, so renewals that waited in the sockets are read before anything expires (fault
+ * 39). The clock never runs faster than the monotonic clock, so a holder can compute its own deadline (P6).
  */
 export class ClusterClock {
   #at: number
   #turnedAtMs: number
-  /** The next turn comes within this time, unless the process stalls. */
+  /** The planned time until the next turn. Only a stall makes it longer. */
   sleepMs: number
-  /** The last turn has left this time uncounted. It is never made up for, which would break P6. */
+  /**
+   * The stalled time that the last turn did not count. The clock never catches up, because that would break
+   * P6.
+   */
   skippedMs = 0
 
-  /** `at` is the last one in the log, in ms; `nowMs` is monotonic. */
+  /** `at` is the last cluster time in the log, in ms. `nowMs` is the monotonic time. */
   constructor(at: number, nowMs: number, sleepMs: number) {
     this.#at = at
     this.#turnedAtMs = nowMs
     this.sleepMs = sleepMs
   }
 
-  /** To be called every turn; returns the cluster's time in whole ms. */
+  /** Advances the cluster time, and returns it in whole ms. Call this in every turn. */
   turn(nowMs: number): number {
     const passedMs = nowMs - this.#turnedAtMs
     const countedMs = Math.min(passedMs, this.sleepMs + TURN_MS_MAX)
@@ -30,5 +33,8 @@ export class ClusterClock {
   }
 }
 
-/** A longer turn of the event loop counts as a stall: well above a busy turn, well below half of the shortest TTL. */
+/**
+ * A longer turn of the event loop counts as a stall. The value is well above a busy turn, and well below half
+ * the shortest TTL.
+ */
 export const TURN_MS_MAX = 50

@@ -4,28 +4,31 @@ import type { WorkQueue } from '../platform/work-queue.js'
 export type ReadCallback = (confirmed: boolean) => void
 
 /**
- * Pending reads: first a leader confirms an index, then the machine reaches it (thesis §6.4). One event may decide
- * thousands of them, so a work queue spreads the replies over several turns of the event loop.
+ * Tracks linearizable reads: first the leader confirms a read index, and then the state machine reaches it
+ * (thesis §6.4). One event may complete thousands of reads, so a work queue spreads the callbacks over
+ * several turns.
  */
 export class ConfirmedReads {
   readonly #workQueue: WorkQueue
   #newestId = 0
   readonly #unconfirmed = new Map<number, ReadCallback>()
   readonly #urgent = new Map<number, (index: LogIndex) => void>()
-  /** In the order in which they were confirmed, which is nearly that of their indexes. */
+  /** The confirmed reads, in the order of confirmation, which is nearly that of their indexes. */
   #confirmed: { readonly index: LogIndex; readonly callback: ReadCallback }[] = []
 
   constructor(workQueue: WorkQueue) {
     this.#workQueue = workQueue
   }
 
-  /** Returns the id for the request to Raft. */
+  /** Registers a read, and returns the id for its request to Raft. */
   add(callback: ReadCallback): number {
     this.#unconfirmed.set(++this.#newestId, callback)
     return this.#newestId
   }
 
-  /** Does the same for a callback that gets the read index as soon as Raft reports it, or 0. */
+  /**
+   * Like `add`, but the callback gets the read index as soon as Raft reports it, or 0 if the read is refused.
+   */
   addUrgent(callback: (index: LogIndex) => void): number {
     this.#urgent.set(++this.#newestId, callback)
     return this.#newestId
@@ -46,7 +49,6 @@ export class ConfirmedReads {
     this.onApplied(appliedIndex)
   }
 
-  /** The machine has applied everything up to here. */
   onApplied(appliedIndex: LogIndex): void {
     let count = 0
     while (count < this.#confirmed.length && this.#confirmed[count]!.index <= appliedIndex) count++
@@ -54,7 +56,6 @@ export class ConfirmedReads {
     this.#workQueue.addEach(this, this.#confirmed.splice(0, count), ({ callback }) => callback(true))
   }
 
-  /** This also refuses the reads that no leader has confirmed yet. */
   refuseAll(): void {
     const callbacks = [...this.#unconfirmed.values(), ...this.#confirmed.map(({ callback }) => callback)]
     this.#unconfirmed.clear()

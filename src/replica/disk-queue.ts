@@ -2,13 +2,13 @@ import type { OutgoingMessage, Write } from '../../raft/index.js'
 import type { Clock } from '../platform/clock.js'
 import type { LogStore } from './ports/log-store.js'
 
-/** A disk is slow if a write to the log takes longer than this. */
 export const SLOW_WRITE_MS = 400
 const SLOW_WRITE_REMEMBERED_MS = 10_000
 
 /**
- * The single writer. One synced batch is in flight at a time; what arrives meanwhile is merged into the next one. This
- * is group commit. Messages that acknowledge a write are held until it is on disk (thesis §3.8, §10.2.1).
+ * The single writer. One synced batch is in flight at a time; what arrives meanwhile is merged into the next
+ * one. This is group commit. Messages that acknowledge a write are held until it is on disk (thesis §3.8,
+ * §10.2.1).
  */
 export class DiskQueue {
   readonly #store: LogStore
@@ -36,40 +36,48 @@ export class DiskQueue {
     return this.#writing || this.#isPaused
   }
 
-  /** True if the last write or the one in progress is slow. A pause is not the fault of the disk. */
+  /**
+   * True if the last write or the one in progress is slow. It is false during a pause, which is not the
+   * disk's fault.
+   */
   get isSlow(): boolean {
     return !this.#isPaused && Math.max(this.#lastTookMs, this.writingForMs) > SLOW_WRITE_MS
   }
 
-  /** The time of a slow write that is in progress, was the last one, or has ended recently; undefined without one. An idle node writes rarely. */
+  /**
+   * The duration of a current or recent slow write, or undefined if there is none. The last write counts
+   * however old it is, because an idle node writes rarely.
+   */
   get slowWriteMs(): number | undefined {
     const { tookMs, untilMs } = this.#lastSlow
     const ms = Math.max(this.writingForMs, this.#lastTookMs, this.#clock.nowMs() < untilMs ? tookMs : 0)
     return ms > SLOW_WRITE_MS ? Math.round(ms) : undefined
   }
 
-  /** How long the write in progress has taken so far; 0 without one. */
   get writingForMs(): number {
     return this.#writing ? this.#clock.nowMs() - this.#beganMs : 0
   }
 
   /**
-   * To Raft, a pause looks like a slow disk: without acknowledgements, a leader soon stops sending entries. A new term or a
-   * vote is still written, together with the entries that wait.
+   * Pauses or resumes the writing of entries. To Raft, a pause looks like a slow disk, so the leader soon
+   * stops sending. A new term or vote is still written, together with the waiting entries.
    */
   setPaused(isPaused: boolean): void {
     this.#isPaused = isPaused
     this.#start()
   }
 
-  /** Ends a pause. Resolves when all that was pushed is on disk, or will never be. */
+  /** Ends a pause. Resolves when everything pushed is on disk, or a write has failed. */
   flush(): Promise<void> {
     this.setPaused(false)
     if (!this.#writing || this.#failed) return Promise.resolve()
     return new Promise((resolve) => this.#awaitingIdle.push(resolve))
   }
 
-  /** Takes the write of one step, if any, and the messages that must wait for it and for all writes before it. */
+  /**
+   * Queues the write of one step, if any. `thenSend` is sent once that write and all earlier ones are on
+   * disk.
+   */
   push(write: Write | undefined, thenSend: readonly OutgoingMessage[]): void {
     if (write !== undefined) {
       this.#next = this.#next === undefined ? write : merge(this.#next, write)
@@ -129,7 +137,7 @@ export interface DiskHandlers {
   readonly onFailed: (error: unknown) => void
 }
 
-/** `earlier` then `later`, as one write: entries of `earlier` that `later` truncates are never written. */
+/** Combines two consecutive writes. Entries of `earlier` that `later` truncates are never written. */
 export function merge(earlier: Write, later: Write): Write {
   const cut = later.truncateFrom
   const kept = cut === undefined ? earlier.entries : earlier.entries.filter((entry) => entry.index < cut)

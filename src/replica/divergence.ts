@@ -3,14 +3,14 @@ import { DataError } from '../platform/data-error.js'
 import type { DigestItem } from './ports/transport.js'
 
 /**
- * Of cluster time. It is in the log, so all nodes compare the same entries without having to agree on them. The cost is
- * bounded however many entries there are, and an idle cluster has none.
+ * Digests are compared once per interval of cluster time. That time is in the log, so all nodes choose the
+ * same entries.
  */
 const INTERVAL_MS = 1_000
-/** Digests kept for each node: a minute of activity, by which one node may lag behind another. */
+/** The number of digests kept for each node, which lets one node lag a minute behind another. */
 const DIGESTS_MAX = 64
 
-/** A peer that applied the same log has another digest, and no majority agrees with it. A majority may or may not agree with this node. */
+/** Describes a peer whose digest of the same log differs from this node's, and is not that of a majority. */
 export interface Difference {
   readonly index: LogIndex
   readonly digest: number
@@ -18,7 +18,10 @@ export interface Difference {
   readonly peerDigest: number
 }
 
-/** The machine of this node differs from that of a majority (fault 13): none of its replies can be trusted. */
+/**
+ * This node's state machine differs from that of a majority (fault 13), so none of its replies can be
+ * trusted.
+ */
 export class DivergedError extends DataError {
   override readonly name = 'DivergedError'
 
@@ -37,13 +40,13 @@ export interface DivergenceParts {
   readonly self: NodeId
   readonly members: () => Configuration
   readonly send: (to: NodeId, item: DigestItem) => void
-  /** Once for each peer, until it agrees again. */
+  /** Called once for each differing peer, and again only after that peer has agreed in between. */
   readonly onDifference: (difference: Difference) => void
 }
 
 /**
- * Compares the digests of the machines of all nodes at the first entry of each second of the cluster's clock. A digest
- * covers everything before it, so one comparison finds any earlier difference, and a lost message only delays it.
+ * Compares the digests of all nodes' state machines at the first entry of each second of cluster time. A
+ * digest covers all earlier entries, so a lost message only delays the detection of a difference.
  */
 export class DivergenceDetector {
   readonly #parts: DivergenceParts
@@ -55,8 +58,8 @@ export class DivergenceDetector {
   }
 
   /**
-   * The entry at `index` has taken the machine from cluster time `from` to `to`. Throws a `DivergedError` if a majority has
-   * already reported another digest.
+   * `from` and `to` are the cluster times before and after the entry. Throws a `DivergedError` if a majority
+   * has already reported a different digest.
    */
   onApplied(index: LogIndex, from: number, to: number, digest: number): void {
     if (Math.floor(from / INTERVAL_MS) === Math.floor(to / INTERVAL_MS)) return
@@ -66,14 +69,14 @@ export class DivergenceDetector {
     this.#compare(index, digest)
   }
 
-  /** A peer, which may be ahead or behind, reports its digest. Throws a `DivergedError` if a majority now disagrees with this node. */
+  /** Records a peer's digest. Throws a `DivergedError` if a majority disagrees with this node. */
   onReported(from: NodeId, { index, digest }: DigestItem): void {
     this.#record(from, index, digest)
     const own = this.#digestOf(this.#parts.self, index)
     if (own !== undefined) this.#compare(index, own)
   }
 
-  /** The machine has been replaced: the digests of the old one no longer count. */
+  /** Forgets this node's digests, because its state machine has been replaced. */
   onRestored(): void {
     this.#digests.delete(this.#parts.self)
   }

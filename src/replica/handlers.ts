@@ -4,33 +4,35 @@ import type { AppliedEntry } from './applier.js'
 import type { WrittenCheckpoint } from './checkpointer.js'
 import type { Difference } from './divergence.js'
 
-/** What a replica reports to its node. */
 export interface ReplicaHandlers {
-  /** An entry has been applied to the machine. Called in log order, synchronously. */
+  /** Called synchronously for each applied entry with a payload, in log order. */
   readonly onApplied: (applied: AppliedEntry) => void
-  /** `appliedIndex` has grown. This follows all other calls for those entries, or for that snapshot. */
+  /** Called when `appliedIndex` has grown, after all other handlers for those entries or that snapshot. */
   readonly onProgress: () => void
-  /** Leader, term, readiness to serve, the members or a transfer of leadership has changed. */
+  /** Called when the status has changed in one of the fields that `isReportedChange` compares. */
   readonly onStatus: (status: Status) => void
-  /** `hasAppliedTerm` holds from now on, until the term changes. */
+  /** Called when `hasAppliedTerm` becomes true. It stays true until the term changes. */
   readonly onTermApplied: () => void
-  /** The machine has skipped entries, because a peer's snapshot was installed: expected replies and events may be among them. */
+  /**
+   * Called when a peer's snapshot or migrated entries have replaced the state machine. The skipped replies
+   * and events are never reported.
+   */
   readonly onRestored: () => void
-  /** A peer's machine has another digest than this one, and no majority agrees with the peer. Operators should know. */
+  /** Called when a peer's digest differs from this node's, and no majority agrees with the peer. */
   readonly onDifference: (difference: Difference) => void
-  /** A node proposed a command that only the leader may propose, or that is about another node. It was not performed. */
+  /**
+   * Called when a command was ignored because its node may not propose it: only the leader may, or it is
+   * about another node.
+   */
   readonly onForbidden: (origin: NodeId, op: Command['op']) => void
-  /** Called after each step. All that is committed up to `durable` is on disk. */
+  /** Called after each step of Raft. The log up to `durable` is both committed and on this node's disk. */
   readonly onStepped: (durable: LogIndex) => void
-  /** A write to the log is on disk, after this time. */
   readonly onLogWritten: (tookMs: number) => void
-  /** A checkpoint is on disk. */
   readonly onCheckpoint: (checkpoint: WrittenCheckpoint) => void
-  /** A broken invariant, a failed disk or a `DivergedError`. The replica has stopped. */
+  /** Called after a broken invariant, a failed disk or a `DivergedError`. The replica has stopped. */
   readonly onFatal: (error: unknown) => void
 }
 
-/** Returns whether `onStatus` is to be called. */
 export function isReportedChange(before: Status, after: Status): boolean {
   return (
     before.leader !== after.leader ||

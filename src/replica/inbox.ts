@@ -1,22 +1,31 @@
 import { FairQueue } from '../collections/fair-queue.js'
 import { isOfLeader, type ProposalBatch } from './ports/proposal-batch.js'
 
-/** All nodes share this much room fairly. */
+/** The capacity of the inbox, which all nodes share fairly. */
 const INBOX_BYTES_MAX = 64 * 1024 * 1024
-/** A write of this size takes no further batch. */
+/** No further batch is added to a write of this size. */
 const WRITE_BYTES = 512 * 1024
-/** An entry with this many commands takes no further batch: to apply it takes a few milliseconds, in one turn. */
+/**
+ * No further batch is added to an entry with this many commands, because applying it blocks the event loop
+ * for a few milliseconds.
+ */
 const ENTRY_COMMANDS = 1_024
-/** A batch may have few commands with many names, which take about 2 ms. */
+/**
+ * An entry has few batches, because even a batch of few commands can take 2 ms to apply if they have many
+ * names.
+ */
 const ENTRY_BATCHES = 4
-/** Long names and access policies take longer still. Only an entry of one batch may be larger. */
+/**
+ * Only an entry with a single batch may exceed this size, because long names and access policies are slow to
+ * apply.
+ */
 const ENTRY_BYTES = 64 * 1024
-/** What a batch costs in addition to its commands. */
 const BATCH_OVERHEAD_BYTES = 64
 
 /**
- * Batches that wait for the disk on a leader. It takes from each node in turn, so that no node waits for the flood of another.
- * The leader's own batches come first, in an entry of their own: they may raise the feature level by which the next entry is decoded.
+ * Queues batches on the leader until its disk is free. Nodes take turns, so that a flood from one does not
+ * delay the others. Batches that only a leader may propose go first, in an entry of their own, because they
+ * may raise the feature level for decoding the next entry.
  */
 export class Inbox {
   readonly #batches = new FairQueue<ProposalBatch>(INBOX_BYTES_MAX)
@@ -26,13 +35,13 @@ export class Inbox {
     return this.#own.length === 0 && this.#batches.isEmpty
   }
 
-  /** Returns false if the share of that node is used up. The batch is then dropped, and the node will repeat it. */
+  /** Returns false and drops the batch if its origin has used up its share. The origin will resend it. */
   push(batch: ProposalBatch): boolean {
     if (isOfLeader(batch)) return this.#own.push(batch) > 0
     return this.#batches.push(batch.origin, batch, BATCH_OVERHEAD_BYTES + batch.commands.length)
   }
 
-  /** The entries of one write. What is left waits for the next one. */
+  /** Removes the batches for one write, grouped by entry. */
   takeEntries(): ProposalBatch[][] {
     let entry: ProposalBatch[] = []
     const entries = [this.#own, entry]

@@ -1,12 +1,12 @@
 import type { LogIndex } from '../../raft/index.js'
 import type { Clock } from '../platform/clock.js'
 
-/** A busy node is always a few entries behind, so only those that were committed this long ago count. */
+/** A busy node is always a few entries behind, so lag counts only once it has lasted this long. */
 const TOLERANCE_MS = 5_000
 
 /**
- * How far a node is behind its cluster. Its own commit index does not show that, because it never exceeds the end of its own
- * log. Nor does a number of entries: a hundred may hold a gigabyte.
+ * Measures how far a node is behind its cluster. The node's own commit index cannot show that, because it
+ * never exceeds the end of its log. Nor can a count of entries: a hundred may hold a gigabyte.
  */
 export class Lag {
   readonly #clock: Clock
@@ -22,7 +22,7 @@ export class Lag {
     this.#appliedIndex = appliedIndex
   }
 
-  /** The committed entries that are not applied here; 0 while the node keeps up. */
+  /** The number of committed entries that this node has not applied; 0 while it keeps up. */
   get entries(): number {
     const keepsUp = this.#clock.nowMs() - this.#currentAtMs <= TOLERANCE_MS
     return keepsUp ? 0 : Math.max(0, this.#committed - this.#appliedIndex())
@@ -33,12 +33,12 @@ export class Lag {
     return this.#appliedIndex() < this.#target.index ? this.#clock.nowMs() - this.#target.atMs : 0
   }
 
-  /** The greatest commit index that a leader has reported to this process; 0 before the first. */
+  /** The highest commit index that a leader has reported to this process, or 0. */
   get committed(): LogIndex {
     return this.#committed
   }
 
-  /** The leader has committed the log up to here. To be called for each heartbeat, also without a change. */
+  /** Records the leader's commit index. Call this for every heartbeat, even if the index is unchanged. */
   onCommitted(index: LogIndex): void {
     this.#committed = Math.max(this.#committed, index)
     if (this.#appliedIndex() < this.#target.index) return

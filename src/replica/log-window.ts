@@ -1,52 +1,57 @@
 import type { FollowerProgress, LogIndex, LogStart, NodeId, RaftNode } from '../../raft/index.js'
 
-/** This much of the log stays behind a checkpoint, in intervals: a follower that restarts needs no snapshot. */
+/**
+ * Normally this many checkpoint intervals of log are kept before a checkpoint, so that a restarted follower
+ * needs no snapshot.
+ */
 const WINDOW_INTERVALS = 8
 /**
- * The window never exceeds this, and the next checkpoint is due when the log after the last one reaches it. The bytes limit the packed
- * entries in memory. The count limits the time of a start.
+ * Limits both the log that is normally kept before a checkpoint and the growth until the next one is due.
+ * `bytes` bounds the memory, and `entries` the time of a start.
  */
 export const LOG_BUDGET = { bytes: 16 * 1024 * 1024, entries: 50_000 } as const
-/** At most this much stays, even if followers that make progress, or receive a snapshot, will need more. */
+/** At most this many intervals of log are kept, even if followers need more. */
 const WINDOW_INTERVALS_MAX = 64
 
 export interface LogWindowParts {
   readonly raft: Pick<RaftNode, 'startAt' | 'compactionIndex'>
-  /** The usual growth of the log from the beginning of one checkpoint to that of the next. */
+  /** The usual growth of the log between two checkpoints. */
   readonly intervalBytes: number
-  /** The followers that are being sent entries; none if this node does not lead. */
+  /** Returns the followers that are receiving entries; none unless this node leads. */
   readonly followers: () => readonly FollowerProgress[]
-  /** A follower that is being sent a snapshot will need the log after this entry. Infinity: there is none. */
+  /**
+   * Returns the index of the oldest snapshot that is being sent, or Infinity. Its receiver will need the log
+   * after it.
+   */
   readonly oldestSnapshot: () => LogIndex
 }
 
 interface FollowerMatch {
   readonly match: LogIndex
-  /** The checkpoint at which `match` was seen for the first time. */
+  /** The index of the checkpoint at which `match` was first seen. */
   readonly since: LogIndex
 }
 
 /**
- * How much of the log stays behind a checkpoint: a window, and what followers still need, as long as they make progress. If it were
- * less, a follower that receives a snapshot over a slow link would need another one, and another.
+ * Decides how much of the log is kept before a checkpoint: a fixed window, plus what advancing followers
+ * still need. With less, a follower on a slow link could need one snapshot after another.
  */
 export class LogWindow {
   readonly #parts: LogWindowParts
-  /** The progress of each follower, as of the last checkpoint. */
   #seen: ReadonlyMap<NodeId, FollowerMatch> = new Map()
 
   constructor(parts: LogWindowParts) {
     this.#parts = parts
   }
 
-  /** Where the log is to begin, now that there is a checkpoint at `index`; undefined: no change. */
+  /** Returns the new start of the log after a checkpoint at `index`, or undefined to keep the whole log. */
   startFor(index: LogIndex): LogStart | undefined {
     const { raft, intervalBytes, oldestSnapshot } = this.#parts
     const leaving = (bytes: number): LogIndex => raft.compactionIndex(index, bytes)
     const windowBytes = Math.min(WINDOW_INTERVALS * intervalBytes, LOG_BUDGET.bytes)
     const window = Math.max(leaving(windowBytes), index - LOG_BUDGET.entries)
     this.#recordProgress(index)
-    // A follower without progress for a whole window, for example because its disk has stalled, does not count.
+    // Ignore followers that have made no progress for a whole window, for example because of a stalled disk.
     const matches = [...this.#seen.values()].filter(({ since }) => since > window).map(({ match }) => match)
     const unneeded = Math.min(window, oldestSnapshot(), ...matches)
     const last = Math.max(unneeded, leaving(WINDOW_INTERVALS_MAX * intervalBytes))

@@ -9,18 +9,18 @@ interface Named {
 }
 
 /**
- * The disk of each node by the whole log of this node: what its machine has applied, and what comes after that. The
- * latter may not be committed, but it counts when a peer connects. A node that has just restarted has applied nothing.
+ * Knows which disk each node has registered in this node's log. Entries that are not applied, or not even
+ * committed, count too, because peers connect before a restarted node has applied anything.
  *
- * When in doubt, a peer is refused: it then rejoins as a new member, and nothing is lost. If a peer with an emptied disk were
- * accepted, the entries that it had acknowledged could be lost (fault 17).
+ * When in doubt, a peer is refused: it then rejoins as a new member, and nothing is lost. Accepting a peer
+ * with an emptied disk could lose the entries that it had acknowledged (fault 17).
  */
 export class LoggedDisks {
   readonly #raft: Pick<RaftNode, 'view'>
   readonly #replica: Pick<Replica, 'machine' | 'appliedIndex'>
-  /** The entries up to here have been read. They are still in the log if this one is. */
+  /** The last entry that was read. While it is still in the log, no earlier entry has been replaced. */
   #readTo: Pick<Entry, 'index' | 'term'> = { index: 0, term: 0 }
-  /** From entries that had not been applied when they were read, oldest first. */
+  /** The registrations found in unapplied entries, oldest first. */
   #named: Named[] = []
 
   constructor(raft: Pick<RaftNode, 'view'>, replica: Pick<Replica, 'machine' | 'appliedIndex'>) {
@@ -28,13 +28,19 @@ export class LoggedDisks {
     this.#replica = replica
   }
 
-  /** The first registration counts, as in the machine. A `forgetMember` counts once it is applied. */
+  /**
+   * Returns the first disk that the node has registered. A `forgetMember` takes effect only once it is
+   * applied.
+   */
   get(node: NodeId): number | undefined {
     this.refresh()
     return this.#replica.machine.disks.all.get(node) ?? this.#named.find((each) => each.node === node)?.disk
   }
 
-  /** Returns whether the log has disks that it did not have before. Costs next to nothing if the log has not grown. */
+  /**
+   * Reads the new entries of the log, and returns true if they register a disk. This is cheap if the log has
+   * not grown.
+   */
   refresh(): boolean {
     const { lastIndex, lastTerm, entryAt } = this.#raft.view()
     const { index, term } = this.#readTo

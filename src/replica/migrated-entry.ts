@@ -1,7 +1,8 @@
 /**
- * An entry that `lockkeeper migrate` has converted. A node can't know which entries at the end of its log are committed, so
- * migration applies none of them. Each keeps its index and term, and its commands are replaced by the records that they
- * changed. Raft then commits or discards it like any other entry, and all nodes reach the same state.
+ * Log entries that `lockkeeper migrate` has converted. A node cannot know which entries at the end of its log
+ * are committed, so migration applies none of them. Each keeps its index and term, and its commands are
+ * replaced by the records that they changed. Raft then commits or discards it like any other entry, and all
+ * nodes reach the same state.
  *
  *     payload = ["migrated", deflate of msgpack of [[key, record or null], …]]
  *
@@ -16,10 +17,10 @@ import { pack, unpack } from './msgpack.js'
 import type { StateRecordChange } from './ports/state-record.js'
 
 const TAG = 'migrated'
-/** An entry begins with these bytes, which stand for an array of two and the tag. */
+/** The first bytes of a migrated payload: the header of an array of two, and the tag. */
 const START = Buffer.from(pack([TAG, 0]).subarray(0, -1))
 
-/** `changes` must include the summary. */
+/** `changes` must include the summary record. */
 export function encodeMigrated(changes: readonly StateRecordChange[]): Uint8Array {
   const rows = changes.map(({ key, value }) => [key, value ?? null])
   return new Uint8Array(pack([TAG, deflateRawSync(pack(rows))]))
@@ -29,19 +30,19 @@ export function isMigrated(payload: Uint8Array): boolean {
   return payload[1] === START[1] && START.equals(payload.subarray(0, START.length))
 }
 
-/** The addresses of all members, if the entry has changed any. */
+/** Returns the addresses of all members if the entry has changed any, and otherwise an empty list. */
 export function membersIn(payload: Uint8Array): readonly MemberAddresses[] {
   const value = new Map(rowsOf(payload)).get('members')
   const record = value ? readMachineRecord(unpack(value)) : undefined
   return record?.kind === 'members' ? record.all : []
 }
 
-/** Applies migrated entries by building a new machine, so it is best given all of them at once. */
+/** Applies migrated entries. Each call builds a new state machine, so pass all entries at once. */
 export class MigratedEntries {
-  /** All calls add to this list, because there may have been no checkpoint between them. */
+  /** The records deleted by all calls so far, since no checkpoint may have been written between the calls. */
   readonly #removed: Recorded[] = []
 
-  /** Returns the machine after these entries. Its next checkpoint writes all its records. */
+  /** Returns the state machine after these entries, with all its records marked for the next checkpoint. */
   apply(before: Machine, payloads: readonly Uint8Array[]): Machine {
     const changes = new Map(payloads.flatMap(rowsOf))
     const reader = new RecordReader()
@@ -55,7 +56,8 @@ export class MigratedEntries {
       Machine.restoring(reader, new Machine(undefined, before.levelMax, before.hashSeed)),
     )
     for (const thing of thingsOf(machine)) machine.dirtyRecords.touch(thing)
-    // Copies, because a checkpoint of the machine before may be in progress. The `kind` of a stored result is a getter, which a spread omits.
+    // Pass copies, because a checkpoint of the old machine may be in progress. `kind` is copied explicitly
+    // because it can be a getter, which a spread omits.
     for (const thing of this.#removed)
       machine.dirtyRecords.remove({
         ...thing,
@@ -72,7 +74,7 @@ function rowsOf(payload: Uint8Array): [key: string, value: Uint8Array | null][] 
   return unpack(inflateRawSync(rows)) as [string, Uint8Array | null][]
 }
 
-/** All that a machine can have before its first entry with commands. */
+/** Yields the recorded objects that a state machine can have before its first regular entry. */
 function* thingsOf(machine: Machine): Generator<Recorded, void> {
   for (const session of machine.sessions.values()) {
     yield session

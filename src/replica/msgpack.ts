@@ -1,7 +1,7 @@
 /**
- * Encodes the fields of commands and records as msgpack. Every node must decode the same texts, but without its optional native
- * add-on, msgpackr drops a byte order mark (BOM, U+FEFF) at the beginning of a long one. Such texts are therefore written as an extension,
- * after a space.
+ * Encodes the fields of commands and records as msgpack. Every node must decode the same strings, but without
+ * its optional native add-on, msgpackr drops a byte order mark (BOM, U+FEFF) from the start of a long string.
+ * Such strings are therefore written as an extension type, with a leading space.
  */
 import { addExtension, Packr } from 'msgpackr/pack'
 import { shapeProblem } from '../protocol/schema/msgpack-shape.js'
@@ -9,7 +9,7 @@ import { shapeProblem } from '../protocol/schema/msgpack-shape.js'
 const BYTE_ORDER_MARK = 0xfeff
 /** This number is part of the formats of the log and of checkpoints. */
 const BOM_TEXT_TYPE = 77
-/** V8 copies shorter slices. */
+/** From this length on, a substring in V8 is a view of its parent instead of a copy. */
 const SLICED_FROM = 13
 
 class BomText {
@@ -21,7 +21,8 @@ addExtension({
   type: BOM_TEXT_TYPE,
   write: ({ text }: BomText) => ` ${text}`,
   read: (spaced: unknown) => {
-    // Otherwise a peer could nest the extension, and each level would copy its content.
+    // Accept only what `write` produces. Otherwise a peer could nest the extension, and each level would copy
+    // its content.
     if (typeof spaced !== 'string' || !spaced.startsWith(' \ufeff'))
       throw new RangeError('not a text with a byte order mark')
     return spaced.slice(1)
@@ -42,21 +43,24 @@ export function unpack(bytes: Uint8Array): unknown {
   return value
 }
 
-/** Unpacks the bytes of a peer. Every node gets the same result, which has no fields unless the bytes are an array that `pack` could have written. */
+/**
+ * Unpacks untrusted bytes, with the same result on every node. Returns an empty array unless `pack` could
+ * have written them.
+ */
 export function unpackFromPeer(bytes: Uint8Array): unknown[] {
   if (shapeProblem(bytes, BOM_TEXT_TYPE) !== undefined) return []
   try {
     const value = unpack(bytes)
     return Array.isArray(value) ? value : []
   } catch {
-    // The extension wraps another value.
+    // The BOM extension has refused its content.
     return []
   }
 }
 
 /**
- * The add-on returns short texts as slices of one string of up to 6 KB. The machine may keep a single name of them for long, and each slice
- * keeps the whole string in memory.
+ * Replaces all strings with copies. The add-on returns short strings as slices of one string of up to 6 KB,
+ * which a single stored name would keep in memory.
  */
 function copyTexts(values: unknown[]): void {
   for (let k = 0; k < values.length; k++) {

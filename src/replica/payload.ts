@@ -19,7 +19,8 @@ import { BATCH_COMMANDS_MAX, isOfLeader, type ProposalBatch } from './ports/prop
  *     payload  = [1, at, origin, first, count, commands, origin, first, count, commands, …]
  *     commands = msgpack of [[opcode, field, …], …]
  *
- * Logs of earlier releases may have a number after the commands, which is ignored. The commands of a batch stay packed until they are applied: the leader orders them without decoding them.
+ * The leader orders batches without decoding their commands. In logs of earlier releases, the `commands`
+ * array may end with an extra number, which is ignored.
  */
 const FORMAT = 1
 const BATCH_FIELDS = 4
@@ -27,18 +28,18 @@ const BATCH_FIELDS = 4
 const isWhole = Number.isSafeInteger as (value: unknown) => value is number
 
 const UNKNOWN: Command = { op: 'unknown' }
-/** From this number on, commands are requests of sessions. Each of them begins with the numbers of its request. */
+/** Opcodes from this number on are requests of sessions, which begin with session, key, slot and seq. */
 const REQUESTS_FROM = 64
-/** The first bytes of a batch that is one `registerDisk`: an array of one, an array of three, and the opcode. */
+/** The first bytes of a batch that contains only a `registerDisk`: two array headers and the opcode. */
 const REGISTRATION_START = Buffer.from(
   encodeCommands([{ op: 'registerDisk', node: 1, disk: 1 }]).subarray(0, 3),
 )
 const NO_REGISTRATIONS: readonly RegisterDisk[] = []
-/** A migrated entry has records in place of commands, and its time is in them. */
+/** The result for a migrated entry, whose state changes and time are in records instead of batches. */
 const NO_BATCHES: Payload = { at: 0, batches: [] }
 
 export interface Payload {
-  /** The cluster's clock, in milliseconds. */
+  /** The cluster time, in ms. */
   readonly at: number
   readonly batches: readonly ProposalBatch[]
 }
@@ -46,16 +47,15 @@ export interface Payload {
 export function encodePayload(at: number, batches: readonly ProposalBatch[]): Uint8Array {
   const fields: unknown[] = [FORMAT, at]
   for (const batch of batches) fields.push(batch.origin, batch.first, batch.count, batch.commands)
-  // The entry stays in memory for long, and msgpackr returns a view of a buffer that is four times as large.
+  // Copy the result, because the entry stays in memory and msgpackr returns a view of a much larger buffer.
   return new Uint8Array(pack(fields))
 }
 
 /**
- * Why no node of this version could apply an entry with this payload; undefined if it can be applied. Only the state
- * machine knows whether the time goes back.
+ * Returns why this version cannot apply the payload, or undefined if it can. It does not check whether the
+ * time goes backwards.
  */
 export function payloadProblem(bytes: Uint8Array): string | undefined {
-  // Entries without commands have no payload.
   if (bytes.length === 0) return undefined
   try {
     decodePayload(bytes)
@@ -66,7 +66,7 @@ export function payloadProblem(bytes: Uint8Array): string | undefined {
   }
 }
 
-/** Throws a `PayloadError` if the bytes can't be read. The entry's checksum was right, so it is a bug, not the disk. */
+/** Throws a `PayloadError` if the bytes cannot be read. */
 export function decodePayload(bytes: Uint8Array): Payload {
   if (isMigrated(bytes)) return NO_BATCHES
   const [format, at, ...fields] = unpackFromPeer(bytes)
@@ -98,9 +98,10 @@ export function encodeCommands(commands: readonly Command[]): Uint8Array {
 }
 
 /**
- * Appends exactly `count` commands to `into`, the same on every node. A command that can't be read, or is above this feature level, becomes `unknown` or
- * `unknownRequest`, which the machine refuses: a malformed command must not stop one node after the other (fault 12).
- * `sizes`: how many fields each command has at each feature level, its opcode included. Tests pass those of another version.
+ * Appends exactly `count` commands to `into`, with the same result on every node. A command that is
+ * unreadable or above this feature level becomes `unknown` or `unknownRequest`, which the state machine
+ * refuses. Throwing instead would stop one node after another (fault 12). Tests pass the `sizes` of another
+ * version.
  */
 export function decodeCommands(
   bytes: Uint8Array,
@@ -126,7 +127,10 @@ function isKnown(tuple: readonly unknown[], level: number, sizes: typeof COMMAND
   return byLevel !== undefined && tuple.length <= byLevel[Math.min(level, byLevel.length) - 1]!
 }
 
-/** A request keeps its numbers, so that its reply is stored. */
+/**
+ * Returns the placeholder for an unreadable command. A request keeps its identity, so that its refusal is
+ * stored.
+ */
 function unknown([number, session, key, slot, seq]: readonly unknown[]): Command {
   const isRequest = typeof number === 'number' && number >= REQUESTS_FROM
   const hasNumbers =
@@ -138,9 +142,9 @@ function unknown([number, session, key, slot, seq]: readonly unknown[]): Command
 }
 
 /**
- * The commands of all batches, in their order. A command that its batch must not contain becomes `unknown`, the same on every node.
- * Otherwise any node could remove the addresses of members or raise the feature level. `onForbidden` is
- * called once for a batch.
+ * Decodes the commands of all batches, in order. A command that its batch may not carry becomes `unknown`;
+ * otherwise any node could remove members' addresses or raise the feature level. `onForbidden` is called at
+ * most once per batch.
  */
 export function commandsOf(
   batches: readonly ProposalBatch[],
@@ -162,15 +166,18 @@ export function commandsOf(
   return commands
 }
 
-/** Only the leader changes cluster settings. A node registers its own disk and no other, in a batch that `registrationsIn` finds. */
+/**
+ * Only the leader may change cluster settings. A node may register only its own disk, in a batch that
+ * `registrationsIn` can find.
+ */
 function mayCarry(batch: ProposalBatch, command: Command): boolean {
   if (command.op === 'registerDisk') return command.node === batch.origin && isRegistration(batch)
   return isOfLeader(batch) || traitsOf(command).proposer === 'any node'
 }
 
 /**
- * The disk registrations in the payload of an entry. Every entry is examined when it is added to the log, megabytes of them in one turn. So
- * the commands of clients are not decoded, even if they contain the bytes of a registration.
+ * Returns the disk registrations in a payload. This runs on every new entry, megabytes in one turn, so it
+ * never decodes the commands of clients.
  */
 export function registrationsIn(payload: Uint8Array): readonly RegisterDisk[] {
   const { buffer, byteOffset, length } = payload

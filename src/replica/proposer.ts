@@ -7,48 +7,50 @@ import { encodePayload } from './payload.js'
 import type { ProposalBatch } from './ports/proposal-batch.js'
 
 export interface ProposerParts {
-  /** Returns the present machine. */
   readonly machine: () => ReadonlyMachine
   readonly clock: Clock
   readonly tickMs: number
 }
 
 /**
- * A new leader continues from the last time in the log. That may get this old, plus 1 % of the time until the next deadline, which leaves 50 ms
- * of the bound in P7 for a commit. The writes of Redis and etcd clients count their limit from it, and the sessions of their adapters have deadlines.
+ * The last time in the log may get this old, plus 1 % of the time until the next deadline. A new leader
+ * continues from that time, and P7 then leaves 50 ms for a commit. The time limits of Redis and etcd writes
+ * count from it too; the deadlines of the adapters' sessions keep it recent.
  */
 const UNLOGGED_MS = 200
-/** While a claim is held or waits, the time is logged at least this often. Otherwise a change of the leader would reset for how long it has been held. */
+/**
+ * While a claim is held or waits, the time is logged at least this often. Otherwise a change of leader would
+ * reset the claim's age.
+ */
 const WITH_CLAIMS_UNLOGGED_MS = 60_000
 
-/** What the machine needs of the log, until it applies another entry. */
+/** The values of the state machine that decide when the next entry is due. */
 interface MachineNeeds {
   readonly at: number
   readonly hasWorkLeft: boolean
-  /** It is infinite if the machine has none. */
+  /** The next deadline in cluster time, or Infinity if there is none. */
   readonly deadline: number
   readonly hasClaims: boolean
 }
 
-/** A proposal also has the batches of its payload, in case Raft ignores it. */
+/** A proposal keeps its batches, so that they can be proposed again if Raft ignores it. */
 type Proposal = Extract<LeaderRequest, { kind: 'propose' }> & { readonly batches: readonly ProposalBatch[] }
 
 const NONE: readonly Proposal[] = []
 
-/** On a leader: combines waiting batches into entries, and stamps each with the cluster time. */
+/** Combines the batches that wait on the leader into entries, and stamps each entry with the cluster time. */
 export class Proposer {
   readonly #parts: ProposerParts
   readonly #inbox = new Inbox()
   #clusterClock: ClusterClock | undefined
   /**
-   * Caches what was read from the machine, until an entry is applied or this node stops leading. A snapshot also replaces the machine, but a
-   * leader never installs one.
+   * This cache is valid until an entry is applied or this node stops leading. A leader never installs a
+   * snapshot.
    */
   #needs: MachineNeeds | undefined
   /** The batches of each entry that Raft has ignored, oldest first. */
   #ignored: (readonly ProposalBatch[])[] = []
   #stampedAt = 0
-  /** The cluster time of the last turn. */
   #at = 0
   clockLagMs = 0
 
@@ -56,7 +58,6 @@ export class Proposer {
     this.#parts = parts
   }
 
-  /** Returns false if the batch was dropped. */
   add(batch: ProposalBatch): boolean {
     return this.#inbox.push(batch)
   }
@@ -65,7 +66,7 @@ export class Proposer {
   turn(): number {
     const nowMs = this.#parts.clock.nowMs()
     const { at } = this.#needs ?? this.#readNeeds()
-    // By the time a leader serves, it has applied all of its log up to its term's no-op, so the machine has the last `at`.
+    // The clock starts from the last time in the log, which a serving leader has already applied.
     this.#clusterClock ??= new ClusterClock(at, nowMs, this.#parts.tickMs)
     this.#at = Math.max(at, this.#clusterClock.turn(nowMs))
     this.clockLagMs += this.#clusterClock.skippedMs
@@ -73,9 +74,11 @@ export class Proposer {
   }
 
   /**
-   * The entries to propose now. Call this in every turn while this node leads and serves, even if nothing may be proposed:
-   * it advances the cluster time. Batches are proposed even if the machine is behind, so that renewals are in the log before
-   * their deadlines. An empty entry is not: a machine that is behind does not know yet which deadlines have been moved.
+   * Returns the entries to propose. Call this in every turn while this node serves as leader, even if nothing
+   * may be proposed, because it advances the cluster time.
+   *
+   * While the state machine is behind, batches are still proposed, so that renewals are logged before their
+   * deadlines. Empty entries are not, because the known deadlines may be outdated.
    */
   next(mayPropose: boolean, isMachineBehind: boolean): readonly Proposal[] {
     const at = this.turn()
@@ -93,8 +96,8 @@ export class Proposer {
   }
 
   /**
-   * For how many ticks `next` need not be called, at least 1. A stall adds the whole sleep to the cluster time, so that ends
-   * well before the next deadline: a renewal may wait in a socket.
+   * The number of ticks for which `next` need not be called, at least 1. The sleep ends well before the next
+   * deadline, because a stall adds the whole sleep to the cluster time while a renewal may wait in a socket.
    */
   get quietTicks(): number {
     if (this.#clusterClock === undefined) return 1
@@ -104,17 +107,18 @@ export class Proposer {
     return Math.max(1, Math.floor((untilAt - this.#at) / this.#parts.tickMs))
   }
 
-  /** The machine has applied an entry. */
   onApplied(): void {
     this.#needs = undefined
   }
 
-  /** The next turn comes within this time. */
   onSleep(sleepMs: number): void {
     if (this.#clusterClock !== undefined) this.#clusterClock.sleepMs = sleepMs
   }
 
-  /** The batches of these requests are proposed again before all later ones, and their time is not in the log. */
+  /**
+   * Queues the batches of ignored proposals again, ahead of all others, and forgets the time that was stamped
+   * on them.
+   */
   onIgnored(ignored: readonly IgnoredRequest[]): void {
     const proposals = ignored.map(({ request }) => request).filter(isProposal)
     if (proposals.length === 0) return
@@ -123,7 +127,7 @@ export class Proposer {
     this.#stampedAt = 0
   }
 
-  /** This node no longer leads. The waiting batches are repeated by their origins. */
+  /** Drops the waiting batches when this node stops leading. Their origins resend them. */
   clear(): void {
     this.#clusterClock = undefined
     this.#needs = undefined
@@ -133,12 +137,12 @@ export class Proposer {
   }
 
   /**
-   * Whether to write an empty entry: because a deadline has passed, because the last time in the log is so old that a new leader, which continues
-   * from it, would let sessions expire too late (P7), or because the last entry has left work to the next. Not if an entry that is
-   * already proposed has a time at or after the deadline.
+   * True if an empty entry is needed: a deadline has passed, the last entry has left work undone, or the
+   * logged time is so old that a new leader would expire sessions too late (P7). None is needed if a proposed
+   * entry already reaches the deadline.
    */
   #timeDue(at: number, needs: MachineNeeds): boolean {
-    // The entries follow one after the other, and each continues where the machine is after the one before.
+    // For leftover work, propose one entry at a time, each after the previous one has been applied.
     if (needs.hasWorkLeft) return this.#stampedAt <= needs.at && at > needs.at
     if (Math.max(needs.at, this.#stampedAt) >= needs.deadline) return false
     return at >= Math.min(needs.deadline, this.#unloggedUntil(needs))

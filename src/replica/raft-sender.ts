@@ -2,9 +2,15 @@ import type { LogIndex, Message, NodeId } from '../../raft/index.js'
 import type { Clock, Timer } from '../platform/clock.js'
 import type { Transport } from './ports/transport.js'
 
-/** Watches on a quiet follower, and clients that have waited there for long, are notified up to this much later. */
+/**
+ * A follower without clients learns of a commit up to this much later, which delays its watches and long
+ * waits.
+ */
 export const COMMIT_DELAY_MS = 5
-/** While entries keep coming, such a follower learns the commit index this often. It takes less time to apply them together. */
+/**
+ * Under load, a follower without clients learns the commit index only this often, because applying entries
+ * together is cheaper.
+ */
 export const COMMIT_BATCH_MS = 10
 /** A follower counts as having clients for this long after it has forwarded a request. */
 export const HAS_CLIENTS_MS = 1_000
@@ -12,19 +18,23 @@ export const HAS_CLIENTS_MS = 1_000
 type Append = Extract<Message, { kind: 'append_entries' }>
 
 /**
- * Sends the messages of Raft, but holds back a new commit index for a follower without clients. Under load it
- * goes with a later append, which saves a third of the frames between nodes. Messages keep their order, and Raft allows any delay.
+ * Sends Raft's messages, but delays a new commit index for followers without clients. Under load it travels
+ * with a later append, which saves a third of the frames between nodes. Messages keep their order, and Raft
+ * tolerates any delay.
  */
 export class RaftSender {
   readonly #transport: Pick<Transport, 'send'>
   readonly #clock: Clock
   readonly #held = new Map<NodeId, Message>()
   readonly #hasClientsUntilMs = new Map<NodeId, number>()
-  /** The commit index that the appends to a follower repeat, and until when. */
+  /** For each follower, the commit index that its appends carry until `untilMs`. */
   readonly #repeated = new Map<NodeId, { readonly commit: LogIndex; readonly untilMs: number }>()
-  /** The oldest message that is held back must be sent by then. */
+  /** The time by which the oldest held message must be sent. */
   #dueMs = 0
-  /** It keeps running when an append replaces what was held back, so that a commit needs no timer of its own. */
+  /**
+   * The timer keeps running when an append replaces a held message, so that it need not be set for each
+   * commit.
+   */
   #timer: Timer | undefined
 
   constructor(transport: Pick<Transport, 'send'>, clock: Clock) {
@@ -32,7 +42,7 @@ export class RaftSender {
     this.#clock = clock
   }
 
-  /** A client of `origin` waits for a commit. */
+  /** Records that a client of `origin` is waiting for a commit. */
   onRequest(origin: NodeId): void {
     this.#hasClientsUntilMs.set(origin, this.#clock.nowMs() + HAS_CLIENTS_MS)
   }
@@ -52,7 +62,6 @@ export class RaftSender {
     this.#transport.send(to, { kind: 'raft', message })
   }
 
-  /** Sends all that is held back. */
   flush(): void {
     this.#timer?.cancel()
     this.#timer = undefined
@@ -60,7 +69,10 @@ export class RaftSender {
     for (const peer of this.#held.keys()) this.#sendHeld(peer)
   }
 
-  /** The newest commit index can be left out, because Raft sends another one when these entries are committed. */
+  /**
+   * Sends an append with a possibly older commit index. That is safe, because Raft sends a new index when
+   * these entries are committed.
+   */
   #sendAppend(to: NodeId, append: Append, nowMs: number): void {
     let repeated = this.#repeated.get(to)
     if (repeated === undefined || nowMs >= repeated.untilMs) {

@@ -8,12 +8,13 @@ import { laterFormat } from '../platform/other-format-error.js'
 import { pack, unpack } from './msgpack.js'
 import type { StateRecord, StateRecordChange } from './ports/state-record.js'
 
-/** A restore may take this long in one turn of the event loop. The limit is a time, because clients choose how long an item takes. */
+/**
+ * A restore runs for this long in each turn of the event loop. The limit is a time, because clients control
+ * the size of records.
+ */
 const RESTORE_MS = 4
-/** Between two turns in which a machine is built from a snapshot. */
 const RESTORE_PAUSE_MS = 1
 
-/** A record as it is stored and sent to peers: its fields as msgpack. */
 export function encodeChange({ key, fields }: RecordChange): StateRecordChange {
   return { key, value: fields === undefined ? undefined : pack(fields) }
 }
@@ -24,7 +25,7 @@ export class MachineRestorer {
   readonly #machine: Machine
   #isEmpty = true
 
-  /** See `Machine` for both. One that serves no clients needs no `hashSeed`. */
+  /** The parameters are those of `Machine`. A machine that serves no clients needs no `hashSeed`. */
   constructor(hashSeed?: number, workMax?: number) {
     this.#machine = new Machine(workMax, undefined, hashSeed)
   }
@@ -40,7 +41,9 @@ export class MachineRestorer {
     return finish(this.#inSteps())
   }
 
-  /** As `finish`, for a node that continues its work meanwhile. Undefined if the node stops first. */
+  /**
+   * Like `finish`, but spread over turns of the event loop. Resolves with undefined if the node stops first.
+   */
   async finishInTurns(
     clock: Pick<Clock, 'nowMs' | 'after'>,
     isStopped: () => boolean,
@@ -62,7 +65,10 @@ export class MachineRestorer {
   }
 }
 
-/** For a step of a restorer whose records have passed their checksums: what it does not understand is of a later version. */
+/**
+ * Runs a step of a restore. The records have passed their checksums, so one that cannot be understood is
+ * reported as a later format, not as damage.
+ */
 export function orLaterFormat<T>(step: () => T): T {
   try {
     return step()

@@ -8,19 +8,19 @@ import { MachineRestorer, orLaterFormat } from './record-codec.js'
 
 export interface Recovery {
   readonly raft: RaftNode
-  /** Of the newest checkpoint. */
+  /** The state machine of the newest checkpoint. */
   readonly machine: Machine
   /**
-   * The addresses of members in the entries that the machine has yet to apply, oldest first. Until others are reached, a node can't
-   * know whether these are committed; but they are good enough to try.
+   * The members' addresses in the unapplied entries, oldest first. They may be uncommitted, but are good
+   * enough for dialing.
    */
   readonly addresses: readonly SetMemberAddresses[]
 }
 
 /**
- * The state of a node when it stopped: the machine of its newest checkpoint, and the log after it.
- * `firstMembers` are the members of a node with an empty log; afterwards they come from its disk, whatever
- * it is started with. Rejects as `NodeDisk.load` does, or with an `OtherFormatError`.
+ * Loads the state machine of the newest checkpoint, and the log. `firstMembers` is used only if the log is
+ * empty; otherwise the members come from the disk. Rejects as `NodeDisk.load` does, or with an
+ * `OtherFormatError`.
  */
 export async function recover(
   disk: NodeDisk,

@@ -43,28 +43,29 @@ import { Ticker } from './ticker.js'
 
 export interface ReplicaParts {
   readonly raft: RaftNode
-  /** The machine has applied the log up to the commit index of `raft`: see `recover`. */
+  /** The state machine must have applied the log up to the commit index of `raft`: see `recover`. */
   readonly machine: Machine
   readonly disk: NodeDisk
   readonly transport: Transport
   readonly clock: Clock
   readonly tickMs: number
-  /** The log grows by this much from the beginning of one checkpoint to that of the next. */
+  /** The growth of the log between two checkpoints. */
   readonly checkpointBytes: number
   readonly applyBudget: ApplyBudget
 }
 
 const NO_COMMANDS = new Uint8Array(0)
-/** The applier reads the committed entries from the log. */
+/** Raft need not list the committed entries, because the applier reads them from the log. */
 const STEP = { listsCommitted: false } as const
 
 /**
- * The loop that drives Raft: collects the inputs of a turn of the event loop, steps once, and carries out the effects.
- * It never waits: while a write is in flight, messages are handled, and proposals gather for the next entry.
+ * The loop that drives Raft. It collects the inputs of one turn of the event loop, steps Raft once, and
+ * carries out the effects. It never blocks: while a write is in flight, messages are handled and proposals
+ * accumulate for the next entry.
  */
 export class Replica {
   readonly lag: Lag
-  /** The first machine is left out, so that it is freed when a snapshot replaces it. */
+  /** `machine` is omitted, so that it can be freed when a snapshot replaces it. */
   readonly #parts: Omit<ReplicaParts, 'machine'>
   readonly #disk: DiskQueue
   readonly #checkpoints: Checkpointer
@@ -79,10 +80,10 @@ export class Replica {
   #status: Status
   #inputs: Input[] = []
   readonly #proposer: Proposer
-  /** Called if Raft ignores the request. */
+  /** For each request, the callback to call if Raft ignores it. */
   readonly #onIgnored = new WeakMap<LeaderRequest, (reason: IgnoredReason) => void>()
   #turnDue = false
-  /** The remaining committed entries are applied in a later turn of the event loop. */
+  /** True while the remaining committed entries wait for a later turn of the event loop. */
   #applyPaused = false
   #stopped = false
   readonly #resignation: Resignation
@@ -150,7 +151,7 @@ export class Replica {
     )
   }
 
-  /** This is the status that Raft reports, except that a leader is `serving` only once its machine has applied the log up to its no-op. */
+  /** Raft's status, except that a leader is `serving` only once its state machine has applied its no-op. */
   get status(): Status {
     return this.#status
   }
@@ -160,8 +161,8 @@ export class Replica {
   }
 
   /**
-   * The machine has applied an entry of the current term, and so everything that was committed in earlier terms. Until
-   * then its state may be arbitrarily old.
+   * True once the state machine has applied an entry of the current term, and so everything committed in
+   * earlier terms. Until then, its state may be arbitrarily old.
    */
   get hasAppliedTerm(): boolean {
     return this.#applier.term === this.#status.term
@@ -172,34 +173,37 @@ export class Replica {
     return this.#applier.machine
   }
 
-  /** See `Checkpointer.isOverdue`. */
   get isCheckpointOverdue(): boolean {
     return this.#checkpoints.isOverdue
   }
 
-  /** How long the write to the log that is in progress has taken so far; 0 without one. */
+  /** How long the current write to the log has taken so far; 0 if there is none. */
   get writingForMs(): number {
     return this.#disk.writingForMs
   }
 
-  /** See `DiskQueue.slowWriteMs`. */
   get slowWriteMs(): number | undefined {
     return this.#disk.slowWriteMs
   }
 
-  /** All the time that the cluster clock has not counted because this process stalled while it led. */
+  /** The total time that the cluster clock has not counted, because this process stalled while it led. */
   get clockLagMs(): number {
     return this.#proposer.clockLagMs
   }
 
-  /** The cluster's clock in whole ms, estimated since the last entry: for display, never for decisions. */
+  /**
+   * Estimates the cluster time, in whole ms, from the last applied entry. The leader's exact time is
+   * `freshClusterTime`.
+   */
   clusterNow(): number {
     return this.machine.at + Math.floor(this.#parts.clock.nowMs() - this.#applier.appliedAtMs)
   }
 
-  /** The cluster time at this moment, from which a deadline may count. This node must lead and serve. */
+  /**
+   * Returns the current cluster time, from which a deadline may count. This node must be the serving leader.
+   */
   freshClusterTime(): number {
-    // The turn limits the next sleep by this time.
+    // Schedule a turn, which recomputes from the new time how long this node may sleep.
     this.#turnSoon()
     return this.#proposer.turn()
   }
@@ -215,29 +219,34 @@ export class Replica {
     this.#ticker.wakeWithin(1)
   }
 
-  /** If this node leads, it hands over to a connected follower that is eligible: see `Resignation`. */
+  /** If this node leads, it hands over to an eligible, connected follower: see `Resignation`. */
   transferLeadership(isEligible: (peer: NodeId) => boolean = () => true): Promise<void> {
     return this.#resignation.begin(this.#followersInReach().filter(({ id }) => isEligible(id)))
   }
 
-  /** Begins to change the members. `status` shows when it is done, or `onIgnored` is called. */
+  /**
+   * Begins a change of members. `status` shows when it is done. If Raft ignores the request, `onIgnored` is
+   * called.
+   */
   reconfigure(target: MemberSet, onIgnored: (reason: IgnoredReason) => void): void {
     this.#request({ kind: 'reconfigure', target, payload: NO_COMMANDS }, onIgnored)
   }
 
-  /** Begins to transfer leadership to this voter. `status` shows when it is done, or `onIgnored` is called, at once or later. */
+  /**
+   * Begins to transfer leadership to this voter. `status` shows when it is done. If it fails, at once or
+   * later, `onIgnored` is called.
+   */
   transferTo(to: NodeId, onIgnored: (reason: IgnoredReason) => void): void {
     this.#request({ kind: 'transfer', to }, onIgnored)
   }
 
-  /** The followers, if this node leads. */
   progress(): readonly FollowerProgress[] {
     return this.#parts.raft.progress()
   }
 
   /**
-   * Begins a round of heartbeats, or calls `onRefused` if this node cannot. While it leads, the returned function lists the followers that
-   * have responded.
+   * Begins a round of heartbeats, and calls `onRefused` if that fails. While this node leads, the returned
+   * function lists the followers that have responded.
    */
   probeFollowers(onRefused: () => void): () => readonly NodeId[] {
     const { raft } = this.#parts
@@ -246,7 +255,7 @@ export class Replica {
     return () => raft.respondersAfter(round)
   }
 
-  /** Resolves when nothing is being written any more. */
+  /** Resolves when all writes have ended. */
   async stop(): Promise<void> {
     this.#stopped = true
     this.#ticker?.stop()
@@ -256,7 +265,10 @@ export class Replica {
     await Promise.all([this.#receiver.stop(), this.#checkpoints.stop(), this.#disk.flush()])
   }
 
-  /** Takes a message from a peer's stream. An entry that no node could apply must not reach the log, because this node could not even restart with it. */
+  /**
+   * Passes a peer's message to Raft. A message with an unreadable entry is refused, because with that entry
+   * in its log this node could not even restart.
+   */
   onRaftMessage(from: NodeId, message: Message): void {
     const entries = message.kind === 'append_entries' ? message.entries : []
     for (const { payload } of entries) {
@@ -268,7 +280,6 @@ export class Replica {
     this.#input({ kind: 'message', from, message })
   }
 
-  /** A message of a snapshot transfer. */
   onSnapshotItem(from: NodeId, item: SnapshotItem): void {
     if (this.#stopped) return
     if (item.kind === 'snapshot_want') this.#sender.onWanted(from, item.index, item.sequence)
@@ -277,7 +288,6 @@ export class Replica {
     else this.#parts.transport.closeInbound(from, 'it offered a snapshot with invalid members')
   }
 
-  /** The digest of a peer's machine. */
   onDigest(from: NodeId, item: DigestItem): void {
     if (this.#stopped) return
     try {
@@ -292,8 +302,8 @@ export class Replica {
   }
 
   /**
-   * Adds a batch to the log if this node leads. The replies in `onApplied` show that it did. A batch without
-   * replies must be proposed again, here or at the next leader.
+   * Proposes a batch if this node leads. Only `onApplied` confirms success; until then the caller must resend
+   * the batch, here or to the next leader.
    */
   propose(batch: ProposalBatch): void {
     this.#raftSender.onRequest(batch.origin)
@@ -301,8 +311,8 @@ export class Replica {
   }
 
   /**
-   * Calls back with true once the machine here has applied everything that was committed at the time of the call (P9,
-   * thesis §6.4), with false if no leader could confirm it.
+   * Calls back with true once this node has applied everything that was committed at the time of the call
+   * (P9, thesis §6.4), or with false if no leader could confirm the read.
    */
   confirmRead(callback: (confirmed: boolean) => void): void {
     if (this.#stopped) callback(false)
@@ -310,20 +320,22 @@ export class Replica {
   }
 
   /**
-   * Calls back with the read index once a majority has responded to a round that begins after this call, or with 0 if this node no longer
-   * leads in this term. Unlike `confirmRead`, it waits behind no other read.
+   * Calls back with the read index once a majority has answered a round of heartbeats begun after this call,
+   * or with 0 if this node has lost its leadership. Unlike `confirmRead`, the callback does not queue behind
+   * other reads.
    */
   confirmLeadership(callback: (index: LogIndex) => void): void {
     if (this.#stopped) return callback(0)
     const { term } = this.#status
-    // A node that has lost its leadership has the next leader confirm its reads.
+    // A read index alone does not prove leadership, because a deposed leader has its successor confirm its
+    // reads.
     const isOwn = (): boolean => this.#status.serving && this.#status.term === term
     this.#input({ kind: 'read_index', id: this.#reads.addUrgent((index) => callback(isOwn() ? index : 0)) })
   }
 
   /**
-   * A snapshot of the state of now or later, on disk; its source is to be closed. Rejects if this node stops, or installs a peer's
-   * snapshot meanwhile. Then its `chunk` rejects, too.
+   * Opens a snapshot with at least everything applied so far. The caller must close its source. If this node
+   * stops or installs a peer's snapshot, this call and later reads of chunks reject.
    */
   async openBackup(): Promise<Backup> {
     return await this.#checkpoints.backup()
@@ -334,7 +346,6 @@ export class Replica {
     if (!this.#stopped) await this.#checkpoints.writeFinal()
   }
 
-  /** Connected followers that are not receiving a snapshot. */
   #followersInReach(): FollowerProgress[] {
     const connected = this.#parts.transport.connected()
     return this.progress().filter(({ id, inSnapshot }) => connected.has(id) && !inSnapshot)
@@ -380,7 +391,7 @@ export class Replica {
     }
   }
 
-  /** An idle node wakes up only when something is due. */
+  /** Sets the ticker so that an idle node wakes up only when something is due. */
   #sleep(): void {
     if (this.#ticker === undefined || this.#stopped) return
     const ticks = this.#parts.raft.quietTicks()
@@ -390,8 +401,8 @@ export class Replica {
   }
 
   /**
-   * Applies as much as one turn has time for. The remaining entries wait for the next turn of the event loop, so that messages of peers
-   * are handled and acknowledged meanwhile.
+   * Applies committed entries within the budget, and leaves the rest for a later turn, so that peers'
+   * messages are handled meanwhile.
    */
   #apply(): void {
     this.#applier.apply()
@@ -408,7 +419,10 @@ export class Replica {
     })
   }
 
-  /** An idle cluster has no entry for a restarted node to apply. Only the leader's commit index shows that its state is current. */
+  /**
+   * Lets a restarted node count as current if the leader has committed nothing after its checkpoint. In an
+   * idle cluster, the node would otherwise wait in vain for an entry.
+   */
   #confirmCheckpoint(): void {
     if (this.appliedIndex === 0 || this.appliedIndex !== this.lag.committed) return
     this.#applier.onCheckpointCurrent(this.#parts.raft.startAt(this.appliedIndex).term)
@@ -442,7 +456,7 @@ export class Replica {
     this.#status = status
     if (before.role === 'leader' && status.role !== 'leader') this.#loseLeadership()
     if (!isReportedChange(before, status)) return
-    // Followers learn at once that a new term or a change of the members is committed.
+    // Followers must learn at once that a new term or a change of members is committed.
     this.#raftSender.flush()
     this.#handlers?.onStatus(status)
   }
@@ -460,14 +474,16 @@ export class Replica {
   }
 
   /**
-   * Proposes the waiting batches once the disk is free: the slower a write, the larger the next entry. A slow disk is not waited
-   * for, not even in its first slow write. Each node then takes a request into its next write, so that it waits for at most two
-   * writes of the fastest majority. A batch that is held back could miss a write that another entry begins, and would need a third.
+   * Proposes the waiting batches once the disk is free, so the slower a write is, the larger the next entry.
+   *
+   * If the disk counts as slow, batches are proposed at once. Each node then includes a request in its next
+   * write, so the request waits for at most two writes of the fastest majority. Held back, it could need a
+   * third.
    */
   #propose(): void {
     const mayPropose = (this.#disk.isSlow || !this.#disk.busy) && !this.#status.transferring
     const proposals = this.#proposer.next(mayPropose, this.#applier.isBehind)
-    // Proposals come before the other inputs of this turn. Otherwise a transfer of leadership among those would have them ignored each time.
+    // Proposals go first, because Raft would ignore them after a transfer of leadership in the same step.
     if (proposals.length > 0) this.#inputs.unshift(...proposals)
   }
 
@@ -488,7 +504,10 @@ export class Replica {
     })
   }
 
-  /** Each finished write may cause another one. */
+  /**
+   * Waits until the disk is idle. This takes a loop, because reporting a finished write to Raft may cause
+   * another write.
+   */
   async #finishWrites(): Promise<void> {
     do {
       await this.#disk.flush()

@@ -7,7 +7,7 @@ import {
 } from '../../raft/index.js'
 import type { Clock } from '../platform/clock.js'
 
-/** Raft ends a transfer much sooner, unless the disks of a majority are slow. */
+/** This limit is only a fallback: Raft ends a transfer much sooner, unless a majority has slow disks. */
 const TRANSFER_MS_MAX = 5_000
 
 interface ResignationParts {
@@ -18,7 +18,7 @@ interface ResignationParts {
 
 type TransferTo = (to: NodeId, onIgnored: (reason: IgnoredReason) => void) => void
 
-/** A leader that has to go transfers its leadership to the voter with the longest log (thesis §3.10). */
+/** Transfers the leadership of a departing leader to the voter with the longest log (thesis §3.10). */
 export class Resignation {
   readonly #parts: ResignationParts
   readonly #transferTo: TransferTo
@@ -50,7 +50,7 @@ export class Resignation {
     })
   }
 
-  /** This node no longer leads, or a transfer has failed. */
+  /** Call this when this node has stopped leading, or the transfer has failed. */
   end(): void {
     this.#onEnded?.()
   }

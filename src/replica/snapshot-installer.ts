@@ -13,17 +13,23 @@ export interface SnapshotInstallerParts {
   readonly clock: Clock
   readonly machine: () => Machine
   readonly isStopped: () => boolean
-  /** Resolves when Raft has no write in progress, and knows it. */
+  /** Resolves when all of Raft's writes have finished and have been reported to it. */
   readonly finishWrites: () => Promise<void>
-  /** The disk has the snapshot, and this machine is built from it. */
+  /** Called when the snapshot is installed on disk, with the state machine built from it. */
   readonly onReplaced: (machine: Machine, start: LogStart) => void
-  /** Raft must step at once, because its log does not belong to the machine until then. */
+  /**
+   * Called when an installation ends. It must step Raft at once, because Raft's log does not match the new
+   * state machine until then.
+   */
   readonly onEnded: () => void
 }
 
-/** Replaces the log, the checkpoint and the machine of this node by those of a peer. */
+/** Replaces this node's log, checkpoint and state machine with a peer's snapshot. */
 export class SnapshotInstaller {
-  /** While this is set, Raft takes no step, except to finish its writes. So nothing of the old log is written over the new one. */
+  /**
+   * While this is true, Raft steps only to finish its writes, so that nothing of the old log overwrites the
+   * new one.
+   */
   isInstalling = false
   readonly #parts: SnapshotInstallerParts
 
@@ -31,7 +37,7 @@ export class SnapshotInstaller {
     this.#parts = parts
   }
 
-  /** The machine is built first, while this node continues with the old one. */
+  /** Builds the new state machine first, while the node keeps running on the old one. */
   async install(staging: Staging): Promise<void> {
     const { raft, disk, checkpoints, isStopped, finishWrites, onReplaced, onEnded } = this.#parts
     const machine = await this.#restore(staging)

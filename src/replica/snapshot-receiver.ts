@@ -4,27 +4,28 @@ import { DamagedSnapshotError, type Staging } from './ports/snapshot.js'
 import type { Transport } from './ports/transport.js'
 
 /**
- * If the same snapshot is offered this often without the chunk that is needed next, it is received from its beginning. The first
- * chunks came from another sender, perhaps of another version, which divided the checkpoint differently: this one has no chunk
- * of that number, or one that does not follow.
+ * A transfer restarts from the beginning after this many offers without progress. The earlier chunks may come
+ * from another sender, which divided the checkpoint differently.
  */
 const OFFERS_MAX = 10
 
 export interface SnapshotReceiverHandlers {
-  /** This node has everything up to here, applied or not, and does not need an older snapshot. */
+  /** Returns this node's commit index. A snapshot at or before it is not needed. */
   readonly commitIndex: () => LogIndex
-  /** The staging is complete and durable. Resolves when it is in force, or no longer needed. */
+  /**
+   * Installs a complete, durable staging. Resolves when it is in use, or has turned out to be unnecessary.
+   */
   readonly install: (staging: Staging) => Promise<void>
   readonly onFailed: (error: unknown) => void
 }
 
-/** Receives a peer's checkpoint next to the one in force, chunk by chunk, and requests what is missing. */
+/** Receives a peer's snapshot chunk by chunk, and stages it next to the current checkpoint. */
 export class SnapshotReceiver {
   readonly #records: RecordStore
   readonly #transport: Transport
   readonly #handlers: SnapshotReceiverHandlers
   #staging: Staging | undefined
-  /** Of the staged snapshot, since its last chunk was received. */
+  /** How often the staged snapshot was offered since its last chunk arrived. */
   #offers = 0
   /** The snapshot that is being installed; `last` is the number of its last chunk. */
   #installing: { readonly index: LogIndex; readonly last: number } | undefined
@@ -38,7 +39,8 @@ export class SnapshotReceiver {
   }
 
   onOffer(from: NodeId, start: LogStart): void {
-    // Without a response the sender gives up, and no longer keeps the log that is needed after its snapshot.
+    // Keep responding during the installation, or the sender gives up and drops the log that follows the
+    // snapshot.
     if (this.#installing?.index === start.index) return this.#want(from, start.index, this.#installing.last)
     this.#runUnlessBusy(async () => {
       if (start.index <= this.#handlers.commitIndex()) return this.#want(from, start.index, undefined)
@@ -62,7 +64,8 @@ export class SnapshotReceiver {
       } catch (error) {
         if (!(error instanceof DamagedSnapshotError)) throw error
       }
-      // A request for each copy of a chunk would multiply the copies. The sender's next offer asks for what is missing.
+      // Do not answer a duplicate or damaged chunk, which would multiply the duplicates. The sender's next
+      // offer resumes the transfer.
       if (staging.next === expected || expected === undefined) return
       this.#offers = 0
       if (staging.next === undefined) await this.#complete(from, staging, expected)
@@ -70,7 +73,7 @@ export class SnapshotReceiver {
     })
   }
 
-  /** Resolves when nothing is in progress any more, and an incomplete snapshot is removed. Nothing may be offered afterwards. */
+  /** Resolves when all work has ended and any incomplete snapshot is removed. No offer may follow. */
   async stop(): Promise<void> {
     await this.#settled
     this.#runUnlessBusy(async () => this.#staging?.abandon())
@@ -84,7 +87,7 @@ export class SnapshotReceiver {
       await staging.complete()
     } catch (error) {
       if (!(error instanceof DamagedSnapshotError)) throw error
-      // It will be offered again, and received from its beginning.
+      // The damaged snapshot will be offered again, and received from the beginning.
       return staging.abandon()
     }
     this.#installing = { index: start.index, last }
@@ -97,7 +100,7 @@ export class SnapshotReceiver {
     this.#transport.send(from, { kind: 'snapshot_want', index, sequence })
   }
 
-  /** What is received while an action runs is dropped, and will be offered again. */
+  /** Drops the action if another one is running. The sender will repeat its offer. */
   #runUnlessBusy(action: () => Promise<void>): void {
     if (this.#busy) return
     this.#busy = true

@@ -4,28 +4,30 @@ import type { RecordStore } from './ports/record-store.js'
 import { ClosedSnapshotError, NoSuchChunkError, type SnapshotSource } from './ports/snapshot.js'
 import type { Transport } from './ports/transport.js'
 
-/** A receiver that does not respond for this long gets another offer. After some of them, Raft decides who needs a snapshot. */
+/**
+ * An offer is repeated after this long without a response. After `OFFERS_MAX` timeouts, the transfer ends.
+ */
 const RESPONSE_MS = 1_000
 const OFFERS_MAX = 5
 
 interface Sending {
   readonly source: SnapshotSource
   timer: Timer | undefined
-  /** Since the receiver responded last. */
+  /** The number of timeouts since the last chunk was sent. */
   offers: number
   isReading: boolean
 }
 
 export interface SnapshotSenderHandlers {
-  /** The peer has the snapshot, or does not respond. Not called after `stop`. */
+  /** Called when a transfer has ended, whether or not the peer has the snapshot. */
   readonly onEnded: (peer: NodeId) => void
-  /** The checkpoint of this node is damaged, or there is a bug: the node must stop. */
+  /** Called if this node's checkpoint is damaged, or after a bug. The node must stop. */
   readonly onFailed: (error: unknown) => void
 }
 
 /**
- * Sends the newest checkpoint to followers that need entries which were compacted. They request one chunk after the other: a slow
- * one never gets more than it can take, and one that restarted continues where it stopped.
+ * Sends the newest checkpoint to followers that need compacted entries. A follower requests one chunk at a
+ * time, so a slow one is never overrun, and a restarted one continues where it stopped.
  */
 export class SnapshotSender {
   readonly #records: RecordStore
@@ -43,15 +45,15 @@ export class SnapshotSender {
   }
 
   /**
-   * The entry of the oldest snapshot in progress: its receiver needs the log from there on. Infinity if there is none, 0 while one
-   * is being opened, since its entry is not known yet.
+   * The index of the oldest snapshot that is being sent, whose receiver will need the log after it. It is
+   * Infinity if there is none, and 0 while one is being opened.
    */
   get oldestIndex(): LogIndex {
     if (this.#opening.size > 0) return 0
     return Math.min(...[...this.#sending.values()].map(({ source }) => source.start.index))
   }
 
-  /** Never rejects. */
+  /** Begins a transfer, unless the peer already has one. Never rejects. */
   async send(peer: NodeId): Promise<void> {
     if (this.#sending.has(peer)) return
     this.#opening.add(peer)
@@ -67,7 +69,7 @@ export class SnapshotSender {
     }
   }
 
-  /** The peer needs this chunk of the snapshot of `index`; `sequence` undefined: no further one. */
+  /** Sends the requested chunk, or ends the transfer if `sequence` is undefined. */
   onWanted(peer: NodeId, index: LogIndex, sequence: number | undefined): void {
     const sending = this.#sending.get(peer)
     if (sending === undefined || sending.source.start.index !== index) return
@@ -75,7 +77,7 @@ export class SnapshotSender {
     else if (!sending.isReading) void this.#sendChunk(peer, sending, sequence)
   }
 
-  /** This node no longer leads: the next leader knows who needs a snapshot. */
+  /** Ends all transfers. The next leader finds out for itself who needs a snapshot. */
   stop(): void {
     this.#opening.clear()
     for (const [peer, sending] of this.#sending) this.#end(peer, sending)
@@ -83,7 +85,7 @@ export class SnapshotSender {
 
   async #sendChunk(peer: NodeId, sending: Sending, sequence: number): Promise<void> {
     const { source } = sending
-    // The peer has responded. The read may wait for those of backups.
+    // Stop the timeout: the peer has responded, and the read may have to wait behind a backup.
     sending.timer?.cancel()
     sending.isReading = true
     try {
@@ -121,8 +123,8 @@ export class SnapshotSender {
   }
 
   /**
-   * Expected are a snapshot that this node has installed itself meanwhile, and a receiver that has the first chunks from another
-   * sender, which divided the same checkpoint into more chunks.
+   * Two errors are expected: this node has installed a snapshot meanwhile, or the receiver has begun with
+   * another sender that divided the checkpoint into more chunks.
    */
   #failUnlessExpected(error: unknown): void {
     if (!(error instanceof ClosedSnapshotError || error instanceof NoSuchChunkError))

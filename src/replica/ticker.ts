@@ -5,22 +5,21 @@ const TICK: Input = { kind: 'tick' }
 const NONE: readonly Input[] = []
 
 /**
- * Counts the ticks of Raft without waking up for each. It sleeps until one is due that may cause something, and the ticks
- * before it are taken with whatever input comes first.
+ * Produces Raft's ticks without waking up for each. It sleeps until a tick that can have an effect, and
+ * delivers the earlier ticks with the next input.
  *
- * Ticks are counted by absolute time, so that on a busy machine, where timers are late, elections do not take longer. But
- * ticks beyond the end of a sleep are skipped: this process was stalled, and what waits in the sockets comes first.
+ * Ticks follow absolute time, so that late timers on a busy host do not prolong elections. Ticks after the
+ * planned end of a sleep are skipped: the process was stalled, and must first read its sockets.
  */
 export class Ticker {
   readonly #clock: Clock
   readonly #tickMs: number
   readonly #onDue: () => void
-  /** The time of the last tick that was taken. */
   #tickedAtMs: number
-  /** From that tick to the end of the sleep; 0 while it does not sleep. */
+  /** The number of ticks from `#tickedAtMs` to the end of the sleep; 0 while no sleep is planned. */
   #ticksLeft = 0
   #timer: Timer | undefined
-  /** A timer may fire a fraction of a millisecond early. */
+  /** True if the timer has fired. That ends the sleep even if it was a fraction of a millisecond early. */
   #hasFired = false
 
   /** `onDue` must call `take`. */
@@ -31,12 +30,12 @@ export class Ticker {
     this.#tickedAtMs = clock.nowMs()
   }
 
-  /** The longest time from now for which this process may sleep on purpose. */
+  /** An upper bound for the rest of the planned sleep. */
   get sleepMs(): number {
     return Math.max(1, this.#ticksLeft) * this.#tickMs
   }
 
-  /** Calls `onDue` at the latest this many ticks after the last one that was taken. */
+  /** Calls `onDue` no later than this many ticks after the last tick that `take` has returned. */
   wakeWithin(ticks: number): void {
     if (this.#ticksLeft > 0 && this.#ticksLeft <= ticks) return
     this.#timer?.cancel()
@@ -47,7 +46,10 @@ export class Ticker {
     })
   }
 
-  /** The ticks that have passed. If the sleep is over with them, `wakeWithin` must begin the next. */
+  /**
+   * Returns the ticks that have passed since the last call. If they complete the sleep, the caller must begin
+   * another with `wakeWithin`.
+   */
   take(): readonly Input[] {
     if (this.#ticksLeft === 0) return NONE
     const nowMs = this.#clock.nowMs()

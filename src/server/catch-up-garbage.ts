@@ -1,12 +1,12 @@
 import type { Replica } from '../replica/replica.js'
 import type { Heap } from './process/heap.js'
 
-/** In committed entries that are not applied: a node begins to catch up when it lags by the first, and has caught up at the second. */
+/** A node starts catching up when it is `begin` committed entries behind, and has caught up at `end`. */
 const LAG = { begin: 4_096, end: 64 } as const
 
 /**
- * While a node loads its state, replays a long log or installs a snapshot, much is alive that is garbage afterwards. A full collection in
- * that time must not make the node refuse locks once it has caught up.
+ * Discards the heap measurement when a node has caught up. Loading the state, replaying a long log or
+ * installing a snapshot keeps much temporary data alive, and counting that would make the node refuse locks.
  */
 export class CatchUpGarbage {
   readonly #replica: Pick<Replica, 'lag' | 'appliedIndex' | 'hasAppliedTerm'>

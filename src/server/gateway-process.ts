@@ -22,13 +22,13 @@ import { GatewayLink } from '../service/link/gateway-link.js'
 import { memoryCeiling, memorySettingsOf } from './process/gateway-memory.js'
 
 const MAIN = fileURLToPath(new URL('../gateway/main.js', import.meta.url))
-/** A process that loads its code on a busy machine may be silent for this many intervals. */
+/** A gateway that is loading its code on a busy host may miss this many reports. */
 const STARTING_REPORTS_MAX = 60
-/** A gateway that ends again within this time is restarted only after it. */
+/** The minimum time between two starts of the gateway. */
 const RESTART_MS = 1_000
 /**
- * The node gives up when starts have failed this often in a row, and for this long. A gateway that has opened its ports has started,
- * however soon it ends: otherwise clients could end the core.
+ * The node gives up when starts have failed this often in a row, and for this long. A start succeeds once the
+ * ports are open, however soon the gateway then dies; otherwise clients could bring down the core.
  */
 const FAILED_STARTS_MAX = { count: 3, ms: 10_000 } as const
 
@@ -38,13 +38,16 @@ interface StateWaiter {
   readonly reject: (error: Error) => void
 }
 
-/** Starts the gateway of a node, and restarts it if it ends, hangs or takes too much memory. Sessions don't depend on it. */
+/**
+ * Starts the gateway of a node, and restarts it if it ends, hangs or takes too much memory. Sessions don't
+ * depend on it.
+ */
 export class GatewayProcess {
   /** Resolves when the admin port listens. Rejects with a `ListenError` or a `CredentialsError`. */
   readonly started: Promise<void>
-  /** Serves the calls of clients. While it is undefined, they are refused. */
+  /** The dispatcher for clients' calls. While it is undefined, they are refused. */
   calls: CallDispatcher | undefined
-  /** As of its last report. */
+  /** The figures of the client port from the gateway's last report. */
   figures: PortFigures | undefined
   residentBytes = 0
   restarts = 0
@@ -61,17 +64,17 @@ export class GatewayProcess {
   #restart: NodeJS.Timeout | undefined
   #reportsLeft = 0
   #hasStarted = false
-  /** Set from the end of a gateway until another has opened its ports. */
+  /** The current outage, which lasts from the exit of a gateway until another has opened its ports. */
   #outage: { readonly sinceMs: number; starts: number } | undefined
   #killReason: string | undefined
-  /** Set when no gateway will be started again. */
+  /** The reason why no gateway will be started again, once that is decided. */
   #failure: Error | undefined
 
   constructor(config: NodeConfig, logger: Logger) {
     this.#setup = { config, version, memoryBytesMax: memoryCeiling(), inheritedDirectory: config.data }
     this.#logger = logger
     this.started = this.#want({})
-    // `startNode` reports it.
+    // Avoid an unhandled rejection. `startNode` reports the error.
     this.started.catch(() => undefined)
     this.#watch = setInterval(() => {
       if (this.#reportsLeft-- === 0) this.#kill('it does not respond')
@@ -79,7 +82,7 @@ export class GatewayProcess {
     this.#spawn()
   }
 
-  /** Aborted with an error when a gateway has run, but no other can be started. The node must then exit. */
+  /** This signal is aborted when the gateway has ended and cannot be restarted. The node must then exit. */
   get lost(): AbortSignal {
     return this.#lost.signal
   }
@@ -92,12 +95,12 @@ export class GatewayProcess {
     })
   }
 
-  /** Closes them. Resolves when their clients have left, or were cut off. */
+  /** Closes the ports for clients. Resolves when all clients have left or were disconnected. */
   async drain(): Promise<void> {
     await this.#want({ isListening: false, isServing: false }).catch(() => undefined)
   }
 
-  /** For the health service: whether there is a leader. Without one, requests can't succeed. */
+  /** Tells the gRPC health service whether there is a leader, without which requests cannot succeed. */
   setServing(isServing: boolean): void {
     this.#wanted = { ...this.#wanted, isServing }
     this.#link?.sendControl(this.#wanted)
@@ -137,7 +140,7 @@ export class GatewayProcess {
         env: { ...env, ...process.env },
       })
     } catch (error) {
-      // Node.js emits only some errors, and throws the others, such as a lack of memory.
+      // `spawn` emits only some errors as events, and throws the others, such as a lack of memory.
       return this.#onEnded(undefined, (error as Error).message)
     }
     this.#connect(this.#child)
@@ -146,7 +149,7 @@ export class GatewayProcess {
   #connect(child: ChildProcess): void {
     child.on('error', (error) => this.#onEnded(child, error.message))
     child.once('exit', (code, signal) => this.#onEnded(child, signal ?? `exit code ${code}`))
-    // Without descriptors, no process was started, and 'error' follows.
+    // The socket is missing if descriptors ran out. No process was started then, and 'error' follows.
     const socket = child.stdio?.[3] as Socket | undefined
     if (socket === undefined) return
     nodeStderr.forward(child.stderr!)
@@ -158,7 +161,7 @@ export class GatewayProcess {
     })
     socket.on('data', (piece: Buffer) => link.receive(piece))
     socket.on('drain', () => link.onDrained())
-    // The process has ended, and 'exit' follows.
+    // A socket error means that the process has ended, which 'exit' reports.
     socket.on('error', () => undefined)
     this.#link = link
     this.#sentRevoked = undefined
@@ -191,7 +194,8 @@ export class GatewayProcess {
     if (failure === undefined && this.#killReason === undefined) this.#outage = undefined
     const isAwaited = this.#waiters.some((waiter) => waiter.sequence <= sequence)
     this.#settle(sequence, failure && errorOf(failure))
-    // The failure of a restarted one may be that of its setup, which only the next one repeats.
+    // Kill a restarted gateway after any failure, because its setup may have failed, and only a new process
+    // repeats that.
     if (failure !== undefined && (!isAwaited || this.restarts > 0)) this.#kill(failure.message)
   }
 
@@ -216,10 +220,11 @@ export class GatewayProcess {
     this.#link?.close()
     this.#link = undefined
     if (this.#failure !== undefined) return
-    // A signal to the whole process group can arrive before the gateway ignores it.
+    // Give up if the first start fails, unless a signal to the process group arrived before the gateway could
+    // ignore it.
     if (!this.#hasStarted && !/^SIG(INT|TERM|HUP|QUIT)$/.test(reason))
       return this.#giveUp(new Error(`the gateway could not start (${reason})`))
-    // A node that stops does not wait for a new gateway.
+    // A node that is stopping does not wait for a new gateway.
     if (this.#hasStarted && !this.#wanted.isListening) this.#settle(Number.POSITIVE_INFINITY, undefined)
     this.#outage ??= { sinceMs: performance.now(), starts: 0 }
     const { count, ms } = FAILED_STARTS_MAX
@@ -243,7 +248,7 @@ export class GatewayProcess {
   }
 }
 
-/** The class of an error decides the exit code. */
+/** Restores the class of an error from the gateway, because the class decides the exit code. */
 function errorOf({ name, message }: { readonly name: string; readonly message: string }): Error {
   if (name === 'ListenError') return new ListenError(message)
   return name === 'CredentialsError' ? new CredentialsError(message) : new Error(message)

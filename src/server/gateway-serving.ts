@@ -27,7 +27,7 @@ import { checksOf } from './readiness.js'
 
 const HEALTH_METRICS = ['lockkeeper_has_leader', 'lockkeeper_fenced_off', 'lockkeeper_entries_behind']
 
-/** What the status of a node says about the sockets of its core. */
+/** The facts about the core's sockets that appear in the node's status. */
 interface CoreSockets {
   readonly transport: Pick<PeerTransport, 'figures'>
   /** The certificates for peers; undefined without TLS. */
@@ -35,19 +35,25 @@ interface CoreSockets {
   readonly descriptors: number
 }
 
-/** Serves the calls that the gateway passes on, for one run of a node, with what only a real process has. */
+/**
+ * Serves the calls that the gateway passes on, for one run of a node. It adds what only a real process has,
+ * such as the audit log and diagnostics.
+ */
 export class GatewayServing {
   readonly #config: NodeConfig
   readonly #gateway: GatewayProcess
   readonly #logger: Logger
   readonly #auditLog: AuditLog | undefined
-  /** The gateway uses them, and reports invalid ones. The core shows when they expire, and keeps them from being revoked. */
+  /**
+   * The certificates of the client port, which the gateway uses. The core only reports their expiry and
+   * protects them from revocation.
+   */
   readonly credentials: CredentialFiles | undefined
   #sockets!: CoreSockets
   #node!: NodeParts
   #calls!: CallDispatcher
 
-  /** Throws a `CredentialsError`. */
+  /** Throws a `CredentialsError` if the certificates cannot be used. */
   constructor(config: NodeConfig, gateway: GatewayProcess, logger: Logger) {
     const { audit } = config
     this.#config = config
@@ -89,23 +95,24 @@ export class GatewayServing {
       stop: async () => {
         catchUp.stop()
         await servedClients.drain(() => gateway.drain())
-        // The admin port stays open. The gateway has passed on its last responses when it has answered once more.
+        // The gateway confirms this second drain only after it has passed on the last responses. The admin
+        // port stays open.
         await gateway.drain()
         audit?.stop()
       },
     }
   }
 
-  /** To be called before the node starts. */
+  /** Call this before the node starts. */
   observe(node: NodeParts): void {
     this.#node = node
     addProcessMetrics(node.metrics.registry, () => ({ ...this.#portsStatus(), gateway: this.#gateway }))
   }
 
-  /** The admin port also shows a node that does not listen for clients, because it is fenced off. */
+  /** Connects the admin port to the node, even if the node is fenced off and does not listen for clients. */
   onStarted(): void {
     this.#gateway.calls = this.#calls
-    // Also shows at once whether the log can be written.
+    // This record also reveals at once whether the audit log is writable.
     this.#auditLog?.record({ event: 'node started', version })
   }
 
@@ -119,7 +126,6 @@ export class GatewayServing {
     const peers = transport.figures
     return {
       clientPort: this.#gateway.figures,
-      // Peers make no calls.
       peerPort: peers && { ...peers, calls: 0, callsMax: 0, callsPerConnectionMax: 0, callsRefused: 0 },
       descriptorsMax: descriptors,
       certificateExpiresMs: Math.min(expiryOf(credentials), expiryOf(this.credentials)),
@@ -146,7 +152,7 @@ export class GatewayServing {
     log: tailOf(this.#logger),
   })
 
-  /** V8 goes through the whole heap when a profile begins, in one pause. */
+  /** Profiling must be enabled explicitly, because V8 pauses to walk the whole heap when a profile begins. */
   async #profileIfAllowed(ms: number, signal: AbortSignal): Promise<string> {
     if (this.#config.clients.mayProfile) return await cpuProfile(ms, signal)
     const remedy = 'set clients.mayProfile to true in its configuration, and restart it'
@@ -154,7 +160,6 @@ export class GatewayServing {
   }
 }
 
-/** Returns 0 without TLS. */
 function expiryOf(credentials: CredentialFiles | undefined): number {
   return credentials === undefined ? 0 : credentials.current().chain.expiresMs
 }

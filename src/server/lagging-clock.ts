@@ -6,7 +6,7 @@ const HARMLESS_MS = 1_000
 const LAGGING =
   'the cluster clock lags because this leader was not running, so the locks of dead holders are freed late: give it more CPU, or run "lockkeeper transfer"'
 
-/** Logs once in each period in which the cluster clock of this leader loses more than a harmless time. */
+/** Warns once in each period in which this leader's cluster clock loses more than `HARMLESS_MS`. */
 export class LaggingClockLog {
   readonly #logger: Logger
   readonly #clock: Pick<Clock, 'nowMs'>
@@ -18,7 +18,7 @@ export class LaggingClockLog {
     this.#clock = clock
   }
 
-  /** `totalMs` is all that the clock has lost in this process. */
+  /** `totalMs` is the time that the clock has lost since this process started. */
   onStepped(totalMs: number): void {
     if (totalMs === this.#totalMs) return
     const nowMs = this.#clock.nowMs()

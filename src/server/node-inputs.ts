@@ -12,67 +12,73 @@ import type { ServedClients } from '../service/served-clients.js'
 import type { DirectoryCheck } from '../storage/node-disk/index.js'
 import type { Heap } from './process/heap.js'
 
-/** Which node this is, and how it works. */
 export interface NodeSettings {
   readonly clusterId: string
-  /** The member that the node runs as: see `member-id.ts`. */
+  /** The member id under which the node runs: see `member-id.ts`. */
   readonly self: NodeId
-  /** The nodes in its configuration file. This one is among them, with `self` as its id. */
+  /** The nodes in the configuration file, including this one with `self` as its id. */
   readonly nodes: readonly (Addresses & { readonly id: NodeId })[]
-  /** With an empty log, the node waits for a cluster. Otherwise `nodes` are the voters of a new cluster. */
+  /**
+   * Decides what a node with an empty log does: if true, it waits to join a cluster; otherwise it founds one
+   * with `nodes` as voters.
+   */
   readonly joins: boolean
-  /** See `ClusterStartParts`. */
+  /** If true, a new cluster begins with access control. */
   readonly beginsClosed?: boolean | undefined
-  /** See `NodeConfig`. */
+  /** If true, a new cluster takes its first token from the clock. */
   readonly tokensFromClock?: boolean | undefined
   readonly raft: Omit<RaftConfig, 'id'>
   readonly tickMs: number
   readonly preference?: LeaderPreference | undefined
-  /** Bytes of log entries from one checkpoint to the next. */
+  /** The growth of the log between two checkpoints. */
   readonly checkpointBytes: number
   readonly applyBudget: ApplyBudget
   readonly proposalLimits: ProposalLimits
-  /** Replaces `LIMITS.workMax` in a simulation. It decides results, so a server never sets it. */
+  /**
+   * Overrides `LIMITS.workMax` in simulations. It affects the state machine's results, so a server never sets
+   * it.
+   */
   readonly workMax?: number
-  /** Time for client requests in each turn of the event loop. */
+  /** The time for client requests in each turn of the event loop. */
   readonly workBudgetMs: number
-  /** See `SessionBudget`. Without it, there is no limit. */
+  /** The limit of the `SessionBudget`; undefined means no limit. */
   readonly renewalsPerSecondMax?: number
-  /** Prefixes of names that have metrics of their own. */
+  /** Names with these prefixes get separate metrics. */
   readonly metricsPrefixes: readonly string[]
 }
 
 /**
- * Everything that differs between a server process, the simulation and tests. `start-node.ts` makes the real ports. A port that is
- * picked from a class has the contract of that class.
+ * Everything that differs between a server process, the simulation and tests. `start-node.ts` creates the
+ * real implementations. A member typed with `Pick` must keep the contract of its class.
  */
 export interface NodePorts {
   readonly clock: Clock
   /** The wall clock, in ms since 1970. */
   readonly wallMs: () => number
-  /** Replaces `wallMs` for the first token of a new cluster. The test kit takes that from the real time. */
+  /** Overrides `wallMs` for the first token of a new cluster. The test kit uses the real time here. */
   readonly foundingWallMs?: (() => number) | undefined
-  /** Uniform in [0, 1). On a server it must not be predictable. */
+  /** Returns a uniform random number in [0, 1). On a server it must be unpredictable. */
   readonly random: () => number
   readonly disk: NodeDisk
-  /** The identity is on the same disk as the log. */
   readonly identity: IdentityStore
   readonly directoryCheck: Pick<DirectoryCheck, 'watch'>
-  /** Makes a synced write to that disk, which changes nothing. */
+  /** Makes a synced write that changes nothing, to measure the disk's speed. */
   readonly probeDisk: () => Promise<void>
-  /** The free space of that disk. */
   readonly freeDiskBytes: () => Promise<number>
   readonly heap: Pick<Heap, 'limitBytes' | 'freeBytes' | 'start' | 'forgetMeasurement' | 'stop'>
   readonly transport: Pick<
     PeerTransport,
     'start' | 'update' | 'send' | 'closeInbound' | 'connected' | 'roundTripsMs' | 'levels' | 'fence' | 'stop'
   >
-  /** See `ServiceContext`. */
+  /** Finds out which certificates a member uses: see `ServiceContext`. */
   readonly selectorsInUse?: (member: ClusterMember) => Promise<readonly string[]>
-  /** Connects the node to its clients. Every request enters through the front end, whatever the protocol. */
+  /** Connects the node to its clients. Requests of all protocols enter through `servedClients`. */
   readonly createApi: (servedClients: ServedClients) => ClientServing
   readonly logger: Logger
-  /** Called after a broken invariant, a failed disk or a diverged state machine. The node serves no more: end its process. */
+  /**
+   * Called after a fatal error, such as a broken invariant, a failed disk or a diverged state machine. The
+   * node has stopped serving.
+   */
   readonly onFatal: (error: Error) => void
 }
 
@@ -80,8 +86,8 @@ export interface NodePorts {
 export interface ClientServing {
   /** Rejects with a `ListenError`. */
   listen(): Promise<void>
-  /** Whether there is a leader. */
+  /** Reports to health checks whether there is a leader. */
   setServing(isServing: boolean): void
-  /** Sends clients away with STOPPING, and cuts off those that stay. */
+  /** Tells clients to leave with STOPPING, and disconnects those that stay. */
   stop(): Promise<void>
 }

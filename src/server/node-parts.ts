@@ -42,7 +42,7 @@ export async function createParts(settings: NodeSettings, ports: NodePorts): Pro
   const { clock, transport, identity } = ports
   const consensus = await createConsensus(settings, ports)
   const { replica } = consensus
-  // It is random, so that a reply to an earlier process of this node is never taken for one to this process.
+  // The number is random, so that replies to an earlier process of this node cannot match a new request.
   const firstNumber = randomId(ports)
   const proposals = new Proposals({ self, replica, transport, clock, firstNumber, limits })
   const steadySessions = new SteadySessions({ replica, proposals, clock })
@@ -99,12 +99,10 @@ export interface NodeParts extends Consensus, MemberParts {
   readonly api: ClientServing
 }
 
-// ---- consensus: Raft, and the state machine
-
 interface Consensus {
   readonly raft: RaftNode
   readonly replica: Replica
-  /** Addresses of members in entries that are not applied yet. */
+  /** The members' addresses in entries that are not applied yet. */
   readonly loggedAddresses: readonly (Addresses & { readonly id: NodeId })[]
 }
 
@@ -128,8 +126,6 @@ async function createConsensus(settings: NodeSettings, ports: NodePorts): Promis
     loggedAddresses: recovered.addresses.map(({ node, peer, client }) => ({ id: node, peer, client })),
   }
 }
-
-// ---- membership: the members of the cluster, and whether this node is still the one that they know
 
 interface MemberParts {
   readonly directory: Directory
@@ -221,8 +217,6 @@ async function timeProbe(ports: NodePorts): Promise<number> {
   return ports.clock.nowMs() - beganMs
 }
 
-// ---- reserves: free space on disk and in memory
-
 function createReserves(
   { self, checkpointBytes }: NodeSettings,
   ports: NodePorts,
@@ -235,8 +229,6 @@ function createReserves(
   ]
   return new Reserves({ self, replica, transport, clock, gauges, logger })
 }
-
-// ---- metrics
 
 function createMetrics(
   { clusterId, self, metricsPrefixes }: NodeSettings,
@@ -271,8 +263,6 @@ function createMetrics(
   return new NodeMetrics(observed, metricsPrefixes)
 }
 
-// ---- clients
-
 function createServedClients(
   { clusterId, self, workBudgetMs, renewalsPerSecondMax, preference }: NodeSettings,
   { clock, wallMs, transport, identity, heap, logger, selectorsInUse }: NodePorts,
@@ -305,13 +295,13 @@ function createServedClients(
   })
 }
 
-/** A whole number from 1 to 2^52. JSON and protobuf can carry it, also after a node has counted up from it. */
+/** Returns an integer from 1 to 2^52, which leaves room to count up without losing precision in JSON. */
 function randomId({ random }: NodePorts): number {
   return 1 + Math.floor(random() * 2 ** 52)
 }
 
 export function fail({ logger, onFatal }: NodePorts, error: unknown): void {
-  // A node that was fenced off does not end: the repair logs what follows.
+  // Being fenced off is not fatal for the process, and the repair loop logs it.
   if (!(error instanceof FencedOffError)) logger.fatal({ err: error }, 'stopped')
   onFatal(error instanceof Error ? error : new Error(String(error)))
 }

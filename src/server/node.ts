@@ -8,17 +8,19 @@ import type { NodePorts, NodeSettings } from './node-inputs.js'
 import { createParts, fail, type NodeParts } from './node-parts.js'
 import { StalledDiskLog } from './stalled-disk.js'
 
-/** Clients move to a new leader within 50 ms, unless they have moved often recently. */
+/**
+ * How long a former leader waits for its clients to leave. They usually move to the new leader within 50 ms.
+ */
 const DRAIN_MS = 500
 
 const SLOW_DISK = 'a write to the log took long: look for other programs that use this disk, or replace it'
 
-/** Creates a node from its parts. It does nothing before it is started. Rejects as `recover` does. */
+/** Creates a node, which does nothing until it is started. Rejects as `recover` does. */
 export async function createNode(settings: NodeSettings, ports: NodePorts): Promise<Node> {
   return new Node(await createParts(settings, ports), ports)
 }
 
-/** How a node starts and stops, and which part handles what the replica and the peers report. */
+/** Starts and stops the parts of a node, and routes the events of the replica and the peers to them. */
 export class Node {
   readonly #ports: NodePorts
   #stopDirectoryCheck: () => void = () => undefined
@@ -30,7 +32,10 @@ export class Node {
     this.#ports = ports
   }
 
-  /** Resolves when the node listens for peers and clients. Rejects if it can't: then only the disk is still open. */
+  /**
+   * Resolves when the node listens for peers and clients. If it rejects, everything is stopped, but the disk
+   * is still open.
+   */
   async start(): Promise<void> {
     const { replica, proposals, attachments, reserves, reconciler, fencing, api } = this.parts
     const { clock, directoryCheck, heap, transport } = this.#ports
@@ -44,15 +49,16 @@ export class Node {
       () => replica.machine.sessions.promisedBytes,
     )
     replica.start(this.#replicaHandlers())
-    // The transport dials and accepts peers by the directory, so it needs one before it starts.
+    // Give the transport its directory of peers, which it needs before it starts.
     reconciler.onApplied()
     // A node that was fenced off stays so after a restart, and must not send anything.
     fencing.begin()
     try {
       await transport.start(this.#peerHandlers())
-      // Measures the free space, which decides about the first request already.
+      // The free space must be measured before the first request is admitted.
       await reserves.start()
-      // A sole voter could grant locks although it is fenced off, until it is stopped.
+      // A node that has lost its disk takes no clients, because as a sole voter it could grant locks until it
+      // is stopped.
       if (!fencing.isLost) await api.listen()
       this.parts.preferredLeader.start()
     } catch (error) {
@@ -63,7 +69,10 @@ export class Node {
     }
   }
 
-  /** Stops in an order in which no request fails: each step uses the parts that are stopped after it. */
+  /**
+   * Stops the node without failing requests. The order matters, because each step uses the parts that are
+   * stopped after it.
+   */
   async stop(): Promise<void> {
     const { replica, proposals, servedClients, preferredLeader, api } = this.parts
     const led = replica.status.role === 'leader'
@@ -71,21 +80,25 @@ export class Node {
     preferredLeader.stop()
     const successor = preferredLeader.successor()
     await replica.transferLeadership((peer) => successor === undefined || peer === successor)
-    // This node forwards its pending requests to the new leader and still answers them, while its clients move there.
+    // While its clients move to the new leader, this node still forwards and answers their requests.
     if (led && replica.status.role !== 'leader') await servedClients.untilDrained(DRAIN_MS)
     // Tells the remaining clients to use another node.
     await api.stop()
-    // The new leader starts no run until every voter that is connected has told it the time.
+    // The scheduler stops this late because the new leader starts no run until every connected voter has
+    // reported its time.
     this.parts.scheduler.stop()
     this.parts.unloggedRenewals.stop()
     proposals.stop()
-    // Saves the next process from applying many entries again.
+    // A checkpoint spares the next process from replaying the log.
     await replica.checkpoint()
     await this.#stopWriting()
     await this.#ports.disk.close()
   }
 
-  /** Afterwards the data directory may be moved or opened again. Both the replica and the peers cause saves of the identity. */
+  /**
+   * Ends all writes, so that the data directory may be moved or reopened. The identity is flushed last,
+   * because both the replica and the transport cause it to be saved.
+   */
   async #stopWriting(): Promise<void> {
     this.parts.steadySessions.stop()
     await this.parts.replica.stop()
@@ -110,7 +123,8 @@ export class Node {
     const laggingClock = new LaggingClockLog(logger, clock)
     const garbage = new CatchUpGarbage(replica, heap)
     return {
-      // Replies come before events: a request whose claim was queued must listen before the claim is decided.
+      // Replies are delivered before events, because the request of a queued claim must be listening before
+      // that claim is decided.
       onApplied: (applied) => {
         steadySessions.onApplied(applied)
         proposals.onApplied(applied)
@@ -119,7 +133,7 @@ export class Node {
         servedClients.onApplied()
         reconciler.onApplied()
         scheduler.onApplied(applied)
-        // Entries that an earlier process has applied are not news.
+        // Do not count or log entries that an earlier process may already have applied.
         if (applied.index <= lastIndexAtStart) {
           metrics.onReplayed()
           return appliedLog.skip()

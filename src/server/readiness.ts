@@ -7,15 +7,15 @@ export interface CheckedParts {
   readonly replica: Pick<Replica, 'status' | 'hasAppliedTerm' | 'lag'>
   readonly reserves: Pick<Reserves, 'readings'>
   readonly fencedOff: () => string
-  /** What to do if the node waits with an empty data directory. */
+  /** Advice for the operator, if the node is waiting with an empty data directory. */
   readonly waiting?: string | undefined
-  /** When the first certificate in the chains of the node expires; 0 without TLS. */
+  /** The earliest expiry in the node's certificate chains; 0 without TLS. */
   readonly certificateExpiresMs: number
 }
 
 /**
- * Whether this node serves clients and counts towards the majority now, check by check. A rolling restart stops the next node as
- * soon as all of them pass.
+ * Returns the readiness checks, which all pass if this node serves clients and counts towards the majority. A
+ * rolling restart then stops the next node.
  */
 export function checksOf({
   replica,
@@ -42,7 +42,7 @@ export function checksOf({
   ]
 }
 
-/** Whether this node has caught up, and has all its reserves. */
+/** True if this node has caught up, and no resource is below its reserve. */
 export function isFitToLead(
   replica: CheckedParts['replica'],
   { readings }: CheckedParts['reserves'],
@@ -55,7 +55,10 @@ function lagProblem({ lag: { entries }, hasAppliedTerm }: CheckedParts['replica'
   return hasAppliedTerm ? undefined : 'no log entry of the current leader is applied yet: wait'
 }
 
-/** It never fails. All nodes run low together, and clients must still reach them to renew sessions and to release locks. */
+/**
+ * This check never fails, because all nodes run low together, and clients must still reach them to renew and
+ * release.
+ */
 function reserveCheck({ resource, freeBytes, reserveBytes }: Reserves['readings'][number]): Check {
   const note = `but low: ${freeBytes} bytes are free, and ${reserveBytes} are the reserve; see "Something is wrong" in docs/operate/troubleshooting.md`
   return { name: resource, problem: undefined, ...(freeBytes < reserveBytes ? { note } : {}) }

@@ -21,16 +21,15 @@ interface NodeRun {
   readonly config: NodeConfig
   readonly logger: Logger
   readonly gateway: GatewayProcess
-  /** It is called after each start. */
   onReady(node: RunningNode): void
 }
 
-/** The node has stopped itself because of `cause`. */
+/** The node has stopped itself after a fatal error, which is the `cause`. */
 export class StoppedItselfError extends Error {}
 
 /**
- * Runs a node until `stop` is aborted. If it has lost acknowledged data, it is repaired from its peers and started again.
- * Rejects with a `StoppedItselfError`, or with the reason why it cannot start or be repaired.
+ * Runs a node until `stop` is aborted. If it has lost acknowledged data, it is repaired from its peers and
+ * started again. Rejects with a `StoppedItselfError`, or with the reason why it cannot start or be repaired.
  */
 export async function runAndRepair(stop: AbortSignal, run: NodeRun): Promise<void> {
   const { logger, gateway } = run
@@ -39,7 +38,7 @@ export async function runAndRepair(stop: AbortSignal, run: NodeRun): Promise<voi
       await runUntil(stop, run)
       if (stop.aborted) return
     } catch (error) {
-      // The node may have failed before it could stop.
+      // Send the clients away, in case the node failed before it could do so.
       gateway.calls = undefined
       await gateway.drain()
       const cause = error instanceof StoppedItselfError ? error.cause : error
@@ -58,18 +57,22 @@ async function repairUntil(
   loss: unknown,
   { config, logger, gateway }: NodeRun,
 ): Promise<void> {
-  // Its refusals show operators that it runs. The repair does not need the port.
+  // Refusals on the client port show operators that the node is running. The repair itself does not need the
+  // port.
   await gateway.listen().catch((err: unknown) => logger.warn({ err }, 'the port for clients stays closed'))
   const repaired = repair(config, loss, logger, stop).catch((error: unknown) => {
     if (!stop.aborted) throw error
   })
   await Promise.race([repaired, untilAborted(stop)])
-  // Until it has ended, there are temporary files of it.
+  // When stopping, give the repair time to remove its temporary files.
   if (stop.aborted) await Promise.race([repaired, sleep(CLOSE_MS, undefined, { ref: false })])
   else await gateway.drain()
 }
 
-/** Also resolves when the node has stopped to begin with what `lockkeeper init` or `lockkeeper restore` has written. */
+/**
+ * Runs the node once. Resolves when `stop` is aborted, or when the node must restart on data that
+ * `lockkeeper init` or `lockkeeper restore` has written.
+ */
 async function runUntil(stop: AbortSignal, { config, logger, gateway, onReady }: NodeRun): Promise<void> {
   let onFatal!: (error: Error) => void
   const fatal = new Promise<never>((_, reject) => {
@@ -97,7 +100,10 @@ async function runUntil(stop: AbortSignal, { config, logger, gateway, onReady }:
   await Promise.race([node.stop(), fatal])
 }
 
-/** Also if the node failed before it was ready: nobody may touch its files before they are closed. */
+/**
+ * Stops the node even if it failed before it was ready, because its files must be closed before anything else
+ * touches them.
+ */
 async function close(starting: Promise<RunningNode>, logger: Logger): Promise<void> {
   const node = await starting.catch(() => undefined)
   await node?.stop().catch((err: unknown) => logger.warn({ err }, 'closing after a fatal error failed'))

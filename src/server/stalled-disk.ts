@@ -4,7 +4,9 @@ const STALLED_MS = 2_000
 const INTERVAL_MS_MAX = 10 * 60_000
 const STALLED = 'a write to the log has not finished, so this node acknowledges nothing: check the disk'
 
-/** A write is logged as slow when it ends. This logs one that does not end, at growing intervals. */
+/**
+ * Warns, at growing intervals, of a write that does not finish. Other slow writes are logged when they end.
+ */
 export class StalledDiskLog {
   readonly #logger: Logger
   #dueMs = STALLED_MS
@@ -13,7 +15,7 @@ export class StalledDiskLog {
     this.#logger = logger
   }
 
-  /** Raft goes on ticking while a write is in progress, so this needs no timer. */
+  /** Raft keeps stepping during a write, so this check needs no timer. */
   onStepped(writingForMs: number): void {
     if (writingForMs < this.#dueMs) return
     this.#dueMs = writingForMs + Math.min(writingForMs, INTERVAL_MS_MAX)

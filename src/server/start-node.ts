@@ -1,4 +1,5 @@
-// Loads the native add-on that decodes strings faster. The codecs import 'msgpackr/pack', so that the test kit runs without it.
+// Loads the native add-on that decodes strings faster. The codecs import 'msgpackr/pack', so that the test
+// kit runs without it.
 import 'msgpackr'
 import { join } from 'node:path'
 import { RAFT_DEFAULTS } from '../../raft/index.js'
@@ -41,33 +42,33 @@ const BYTES_PER_MIB = 1024 * 1024
 
 export interface ProcessPorts extends Pick<NodePorts, 'logger' | 'onFatal'> {
   /**
-   * It outlives the node, which may be repaired and started again. If it can't start, the node does not either; but if the
-   * data directory is in use as well, that is reported, because it names the other process.
+   * The gateway outlives the node, which may be repaired and restarted. If the gateway cannot start, neither
+   * can the node. A data directory in use is reported first, because that error names the other process.
    */
   readonly gateway: GatewayProcess
 }
 
 export interface RunningNode {
-  /** The member of the cluster that it runs as: see `member-id.ts`. */
+  /** The member id under which the node runs: see `member-id.ts`. */
   readonly member: number
-  /** Whether its next incarnation is to have a vote. */
+  /** Whether the node should get a vote when it rejoins as a new member. */
   readonly votes: boolean
-  /** Whether a committed configuration has had it. */
+  /** Returns true if the node has been a member of a committed configuration. */
   readonly wasMember: () => boolean
   readonly clientAddress: string
   readonly heap: HeapRoom
   readonly emptyLog: EmptyLog
-  /** A peer has reported that this node has lost acknowledged data, but not enough peers to consider its disk lost. */
+  /** Returns true if a peer has reported that this node has lost acknowledged data. */
   readonly isFencedOff: () => boolean
-  /** To be called when the node is fenced off and the other nodes have a leader. */
+  /** Call this when the node is fenced off and the others have a leader. The node then gives up its disk. */
   readonly othersLead: () => void
-  /** Sends clients to other nodes, and ends after the last write. */
+  /** Sends clients to other nodes, and resolves after the last write. */
   stop(): Promise<void>
 }
 
 /**
- * A node of the server: on the real clock, disk and network. Rejects, with nothing left running, if the data directory or a port can't be
- * used.
+ * Starts a node on the real clock, disk and network. Rejects, with nothing left running, if the data
+ * directory or a port cannot be used.
  */
 export async function startNode(config: NodeConfig, processPorts: ProcessPorts): Promise<RunningNode> {
   const { nodes: _, ...own } = config
@@ -123,7 +124,7 @@ export async function startNode(config: NodeConfig, processPorts: ProcessPorts):
   }
 }
 
-/** A node that has founded a cluster stays in it, so it founds none if it can't listen. */
+/** Checks the ports before a node founds a cluster, because founding cannot be undone. */
 async function checkPorts(config: NodeConfig): Promise<void> {
   const { peer, client } = listenAddresses(config)
   await tryListening(peer, 'peers')

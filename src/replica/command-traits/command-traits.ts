@@ -1,4 +1,7 @@
-/** What a node knows about a command before it is in the log. A new command does not compile without its row in `TRAITS`. */
+/**
+ * What a node needs to know to queue, weigh and admit a command before it is in the log. Every command needs
+ * a row in `TRAITS`.
+ */
 import { workOfNames } from '../../machine/backlog/budget.js'
 import type { Command, RequestId, SessionAndKey, Token } from '../../machine/commands/command.js'
 import { textSizeOfCommand, textSizeOfPrincipal } from '../../machine/commands/generated.js'
@@ -8,54 +11,67 @@ import * as growth from './growth.js'
 import { laneOfRenewals, laneOfSession, onlyRenewsKeys, SHARED_LANE } from './lanes.js'
 import * as weights from './weights.js'
 
-/** A waiting command: the object, its listener, and what surrounds both. Measured: 450 to 600 bytes. */
+/** The memory of a queued command, with its listener and bookkeeping. It was measured at 450 to 600 bytes. */
 export const COMMAND_BYTES = 512
 /** A name takes about as much time and memory in the state machine as a small command. */
 const NAME_BYTES = COMMAND_BYTES
 /** An access policy of short names takes up to this many times the memory of its JSON. */
 const POLICY_FACTOR = 8
 /**
- * A claim that this node does not know counts as this many names: see `isClaimUnknown`. If it counted as the largest claim, one cancel of an
- * acquire that never arrived would fill the window.
+ * A claim that this node does not know yet is weighed as this many names. With the weight of the largest
+ * claim, one cancel of a lost acquire would fill the send window.
  */
 const UNKNOWN_CLAIM_WORK = 16
-/** Each session of a batched renewal. It takes the machine about an eighth of the time of a small command. */
+/**
+ * The weight of each session in a batched renewal, which takes about an eighth of the time of a small
+ * command.
+ */
 const RENEWAL_BYTES = 64
 
 type InState<C, Answer> = (command: C, machine: ReadonlyMachine) => Answer
 
 interface CommandTraits<C> {
-  /** Only the leader changes the settings of the cluster. */
   readonly proposer: 'leader' | 'any node'
   readonly lane: InState<C, number>
-  /** Whether it overtakes other commands. Renewals do, because no other request depends on when its session is renewed. */
+  /** Whether the command overtakes others. Renewals may, because no other request depends on their order. */
   readonly isUrgent: (command: C) => boolean
-  /** Whether it may be dropped if its client has left before it was sent. Commands that end or renew something may not. */
+  /**
+   * Whether the unsent command may be dropped when its client has left. Commands that end or renew something
+   * may not.
+   */
   readonly isDroppable: (command: C) => boolean
   readonly renewedSessions: (command: C) => readonly SessionAndKey[]
-  /** The new session or lease, if it counts in the `SessionBudget`. */
+  /** Returns the session or lease that the command opens, if that counts against the `SessionBudget`. */
   readonly opened: InState<
     C,
     { readonly use: 'client' | 'lease'; readonly ttlMs: number; readonly user: string } | undefined
   >
-  /** It replaces the size of the texts in its definition. */
+  /** Overrides the default size of the command's strings. */
   readonly bytes?: (command: C) => number
-  /** The work for the claims that it makes or ends. It must not be asked while `isClaimUnknown`. */
+  /**
+   * The work for the claims that the command creates or ends. Do not call this while `isClaimUnknown` is
+   * true.
+   */
   readonly work: InState<C, number>
   /**
-   * Whether it may be about a claim that this node does not know yet: a client can make a node fall behind. It may then take longer
-   * than a full batch, whatever its weight, and so ends its batch.
+   * Whether the command may refer to a claim that this node has not applied yet. Its cost is then unknown and
+   * may exceed that of a full batch, so it ends its batch.
    */
   readonly isClaimUnknown: InState<C, boolean>
-  /** Whether it makes the machine search among claims if its names are taken. */
+  /** Whether the command makes the state machine search through claims if its names are taken. */
   readonly canSearch: (command: C) => boolean
-  /** Whether an operator needs it to relieve a full cluster. If so, no shortage refuses it. */
+  /**
+   * Whether an operator needs the command to relieve a full cluster. It is then accepted during any shortage.
+   */
   readonly relieves: InState<C, boolean>
-  /** If so, it is refused when a shortage is near. */
+  /** Whether the command adds to a `LARGE_SESSION`. It is then refused when a shortage is near. */
   readonly growsLargeSession: InState<C, boolean>
-  /** Whether the cluster would keep more afterwards than before. If so, it is refused during a shortage. */
+  /** Whether the command makes the replicated state larger. It is then refused during a shortage. */
   readonly growsState: InState<C, boolean>
-  /** Whether it takes a little memory even if it does not grow the state. If so, it is refused during a critical shortage. */
+  /**
+   * Whether the command takes a little memory without growing the state. It is then refused during a critical
+   * shortage.
+   */
   readonly takesMemory: InState<C, boolean>
 }
 
@@ -63,7 +79,7 @@ const always = (): boolean => true
 const never = (): boolean => false
 const NO_SESSIONS: readonly SessionAndKey[] = []
 
-/** A command that adds nothing to the state. */
+/** The traits of a command that adds nothing to the state. */
 const SMALL: CommandTraits<unknown> = {
   proposer: 'any node',
   lane: () => SHARED_LANE.administrative,
@@ -79,10 +95,10 @@ const SMALL: CommandTraits<unknown> = {
   growsState: never,
   takesMemory: never,
 }
-/** The commands of the cluster itself are rare. */
+/** The nodes' own commands are rare, so they may overtake others. */
 const OF_NODE: CommandTraits<unknown> = { ...SMALL, isUrgent: always }
 const OF_LEADER: CommandTraits<unknown> = { ...OF_NODE, proposer: 'leader' }
-/** A request that adds nothing but its reply. */
+/** The traits of a request that stores nothing but its reply. */
 const NUMBERED: CommandTraits<RequestId> = {
   ...SMALL,
   lane: laneOfSession,
@@ -205,7 +221,7 @@ const TRAITS: { readonly [C in Command as C['op']]: CommandTraits<C> } = {
     isDroppable: ({ steps }) => steps.some(createsKey),
     work: weights.workOfSwap,
     growsState: ({ steps }, machine) => steps.some((step) => growth.growsKey(step, machine)),
-    // A node has no more slots for swaps than it has had calls in progress.
+    // A node reuses its slots for swaps, so it never has more of them than it has had concurrent calls.
     takesMemory: never,
   },
   grantLease: {
@@ -219,14 +235,14 @@ const TRAITS: { readonly [C in Command as C['op']]: CommandTraits<C> } = {
   },
 }
 
-/** The functions of the result take only this command. */
+/** The returned functions must be called only with this command. */
 export function traitsOf({ op }: Command): CommandTraits<Command> {
   return TRAITS[op] as CommandTraits<Command>
 }
 
 /**
- * In bytes: about how much memory the command takes while it waits, never less than its length when encoded; and more
- * for each name after the first, since each takes as long as a small command. Names count as in `workOf`.
+ * Returns the weight of a command in bytes: about the memory that it takes while queued, and never less than
+ * its encoded length. Each name after the first (counted as in `workOf`) adds the weight of a small command.
  */
 export function weightOf(command: Command, machine: ReadonlyMachine): number {
   const traits = traitsOf(command)
@@ -235,7 +251,10 @@ export function weightOf(command: Command, machine: ReadonlyMachine): number {
   return COMMAND_BYTES + bytes + NAME_BYTES * Math.max(0, work - 1)
 }
 
-/** Whether it must be weighed again when it is sent: by then, this node may know its claim, or its names may be taken. */
+/**
+ * True if the command must be weighed again when it is sent, because by then its claim may be known or its
+ * names taken.
+ */
 export function mayGainWeight(command: Command, machine: ReadonlyMachine): boolean {
   const traits = traitsOf(command)
   return traits.canSearch(command) || traits.isClaimUnknown(command, machine)

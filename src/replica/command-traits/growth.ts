@@ -1,21 +1,30 @@
-/** Whether a command would make the state larger. A node that is short of memory or disk space asks before it proposes one. */
+/**
+ * Predicts whether a command would make the state larger. A node that is low on memory or disk space checks
+ * this before proposing.
+ */
 import type { Acquire, KeyStep, Release, RequestId, Update } from '../../machine/commands/command.js'
 import { BYTES, promisedBytes, textBytes } from '../../machine/held-bytes.js'
 import { createsKey, isPut } from '../../machine/keys/steps.js'
 import type { ReadonlyMachine } from '../../machine/readonly-machine.js'
 import { isPlainRelease } from '../../machine/requests.js'
 
-/** When memory runs low, sessions with this much of either are refused first: a client that leaks does not stop the others. */
+/**
+ * When memory runs low, sessions with this many claims or slots are refused first, so that a leaking client
+ * does not stop others.
+ */
 export const LARGE_SESSION = { claims: 100, slots: 1_024 } as const
-/** Slots that a session may use during a shortage beyond two for each of its claims. */
+/** During a shortage, a session may use two slots for each of its claims, plus this many. */
 const SPARE_SLOTS = 64
 
-/** There are few such sessions, and each has one slot. */
+/** Operators can be exempt from shortages, because they have few sessions, each with one slot. */
 export function isOfOperator({ session }: RequestId, { sessions }: ReadonlyMachine): boolean {
   return sessions.get(session)?.use === 'operator'
 }
 
-/** An attribute of a name that is not in use relieves nothing, and there could be any number of those. */
+/**
+ * An operator's request is exempt from shortages only if its name is in use. Requests for unused names free
+ * nothing, and could be countless.
+ */
 export function isOfOperatorOnUsedName(
   request: RequestId & { readonly name: string },
   machine: ReadonlyMachine,
@@ -30,14 +39,14 @@ export function isOfLargeSession(request: RequestId, { sessions }: ReadonlyMachi
 }
 
 /**
- * A copy of what is in the log adds nothing. It must pass, because a client that moves to this node while it waits in a queue is
- * notified of its grant here.
+ * False for a copy of a request that is already applied. A copy adds nothing, and must be admitted so that a
+ * waiting client that moves to this node learns of its grant.
  */
 export function isNew({ session, slot, seq }: RequestId, { sessions }: ReadonlyMachine): boolean {
   return seq > (sessions.get(session)?.slots.get(slot)?.seq ?? 0)
 }
 
-/** Each slot remembers a reply, whatever was asked in it. */
+/** True if the request uses a new slot. That takes memory, because every slot stores a reply. */
 export function takesSlot({ session, slot }: RequestId, { sessions }: ReadonlyMachine): boolean {
   const slots = sessions.get(session)?.slots
   return slots !== undefined && slots.get(slot) === undefined
@@ -49,13 +58,16 @@ export function takesNeedlessSlot(request: RequestId, machine: ReadonlyMachine):
   return slots.size > 2 * claims.size + SPARE_SLOTS
 }
 
-/** A refusal may be longer than the reply that it replaces in its slot. */
+/**
+ * True if the request stores a reply. Even in a used slot that may take memory, because a refusal can be
+ * longer than the old reply.
+ */
 export function storesReply(request: RequestId, machine: ReadonlyMachine): boolean {
   if (machine.sessions.get(request.session) === undefined) return false
   return takesSlot(request, machine) || isNew(request, machine)
 }
 
-/** The node keeps a request for each copy of an acquire that waits. */
+/** A copy of a waiting acquire takes memory too, because the node keeps a pending request for each copy. */
 export function acquireTakesMemory(request: Acquire, machine: ReadonlyMachine): boolean {
   const slot = machine.sessions.get(request.session)?.slots.get(request.slot)
   return slot?.reply.kind === 'queued' || storesReply(request, machine)
@@ -70,7 +82,10 @@ export function releaseGrows(request: Release, machine: ReadonlyMachine): boolea
   return leavesMore(request, machine) || releaseTakesNeedlessSlot(request, machine)
 }
 
-/** A release that can't fail must pass: its client would repeat it in the same slot forever. */
+/**
+ * A release that is certain to succeed is always admitted, or its client would retry it in the same slot
+ * forever.
+ */
 export function releaseTakesNeedlessSlot(request: Release, machine: ReadonlyMachine): boolean {
   const isSure =
     isPlainRelease(request) && machine.claims.withToken(request.token)?.session === request.session
@@ -80,11 +95,12 @@ export function releaseTakesNeedlessSlot(request: Release, machine: ReadonlyMach
 export function releaseTakesMemory(request: Release, machine: ReadonlyMachine): boolean {
   if (!storesReply(request, machine)) return false
   if (takesSlot(request, machine) || !isPlainRelease(request)) return true
-  // The refusal for a claim that was lost by force repeats the note. The other refusals of a plain release are constants.
+  // A plain release needs memory only if its claim was lost, because that refusal repeats the note of a
+  // force-release.
   return machine.sessions.get(request.session)!.losses.some(({ token }) => token === request.token)
 }
 
-/** A key that leaves its lease gets a session of its own. */
+/** True if the step creates a key, lengthens its value, or moves it from a lease to a session of its own. */
 export function growsKey(step: KeyStep, { keys }: ReadonlyMachine): boolean {
   if (!isPut(step)) return false
   const known = createsKey(step) ? undefined : keys.get(step.name, step.key)
@@ -92,7 +108,10 @@ export function growsKey(step: KeyStep, { keys }: ReadonlyMachine): boolean {
   return (step.value?.length ?? 0) > known.data.length || (known.lease !== '' && step.ttlMs !== undefined)
 }
 
-/** Whether the cooldowns and the result that a release leaves take more memory than the claim that it ends, with what is promised to that. */
+/**
+ * True if the cooldowns and the result that a release leaves behind take more memory than the claim and its
+ * `promisedBytes`.
+ */
 function leavesMore({ token, cooldownMs, result }: Release, { claims, sessions }: ReadonlyMachine): boolean {
   const claim = claims.withToken(token)
   if (claim === undefined) return false

@@ -1,11 +1,12 @@
-/** Commands wait in lanes, which take turns. */
+/** Assigns commands to lanes, which take turns in the queues of `Proposals`. */
 import type { KeepAliveSessions, KeyStep, SessionAndKey, Swap } from '../../machine/commands/command.js'
 import { SEEN } from '../../machine/keys/steps.js'
 import type { ReadonlyMachine } from '../../machine/readonly-machine.js'
 
 /**
- * Requests with a wrong key or an unknown session id share one lane: they take no turns from real sessions, however many ids a client
- * makes up. They can be heavy, so requests that open a session share another one.
+ * The lanes of commands without a valid session. Requests with a wrong key or session id share one lane, so
+ * that made-up ids take no turns from real sessions. That lane can be slow, so opening a session uses
+ * another.
  */
 export const SHARED_LANE = { unknownSession: 0, administrative: -1, opening: -2 } as const
 /** A swap with more steps, or longer values, does not overtake other requests. */
@@ -22,8 +23,8 @@ export function laneOfRenewals(command: KeepAliveSessions, { sessions }: Readonl
 }
 
 /**
- * The group of a lane in the `RenewalQueue`: the sessions of one user whose TTLs lie between the same powers of two. So a session does not
- * wait for all those of other users, nor for all those that have much more time.
+ * Returns the group of a lane in the `RenewalQueue`: the sessions of one user whose TTLs lie between the same
+ * powers of two. So a session does not wait behind other users' sessions, or behind much longer TTLs.
  */
 export function groupOf(lane: number, { sessions }: ReadonlyMachine): string {
   const session = lane > 0 ? sessions.get(lane) : undefined
@@ -35,7 +36,7 @@ export function onlyRenewsKeys({ steps }: Swap): boolean {
   return steps.length <= URGENT_SWAP.stepsMax && steps.every(onlyExtends)
 }
 
-/** A put with a TTL on a key that exists is how that key is renewed. */
+/** True if the step only compares, or renews an existing key by a put with a TTL. */
 function onlyExtends({ action, seen, ttlMs, value = '' }: KeyStep): boolean {
   if (action === 'compare') return true
   return (

@@ -1,18 +1,24 @@
-/** The parts of the weight of a command: the bytes of its texts, and its work, which is counted in names as in `workOf`. */
+/**
+ * Computes the two parts of a command's weight: the size of its strings, and its work, counted in names as in
+ * `workOf`.
+ */
 import { workOf, workOfName, workOfNames } from '../../machine/backlog/budget.js'
 import type { Acquire, AcquireAny, Cancel, Swap, Token } from '../../machine/commands/command.js'
 import { createsKey } from '../../machine/keys/steps.js'
 import type { ReadonlyMachine } from '../../machine/readonly-machine.js'
 
-/** In names: the shortest searches for a deadlock and for a claim to hold again, which are made even if the budget of the entry is spent. */
+/**
+ * The work of the shortest searches for a deadlock and for a reentrant claim, which run even when the entry's
+ * budget is spent.
+ */
 const SEARCH_WORK = 3
 
 /**
- * In memory or when encoded, whichever is more. With one character that is not Latin, all of them take two bytes of
- * memory.
+ * Returns the size of a string in memory or encoded, whichever is larger. One non-Latin character makes V8
+ * store every character in two bytes.
  */
 export function bytesOf(text: string): number {
-  // Most are empty, and `byteLength` is a call of native code.
+  // Most strings are empty, and `byteLength` is a native call.
   const bytes = text === '' ? 0 : Buffer.byteLength(text)
   return bytes === text.length ? bytes : Math.max(bytes, 2 * text.length)
 }
@@ -21,7 +27,7 @@ export function workOfAcquire(command: Acquire, { claims }: ReadonlyMachine): nu
   return workOfClaim(command) + (maySearch(command, claims) ? SEARCH_WORK : 0)
 }
 
-/** Each name is looked at, and may become a claim of its own. */
+/** Each name is examined, and up to `count` of them become claims. */
 export function workOfAcquireAny({ names, count, owner }: AcquireAny): number {
   return workOfNames(names) + count * workOfName(owner)
 }
@@ -34,7 +40,7 @@ export function workOfOutcome({ name }: { readonly name: string }): number {
   return workOfName(name)
 }
 
-/** A new key may bring a session. */
+/** A new key counts extra, because it may create a session. */
 export function workOfSwap({ steps }: Swap): number {
   return steps.reduce((work, step) => work + workOfName(step.name) + (createsKey(step) ? 1 : 0), 0)
 }
@@ -46,7 +52,10 @@ export function workOfCancel({ session, slot }: Cancel, machine: ReadonlyMachine
   return 'claim' in reply ? workOfClaim(machine.claims.get(reply.claim)) : 0
 }
 
-/** A claim on free names waits for nobody. If they are taken before it is applied, the `SendWindow` notices the time. */
+/**
+ * Unless it is reentrant, a claim on free names causes no search. If the names are taken before it is
+ * applied, the `SendWindow` adapts to the extra time.
+ */
 function maySearch(command: Acquire, { queues }: ReadonlyMachine['claims']): boolean {
   if (!canSearch(command)) return false
   return command.options.reentrant || command.names.some((name) => queues.get(name) !== undefined)

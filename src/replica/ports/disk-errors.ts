@@ -19,12 +19,12 @@ export class DamagedLogError extends DamagedDiskError {
   override readonly name = 'DamagedLogError'
 }
 
-/** Of a checkpoint. */
+/** The checkpoint is damaged. */
 export class DamagedRecordsError extends DamagedDiskError {
   override readonly name = 'DamagedRecordsError'
 }
 
-/** What this node remembers of its identity in addition to its log. No peer can restore it. */
+/** The file `identity` is damaged. No peer can restore it. */
 export class DamagedIdentityError extends DamagedDiskError {
   override readonly name = 'DamagedIdentityError'
 }

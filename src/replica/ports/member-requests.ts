@@ -1,13 +1,13 @@
 import type { LogIndex, NodeId } from '../../../raft/index.js'
 
-/** The request of an operator on its way to the leader: see `leader-requests.ts`. May be lost. */
+/** Forwards an operator's request to the leader: see `leader-requests.ts`. It may be lost. */
 export interface MemberRequestItem {
   readonly kind: 'member_request'
   readonly number: number
   readonly request: MemberRequest
 }
 
-/** The reply to the request with this number. May be lost. */
+/** The reply to the `MemberRequestItem` with the same number. It may be lost. */
 export interface MemberReplyItem {
   readonly kind: 'member_reply'
   readonly number: number
@@ -29,7 +29,7 @@ export type MemberReply =
   | { readonly kind: 'transferred'; readonly leader: NodeId }
   | { readonly kind: 'refused'; readonly code: ChangeCode; readonly message: string }
 
-/** As in `RefusalCode` of lockkeeper.proto. */
+/** These codes mean the same as in `RefusalCode` of lockkeeper.proto. */
 export const CHANGE_CODES = ['NOT_LEADER', 'NO_LEADER', 'BUSY', 'INVALID', 'LIMIT', 'NOT_READY'] as const
 export type ChangeCode = (typeof CHANGE_CODES)[number]
 
@@ -37,7 +37,7 @@ export interface MemberList {
   readonly leader: NodeId
   readonly lastIndex: LogIndex
   readonly members: readonly MemberProgress[]
-  /** A change is in progress: no other can begin. */
+  /** True while a change of members is in progress, so that no other can begin. */
   readonly changing: boolean
 }
 
@@ -47,7 +47,7 @@ export interface MemberProgress extends AddressedMember {
   readonly connected: boolean
 }
 
-/** With 'host:port' for the other nodes, and for clients. */
+/** A member with its 'host:port' addresses for peers and for clients. */
 interface AddressedMember {
   readonly id: NodeId
   readonly peer: string

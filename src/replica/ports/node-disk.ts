@@ -4,35 +4,44 @@ import type { RecordStore } from './record-store.js'
 import type { SnapshotSource, Staging } from './snapshot.js'
 import type { StateRecord } from './state-record.js'
 
-/** All that one node keeps: its log, and the checkpoint of what was compacted from the log. */
+/** A node's log, and the checkpoint that covers the compacted entries. */
 export interface NodeDisk {
   readonly log: LogStore
   readonly records: RecordStore
   /**
-   * Loads both and verifies that they belong together; `take` as in `RecordStore.load`. Rejects with a `DamagedLogError` or
-   * a `DamagedRecordsError`.
+   * Loads the log and the checkpoint, and verifies that they belong together. `take` is as in
+   * `RecordStore.load`. Rejects with a `DamagedLogError` or a `DamagedRecordsError`.
    */
   load(take: (records: readonly StateRecord[]) => void): Promise<RecoveredDisk>
   /**
-   * Replaces the checkpoint and the whole log by a staging that was completed and loaded. After a crash at any moment, either
-   * both are the old ones or both are the new ones. Nothing else may be in progress.
+   * Replaces the checkpoint and the whole log with a staged snapshot that was completed and loaded. This is
+   * atomic, even across a crash. No other operation may be in progress.
    */
   install(staging: Staging): Promise<void>
   close(): Promise<void>
 }
 
 export interface RecoveredDisk extends RecoveredLog {
-  /** The entry of the checkpoint, which is in the log or its start; undefined if there is no checkpoint. */
+  /**
+   * The last entry that the checkpoint covers, never before the start of the log; undefined without a
+   * checkpoint.
+   */
   readonly checkpoint: LogStart | undefined
 }
 
-/** What is intact on the disk of a node, whether the rest is damaged or not. Peers restore their disks with it: see `src/cluster/recovery/from-peers`. */
+/**
+ * Reads the intact parts of a possibly damaged disk, from which peers repair theirs: see
+ * `src/cluster/recovery/from-peers`.
+ */
 export interface IntactParts {
   /**
-   * The end of the log that ends with `last`, newest first, each entry with its checksum as on disk: down to the first that is
-   * not here, or some 256 KiB. Empty if `last` is not here. Rejects if the disk can't be read.
+   * Resolves with the entries from `last` backwards, each with its stored checksum, up to the first missing
+   * entry or about 256 KiB. The list is empty if `last` is missing. Rejects if the disk cannot be read.
    */
   logUpTo(last: LogPosition): Promise<readonly Uint8Array[]>
-  /** The newest checkpoint that is complete, if there is one; to be closed. Rejects if the disk can't be read. */
+  /**
+   * Opens the newest complete checkpoint, if any. The caller must close it. Rejects if the disk cannot be
+   * read.
+   */
   openCheckpoint(): Promise<SnapshotSource | undefined>
 }

@@ -2,35 +2,45 @@ import type { LogStart } from '../../../raft/index.js'
 import type { SnapshotSource, Staging } from './snapshot.js'
 import type { StateRecord, StateRecordChange } from './state-record.js'
 
-/** The checkpoints of the machine on the disk of one node: its records as of one entry of the log. */
+/** Stores a node's checkpoints. A checkpoint is the records of the state machine as of one log entry. */
 export interface RecordStore {
-  /** The entry of the newest checkpoint; undefined if there is none. Known once loaded. */
+  /**
+   * Returns the last entry that the newest checkpoint covers, or undefined without a checkpoint. Call `load`
+   * first.
+   */
   start(): LogStart | undefined
   /**
-   * Gives `take` the records of the newest checkpoint in batches, in any order. Only once it resolves are they known to be
-   * complete and unaltered. Rejects with a `DamagedRecordsError`.
+   * Passes the records of the newest checkpoint to `take`, in batches and in any order. They are known to be
+   * complete and intact only once this resolves. Rejects with a `DamagedRecordsError`.
    */
   load(take: (records: readonly StateRecord[]) => void): Promise<LogStart | undefined>
   /**
-   * Begins a checkpoint of `start`, which is not before the newest. One at a time, until it is written, a peer's snapshot is
-   * installed instead, or the store is closed.
+   * Begins a checkpoint at `start`, which must not precede the newest one. Only one draft may be open. It
+   * ends when it is written, a peer's snapshot is installed, or the store is closed.
    */
   begin(start: LogStart): CheckpointDraft
-  /** A consistent view of the newest checkpoint, which must exist. Checkpoints may be written meanwhile, and wait for no reader. */
+  /**
+   * Opens a consistent view of the newest checkpoint, which must exist. The view does not block later
+   * checkpoints.
+   */
   openSnapshot(): Promise<SnapshotSource>
-  /** A place for a peer's snapshot of `start`, next to the checkpoint in force. One at a time. */
+  /** Creates space for a peer's snapshot next to the current checkpoint. Only one may be open at a time. */
   openStaging(start: LogStart): Promise<Staging>
 }
 
-/** A checkpoint that is being prepared. Nothing of it is on disk yet. */
+/** A checkpoint that is being prepared. It takes effect only with `write`. */
 export interface CheckpointDraft {
-  /** Changes come faster than the disk takes them. Further ones should wait: they would pile up in memory. */
+  /**
+   * True if changes arrive faster than the disk takes them. The caller should then wait, or they pile up in
+   * memory.
+   */
   readonly isFull: boolean
-  /** Changes to the newest checkpoint. Each takes some microseconds. */
+  /** Adds changes relative to the newest checkpoint. Each takes a few microseconds. */
   put(changes: readonly StateRecordChange[]): void
   /**
-   * Writes all that was put as one atomic change; resolves when it will survive a power cut. The log up to its start must be
-   * durable on this node's disk by now, not only committed. A rejected write leaves the store unusable: the node stops.
+   * Commits all changes atomically, and resolves when they will survive a power cut. The log up to the
+   * checkpoint must already be durable on this node's disk, not only committed. A rejected write leaves the
+   * store unusable, so the node stops.
    */
   write(): Promise<void>
 }

@@ -1,4 +1,3 @@
-/** A part of a machine's state, encoded. */
 export interface StateRecord {
   readonly key: string
   readonly value: Uint8Array
@@ -6,6 +5,6 @@ export interface StateRecord {
 
 export interface StateRecordChange {
   readonly key: string
-  /** Undefined: the record is deleted. */
+  /** The encoded record, or undefined to delete it. */
   readonly value: Uint8Array | undefined
 }

@@ -4,9 +4,12 @@ import type { ProposalBatch } from './proposal-batch.js'
 
 export type PeerItem = { readonly kind: 'raft'; readonly message: Message } | NodeItem
 
-/** What nodes say to one another beyond Raft. */
+/** The messages between nodes that are not part of Raft. */
 export type NodeItem =
-  /** Commands for the leader's log. May be lost or duplicated: the origin repeats them, and the machine recognises repetitions. */
+  /**
+   * Carries commands to the leader. It may be lost or duplicated: the origin resends it, and the state
+   * machine recognizes copies.
+   */
   | { readonly kind: 'forward'; readonly batch: ProposalBatch }
   | DigestItem
   | DurableIndexItem
@@ -19,46 +22,57 @@ export type NodeItem =
   | MemberReplyItem
   | SnapshotItem
 
-/** The digest of everything that the sender's machine has returned up to this entry: see `divergence.ts`. May be lost. */
+/**
+ * The digest of all that the sender's state machine has returned up to `index`: see `divergence.ts`. It may
+ * be lost.
+ */
 export interface DigestItem {
   readonly kind: 'digest'
   readonly index: LogIndex
-  /** A whole number. */
   readonly digest: number
 }
 
-/** The sender has the committed log on disk up to this entry: see `durable-index-gossip.ts`. May be lost. */
+/**
+ * Reports that the sender has the committed log on disk up to `index`: see `durable-index-gossip.ts`. It may
+ * be lost.
+ */
 export interface DurableIndexItem {
   readonly kind: 'durable_index'
   readonly index: LogIndex
 }
 
-/** What the clock of the sender shows, in ms since 1970: see `voter-clocks.ts`. May be lost. */
+/** The sender's wall clock, in ms since 1970: see `voter-clocks.ts`. It may be lost. */
 export interface WallClockItem {
   readonly kind: 'wall_clock'
   readonly wallMs: number
 }
 
-/** The sender asks the leader to note the renewals of these steady sessions: see `src/replica/renewals`. May be lost. */
+/**
+ * Asks the leader to record renewals of these sessions without logging them: see `src/replica/renewals`. It
+ * may be lost.
+ */
 export interface RenewItem {
   readonly kind: 'renew'
   readonly number: number
   readonly sessions: readonly number[]
 }
 
-/** The answer to the request with this number. May be lost. */
+/** The answer to the `RenewItem` with the same number. It may be lost. */
 export interface RenewedItem {
   readonly kind: 'renewed'
   readonly number: number
-  /** The read index. It is 0 if the leader could not confirm its leadership, and has then renewed nothing. */
+  /** The read index, or 0 if the leader could not confirm its leadership and nothing was renewed. */
   readonly index: LogIndex
-  /** The sessions that it has not renewed. */
+  /** The sessions that the leader has not renewed. */
   readonly refused: readonly number[]
 }
 
 export type Resource = 'disk' | 'memory'
 
-/** The sender has less of the resource than its reserve, or little more. Repeated as long as that is the case, and once when it has room again. */
+/**
+ * Reports that the sender is low on a resource. It is repeated while that lasts, and sent once more when
+ * there is room again.
+ */
 export interface LowItem {
   readonly kind: 'low'
   readonly resource: Resource
@@ -66,35 +80,36 @@ export interface LowItem {
   readonly reserveBytes: number
 }
 
-/** See `preferred-leader.ts`. May be lost. */
+/** The messages with which nodes choose the best leader: see `preferred-leader.ts`. They may be lost. */
 export type PreferenceItem =
   | FitnessItem
   | { readonly kind: 'priority'; readonly priority: number; readonly canLead: boolean }
   /** An operator has made the receiver the leader of this term. */
   | { readonly kind: 'chosen'; readonly term: number }
 
-/** How well the sender could lead. */
 export interface FitnessItem {
   readonly kind: 'fitness'
-  /** The voters to which it is connected. */
+  /** The voters to which the sender is connected. */
   readonly reaches: readonly NodeId[]
-  /** Its usual time for a synced write; undefined before the first. */
+  /** The sender's usual time for a synced write; undefined before its first write. */
   readonly writeMs: number | undefined
 }
 
-/** The transfer of a checkpoint to a peer. Each item may be lost: the sender repeats its offer. */
+/** The messages of a snapshot transfer. Any of them may be lost, because the sender repeats its offer. */
 export type SnapshotItem =
   | { readonly kind: 'snapshot_offer'; readonly start: LogStart }
-  /** The receiver needs this chunk of the snapshot of `index` next; undefined: no further one. */
+  /** Requests a chunk of the snapshot at `index`. An undefined `sequence` ends the transfer. */
   | { readonly kind: 'snapshot_want'; readonly index: LogIndex; readonly sequence: number | undefined }
   | { readonly kind: 'snapshot_chunk'; readonly index: LogIndex; readonly data: Uint8Array }
 
-/** Sends to peers. Each item is delivered at most once, and in order on one stream; Raft notices lost ones. */
+/**
+ * Sends to peers. Each item is delivered at most once, and in order on one stream; Raft notices lost ones.
+ */
 export interface Transport {
   /** Never blocks. Drops the item if the peer can't be reached or its buffer is full. */
   send(to: NodeId, item: PeerItem): void
-  /** Ends the stream of a peer that has sent something wrong. The peer may open another. */
+  /** Closes the stream of a peer that has sent something invalid. The peer may reconnect. */
   closeInbound(peer: NodeId, reason: string): void
-  /** The peers with which items can be exchanged at this moment, in both directions. */
+  /** Returns the peers that are currently connected in both directions. */
   connected(): ReadonlySet<NodeId>
 }

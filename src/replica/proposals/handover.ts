@@ -2,14 +2,15 @@ import type { Command } from '../../machine/commands/command.js'
 import type { ReadonlyMachine } from '../../machine/readonly-machine.js'
 
 /**
- * A command that `queuesAfterHandover` waits this long for another one with which it can share a batch. Node.js rounds it up to
- * 1 ms. In the test kit, a longer wait would not end by itself.
+ * How long a command for which `queuesAfterHandover` is true waits for another command to share its batch.
+ * Node.js rounds this up to 1 ms. A longer wait would not elapse by itself in the test kit.
  */
 export const SHARE_BATCH_MS = 0.1
 
 /**
- * True if this acquire will only join the end of the queue of a lock that the last entry has handed over. It typically comes from
- * the previous holder, a moment before the release of the new one, which would have to wait for its write.
+ * True if this acquire will only join the queue of a lock that the last entry has handed over. It typically
+ * comes from the previous holder, and sending it at once would make the new holder's release wait for a disk
+ * write.
  */
 export function queuesAfterHandover(command: Command, machine: ReadonlyMachine): boolean {
   if (command.op !== 'acquire' || command.waitMs === 0 || command.names.length !== 1) return false

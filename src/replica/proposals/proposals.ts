@@ -14,10 +14,12 @@ import { queuesAfterHandover, SHARE_BATCH_MS } from './handover.js'
 import { RenewalQueue } from './renewal-queue.js'
 import { SendWindow } from './send-window.js'
 
-/** Gets the reply to a command, once, synchronously when this node has applied it. `queued` is such a reply, too. */
+/**
+ * Receives the reply to a command once, synchronously when this node applies it. `queued` counts as a reply.
+ */
 export interface ReplyListener {
   onReply(reply: CommandReply): void
-  /** True when the client has left: the command need not be repeated. */
+  /** True if the client has left, so that the command need not be resent. */
   readonly isGone: boolean
 }
 
@@ -26,53 +28,72 @@ export interface ProposalsParts {
   readonly replica: Replica
   readonly transport: Transport
   readonly clock: Clock
-  /** Number of the first command, from 1. Random, so that a reply to an earlier process of this node is not taken for one to this process. */
+  /**
+   * The number of the first command, at least 1. It is random, so that replies to an earlier process of this
+   * node cannot match.
+   */
   readonly firstNumber: number
   readonly limits: ProposalLimits
 }
 
-/** The bytes are measured by `weightOf`. */
+/** Sizes are weights as computed by `weightOf`. */
 export interface ProposalLimits {
-  /** This limits the commands that wait here and have not been sent to the leader yet. Renewals have as much again. */
+  /**
+   * The limit for commands that have not been sent to the leader yet. Renewals have a separate limit of the
+   * same size.
+   */
   readonly heldBytesMax: number
-  /** This limits the commands that have been sent and not yet applied. Renewals have as much again, so that neither kind keeps the other out. */
+  /**
+   * The limit for commands that are sent but not yet applied. Renewals have a separate limit of the same
+   * size.
+   */
   readonly windowBytes: number
-  /** How long a renewal may wait for others: see `UnloggedRenewals`. It is 0 where time does not pass by itself. */
+  /**
+   * How long a renewal may wait to be batched with others: see `UnloggedRenewals`. It is 0 where the clock is
+   * manual.
+   */
   readonly renewalWaitMsMax: number
 }
 
 /**
- * This is room for 65,536 small commands, which take a few seconds to commit. With the garbage around them, the process grows by up to three times
- * as much.
+ * This is room for 65,536 small commands, which take a few seconds to commit. Counting garbage, the process
+ * grows by up to three times as much.
  */
 const HELD_BYTES_MAX = 32 * 1024 * 1024
-/** The commands that wait become claims, and a small heap needs its room for those. */
+/**
+ * Unsent commands may fill only this share of the heap, which also needs room for the claims that they
+ * become.
+ */
 const HELD_SHARE = 1 / 16
 
 export const PROPOSAL_LIMITS: ProposalLimits = {
   heldBytesMax: HELD_BYTES_MAX,
-  /** This is room for 1,024 small commands, which a leader takes within some 25 ms. For slower ones, see `SendWindow`. */
+  /**
+   * This is room for 1,024 small commands, which a leader handles in about 25 ms. `SendWindow` shrinks it for
+   * slower commands.
+   */
   windowBytes: 512 * 1024,
-  /** Clients suspect a node that leaves a renewal unanswered for a tenth of the TTL, or for 500 ms. */
+  /** The wait must stay well below the 500 ms after which a client tries another node. */
   renewalWaitMsMax: 200,
 }
 
-/** Returns the limits for a node with this much heap. */
 export function proposalLimits(heapLimitBytes: number): ProposalLimits {
   const heldBytesMax = Math.min(HELD_BYTES_MAX, Math.floor(heapLimitBytes * HELD_SHARE))
   return { ...PROPOSAL_LIMITS, heldBytesMax }
 }
 
-/** A batch of this size takes no further command. Encoded, it is far below the limit for a message to a peer. */
+/**
+ * No further command is added to a batch of this weight. Its encoding is far below the limit for peer
+ * messages.
+ */
 const BATCH_WEIGHT = 64 * 1024
 /**
- * While the machine has work left, each queue has at most as many batches in flight as full ones would fill a window. Each entry then does some of
- * that work, so a window of single commands would take seconds to apply.
+ * Limits each queue's batches in flight while the state machine has leftover work. Every entry then does some
+ * of that work, so a window full of tiny batches would take seconds to apply.
  */
 export const BATCHES_MAX_WITH_WORK_LEFT = PROPOSAL_LIMITS.windowBytes / BATCH_WEIGHT
-/** While a checkpoint is overdue, a node sends small batches, and only this much, encoded. Renewals are exempt. */
+/** The batch size and the rate of encoded bytes while a checkpoint is overdue. Renewals are exempt. */
 const PACED = { batchWeight: 16 * 1024, bytesPerMs: 1024 } as const
-/** How often to look for batches that may have been lost. */
 const REPEAT_MS = 1_000
 
 interface Submitted {
@@ -81,43 +102,45 @@ interface Submitted {
   readonly isWeightFinal: boolean
 }
 
-/** The commands of one kind: those that wait to be sent, and how much is in flight. */
+/** The waiting and in-flight commands of one priority, urgent or normal. */
 interface SendQueue<Waiting = FairQueue<Submitted> | RenewalQueue<Submitted>> {
   readonly waiting: Waiting
   readonly window: SendWindow
   pendingBytes: number
   pendingBatches: number
-  /** Set while it may not send. */
+  /** The queue sends nothing while this timer is set. */
   pause?: Timer | undefined
 }
 
 interface PendingBatch {
   readonly batch: ProposalBatch
   readonly queue: SendQueue
-  /** Counted in `pendingBytes` of the queue. */
   readonly bytes: number
   readonly listeners: readonly ReplyListener[]
   sentAtMs: number
-  /** Without a reply for this long, the batch is sent again. Doubles each time: copies make a slow log slower. */
+  /**
+   * The batch is resent after this long without a reply. The time doubles with each attempt, because copies
+   * slow the log further.
+   */
   timeoutMs: number
 }
 
 /**
- * Sends the commands of this node's clients to the leader, which may be this node, and finds the request for each reply. Sessions take turns, so
- * a busy one does not delay the others. At most `windowBytes` of each queue are in flight, which also limits the work of one turn of the event loop.
- * A batch is sent again, also to the next leader, until its replies appear in the log of this node. That is safe because the state machine performs
- * each request once (P5).
+ * Sends the commands of this node's clients to the leader, which may be this node, and matches the replies to
+ * their requests. Sessions take turns, so a busy one does not delay the others. Each queue has at most
+ * `windowBytes` in flight. A batch is resent, even to a new leader, until this node has applied it. That is
+ * safe because the state machine performs each request once (P5).
  */
 export class Proposals {
   readonly #parts: ProposalsParts
   #nextNumber: number
   readonly #urgent: SendQueue<RenewalQueue<Submitted>>
   readonly #normal: SendQueue<FairQueue<Submitted>>
-  /** The first of these that has something to send, and room for it, sends. */
+  /** The queues in order of priority. */
   readonly #queues: readonly SendQueue[]
   #isFlushing = false
   #flushTimer: Timer | undefined
-  /** By the number of the first command, in the order in which they were sent. */
+  /** The batches in flight, by the number of their first command, oldest first. */
   readonly #pending = new Map<number, PendingBatch>()
   #repeatTimer: Timer | undefined
   #stopped = false
@@ -138,12 +161,15 @@ export class Proposals {
     this.#queues = [this.#urgent, this.#normal]
   }
 
-  /** All commands without a reply take about this many bytes. */
+  /** The approximate memory of all commands that have no reply yet. */
   get heldBytes(): number {
     return this.#queues.reduce((bytes, { waiting, pendingBytes }) => bytes + waiting.bytes + pendingBytes, 0)
   }
 
-  /** Returns false if too much waits here, or in the lane of this session. Nothing was taken then, and the request may be repeated as it is. */
+  /**
+   * Queues a command. Returns false if the queue or the session's lane is full; the request may then be
+   * retried unchanged.
+   */
   submit(command: Command, listener: ReplyListener): boolean {
     if (this.#stopped) return false
     const { replica, clock } = this.#parts
@@ -162,25 +188,30 @@ export class Proposals {
     return true
   }
 
-  /** Sends a command of this node itself at once, in a batch of its own. */
+  /** Sends one of this node's own commands at once, in a batch of its own. */
   submitAlone(command: Command, listener: ReplyListener): void {
     if (!this.#stopped) this.#sendAlone(command, this.#batchOf([command]), listener)
   }
 
   /**
-   * Adds commands to the log of this node, if it leads, in one entry and ahead of all that wait: never repeated, here or
-   * elsewhere, and nobody waits for the replies.
+   * If this node leads, proposes the commands in one entry, ahead of all waiting batches. They are never
+   * resent, and their replies are discarded.
    */
   proposeOnce(commands: readonly Command[]): void {
     this.#parts.replica.propose(this.#leaderOnlyBatch(commands))
   }
 
-  /** Adds a command to the log of this node while it leads. If it stops leading, the command is forgotten and the reply never comes. */
+  /**
+   * Proposes a command as the leader. If this node loses its leadership, the command is dropped and the
+   * listener gets no reply.
+   */
   proposeAsLeader(command: Command, listener: ReplyListener): void {
     this.#sendAlone(command, this.#leaderOnlyBatch([command]), listener)
   }
 
-  /** Takes a batch from a peer. If this node does not lead, the batch is dropped, and its origin will learn who leads. */
+  /**
+   * Proposes a peer's batch. If this node does not lead, the batch is dropped, and its origin will resend it.
+   */
   onForwarded(batch: ProposalBatch): void {
     this.#parts.replica.propose(batch)
   }
@@ -192,8 +223,8 @@ export class Proposals {
   }
 
   /**
-   * There may be a new leader: all pending batches are sent to it, oldest first. It keeps them until it is ready.
-   * If this node leads, it needs its batches only once in a term.
+   * Resends all pending batches, oldest first, because there may be a new leader. If that leader is this
+   * node, they are proposed only once per term.
    */
   onStatus(status: Status): void {
     if (status.leader !== this.#parts.self) this.#dropLeaderBatches()
@@ -202,12 +233,15 @@ export class Proposals {
     this.#repeat(() => true)
   }
 
-  /** The stream to a peer is open again; what was in flight to it may have been lost. */
+  /** Resends all pending batches after a reconnection to the leader, because they may have been lost. */
   onConnected(peer: NodeId): void {
     if (peer === this.#parts.replica.status.leader) this.#repeat(() => true)
   }
 
-  /** This node has skipped entries, and the replies in them. If the commands are sent again, the machine returns the stored replies. */
+  /**
+   * Resends all pending batches, because a snapshot may have skipped their replies. The state machine then
+   * returns the stored replies.
+   */
   onRestored(): void {
     this.#repeat(() => true)
   }
@@ -227,7 +261,7 @@ export class Proposals {
     this.#parts.clock.soon(this.#flush)
   }
 
-  /** Sends batches for as long as a turn of the event loop has time, and continues in the next. */
+  /** Sends batches until the time for this turn of the event loop is up, and continues in the next turn. */
   readonly #flush = (): void => {
     const { clock } = this.#parts
     const endMs = clock.nowMs() + TURN_BUDGET_MS
@@ -236,7 +270,7 @@ export class Proposals {
     if (this.#isFlushing) clock.after(0, this.#flush)
   }
 
-  /** Returns false when there is nothing to send, or too much is in flight. */
+  /** Sends one batch. Returns false if there is nothing to send, or too much is in flight. */
   #sendNext(): boolean {
     const next = this.#queues.find((queue) => !queue.waiting.isEmpty && this.#hasRoom(queue))
     if (this.#stopped || next === undefined) return false
@@ -251,7 +285,10 @@ export class Proposals {
     return pendingBatches < BATCHES_MAX_WITH_WORK_LEFT || !this.#parts.replica.machine.hasWorkLeft
   }
 
-  /** Clients can write the log faster than a large checkpoint lets the node drop it. */
+  /**
+   * Sends a small batch and then pauses, because clients can fill the log faster than a large checkpoint lets
+   * the node compact it.
+   */
   #sendPaced(queue: SendQueue, roomBytes: number): void {
     const encodedBytes = this.#sendBatch(queue, Math.min(PACED.batchWeight, roomBytes))
     queue.pause = this.#parts.clock.after(Math.ceil(encodedBytes / PACED.bytesPerMs), () => {
@@ -261,8 +298,8 @@ export class Proposals {
   }
 
   /**
-   * Looks at a limited number of commands, and drops those of clients that have left: so a step is short even if all have.
-   * Returns the length of the batch, encoded.
+   * Sends the next commands as a batch, and returns its encoded length. Dropped commands of departed clients
+   * count towards the limit, so that each call stays short.
    */
   #sendBatch(queue: SendQueue, roomBytes: number): number {
     const commands: Command[] = []
@@ -296,7 +333,9 @@ export class Proposals {
     return { origin: this.#parts.self, first, count: commands.length, commands: encodeCommands(commands) }
   }
 
-  /** A negative number marks such a batch. It is never forwarded, and is dropped if this node stops leading. */
+  /**
+   * Creates a batch with a negative number. It is never forwarded, and is dropped if this node stops leading.
+   */
   #leaderOnlyBatch(commands: readonly Command[]): ProposalBatch {
     const batch = this.#batchOf(commands)
     return { ...batch, first: -batch.first }
@@ -321,12 +360,16 @@ export class Proposals {
     else if (leader !== NOBODY) transport.send(leader, { kind: 'forward', batch })
   }
 
-  /** A batch that is in the log twice settles once: the second time it is not pending any more. */
+  /**
+   * Delivers the replies to a batch. A second copy of the batch in the log is ignored, because it is not
+   * pending.
+   */
   #onReplies(first: number, replies: readonly CommandReply[], tookMs: number): void {
     const pending = this.#pending.get(first)
     if (pending === undefined) return
     const { queue, bytes } = pending
-    // Renewals are cheap, and keep their whole window when they share an entry with slow commands.
+    // Only the normal window adapts. Renewals are cheap, and must not be throttled for sharing an entry with
+    // slow commands.
     if (queue === this.#normal) queue.window.onApplied(bytes, queue.pendingBytes, tookMs)
     this.#drop(first, pending)
     pending.listeners.forEach((listener, k) => {
@@ -342,7 +385,10 @@ export class Proposals {
     if (this.#queues.some(({ waiting }) => !waiting.isEmpty)) this.#flushSoon()
   }
 
-  /** Another leader would apply them after its own commands. */
+  /**
+   * Leader-only batches must not outlive the leadership, or they would be applied after the next leader's
+   * commands.
+   */
   #dropLeaderBatches(): void {
     for (const [first, pending] of this.#pending) if (isOfLeader(pending.batch)) this.#drop(first, pending)
   }
@@ -359,7 +405,8 @@ export class Proposals {
       this.#repeatTimer = undefined
       const nowMs = this.#parts.clock.nowMs()
       this.#repeat((pending) => {
-        // A leader's own batches are not lost on the way; a copy would be applied after its later commands.
+        // A leader-only batch has no timeout: it cannot get lost, and a copy would be applied after later
+        // commands.
         if (isOfLeader(pending.batch)) return false
         const due = nowMs - pending.sentAtMs > pending.timeoutMs - REPEAT_MS / 2
         if (due) pending.timeoutMs *= 2

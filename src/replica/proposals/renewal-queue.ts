@@ -3,7 +3,10 @@ import { FairScheduler, QUANTUM_MS } from '../../collections/fair-scheduler.js'
 import { Fifo } from '../../collections/fifo.js'
 import { COMMAND_BYTES } from '../command-traits/command-traits.js'
 
-/** The user of all lanes whose items follow each other without a pause. A well-behaved session waits for the reply to a renewal. */
+/**
+ * Lanes that still have items after their turn share this one user of the scheduler. A well-behaved session
+ * has only one renewal at a time.
+ */
 const REPEATING = 'repeating'
 
 interface LaneGroup {
@@ -19,14 +22,16 @@ interface Lane<T> {
 }
 
 /**
- * A bounded queue for renewals. Lanes take turns, one item at a time: a session needs no more. The groups of lanes are the users of a
- * `FairScheduler`, so that a renewal does not wait for one of each of thousands of other sessions.
+ * A bounded queue for renewals. Each session has a lane, and lanes take turns, one item at a time. A
+ * `FairScheduler` treats each group of lanes as one user, so that a renewal does not wait behind thousands of
+ * sessions of another group.
  *
- * As in a `FairQueue`, a group may hold as much as is free, and a lane as much as its group has left.
+ * As in a `FairQueue`, a group may use at most as much space as remains free, and a lane at most what remains
+ * of its group's share.
  */
 export class RenewalQueue<T> {
   readonly #bytesMax: number
-  /** Those that have items. */
+  /** The groups that have items, by name. */
   readonly #groups = new Map<string, LaneGroup>()
   readonly #lanes = new Map<number, Lane<T>>()
   readonly #order = new FairScheduler<Lane<T>>()
@@ -40,12 +45,14 @@ export class RenewalQueue<T> {
     return this.#order.isEmpty
   }
 
-  /** Of all items in the queue. */
   get bytes(): number {
     return this.#bytes
   }
 
-  /** Returns false, and does not add the item, if its lane or its group already has its share. A lane keeps its group while it has items. */
+  /**
+   * Returns false, and does not add the item, if its lane or its group already has its share. A lane keeps
+   * its group while it has items.
+   */
   push(groupName: string, id: number, item: T, bytes: number): boolean {
     const lane = this.#lanes.get(id) ?? this.#newLane(groupName, id)
     const { group } = lane
@@ -60,12 +67,11 @@ export class RenewalQueue<T> {
     return true
   }
 
-  /** Removes and returns the next item with its bytes. */
   take(): Queued<T> | undefined {
     const lane = this.#order.take()
     if (lane === undefined) return undefined
     const queued = lane.queued.shift()!
-    // All single renewals take the same time, and a batch takes longer.
+    // Charge one quantum for a single renewal, and more for a batch of renewals.
     this.#order.charge(QUANTUM_MS * Math.max(1, queued.bytes / COMMAND_BYTES))
     this.#count(lane, -queued.bytes)
     if (lane.bytes > 0) this.#order.add(REPEATING, lane)

@@ -1,13 +1,20 @@
 import { APPLY_BUDGET } from '../applier.js'
 
-/** The window keeps this part of its maximum, because entries also do work that their commands have not caused. */
+/**
+ * The window never shrinks below this share of its maximum, because entries also do work that their commands
+ * have not caused.
+ */
 const PART_MIN = 1 / 16
-/** If all that is in flight takes less than this, its time is ignored: that of a small entry is mostly a fixed cost. */
+/**
+ * Timings are ignored if all commands in flight would take less than this, because the time of a small entry
+ * is mostly fixed cost.
+ */
 const HARMLESS_MS = APPLY_BUDGET.ms / 2
 
 /**
- * How much a node may have in flight, by `weightOf`: about what it can apply in one turn of the event loop. A renewal waits for the windows of all nodes.
- * The time is measured, because weights can't predict it: it depends on the state, and on how busy the machine is.
+ * Limits the weight that a node has in flight to about what it can apply in one turn of the event loop,
+ * because a renewal waits behind the windows of all nodes. The time is measured, since it depends on the
+ * state and on the host's load.
  */
 export class SendWindow {
   readonly #bytesMax: number
@@ -23,8 +30,8 @@ export class SendWindow {
   }
 
   /**
-   * `bytes` of the `pendingBytes` in flight were applied. Under load, the window approaches `bytes / tookMs * APPLY_BUDGET.ms`. It at most
-   * doubles in a round trip, as in the slow start of TCP.
+   * Adapts the window after `bytes` of the `pendingBytes` in flight were applied. Under load, it approaches
+   * `bytes / tookMs * APPLY_BUDGET.ms`. It at most doubles per round trip, as in TCP slow start.
    */
   onApplied(bytes: number, pendingBytes: number, tookMs: number): void {
     const countedMs = (pendingBytes / bytes) * tookMs < HARMLESS_MS ? 0 : tookMs

@@ -18,27 +18,26 @@ export interface SteadySessionsParts {
 /** `index` is the read index, or 0 if nothing was renewed. */
 export type RenewalAnswer = (index: LogIndex, refused: readonly SessionId[]) => void
 
-/** A session is overdue after this share of its TTL. Clients renew it after a third. */
+/** A session is overdue after this share of its TTL without a renewal. Clients renew after a third. */
 const OVERDUE_SHARE = 1 / 2
 const NEVER = Number.POSITIVE_INFINITY
 
-/** Its time is that from which the session is overdue. */
+/** A session whose last renewal was at `heardAt`, and which becomes overdue at `at`. */
 interface HeardSession extends Deadline {
   heardAt: number
 }
 
-/** What a node keeps while it leads. All times are cluster times. */
+/** The leader's record of when each steady session was last renewed. All times are cluster times. */
 class HeardSessions {
-  /** The sessions from this id on may be steady since an earlier term. */
+  /** Where the scan for steady sessions of earlier terms continues; undefined once it is complete. */
   inheritedFrom: SessionId | undefined = 0
-  /** The commands with deadlines that are proposed, and not yet applied, by session. A later one replaces an earlier one here. */
+  /** For each session, the newest `setDeadlines` command that is proposed but not yet applied. */
   readonly proposed = new Map<SessionId, Command>()
-  /** One entry must be able to take all their deadlines. */
+  /** The number of proposed deadlines, which is limited so that they all fit into one entry. */
   proposedCount = 0
   readonly #byId = new Map<SessionId, HeardSession>()
   readonly #overdue = new Deadlines()
 
-  /** `beganAt` is when this node began to serve in this term. */
   constructor(
     readonly term: number,
     readonly beganAt: number,
@@ -78,7 +77,10 @@ class HeardSessions {
   }
 }
 
-/** The leader's part: it notes when it has heard from each steady session, and logs a deadline for one that falls silent. */
+/**
+ * Runs on the leader. It records when each steady session (one whose renewals bypass the log) was last
+ * renewed, and logs a deadline for one that falls silent.
+ */
 export class SteadySessions {
   readonly #parts: SteadySessionsParts
   #heard: HeardSessions | undefined
@@ -89,7 +91,7 @@ export class SteadySessions {
     this.#parts = parts
   }
 
-  /** Notes these renewals, and answers when a round of heartbeats that began after that has confirmed this leader. */
+  /** Records these renewals, and answers once a later round of heartbeats has confirmed this leader. */
   renew(ids: readonly SessionId[], answer: RenewalAnswer): void {
     const { replica } = this.#parts
     const heard = this.#heard
@@ -128,7 +130,10 @@ export class SteadySessions {
     this.#wakeAt = NEVER
   }
 
-  /** A deadline that is proposed would not count from this renewal, even if a logged one has made the session steady meanwhile. */
+  /**
+   * Records a renewal, or returns false if it must use the log. That includes a session whose deadline is
+   * already proposed, because that deadline would ignore this renewal.
+   */
   #note(heard: HeardSessions, id: SessionId, at: number): boolean {
     const session = this.#parts.replica.machine.sessions.get(id)
     if (session === undefined || !isSteady(session) || !isRenewable(session, at)) return false
@@ -172,8 +177,8 @@ export class SteadySessions {
   }
 
   /**
-   * An earlier leader may have renewed a session until this one began. It gets its deadline at once, or frequent changes of the leader would
-   * keep a dead session open.
+   * Returns the steady sessions of earlier terms, which count as renewed when this leader began. They get
+   * deadlines at once, or frequent changes of leader would keep dead sessions open.
    */
   #takeInherited(heard: HeardSessions, room: number): OverdueSession[] {
     const inherited: OverdueSession[] = []
@@ -188,7 +193,7 @@ export class SteadySessions {
     return inherited
   }
 
-  /** A timer that finds nothing overdue sets itself again, so renewals need not move it. */
+  /** Only moves the timer to an earlier time. A timer that finds nothing overdue sets itself again. */
   #wakeWhenOverdue(heard: HeardSessions, at: number): void {
     const { nextOverdueAt } = heard
     if (nextOverdueAt >= this.#wakeAt) return

@@ -17,15 +17,24 @@ export interface UnloggedRenewalsParts {
   readonly steadySessions: Pick<SteadySessions, 'renew'>
   readonly transport: Pick<Transport, 'send'>
   readonly clock: Clock
-  /** It is random, so that an answer to an earlier process of this node is not taken for one to this process. */
+  /**
+   * The number of the first request. It is random, so that answers to an earlier process of this node cannot
+   * match.
+   */
   readonly firstNumber: number
   readonly waitMsMax: number
 }
 
 const WAIT_SHARE_OF_TTL = 1 / 50
-/** This many sessions are worth a round. It is less than one etcd stream may have in progress, so waiting never limits a rate. */
+/**
+ * Renewals are sent at once when this many sessions wait. One etcd stream may have more in progress, so
+ * waiting never limits its rate.
+ */
 const WAITING_MAX = 100
-/** A request with this many sessions takes no further renewal. They are answered in one turn of the event loop. */
+/**
+ * No further renewal is added to a request with this many sessions, because all are answered in one turn of
+ * the event loop.
+ */
 const REQUEST_SESSIONS = 1_000
 /** After this time, the request or its answer has probably been lost. */
 const UNANSWERED_MS = 1_000
@@ -50,8 +59,8 @@ interface RenewalRequest {
 }
 
 /**
- * The part of the client's node: it has the leader confirm the renewals of steady sessions, as it would a read, and replies from its own state.
- * Any other outcome sends a renewal through the log.
+ * Renews steady sessions without a log entry. The client's node has the leader confirm the renewals, as it
+ * would a read, and replies from its own state. If that fails, the renewal goes through the log.
  */
 export class UnloggedRenewals {
   readonly #parts: UnloggedRenewalsParts
@@ -72,7 +81,10 @@ export class UnloggedRenewals {
     this.#nextNumber = parts.firstNumber
   }
 
-  /** Returns false, and does nothing, unless the command renews only steady sessions. It waits for others for at most `waitMsMax`. */
+  /**
+   * Queues a renewal, which waits up to `waitMsMax` to share a request with others. Returns false, and does
+   * nothing, unless the command renews only steady sessions.
+   */
   submit(command: Command, listener: ReplyListener, waitMsMax: number): boolean {
     const sessions = traitsOf(command).renewedSessions(command)
     if (sessions.length === 0 || this.#isStopped) return false
@@ -80,7 +92,8 @@ export class UnloggedRenewals {
     for (const { session: id, key } of sessions) {
       const session = this.#parts.replica.machine.sessions.get(id)
       if (session?.key !== key || !isSteady(session) || this.#inProgress.has(id)) return false
-      // A program that renews a session again at once checks it in a loop, which a wait would slow down.
+      // Do not wait if the session was in the last request, because that would slow down a program that
+      // renews in a loop.
       waitMs = this.#lastSent.ids.has(id) ? 0 : Math.min(waitMs, session.ttlMs * WAIT_SHARE_OF_TTL)
     }
     for (const { session } of sessions) this.#inProgress.add(session)
@@ -106,13 +119,16 @@ export class UnloggedRenewals {
     if (index <= this.#parts.replica.appliedIndex) this.#end(number, true)
   }
 
-  /** To be called when this node has applied entries, or a snapshot. */
+  /** Call this after this node has applied entries or installed a snapshot. */
   onProgress(): void {
     for (const [number, { index }] of this.#requests)
       if (index !== undefined && index <= this.#parts.replica.appliedIndex) this.#end(number, true)
   }
 
-  /** The old leader may never answer. */
+  /**
+   * After a change of leader, sends the open renewals through the log, because the old leader may never
+   * answer.
+   */
   onStatus(): void {
     const { leader } = this.#parts.replica.status
     if (leader === this.#leader) return
@@ -127,7 +143,10 @@ export class UnloggedRenewals {
     this.#requests.clear()
   }
 
-  /** The time of the last request is the start of the wait, so a renewal waits only if there are others. */
+  /**
+   * Sends the waiting renewals at `atMs` at the latest. The wait counts from the previous request, so a lone
+   * renewal is not delayed.
+   */
   #sendBy(atMs: number): void {
     if (atMs >= this.#sendAtMs) return
     const { clock } = this.#parts
@@ -178,7 +197,9 @@ export class UnloggedRenewals {
     }
   }
 
-  /** The result is undefined if a session was not renewed, or has ended since. The machine then gives the reply. */
+  /**
+   * Returns undefined if a session was not renewed or has ended since. The renewal then goes through the log.
+   */
   #replyTo(
     { op }: Command,
     renewed: readonly SessionAndKey[],

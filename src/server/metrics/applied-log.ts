@@ -8,18 +8,19 @@ import type { Replica } from '../../replica/replica.js'
 
 const EXPIRED = 'a session expired with claims: its client did not renew it'
 /**
- * Lines in one second of cluster time. One request can take a name from thousands of holders, and a client can repeat its requests until
- * the lines fill the disk.
+ * The limit of logged interventions per second of cluster time. One request can affect thousands of holders,
+ * so a client could otherwise fill the disk.
  */
 const INTERVENTIONS_MAX = 32
 
-/** Logs what operators look for afterwards: sessions that expired, and interventions. Every node logs them. */
+/**
+ * Logs what operators look for afterwards: sessions that expired, and interventions. Every node logs them.
+ */
 export class AppliedLog {
   readonly #logger: Logger
   readonly #replica: Pick<Replica, 'machine'>
   readonly #expiries = new RepeatedWarnings(() => this.#replica.machine.at)
   #last: Intervention | undefined
-  /** The second of the last intervention, and how many there were in it. */
   #counted = { second: 0, count: 0 }
 
   constructor(logger: Logger, replica: Pick<Replica, 'machine'>) {
@@ -28,7 +29,7 @@ export class AppliedLog {
     this.skip()
   }
 
-  /** What has been applied so far is not news: an earlier process has logged it. */
+  /** Marks the interventions applied so far as already logged. */
   skip(): void {
     this.#last = this.#replica.machine.interventions.all.at(-1)
   }
@@ -38,7 +39,10 @@ export class AppliedLog {
     this.#logInterventions()
   }
 
-  /** Each program gets one line a minute. A session without claims gets none: it has lost nothing, and its client may simply have exited. */
+  /**
+   * Logs at most one line a minute for each user and label. Sessions without claims are never reported here,
+   * because they have lost nothing.
+   */
   #logExpiry(expiry: Expiry): void {
     const repeated = this.#expiries.next(JSON.stringify([expiry.user, expiry.label]))
     if (repeated !== undefined) this.#logger.info(repeated === 0 ? expiry : { ...expiry, repeated }, EXPIRED)
@@ -49,7 +53,7 @@ export class AppliedLog {
     const last = this.#last
     if (all.at(-1) === last) return
     this.skip()
-    // A snapshot of a peer has copies of them.
+    // Compare by value, because a peer's snapshot replaces the objects with copies.
     const known = all.findIndex((each) => last !== undefined && isDeepStrictEqual(each, last))
     for (const intervention of all.slice(known + 1)) this.#logIntervention(intervention)
   }

@@ -1,9 +1,12 @@
 import type { Metric, Registry } from '@prometheus-io/client'
 
-/** Counts durations by their length. The histogram of the library takes a microsecond for each, a tenth of a lock cycle. */
+/**
+ * A histogram of durations. The library's own takes a microsecond per value, a tenth of the cost of a lock
+ * cycle.
+ */
 export class Durations {
   readonly #boundsMs: readonly number[]
-  /** One for each bound, and one for what is longer. */
+  /** One count for each bound, and a last one for longer durations. */
   readonly #counts: Float64Array
   #sumMs = 0
 
@@ -19,7 +22,7 @@ export class Durations {
     this.#sumMs += ms
   }
 
-  /** As in Prometheus, each bucket includes the ones before it, and times are in seconds. */
+  /** Returns the values in the form of Prometheus: cumulative buckets, and times in seconds. */
   valuesOf(name: string, labels: Readonly<Record<string, string>>): HistogramValue[] {
     let count = 0
     const buckets = [...this.#counts].map((inBucket, k) => {
@@ -47,7 +50,6 @@ export interface DurationsSpec {
   readonly read: () => Iterable<readonly [labels: Readonly<Record<string, string>>, durations: Durations]>
 }
 
-/** Shows them as a histogram. */
 export function addDurations(registry: Registry, { name, help, read }: DurationsSpec): void {
   const values = () => [...read()].flatMap(([labels, durations]) => durations.valuesOf(name, labels))
   const metric = {
@@ -56,6 +58,6 @@ export function addDurations(registry: Registry, { name, help, read }: Durations
     type: 'histogram',
     get: async () => ({ name, help, type: 'histogram', values: values() }),
   }
-  // A registry uses only these members of a metric.
+  // The cast is safe, because a registry uses only these members of a metric.
   registry.registerMetric(metric as unknown as Metric)
 }

@@ -20,12 +20,11 @@ const WAIT_BOUNDS_MS = [
 ]
 const HOLD_BOUNDS_MS = [...WAIT_BOUNDS_MS, 1_800 * SECOND, 7_200 * SECOND, 86_400 * SECOND]
 
-/** Keeps the figures of the names with one prefix. */
 class LockFigures {
   readonly waits = new Durations(WAIT_BOUNDS_MS)
   readonly holds = new Durations(HOLD_BOUNDS_MS)
   queued = 0
-  /** The figures that alerts use begin at 0. Otherwise their first event would not count as an increase. */
+  /** The counters that alerts use start at 0, or their first event would not count as an increase. */
   readonly ended = {
     held: new Map<EndReason, number>([
       ['released', 0],
@@ -37,14 +36,14 @@ class LockFigures {
 }
 
 /**
- * How names are used: locks, semaphores, elections and work that is done once. Every node applies the same log, so each has
- * the figures of the whole cluster: choose one, or the greatest, but do not add them.
+ * The usage metrics of locks, semaphores, elections and `once`. Every node applies the same log and reports
+ * the whole cluster, so queries must not sum over nodes.
  */
 export class LockMetrics {
-  /** The longest prefix comes first. The last one is '', which all names have. */
+  /** The figures by prefix, longest first. The last prefix is '', which matches every name. */
   readonly #byPrefix: readonly (readonly [prefix: string, figures: LockFigures])[]
 
-  /** `prefixes`: of names, each with figures of its own. */
+  /** Names with one of the `prefixes` get separate figures. */
   constructor(registry: Registry, prefixes: readonly string[]) {
     const descending = [...new Set(['', ...prefixes])].sort((a, b) => b.length - a.length)
     this.#byPrefix = descending.map((prefix) => [prefix, new LockFigures()])

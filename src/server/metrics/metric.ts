@@ -2,13 +2,13 @@ import { Counter, Gauge, type Registry } from '@prometheus-io/client'
 
 type Labels = Readonly<Record<string, string>>
 
-/** A figure that the node has anyway. */
+/** A metric whose value is read from the node at each scrape. */
 export interface MetricSpec {
-  /** Ends in `_total` if it only grows, from the start of the process. */
+  /** A name that ends in `_total` makes the metric a counter, and any other a gauge. */
   readonly name: string
   readonly help: string
   readonly labelNames?: readonly string[]
-  /** Called for each scrape. Must not take long. A boolean is shown as 0 or 1. */
+  /** Called for each scrape, so it must be fast. A boolean is exported as 0 or 1. */
   readonly read: () => number | boolean | Iterable<readonly [labels: Labels, value: number | boolean]>
 }
 

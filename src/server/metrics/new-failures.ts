@@ -1,11 +1,20 @@
-/** An alert that is firing already tells nobody about a further failure. So the alert has the time of the newest one as a label. */
+/**
+ * Finds the time of a schedule's newest incident. Alerts use it as a label, because an alert that is already
+ * firing would hide a further failure.
+ */
 import { LIMITS } from '../../machine/commands/limits.js'
 import type { ScheduleEntry } from '../../machine/schedules/schedules.js'
 
-/** Failures that follow each other within this time are one incident, so that a broken job does not raise an alert in each period. */
+/**
+ * Failures within this time of each other are one incident, so that a broken job does not raise an alert for
+ * every run.
+ */
 const SAME_INCIDENT_MS = 3_600_000
 
-/** Returns when the schedule had its last new failure, or 0 if it has not failed. All nodes return the same, also after a restart. */
+/**
+ * Returns when the schedule's current incident began, or 0 if it has not failed. The result is the same on
+ * all nodes, even after a restart.
+ */
 export function newFailureMsOf({
   hasFailed,
   runs,
@@ -18,6 +27,6 @@ export function newFailureMsOf({
     if (before === undefined) return runs.length < LIMITS.runsKeptMax
     return before.outcome === 'succeeded' || endMs - before.endMs > SAME_INCIDENT_MS
   })
-  // The first failure of a long incident has left the record. It came after the last success.
+  // If the first failure of a long incident has dropped out of the history, use the time of the last success.
   return first?.endMs ?? lastSuccessMs
 }

@@ -10,7 +10,7 @@ import { addScheduleMetrics } from './schedule-metrics.js'
 import { addStuckMetrics } from './stuck-metrics.js'
 import { StuckNames } from './stuck-names.js'
 
-/** For a TTL of a minute or more, P7 allows an expiry to be about a second late. */
+/** The buckets reach beyond a second, because P7 allows that much lateness for a long TTL. */
 const LATE_BUCKETS = [0.005, 0.01, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5]
 const DISK_BOUNDS_MS = [0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1_000, 2_500]
 const CHECKPOINT_BUCKETS = [0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60]
@@ -34,7 +34,6 @@ export class NodeMetrics {
   #releaseRequests = 0
   #snapshots = 0
 
-  /** `prefixes`: see `LockMetrics`. */
   constructor(parts: ObservedParts, prefixes: readonly string[]) {
     const { registry } = this
     const registers = [registry]
@@ -88,7 +87,7 @@ export class NodeMetrics {
     addNodeState(registry, parts)
   }
 
-  /** An earlier process has counted this entry. */
+  /** Called instead of `onApplied` for an entry that an earlier process has already counted. */
   onReplayed(): void {
     this.#stuck.reset()
   }
@@ -115,7 +114,7 @@ export class NodeMetrics {
 
   onStatus({ leader }: Status): void {
     if (leader === 0) return
-    // The first leader that a node sees after its start may have led all along.
+    // The first leader seen after a start is not a change, because it may have led all along.
     if (this.#leader !== 0 && leader !== this.#leader) this.#leaderChanges.inc()
     this.#leader = leader
   }

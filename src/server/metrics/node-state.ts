@@ -6,7 +6,6 @@ import type { Replica } from '../../replica/replica.js'
 import type { Reserves } from '../../service/reserves/reserves.js'
 import { addMetric, type MetricSpec } from './metric.js'
 
-/** The parts of a node that its metrics read. */
 export interface ObservedParts {
   readonly self: NodeId
   readonly clusterId: string
@@ -16,12 +15,11 @@ export interface ObservedParts {
     'machine' | 'status' | 'appliedIndex' | 'lag' | 'clusterNow' | 'writingForMs' | 'clockLagMs'
   >
   readonly reserves: Pick<Reserves, 'readings' | 'shortage' | 'resultShortage'>
-  /** Peers with a live stream. */
   readonly connected: () => ReadonlySet<NodeId>
   readonly roundTripsMs: () => ReadonlyMap<NodeId, number>
   readonly isFencedOff: () => boolean
   readonly meetsOtherCluster: () => boolean
-  /** What this node has refused because of the quota of a user, by resource. */
+  /** Returns how many requests and watches this node has refused because of users' quotas. */
   readonly quotaRefusals: () => Readonly<Record<'requests' | 'watches', number>>
   /** Counts the open watches of this node, and the renewals that have come late so far. */
   readonly clients: () => Readonly<Record<'watches' | 'lateRenewals', number>>
@@ -48,7 +46,9 @@ export function addNodeState(registry: Registry, parts: ObservedParts): void {
   })
 }
 
-/** Other quotas are those of the cluster: the state machine refuses with `LIMIT`. */
+/**
+ * Only the per-node quotas are counted here. The state machine enforces the others, and refuses with `LIMIT`.
+ */
 function quotaMetric({ quotaRefusals }: ObservedParts): MetricSpec {
   return {
     name: 'lockkeeper_quota_refusals_total',

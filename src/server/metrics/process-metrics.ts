@@ -5,18 +5,20 @@ import type { PortFigures } from '../../platform/gateway-control.js'
 import { nodeStderr } from '../../platform/log/log-output.js'
 import { addMetric, type MetricSpec } from './metric.js'
 
-/** What the process of a node has open, apart from the node itself. */
+/** The figures of the process around a node: its ports, gateway and certificates. */
 export interface ProcessFigures {
-  /** Undefined before it listens. */
+  /** This is undefined until the port listens. */
   readonly clientPort: PortFigures | undefined
   readonly peerPort: PortFigures | undefined
   readonly descriptorsMax: number
   readonly gateway: { readonly residentBytes: number; readonly restarts: number }
-  /** When the first certificate in the chains of this node expires, authorities included, in ms since 1970; 0 without TLS. */
+  /**
+   * The earliest expiry in this node's certificate chains, authorities included, in ms since 1970; 0 without
+   * TLS.
+   */
   readonly certificateExpiresMs: number
 }
 
-/** Figures of the ports, by name. */
 const PORT_METRICS: readonly (readonly [name: string, key: keyof PortFigures, help: string])[] = [
   ['connections', 'connections', 'Open connections.'],
   ['connections_max', 'connectionsMax', 'Connections that this port accepts.'],
@@ -32,11 +34,11 @@ const PORT_METRICS: readonly (readonly [name: string, key: keyof PortFigures, he
   ['calls_refused_total', 'callsRefused', 'Calls that exceeded a limit.'],
 ]
 
-/** Each of them goes through all connections, in one turn of the event loop. The ports count those themselves. */
+/** These default metrics are removed, because each walks all connections in one turn of the event loop. */
 const SLOW_METRICS = ['handles', 'handles_total', 'resources', 'resources_total'].map(
   (name) => `nodejs_active_${name}`,
 )
-/** Their samples would wake an idle node ten times a second. */
+/** These default metrics are removed, because their sampling would wake an idle node ten times a second. */
 const SAMPLED_METRICS = ['summary', 'histogram'].map((kind) => `nodejs_eventloop_utilization_${kind}`)
 
 const NEVER_MS = 2 ** 31 - 1
@@ -48,7 +50,7 @@ const LAG_FIGURES: Readonly<Record<string, (samples: ELDHistogram) => number>> =
   stddev: ({ stddev }) => lagOf(stddev),
   p50: (samples) => lagOf(samples.percentile(50)),
   p90: (samples) => lagOf(samples.percentile(90)),
-  // The last of a scrape. The next one gets new samples.
+  // This figure is read last in a scrape, so it resets the samples.
   p99: (samples) => {
     const lag = lagOf(samples.percentile(99))
     samples.reset()
@@ -58,7 +60,9 @@ const LAG_FIGURES: Readonly<Record<string, (samples: ELDHistogram) => number>> =
 
 const OPEN_DESCRIPTORS = 'process_open_fds'
 
-/** Adds the metrics of Node.js (event loop, heap, garbage collection, descriptors), and those of the ports. */
+/**
+ * Adds the metrics of Node.js (event loop, heap, garbage collection, descriptors), and those of the ports.
+ */
 export function addProcessMetrics(registry: Registry, figures: () => ProcessFigures): void {
   collectDefaultMetrics({
     register: registry,
@@ -68,12 +72,15 @@ export function addProcessMetrics(registry: Registry, figures: () => ProcessFigu
   sampleEachTurn(registry)
   for (const name of [...SLOW_METRICS, ...SAMPLED_METRICS]) registry.removeSingleMetric(name)
   countDescriptorsWithoutListing(registry)
-  // Only the name of a counter may end in `_total`, and this is a gauge.
+  // This gauge is removed, because only the name of a counter may end in `_total`.
   registry.removeSingleMetric('nodejs_active_requests_total')
   for (const metric of [...portMetrics(figures), ...otherMetrics(figures)]) addMetric(registry, metric)
 }
 
-/** The timer of the library would wake an idle node a hundred times a second. These samples come from the turns that happen anyway. */
+/**
+ * Samples the event loop's delay in the turns that happen anyway. The library's timer would wake an idle node
+ * a hundred times a second.
+ */
 function sampleEachTurn(registry: Registry): void {
   const samples = monitorEventLoopDelay({ samplePerIteration: true })
   samples.enable()
@@ -88,7 +95,10 @@ function sampleEachTurn(registry: Registry): void {
   }
 }
 
-/** The library lists them, which takes 40 ms with 8,000 connections. Since Linux 6.2, their number is the size of their directory. */
+/**
+ * Counts open descriptors by the size of /proc/self/fd (Linux 6.2 and later). The library lists them, which
+ * takes 40 ms with 8,000 connections.
+ */
 function countDescriptorsWithoutListing(registry: Registry): void {
   const read = (): number => statSync('/proc/self/fd', { throwIfNoEntry: false })?.size ?? 0
   if (read() === 0) return

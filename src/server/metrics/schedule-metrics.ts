@@ -5,7 +5,10 @@ import { addMetric } from './metric.js'
 import { newFailureMsOf } from './new-failures.js'
 import type { ObservedParts } from './node-state.js'
 
-/** The metrics of schedules. Everybody can read metrics, so they show a name only if it has one of these prefixes (P12). */
+/**
+ * Adds the metrics of schedules. Anyone can read metrics, so a name appears only if it has one of the
+ * `prefixes` (P12).
+ */
 export function addScheduleMetrics(
   registry: Registry,
   replica: ObservedParts['replica'],

@@ -3,7 +3,7 @@ import { addMetric } from './metric.js'
 import type { ObservedParts } from './node-state.js'
 import type { StuckNames } from './stuck-names.js'
 
-/** The metrics that show what keeps a name from being granted, or work from running (P13). Each is one series. */
+/** Adds the metrics that show what keeps a name from being granted, or work from running (P13). */
 export function addStuckMetrics(
   registry: Registry,
   replica: ObservedParts['replica'],
@@ -11,7 +11,7 @@ export function addStuckMetrics(
 ): void {
   const secondsSince = (at: number | undefined): number =>
     at === undefined ? 0 : Math.max(0, replica.clusterNow() - at) / 1_000
-  // The registry collects in this order, so the first one examines the names for all.
+  // This metric must be registered first, because its `catchUp` also serves the metrics below.
   addMetric(registry, {
     name: 'lockkeeper_longest_blocking_hold_seconds',
     help: 'Age of the oldest hold for which a request waits, or that has refused a try or outlasted a wait within an hour, without leaderships.',

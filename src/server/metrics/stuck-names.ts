@@ -4,37 +4,40 @@ import type { ReadonlyMachine } from '../../machine/readonly-machine.js'
 import { KEY_SUFFIXES } from '../../protocol/schema/work-keys.js'
 import type { AppliedEntry } from '../../replica/applier.js'
 
-/** A hold that has refused a try, or outlasted a waiter, keeps others out for this long afterwards, although nobody waits. */
+/**
+ * A hold counts as blocking for this long after it has caused a try-lock or a wait to fail, even if nobody is
+ * waiting.
+ */
 const REFUSAL_MS = 60 * 60_000
-/** One scrape examines at most this many names. */
 const NAMES_PER_SCRAPE = 10_000
 
-/** It is ordered by the time of the grant. */
+/** A hold that blocks others. `at` is the time of its grant. */
 interface BlockingHold extends Deadline {
   readonly name: string
   refusedAt: number
 }
 
 /**
- * Knows the names that keep somebody out, for the metrics of P13. It examines a name when an entry has changed it, so neither an entry nor a
- * scrape costs more with more names. After a restart or a snapshot, each scrape examines a further part of the names that were already there.
+ * Tracks the names that block someone, for the metrics of P13. A name is examined when an entry changes it,
+ * so the cost does not grow with the number of names. After a restart or a snapshot, each scrape examines a
+ * portion of the existing names.
  */
 export class StuckNames {
   readonly #replica: { readonly machine: ReadonlyMachine }
   #holds = new Map<string, BlockingHold>()
   #oldest = new Deadlines()
-  /** Elections with candidates and without a leader. */
+  /** The elections that have candidates but no leader. */
   readonly leaderless = new Set<string>()
-  /** Keys of `once` that need settling. */
+  /** The keys of `once` whose outcome is unknown. */
   readonly unknown = new Set<string>()
-  /** The names from this one on have not been examined; undefined when all have. */
+  /** The first name that `catchUp` has yet to examine; undefined once it has examined all. */
   #unexamined: string | undefined = ''
 
   constructor(replica: { readonly machine: ReadonlyMachine }) {
     this.#replica = replica
   }
 
-  /** The machine has changed in ways that `onApplied` has not seen. */
+  /** Starts over. Call this when the state machine has changed without a call of `onApplied`. */
   reset(): void {
     if (this.#unexamined === '' && this.#holds.size + this.leaderless.size + this.unknown.size === 0) return
     this.#holds = new Map()
@@ -46,7 +49,7 @@ export class StuckNames {
 
   onApplied({ changes, otherNames, refusedNames }: AppliedEntry): void {
     for (const { kind, name, claim } of changes) {
-      // After a cooldown, a name that is granted may have waiters of which no change tells.
+      // A name that is granted after a cooldown may have waiters that no change reports.
       const mayHaveWaiters =
         kind === 'queued' || (kind === 'granted' && this.#replica.machine.claims.waits.count > 0)
       if (kind === 'left' && claim.token === undefined) this.#examineQueue(name, this.#replica.machine.at)
@@ -57,7 +60,7 @@ export class StuckNames {
     for (const name of refusedNames) this.#examineQueue(name, this.#replica.machine.at)
   }
 
-  /** Call this once for each scrape. */
+  /** Examines the next portion of the existing names. Call this once for each scrape. */
   catchUp(): void {
     if (this.#unexamined === undefined) return
     let count = 0
@@ -71,7 +74,7 @@ export class StuckNames {
     this.#unexamined = undefined
   }
 
-  /** When the oldest hold that keeps others out was granted, on the cluster clock. */
+  /** Returns the cluster time at which the oldest blocking hold was granted. */
   oldestHoldSince(now: number): number | undefined {
     for (let count = 0; count < NAMES_PER_SCRAPE; count++) {
       const first = this.#oldest.first() as BlockingHold | undefined
@@ -116,7 +119,9 @@ export class StuckNames {
     }
   }
 
-  /** The name may be a key, or one that a client of 0.9.0 has stored next to a key, whose suffix has a single `#`. */
+  /**
+   * `name` is a key, or a key with a `#` suffix as clients of 0.9.0 stored it, so both readings are checked.
+   */
   #examineKey(name: string): void {
     const { reasons } = this.#replica.machine
     const end = name.lastIndexOf('#')

@@ -1,11 +1,11 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 
 /**
- * Samples this thread for `ms`, or until `signal` is aborted. Resolves with the JSON of a `.cpuprofile` file. It opens no port for a
- * debugger.
+ * Samples this thread for `ms`, or until `signal` is aborted. Resolves with the JSON of a `.cpuprofile` file.
+ * It opens no port for a debugger.
  */
 export async function cpuProfile(ms: number, signal: AbortSignal): Promise<string> {
-  // Node.js can be built without it.
+  // The import is dynamic, because Node.js can be built without the inspector.
   const { Session } = await import('node:inspector/promises')
   const session = new Session()
   session.connect()

@@ -3,23 +3,30 @@ import { heapLimitBytes } from './heap.js'
 
 const KIB = 1024
 const MIB = 1024 * KIB
-/** Below this ceiling, a gateway gives up some speed to save memory. */
+/** With a memory ceiling below this, the gateway gives up some speed to save memory. */
 const ROOMY_BYTES = 256 * MIB
 /**
- * Up to this ceiling, a gateway with TLS gets `FRUGAL_MALLOC`, so that its reserve does not cost it connections. That takes about one memory
- * mapping for each connection, and Linux limits their number. Without TLS, it slows down every read.
+ * A gateway with TLS uses `FRUGAL_MALLOC` up to this ceiling, to fit more connections. The limit exists
+ * because each connection then takes about one memory mapping, and Linux limits their number. Without TLS,
+ * these settings slow down every read.
  */
 const FRUGAL_TLS_BYTES_MAX = 512 * MIB
 
-/** By default, glibc raises this threshold after large messages, and then keeps their memory: see mallopt(3). */
+/**
+ * The threshold is fixed, because glibc would raise it after large messages and then keep their memory: see
+ * mallopt(3).
+ */
 const MALLOC = { MALLOC_MMAP_THRESHOLD_: `${128 * KIB}` }
 /**
- * With these, glibc maps each buffer of a connection by itself. An open connection then takes less memory, and a closed one returns its
- * buffers. V8 cannot use what glibc keeps.
+ * These settings make glibc map each connection buffer separately. An open connection then takes less memory,
+ * and a closed one returns its buffers to the system.
  */
 const FRUGAL_MALLOC = { MALLOC_MMAP_THRESHOLD_: `${16 * KIB}`, MALLOC_TOP_PAD_: '0', MALLOC_ARENA_MAX: '1' }
 
-/** Half of the heap of the core, and no more than a quarter of the memory of a container. */
+/**
+ * Returns the gateway's memory limit: half of the core's heap, at most a quarter of the container's memory,
+ * and within `CEILING_BYTES`.
+ */
 export function memoryCeiling(): number {
   const containerBytes = process.constrainedMemory() || Number.POSITIVE_INFINITY
   return Math.floor(
@@ -27,7 +34,7 @@ export function memoryCeiling(): number {
   )
 }
 
-/** Returns the flags of Node.js and the variables that keep a gateway below its ceiling. */
+/** Returns the Node.js flags and environment variables that keep a gateway below its memory ceiling. */
 export function memorySettingsOf(
   ceilingBytes: number,
   hasTls: boolean,
@@ -35,7 +42,8 @@ export function memorySettingsOf(
   const isRoomy = ceilingBytes >= ROOMY_BYTES
   const isFrugal = !isRoomy || (hasTls && ceilingBytes <= FRUGAL_TLS_BYTES_MAX)
   const heapMib = Math.floor(ceilingBytes / MIB)
-  // Calls of gRPC and Redis live for a commit. In a small young generation, each is copied several times.
+  // The objects of a gRPC or Redis call live until its commit, so a small young generation would copy them
+  // several times.
   const youngMib = isRoomy ? Math.min(16, Math.floor(heapMib / 48)) : 2
   return {
     flags: [`--max-old-space-size=${heapMib}`, `--max-semi-space-size=${youngMib}`, '--expose-gc'],

@@ -3,9 +3,9 @@ import { getHeapStatistics } from 'node:v8'
 import { IDLE_HEAP_BYTES } from '../../protocol/heap-stages.js'
 
 /**
- * The limit that V8 reports includes the young generation, which can't hold lasting state and does not shrink with
- * `--max-old-space-size`. It even needs room in the old one: with less than 64 MiB free there, Node.js 26 runs one full
- * collection after the other. Without the flag, the young generation is a few percent of the limit.
+ * Returns the heap that is available for long-lived state. `--max-old-space-size` counts if it is set,
+ * because the limit that V8 reports includes the young generation, which does not shrink with that flag. With
+ * less than 64 MiB free in the old generation, Node.js 26 runs full collections back to back.
  */
 export function heapLimitBytes(): number {
   const flags = [process.env.NODE_OPTIONS, ...process.execArgv].join(' ')
@@ -14,25 +14,25 @@ export function heapLimitBytes(): number {
 }
 
 /**
- * Estimates how much of the heap is free. The used heap includes garbage, so it says little. The size of the live
- * objects is known only right after a full collection, and these are rare. So the node counts the bytes of its own
- * state, and corrects the result after each full collection by the difference that it finds.
+ * Estimates how much of the heap is free. The used heap includes garbage, and the size of the live objects is
+ * known only right after a full collection, which is rare. So the node counts the bytes of its own state, and
+ * adds the difference that the last full collection has found.
  *
- * The state never counts as less than the node's own count. Values that many objects share, such as the note of a
- * force-release, are copies after a restart or a snapshot, and must fit then too.
+ * The estimate never falls below the node's own count. Values that many objects share, such as the note of a
+ * force-release, become separate copies after a restart or a snapshot, and must still fit.
  */
 export class Heap {
-  /** The largest heap that V8 allows; beyond it, V8 ends the process. Fixed when the process starts. */
+  /** V8 ends the process if the heap grows beyond this size. */
   readonly limitBytes = heapLimitBytes()
   #stopObserving: () => void = () => undefined
   #heldBytes: () => number = () => 0
   #promisedBytes: () => number = () => 0
-  /** Live bytes that `heldBytes` does not count. */
+  /** The live bytes that `heldBytes` does not count. */
   #otherBytes = IDLE_HEAP_BYTES
 
   /**
-   * `heldBytes` returns the size of the node's state, as the node counts it, and `promisedBytes` the part of that which is
-   * not allocated yet. Both must take constant time.
+   * `heldBytes` returns the size of the node's state, as the node counts it, and `promisedBytes` the part of
+   * that which is not allocated yet. Both must take constant time.
    */
   start(heldBytes: () => number, promisedBytes: () => number): void {
     this.#heldBytes = heldBytes
@@ -47,7 +47,10 @@ export class Heap {
     return Math.max(0, this.limitBytes - this.#heldBytes() - otherBytes)
   }
 
-  /** What the last full collection has found is partly garbage now. An idle node would never have another one. */
+  /**
+   * Discards the result of the last full collection when it is known to be too high. An idle node might never
+   * run another.
+   */
   forgetMeasurement(): void {
     this.#otherBytes = IDLE_HEAP_BYTES
   }
@@ -61,12 +64,12 @@ export class Heap {
   }
 }
 
-/** A performance entry of type `gc`. The types of Node.js lack `detail`. */
+/** A performance entry of type `gc`. The type declarations of Node.js lack `detail`. */
 interface GarbageCollection {
   readonly detail: { readonly kind: number }
 }
 
-/** Calls `listener` soon after each full collection. Returns a function that ends this. */
+/** Calls `listener` soon after each full collection. Returns a function that unsubscribes. */
 export function observeFullCollections(listener: () => void): () => void {
   const observer = new PerformanceObserver((list) => {
     const kinds = list.getEntries().map((entry) => (entry as unknown as GarbageCollection).detail.kind)
