@@ -1,19 +1,19 @@
 /**
- * Deadlines, ordered by time. A binary heap in which every entry knows its index, so that a deadline can be moved or
- * removed in O(log n). There is one entry for each session and each limited wait, however often it is renewed.
+ * A binary min-heap of deadlines. Each deadline knows its index in the heap, so it can be moved or removed in
+ * O(log n).
  */
 import { assert } from '../../raft/assert.js'
 
-/** Deadlines of the same time are ordered alphabetically by kind. */
+/** Deadlines with the same time are ordered alphabetically by kind. */
 export type DeadlineKind = 'cooldown' | 'session' | 'storedResult' | 'suspension' | 'wait'
 
 export interface Deadline {
   /** Cluster time in ms. Written only by `Deadlines`. */
   at: number
   readonly kind: DeadlineKind
-  /** This is the id of the session, of the claim that waits, or of the attribute of a name. */
+  /** The id of the session, the waiting claim or the name attribute. */
   readonly id: number
-  /** The index in the heap is -1 if it is in none. Only `Deadlines` writes it. */
+  /** The position in the heap, or -1 outside of any heap. Written only by `Deadlines`. */
   index: number
 }
 
@@ -28,7 +28,6 @@ export class Deadlines {
     return this.#heap[0]
   }
 
-  /** Whether one has passed by then. */
   isDue(at: number): boolean {
     return this.#heap.length > 0 && this.#heap[0]!.at <= at
   }
@@ -92,7 +91,6 @@ export class Deadlines {
     this.#put(deadline, index)
   }
 
-  /** The sooner of the two children. */
   #sooner(index: number): Deadline | undefined {
     const left = this.#heap[2 * index + 1]
     const right = this.#heap[2 * index + 2]
@@ -105,7 +103,7 @@ export class Deadlines {
   }
 }
 
-/** A total order, so that the shape of the heap has no influence. */
+/** This is a total order, so the result never depends on the shape of the heap. */
 export function isBefore(a: Deadline, b: Deadline): boolean {
   if (a.at !== b.at) return a.at < b.at
   if (a.kind !== b.kind) return a.kind < b.kind

@@ -1,24 +1,26 @@
 import type { CommandReply, MachineEvent } from './commands/command.js'
 
 const HIGH_BITS = 0x1f_ffff
-/** The hash covers only the beginning and the length of a longer text, because thousands of waiters may get the same result of 16 KiB at once. */
+/**
+ * The digest covers only the length and the first characters of a longer text, because thousands of waiters
+ * may get the same 16 KiB result at once.
+ */
 const TEXT_LENGTH_MAX = 64
 
 /**
- * A running hash of all replies and events. Two machines with different digests have diverged (fault 13). Two lanes of
- * 32 and 21 bits, each mixed as in MurmurHash3. It detects mistakes, not forgery.
+ * A running hash of all replies and events. Two machines with different digests at the same log index have
+ * diverged (fault 13). The hash has two lanes of 32 and 21 bits, mixed as in MurmurHash3. It detects
+ * mistakes, not forgery.
  */
 export class Digest {
   #low: number
   #high: number
 
-  /** Continues from an earlier `value`. */
   constructor(value: number) {
     this.#low = value >>> 0
     this.#high = Math.floor(value / 2 ** 32)
   }
 
-  /** A whole number below 2^53. */
   get value(): number {
     return this.#high * 2 ** 32 + this.#low
   }
@@ -100,7 +102,6 @@ export class Digest {
     if (end < text.length) this.#mix(text.length)
   }
 
-  /** Mixes in both halves of a whole number. */
   #mix(n: number): void {
     this.#lanes(n)
     this.#lanes(Math.floor(n / 2 ** 32))

@@ -4,7 +4,10 @@ import type { EndReason, NameChange } from './names/name-change.js'
 import type { Claim } from './names/queues.js'
 import type { Session } from './sessions/sessions.js'
 
-/** A session that still had claims when it expired. The session itself may be gone at the end of the entry. */
+/**
+ * Describes a session that still had claims when it expired. It is a copy, because the session may be gone by
+ * the end of the entry.
+ */
 export interface Expiry {
   readonly session: SessionId
   readonly label: string
@@ -22,13 +25,12 @@ interface EntryLists {
   readonly steadySessions: number[]
 }
 
-/** The events and changes of one entry, in the order in which they take effect. */
+/** Collects the events and changes of one entry, in the order in which they take effect. */
 export class EntryEvents {
-  /** The newest change has this revision. */
   revision = 0
   #lists = emptyLists()
 
-  /** Returns the lists of the new entry, which fill while it is applied. */
+  /** Starts a new entry. The returned lists are filled while the entry is applied. */
   beginEntry(): EntryLists {
     this.#lists = emptyLists()
     return this.#lists
@@ -38,28 +40,25 @@ export class EntryEvents {
     this.#lists.events.push(event)
   }
 
-  /** The next change gets a greater revision than this. */
+  /** Ensures that the next change gets a revision greater than `revision`. */
   skipTo(revision: number): void {
     this.revision = Math.max(this.revision, revision)
   }
 
-  /** An attribute of the name has begun or ended, perhaps without a change of any claim. */
   noteAttribute(name: string): void {
     this.#lists.otherNames.push(name)
   }
 
-  /** The schedule or its offers may have changed. */
   noteSchedule(name: string): void {
     const { scheduleNames } = this.#lists
     if (scheduleNames.at(-1) !== name) scheduleNames.push(name)
   }
 
-  /** A renewal has made the session steady, or has kept it so. */
   noteSteady(session: number): void {
     this.#lists.steadySessions.push(session)
   }
 
-  /** A claim that may not wait was refused these names. */
+  /** Notes that a claim that may not wait was refused because these names were not free. */
   noteRefusal(names: readonly string[]): void {
     this.#lists.refusedNames.push(...names)
   }
@@ -68,7 +67,6 @@ export class EntryEvents {
     this.#lists.expiries.push({ session: id, label, user: principal.name, claims: claims.size })
   }
 
-  /** Adds one change for each name of the claim. */
   change(
     kind: NameChange['kind'],
     claim: Claim,

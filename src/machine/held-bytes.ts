@@ -1,7 +1,7 @@
 /**
- * Estimated memory of the machine's objects, computed from their content. So it is the same on every node, and is added
- * up as they come and go. Measured by the growth of the heap with 100,000 to 300,000 of each (Node 22, x64);
- * `test/cluster/large-state/held-bytes.test.ts` compares. The entries of maps are included.
+ * The estimated memory of the machine's objects, including their entries in maps. Estimates depend only on
+ * content, so they are the same on every node. The numbers were measured as heap growth with 100,000 to
+ * 300,000 objects each (Node 22, x64), and `test/cluster/large-state/held-bytes.test.ts` checks them.
  */
 
 import { wordsMax } from './claims/permit-numbers.js'
@@ -18,51 +18,53 @@ import {
 } from './records/generated.js'
 
 export const BYTES = {
-  /** A claim takes this much without its slot, its places and its texts. */
+  /** A claim, without its slot, its places and its strings. */
   claim: 400,
-  /** A claim has one place for each of its names. */
   place: 64,
-  /** A claim that is more than a plain lock takes this much more. */
+  /** The extra size of a claim with non-default options. */
   options: 150,
-  /** A claim that has a run takes this much more. */
+  /** The extra size of a claim with a `WorkRun`. */
   work: 80,
-  /** A claim that names an owner takes this much more. */
+  /** The extra size of a claim with an owner. */
   owner: 340,
-  /** The bytes of a claim that is a key; a queue key takes `queueKey` more. */
+  /** The extra size of a key. A queue key also adds `queueKey`. */
   key: 70,
   queueKey: 270,
-  /** The bytes of the reply to a swap in a slot, and of each of its steps. */
+  /** A stored reply to a swap. Each of its steps adds `swapStep`. */
   swapReply: 400,
   swapStep: 16,
-  /** The bytes of the reply to `acquireAny` in a slot, and of each of its grants. */
+  /** A stored reply to `acquireAny`. Each of its grants adds `anyGrant`. */
   anyReply: 50,
   anyGrant: 64,
-  /** A claim on a semaphore takes this much more. */
+  /** The extra size of a claim on a semaphore. */
   semaphore: 710,
-  /** Each permit takes this much in a claim, and in a grant that a slot stores, because the grant may keep the numbers after the release. */
+  /** One permit number. It counts in the claim and again in the stored grant, which may outlast the claim. */
   permit: 12,
-  /** A word of `PermitNumbers`, with the spare room of their array. */
+  /** One word of `PermitNumbers`, including the spare capacity of the array. */
   permitWord: 16,
   /** The id of a claim in the grant queue, where it may outlast the claim. */
   queuedId: 10,
   /** A name, without its claims and attributes. */
   queue: 235,
-  /** A request whose reply is stored takes this much, without the parts that only some replies have. */
+  /** A slot with its stored reply, without the parts that only some replies have. */
   slot: 190,
   session: 810,
-  /** A session whose client has a credential takes `principal` more, and `role` for each role in that. */
+  /** The extra size of a session with a credential. Each of its roles adds `role`. */
   principal: 100,
   role: 30,
-  /** A claim that was lost by force, and is remembered for its session. */
+  /** A session's notice of a claim that it lost by force. */
   loss: 80,
   /** A cooldown, a suspension or a capacity. */
   nameAttribute: 210,
-  /** A stored result without its texts. It takes more, but `queue` counts two lists of claims, which its name does not have. */
+  /**
+   * A stored result, without its strings. The true size is greater, but `queue` includes two lists of claims
+   * that such a name does not have.
+   */
   storedResult: 90,
-  /** A schedule without its texts, and each of its runs. */
+  /** A schedule, without its strings. Each run in its history adds `run`. */
   schedule: 1_500,
   run: 170,
-  /** Each character of a text takes this much, or half of it if all characters are Latin. */
+  /** One character of a string. A Latin-1 string really takes only half as much. */
   character: 2,
 } as const
 
@@ -85,7 +87,10 @@ export function permitsBytes({ mode }: Pick<Claim, 'mode'>): number {
   return mode.permits * BYTES.permit + wordsMax(mode.permits, mode.capacity) * BYTES.permitWord
 }
 
-/** What the claim may add later, when nothing can refuse it: with its grant, and with the cooldowns that it leaves in the name of `user`. */
+/**
+ * The memory that the claim may need later, when it is too late to refuse: for its grant, and for the
+ * cooldowns that it leaves, which store `user`.
+ */
 export function promisedBytes(
   claim: Pick<Claim, 'mode' | 'names' | 'options' | 'token'>,
   user: string,
@@ -96,12 +101,15 @@ export function promisedBytes(
   return cooldowns * cooldownBytes + (token === undefined ? grantBytes(claim) : 0)
 }
 
-/** What the grant adds to the claim, and to the slot that stores it. */
+/** The memory that a grant adds to the claim and to its slot. */
 export function grantBytes(claim: Pick<Claim, 'mode'>): number {
   return claim.mode.kind === 'permits' ? permitsBytes(claim) + claim.mode.permits * BYTES.permit : 0
 }
 
-/** The frequent refusals are shared by all slots, and none of them has a longer message. */
+/**
+ * A refusal with a message up to this length is assumed to be a shared constant, which costs its slot
+ * nothing.
+ */
 const SHARED_MESSAGE_MAX = 140
 
 export function slotBytes({ reply }: { readonly reply: CommandReply }): number {
@@ -114,7 +122,7 @@ export function slotBytes({ reply }: { readonly reply: CommandReply }): number {
 
 export function sessionBytes(session: Parameters<typeof textSizeOfSessionRecord>[0]): number {
   const { losses, lease, principal } = session
-  // The id of a lease is short, and has no share of its own.
+  // The id of a lease is short, so it is not counted.
   const texts = textSizeOfSessionRecord(session, textBytes) - textBytes(lease)
   const bytes = BYTES.session + losses.length * BYTES.loss + texts
   return principal.name === ''
@@ -126,7 +134,10 @@ export function lossBytes(losses: readonly Notice[]): number {
   return losses.reduce((bytes, loss) => bytes + BYTES.loss + textSizeOfNotice(loss, textBytes), 0)
 }
 
-/** Includes the name, which may have no claim that counts it. The text of a result counts with the size that it really has. */
+/**
+ * The estimate includes the name, because there may be no claim that counts it. The data of a result counts
+ * with its true size.
+ */
 export function nameAttributeBytes(attribute: NameAttribute): number {
   const texts = textSizeOfMachineRecord(attribute, textBytes)
   if (attribute.kind !== 'storedResult') return texts + BYTES.nameAttribute
@@ -141,17 +152,23 @@ export function textBytes(text: string): number {
   return text.length * BYTES.character
 }
 
-/** What V8 needs for this text: one character beyond Latin-1 makes all of them take two bytes. */
+/**
+ * The bytes that V8 needs for a string. A single character beyond Latin-1 makes every character take two
+ * bytes.
+ */
 export function heapBytesOf(data: string): number {
   return data !== '' && BEYOND_LATIN_1.test(data) ? textBytes(data) : data.length
 }
 
-/** What a stored result of this size counts as in the quota of results. */
+/** The bytes that a stored result of this size counts as in the result quota. */
 export function quotaBytesOf(dataHeapBytes: number, description = ''): number {
   return Math.max(LIMITS.resultBytesMin, dataHeapBytes) + heapBytesOf(description)
 }
 
-/** What a claim for work that is done once reserves in that quota: the room for the record of an unknown outcome. */
+/**
+ * The bytes that a claim for `once` work reserves in the result quota, which is enough to record an unknown
+ * outcome.
+ */
 export function reservationOf({ options, work }: Pick<Claim, 'options' | 'work'>): number {
   return options.fingerprint === undefined ? 0 : quotaBytesOf(0, work?.description)
 }

@@ -1,11 +1,11 @@
 /**
- * The replicated state machine: the same log entries in the same order give the same replies, events and state on every
- * node. Its only clock is the `at` of the entries, and it uses no randomness.
+ * The replicated state machine. The same log entries in the same order give the same replies, events and
+ * state on every node. Its only clock is the `at` of the entries, and it uses no randomness.
  *
- * An entry is applied in two steps. First everything that is due by its `at` expires, and then the names that this
- * frees are granted; a claim that expires in the same entry is never granted anything. Then its commands are performed
- * in order, each with the grants that follow from it (P4) before the next. The work of one entry is bounded; what is
- * left is done in the next ones.
+ * An entry is applied in two phases. First, whatever is due by its `at` expires, and the freed names are
+ * granted, but never to a claim that expires in the same entry. Then the commands are performed in order,
+ * each followed by the grants that it makes possible (P4). The work per entry is bounded, and the rest is
+ * left to later entries.
  */
 
 import { AccessControl, mayRevoke } from './access/access-control.js'
@@ -69,21 +69,30 @@ import { isOver, isRenewable, NEVER, Sessions } from './sessions/sessions.js'
 import { finish, type Steps } from './steps.js'
 
 export interface EntryResult {
-  /** One per command, in the same order. */
+  /** One reply per command, in the same order. */
   readonly replies: readonly CommandReply[]
-  /** In the order in which they took effect. A claim whose reply here is `queued` may already be decided here. */
+  /**
+   * The events, in the order in which they took effect. A claim whose reply is `queued` may already be
+   * decided by one of them.
+   */
   readonly events: readonly MachineEvent[]
-  /** In the order in which they took effect. */
+  /** The changes of claims, in the order in which they took effect. */
   readonly changes: readonly NameChange[]
-  /** Names whose suspension has begun, or whose cooldown, suspension or stored result has ended. */
+  /**
+   * Names whose attributes have changed, perhaps without a change of any claim: a suspension has begun, an
+   * outcome was recorded late, or any attribute has ended.
+   */
   readonly otherNames: readonly string[]
   /** Names that were not free for a claim that may not wait. */
   readonly refusedNames: readonly string[]
   /** Names whose schedule may have changed. */
   readonly scheduleNames: readonly string[]
-  /** Sessions that a renewal has made steady, or has kept so. */
+  /** Sessions that a renewal has made steady (see `isSteady`), or has kept steady. */
   readonly steadySessions: readonly SessionId[]
-  /** These are for the node's log. Unlike events, they are not in the digest. */
+  /**
+   * Sessions that expired with claims, for the node's log output. Unlike events, they are not part of the
+   * digest.
+   */
   readonly expiries: readonly Expiry[]
 }
 
@@ -116,8 +125,10 @@ export class Machine {
   #digest = new Digest(0)
 
   /**
-   * `workMax`: see `LIMITS.workMax`; all nodes of a cluster must have the same. `levelMax`: the highest feature level
-   * that this node knows. `hashSeed`: 32 random bits that clients must not know, see `LinearHashMap`. No result depends on it.
+   * @param workMax must be the same on all nodes: see `LIMITS.workMax`
+   * @param levelMax is the highest feature level that this node knows
+   * @param hashSeed is 32 random bits that clients must not know (see `LinearHashMap`). No result depends on
+   * it.
    */
   constructor(
     readonly workMax: number = LIMITS.workMax,
@@ -163,22 +174,20 @@ export class Machine {
     }
   }
 
-  /** The `at` of the newest entry. */
+  /** The cluster time of the newest entry. */
   get at(): number {
     return this.#lifecycle.at
   }
 
-  /** A whole number, equal on every node that has applied the same entries. */
+  /** A hash of all replies and events, which is equal on all nodes that have applied the same entries. */
   get digest(): number {
     return this.#digest.value
   }
 
-  /** The newest change of any name has this revision. */
   get revision(): number {
     return this.#entryEvents.revision
   }
 
-  /** The feature level of the cluster. */
   get level(): number {
     return this.rules.level
   }
@@ -191,7 +200,6 @@ export class Machine {
     return this.#backlogs[this.#lifecycle.rules.backlogOrder]
   }
 
-  /** What `nextStep` needs. */
   get scheduleReading(): ScheduleReading {
     return this.#lifecycle
   }
@@ -200,7 +208,10 @@ export class Machine {
     return this.#lifecycle.resultQuota
   }
 
-  /** Counts the changes of members, disks and access, and the founding: what a node needs first when it restarts. */
+  /**
+   * Grows with each change of the members, disks, access policy, revocations or founding id. A restarting
+   * node needs these before anything else.
+   */
   get membersRevision(): number {
     const { members, disks, access, revocations } = this
     return (
@@ -223,20 +234,23 @@ export class Machine {
   }
 
   /**
-   * The cluster time of the next deadline: it takes effect in the first entry with this `at` or a later one. If earlier
-   * entries have left work, the current time.
+   * Returns the cluster time of the next deadline, which takes effect in the first entry at or after that
+   * time. Returns the current time if work is left over.
    */
   nextDeadline(): number | undefined {
     const at = this.hasWorkLeft ? this.at : this.#backlog.nextDue?.at
     return at === NEVER ? undefined : at
   }
 
-  /** Earlier entries have left work to the next one, which does it even if no deadline has passed by then. */
+  /** True if earlier entries have left work for the next entry, even if no deadline passes. */
   get hasWorkLeft(): boolean {
     return this.#backlog.hasWork
   }
 
-  /** Throws if `at` goes back (the log is broken), or a `FeatureLevelError`. The node must stop then. */
+  /**
+   * Throws if `at` goes backwards (the log is broken), or if the entry raises the feature level beyond
+   * `levelMax`. The node must then stop.
+   */
   apply(entry: EntryCommands): EntryResult {
     this.#lifecycle.advanceTo(entry.at)
     this.schedules.clock.entryTerm = entry.term ?? 0
@@ -248,8 +262,9 @@ export class Machine {
   }
 
   /**
-   * Begins a checkpoint of the present state and returns its first record. The others come from `dirtyRecords.take`,
-   * while entries are applied. Records of earlier checkpoints that are not among them are still valid.
+   * Begins a checkpoint of the current state, and returns its first record. The other changed records come
+   * from `dirtyRecords.take`, while further entries are applied. Unchanged records stay valid from earlier
+   * checkpoints.
    */
   beginCheckpoint(): RecordChange {
     this.dirtyRecords.freeze()
@@ -287,16 +302,17 @@ export class Machine {
     return finish(Machine.restoring(reader, new Machine(workMax)))
   }
 
-  /** The same, in steps, from records that have been read. `machine` must be new. */
+  /** Like `restore`, but in steps, and from records that are already read. `machine` must be new. */
   static *restoring(reader: RecordReader, machine: Machine): Steps<Machine> {
     yield* machine.#restore(reader)
     return machine
   }
 
   /**
-   * The initial state of a cluster that is restored from a backup of this machine. `takenAtMs`: the wall-clock time of
-   * the backup. It has what `AFTER_RESTORE` keeps, and the same cluster time, so each deadline is as far away as it was.
-   * It grants nothing before `foundCluster`, which brings a first token greater than all that were granted since the backup.
+   * Returns the initial state of a cluster that is restored from a backup of this machine, taken at the
+   * wall-clock time `takenAtMs`. It keeps what `AFTER_RESTORE` lists, and the cluster time, so deadlines stay
+   * as far away as they were. It grants nothing until `foundCluster` sets a first token above all that were
+   * granted since the backup.
    */
   restoredCluster(takenAtMs: number): Machine {
     const restored = new Machine()
@@ -309,7 +325,8 @@ export class Machine {
     const newest = Math.max(...counters, firstTokenAt(takenAtMs))
     restored.founding.awaitedAfter = newest
     restored.#digest.number(newest)
-    // Nodes that were restored by versions that keep different records must not take their states for equal.
+    // Different versions may keep different records in a restore, so mix in their number to make such digests
+    // differ.
     if (restored.dirtyRecords.size > 0) restored.#digest.number(restored.dirtyRecords.size)
     return restored
   }
@@ -319,17 +336,20 @@ export class Machine {
     return queue && views.viewName(queue, this.#lifecycle)
   }
 
-  /** Whether changes will report claims of this name as leaving that its view no longer has. */
+  /** True if the name has claims that its view omits, and whose removal is yet to be reported. */
   hasLeftovers(name: string): boolean {
     return views.hasLeftovers(this.claims.queues.get(name), this.#lifecycle)
   }
 
-  /** Ordered by code units. */
+  /** Returns a page of names, ordered by code units. */
   names(query: views.NamesQuery): views.NamesPage {
     return views.viewNames(this.#lifecycle, query)
   }
 
-  /** Claims on a name after the claim `after`; 0: from the first. Undefined if `after` is not in the list. */
+  /**
+   * Returns the page after the claim `after`, or the first page for 0. Returns undefined if `after` is not in
+   * the list.
+   */
   listClaims(
     name: string,
     list: views.ClaimListKind,
@@ -351,12 +371,15 @@ export class Machine {
     return views.viewSession(session, this.#lifecycle)
   }
 
-  /** Sessions after `after`, ordered by id. Undefined while too many that are over come first. */
+  /**
+   * Returns a page of the sessions with ids above `after`. Returns undefined while too many ended sessions
+   * precede the first live one.
+   */
   listSessions(after: SessionId, limit: number): views.ViewPage<views.SessionView> | undefined {
     return views.viewSessions(this.#lifecycle, after, limit)
   }
 
-  /** Refuses a user without a role, unless it still has a session, and so may have keys to release. */
+  /** Refuses a user without a role, unless the user still has a session, and so may have keys to release. */
   checkRoleOrSession(principal: Principal): Refused | undefined {
     const hasSession = (this.sessions.usages.get(principal.name)?.sessions ?? 0) > 0
     return hasSession && this.rules.ownerMayRemoveKey ? undefined : this.access.rules.checkRole(principal)
@@ -453,7 +476,7 @@ export class Machine {
     return reply
   }
 
-  /** As an expiry, so that lock delays apply: the client may still be working. */
+  /** Ends the session as if it had expired, so that lock delays apply: its client may still be working. */
   #endSession({ id, by }: EndSession): CommandReply {
     const denied = this.access.rules.check(by, 'admin', [''])
     if (denied !== undefined) return denied
@@ -515,7 +538,7 @@ export class Machine {
     const raised = raisedRules(this.rules, level, this.levelMax)
     if (raised.oldHosts === undefined) this.rules.oldHosts?.retire(this.#lifecycle)
     this.#lifecycle.rules = raised
-    // A cluster that was migrated from format 0 may have more tokens than revisions.
+    // In a cluster that was migrated from format 0, tokens may be ahead of revisions.
     if (this.rules.tokensAreRevisions) this.#entryEvents.skipTo(this.claims.nextToken - 1)
   }
 }

@@ -5,8 +5,8 @@ import type { Claim } from './names/queues.js'
 import type { RequestSlot, Session } from './sessions/sessions.js'
 
 /**
- * The state machine for everybody but the part that applies the log to it. What it returns is live: it shows the state
- * at the moment when it is read.
+ * The read-only interface of the machine, for all code except the applier. The objects that it returns are
+ * live, and change as entries are applied.
  */
 export interface ReadonlyMachine
   extends Pick<
@@ -25,7 +25,6 @@ export interface ReadonlyMachine
     | 'rules'
     | 'scheduleReading'
     | 'workMax'
-    // Views for people:
     | 'doneKeys'
     | 'hasLeftovers'
     | 'listClaims'
@@ -51,7 +50,6 @@ export interface ReadonlyMachine
   readonly founding: Readonly<Pick<Machine['founding'], 'earliestMs' | 'id' | 'isAwaited' | 'awaitedAfter'>>
 }
 
-/** The checkpointer needs this much of the machine. */
 export interface CheckpointSource extends ReadonlyMachine, Pick<Machine, 'beginCheckpoint'> {
   readonly dirtyRecords: Pick<Machine['dirtyRecords'], 'overtaken' | 'take' | 'untaken'>
 }

@@ -1,7 +1,7 @@
 /**
- * The requests of sessions, each performed exactly once (P5). If the newest request of a slot is repeated, it gets the
- * stored reply; an older one is refused; a newer one is performed. The replies of all requests that become the newest
- * of their slot are stored. The other replies depend only on slot and seq, or never change: see docs/reference/guarantees.md.
+ * Performs each request of a session exactly once (P5). A repeat of a slot's newest request gets the stored
+ * reply, an older request is refused, and a newer one is performed and its reply stored. See
+ * docs/reference/guarantees.md for the replies that are not stored.
  */
 
 import { claimsAt } from './backlog/tasks.js'
@@ -55,10 +55,10 @@ export class Requests {
     this.#interventionHandler = interventionHandler
   }
 
-  /** `refusal`: if the request is invalid in any state. */
+  /** `refusal` is set if the request has failed validation. */
   perform(session: Session, request: Request, refusal: Refused | undefined): CommandReply {
     if (request.op === 'cancel') return this.#cancel(session, request)
-    // An invalid request may have parts that this version does not understand.
+    // An invalid request is not hashed, because it may have parts that this version does not understand.
     const hash = refusal === undefined ? hashRequest(request) : 0
     const slot = session.slots.get(request.slot)
     if (slot?.seq === request.seq) return this.#repeat(session, slot, request, hash)
@@ -66,7 +66,8 @@ export class Requests {
     if (slot !== undefined && this.#isBusy(slot, request)) return refusals.SLOT_BUSY
     const reply = refusal ?? this.#performNew(session, request)
     const isFinal = reply.kind !== 'refused' || reply.code !== 'BUSY'
-    // An adapter reports `BUSY` as not done, so a copy of its request must not be performed later.
+    // `BUSY` is stored only for adapters. They report it to their client as not done, so a late copy of the
+    // request must not be performed.
     if (isFinal || session.use === 'adapter') this.#remember(session, request, hash, reply)
     return reply
   }
@@ -90,8 +91,9 @@ export class Requests {
   }
 
   /**
-   * The hash can be forged, so it does not prove that this request got the stored reply. The work of an entry is limited by the permits that its
-   * requests ask for, so a grant must not have more. And a node keeps the request while its claim waits, so it must have the claim's names, and no more data.
+   * True if this request could have produced the stored reply, which a forgeable hash cannot prove. A grant
+   * must not exceed the requested permits, because those bound the work of an entry. A queued claim must have
+   * the request's names and at least as much data, because the node keeps the request while the claim waits.
    */
   #couldHaveCaused(request: Request, reply: CommandReply): boolean {
     if (reply.kind === 'granted') return (reply.permitNumbers?.length ?? 0) <= permitsOf(request)
@@ -104,7 +106,10 @@ export class Requests {
     return names.length === request.names.length && names.every((name, k) => name === request.names[k])
   }
 
-  /** The refusal is final: the same request is not performed later, when the slot is free. */
+  /**
+   * True if the request must be refused because the slot's acquire still waits. The refusal is recorded, so
+   * the request is not performed later when the slot is free.
+   */
   #isBusy(slot: RequestSlot, { seq }: Request): boolean {
     if (slot.reply.kind !== 'queued') return seq <= slot.refusedSeq
     this.#lifecycle.sessions.refuseUpTo(slot, seq)
@@ -112,8 +117,8 @@ export class Requests {
   }
 
   /**
-   * `PERMISSION_DENIED` if the access policy does not allow it. A session can always release its own claims, but leaves
-   * nothing in their names without permission.
+   * Returns `PERMISSION_DENIED` if the access policy forbids the request. A session may always release its
+   * own claims, but needs permission to leave a successor, a cooldown or a result.
    */
   #denial(session: Session, request: Exclude<Request, Cancel>): Refused | undefined {
     const { principal } = session
@@ -159,7 +164,10 @@ export class Requests {
     return this.#lifecycle.access.rules.quotaOf(principal)
   }
 
-  /** Returns no names of another session, because a refusal would show them. */
+  /**
+   * Returns the names of the session's claim with this token. It returns none for another session's claim,
+   * because a refusal would reveal them.
+   */
   #namesHeld(session: Session, token: number): readonly string[] {
     const claim = this.#lifecycle.claims.withToken(token)
     return claim?.session === session.id ? claim.names : []
@@ -202,7 +210,7 @@ export class Requests {
 
   #offer(session: Session, command: Acquire, offered: Offer): CommandReply {
     if (!this.#lifecycle.rules.hasSchedules) return refusals.UNSUPPORTED
-    // Its run may leave a cooldown.
+    // The offer's run may leave a cooldown, so there must be room for an attribute.
     const checkRoom = (): Refused | undefined =>
       this.#lifecycle.checkAttributes() ?? this.#checkRoom(session, command)
     return offer(this.#lifecycle, session, { ...command, offer: offered }, checkRoom)
@@ -238,7 +246,10 @@ export class Requests {
     return refusal
   }
 
-  /** The first claims of a name decide how it is used, and whether an upgrade would come too late. */
+  /**
+   * True if a leftover may have caused the refusal. The first claims on a name decide its use, and whether an
+   * upgrade comes too late.
+   */
   #isDueToLeftover(reply: CommandReply, { names }: Acquire): boolean {
     const isOfFirst =
       reply === refusals.UPGRADE_BEHIND || (reply.kind === 'refused' && reply.code === 'CONFLICT')
@@ -246,9 +257,9 @@ export class Requests {
   }
 
   /**
-   * Refuses a claim that would have to wait and may not, or that closes a deadlock. One that can be granted at once is
-   * checked, too: with a priority, it may have overtaken claims for which its own owner waits. A steal is not: it has
-   * the names already.
+   * Refuses a claim that would have to wait and may not, or that closes a deadlock. Even a grantable claim
+   * can close one, by overtaking claims that its own owner waits for. A steal is exempt, because it has
+   * already evicted the holders.
    */
   #checkWait(session: Session, claim: Claim, { waitMs }: Acquire, isWaiting: boolean): Refused | undefined {
     if (waitMs === 0 && isWaiting) {
@@ -262,7 +273,10 @@ export class Requests {
     return this.#lifecycle.deadlocks.check(claim)
   }
 
-  /** A reply without a new claim: a refusal, a stored result, or a claim that the owner holds already. */
+  /**
+   * Returns the reply if the acquire needs no new claim: a refusal, a stored result, or a reentrant grant.
+   * For a steal, it also evicts the holders.
+   */
   #replyAtOnce(session: Session, command: Acquire): CommandReply | undefined {
     const lifecycle = this.#lifecycle
     const { options, work } = command
@@ -294,7 +308,7 @@ export class Requests {
     )
   }
 
-  /** The names of a claim that is upgraded are counted already. */
+  /** Checks the user's quota of names. An upgrade is exempt, because its names are already counted. */
   #checkQuota(session: Session, { names, options }: Acquire): Refused | undefined {
     const { names: max } = this.#quotaOf(session)
     const isMore = max > 0 && options.upgradeToken === 0
@@ -307,7 +321,10 @@ export class Requests {
     return options.fingerprint === undefined ? undefined : rules.resultRoom.checkClaim(resultQuota, principal)
   }
 
-  /** Answers a repeated request whose reply was a stored result. It is never performed again. */
+  /**
+   * Answers a repeated request whose reply was a stored result, by looking the result up again. The request
+   * is never performed again.
+   */
   #repeatStoredResult(request: Request): CommandReply {
     return (
       (request.op === 'acquire' ? storedAnswer(this.#lifecycle, request) : undefined) ??
@@ -316,8 +333,8 @@ export class Requests {
   }
 
   /**
-   * An upgrade is refused if another upgrade, a successor or a steal is first in a queue: these wait for the shared
-   * claim that it would replace, and it would wait for them.
+   * Refuses an upgrade without a matching shared claim, or behind another upgrade, a successor or a steal.
+   * Those wait for the shared claim, so the upgrade would deadlock.
    */
   #checkUpgrade(session: Session, { names, options }: Acquire): Refused | undefined {
     const base = this.#lifecycle.claims.withToken(options.upgradeToken)
@@ -329,7 +346,10 @@ export class Requests {
     return isBehind ? refusals.UPGRADE_BEHIND : undefined
   }
 
-  /** Holds a claim of the owner once more. If several have all these names, it takes the one that was granted first. */
+  /**
+   * Increments the hold count of the owner's claim on these names. If several claims qualify, it uses the one
+   * that was granted first.
+   */
   #reenter(session: Session, { names, mode, options }: Acquire): CommandReply | undefined {
     const { searchBudget, claims } = this.#lifecycle
     const queues = new Set(names.map((name) => claims.queues.get(name)))
@@ -341,7 +361,7 @@ export class Requests {
       if (claim.session !== session.id || claim.options.owner !== options.owner) continue
       if (claim.mode.kind !== mode.kind && claim.mode.kind !== 'exclusive') continue
       if (!isOnAll(queues, claim) || this.#lifecycle.hasEnded(claim)) continue
-      // An upgrade is about to replace the claim and its token.
+      // Skip a claim that an upgrade is about to replace, along with its token.
       if (upgradeOf(claim) !== undefined) continue
       if (first === undefined || claim.token! < first.token!) first = claim
     }
@@ -350,7 +370,6 @@ export class Requests {
     return grantOf(first)
   }
 
-  /** The holders of the name or the claims of the owner, whichever are fewer. */
   #reentrantCandidates(session: Session, name: string, owner: string): Iterable<Claim> {
     const granted = this.#lifecycle.claims.queues.get(name)?.granted
     const held = this.#lifecycle.sessions.tasks.get(session.id, owner)?.held
@@ -385,11 +404,14 @@ export class Requests {
     return RELEASED
   }
 
-  /** A successor with other names could wait for them while all waiters here wait for it. */
+  /**
+   * Makes a waiter the successor of a claim, and returns false if it does not qualify. A successor must not
+   * have other names, because it could block this queue while it waits for them.
+   */
   #promote(id: number, { names, mode }: Claim): boolean {
     const successor = this.#lifecycle.claims.get(id)
     if (successor === undefined || successor.token !== undefined || mode.kind !== 'exclusive') return false
-    // The client of a queue key would go on waiting for the older keys.
+    // A queue key cannot be a successor, because its client would go on waiting for the older keys.
     if (successor.keyed !== undefined || this.#lifecycle.isOver(successor)) return false
     if (!successor.names.every((name) => names.includes(name))) return false
     this.#lifecycle.claims.promote(successor)
@@ -414,7 +436,9 @@ export class Requests {
     return DONE
   }
 
-  /** The claim must belong to this session. So an old token has no effect on the next holder. */
+  /**
+   * Returns the session's claim with this token, or a refusal. So an old token never affects the next holder.
+   */
   #findHeld(session: Session, token: number): Claim | Refused {
     if (token >= this.#lifecycle.claims.nextToken) return refusals.TOKEN_NEVER_GRANTED
     const claim = this.#lifecycle.claims.withToken(token)
@@ -426,8 +450,8 @@ export class Requests {
   }
 
   /**
-   * Removes all effects of the acquire with this slot and seq. The acquire gets CANCELLED if it is repeated or arrives
-   * later. Has no effect on an older request of the slot, on one that was refused, and on other operations.
+   * Undoes the acquire with this slot and seq, which gets `CANCELLED` if it is repeated or arrives later. It
+   * has no effect on an older request of the slot, on a refused one, or on other operations.
    */
   #cancel(session: Session, command: Cancel): CommandReply {
     const slot = session.slots.get(command.slot)
@@ -446,7 +470,7 @@ export class Requests {
     return reply.grants.flatMap(({ token }) => this.#lifecycle.claims.withToken(token)?.id ?? [])
   }
 
-  /** The claim may have been granted, and released by a request in another slot. */
+  /** The claim may already be gone, if a request in another slot has released it. */
   #undoAcquire(id: number): void {
     this.#lifecycle.removeIfEnded(this.#lifecycle.claims.get(id))
     const claim = this.#lifecycle.claims.get(id)
@@ -461,18 +485,20 @@ export class Requests {
   }
 }
 
-/** It leaves nothing in the names of its claim, so the holder is always allowed to do it. */
+/** True if the release sets no successor, cooldown or result, and so needs no permission. */
 export function isPlainRelease({ successor, cooldownMs, result }: Release): boolean {
   return successor === 0 && cooldownMs === 0 && result === undefined
 }
 
-/** The token of the claim that the request refers to; 0: none. */
 function tokenIn(request: Request): number {
   if (request.op === 'acquire') return request.options.upgradeToken
   return 'token' in request ? request.token : 0
 }
 
-/** Queues are compared, not names: those may be long, and differ only at their ends. */
+/**
+ * True if the claim is in all these queues. It compares queues because names may be long, and differ only at
+ * their ends.
+ */
 function isOnAll(queues: ReadonlySet<Queue | undefined>, { places }: Claim): boolean {
   return places.filter(({ queue }) => queues.has(queue)).length === queues.size
 }

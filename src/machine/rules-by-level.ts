@@ -1,4 +1,7 @@
-/** This is the only file of the machine that asks which feature level has what. The rules of a released level never change. */
+/**
+ * Maps feature levels to rules. No other file of the machine compares levels. The rules of a released level
+ * never change.
+ */
 
 import { lacksId } from '../protocol/schema/work-keys.js'
 import { LEFTOVERS } from './backlog/leftovers.js'
@@ -53,7 +56,10 @@ export function rulesAt(level: number): Rules {
   }
 }
 
-/** The level never falls. Throws a `FeatureLevelError` if it exceeds `levelMax`. */
+/**
+ * Returns the rules for the higher of the two levels. Throws a `FeatureLevelError` if `level` exceeds
+ * `levelMax`.
+ */
 export function raisedRules(rules: Rules, level: number, levelMax: number): Rules {
   if (level > levelMax) throw new FeatureLevelError(level, levelMax)
   return level > rules.level ? rulesAt(level) : rules

@@ -4,20 +4,22 @@ import type { ResultRoom } from './names/result-quota.js'
 import type { ScheduleRules } from './schedules/context.js'
 
 /**
- * All that depends on the feature level: `rulesAt` selects it. In today's algorithm each boolean is true, and no command is missing.
+ * Everything that depends on the feature level, as selected by `rulesAt`. At the newest level, every boolean
+ * is true and no command is missing.
  *
- * The level may rise between two commands of an entry, and between a command and its grants. So nothing keeps a copy of the rules.
+ * Never keep a copy of the rules: the level may rise between two commands of an entry, and between a command
+ * and its grants.
  */
 export interface Rules extends ScheduleRules {
   readonly level: number
-  /** The commands that only later levels have. They are refused with `UNSUPPORTED`. */
+  /** The commands that only later levels have, which are refused with `UNSUPPORTED`. */
   readonly missingCommands: ReadonlySet<Command['op']>
   readonly backlogOrder: 'smallestFirst' | 'byArrival'
   readonly leftovers: LeftoverRules
   readonly resultRoom: ResultRoom
-  /** A stored result that is due first goes to all who have waited for it. */
+  /** A stored result is delivered to all its waiters before it expires. */
   readonly resultReachesAllWaiters: boolean
-  /** The waiters of a client that connects again are not added to a grant queue that is already long. */
+  /** The waiters of a reconnecting client are not added to a grant queue that is already long. */
   readonly boundsGrantQueue: boolean
   /** A token is the revision of its grant, because clients of etcd use revisions as tokens. */
   readonly tokensAreRevisions: boolean
@@ -29,7 +31,7 @@ export interface Rules extends ScheduleRules {
   readonly allowsLongKeyTtls: boolean
   /** Deadlocks are found behind long queues, and only a claim in the cycle is refused. */
   readonly searchesLongQueues: boolean
-  /** A large reply to `acquireAny` is forgotten with its claims. */
+  /** A large stored reply to `acquireAny` is dropped when its claims have ended. */
   readonly forgetsEndedGrants: boolean
   /** A new cluster can take its first token from the clock. */
   readonly allowsTokensFromClock: boolean
@@ -37,14 +39,15 @@ export interface Rules extends ScheduleRules {
   readonly revokesOtherClusters: boolean
   /** The machine keeps the record of work that is done once: see `src/machine/once`. */
   readonly recordsWork: boolean
-  /** The machine has schedules: see `src/machine/schedules`. */
   readonly hasSchedules: boolean
-  /** Each user has a limit in the quota of results: see `ResultQuota`. A node can have a result dropped. */
+  /**
+   * Each user has a limit in the result quota (see `ResultQuota`), and a node that is short of memory can
+   * have a result dropped.
+   */
   readonly sharesResultRoom: boolean
   /** A logged renewal makes a session steady: see `sessions/renewals.ts`. */
   readonly hasSteadySessions: boolean
-  /** A suspension says who has made it. */
   readonly recordsWhoSuspends: boolean
-  /** True if new work is refused because its key has no id. */
+  /** True if new `once` work must be refused because its key appears to have no id. */
   readonly lacksId: (key: string, priority: number) => boolean
 }

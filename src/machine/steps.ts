@@ -1,15 +1,14 @@
 /**
- * Work that is too long for one turn of the event loop. It yields after each step, which takes at most a few milliseconds, and
- * returns its result.
+ * A computation that is too long for one turn of the event loop. It yields after each step, which takes at
+ * most a few milliseconds.
  */
 export type Steps<T> = Generator<void, T>
 
-/** The unit is a small item: see `forEach`. */
+/** The number of small items that `forEach` handles in one step. */
 const WORK_PER_STEP = 100
-/** A comparison is less work. */
 const SORTED_PER_STEP = 10_000
 
-/** All steps at once. */
+/** Runs all steps without pausing. */
 export function finish<T>(steps: Steps<T>): T {
   for (;;) {
     const { done, value } = steps.next()
@@ -17,7 +16,7 @@ export function finish<T>(steps: Steps<T>): T {
   }
 }
 
-/** `workOf`: the work of the action for this item; 1 for a small one. */
+/** `workOf` returns the cost of the action for an item, where a small item costs 1. */
 export function* forEach<T>(
   items: Iterable<T>,
   action: (item: T) => void,
@@ -33,7 +32,7 @@ export function* forEach<T>(
   }
 }
 
-/** Merge sort. It takes little time if the items are already sorted, or nearly. */
+/** A merge sort, which is fast if the items are already nearly sorted. */
 export function* sorted<T>(items: readonly T[], compare: (a: T, b: T) => number): Steps<T[]> {
   let runs: T[][] = []
   for (let from = 0; from < items.length; from += SORTED_PER_STEP) {

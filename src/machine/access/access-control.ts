@@ -1,6 +1,6 @@
 /**
- * What each client may do. The policy is replicated, and what sessions request is checked when it is applied: so a
- * change takes effect at one index of the log, on all nodes alike.
+ * Decides what each client may do. Requests are checked against the replicated policy when they are applied,
+ * so a change takes effect at the same log index on every node.
  */
 import type { CommandReply, Policy, ResultLimit, SetAccessPolicy } from '../commands/command.js'
 import { ADMIN_ROLE } from '../commands/policy.js'
@@ -9,13 +9,11 @@ import type { Bookkeeping, ChangeTracker, DirtyLink } from '../records/dirty-rec
 import type { AccessRecord } from '../records/generated.js'
 import { AccessRules } from './access-rules.js'
 
-/** One record for the whole policy. */
 export class AccessControl implements Bookkeeping {
   readonly kind = 'access'
   isRecorded = false
   isGone = false
   dirty: DirtyLink | undefined = undefined
-  /** Counts the changes. */
   revision = 0
   rules = new AccessRules({ isEnabled: false, roles: [], users: [], tokens: [] })
   readonly #dirtyRecords: ChangeTracker<AccessControl>
@@ -33,7 +31,8 @@ export class AccessControl implements Bookkeeping {
   }
 
   /**
-   * The reply has the new revision. The policy that is in force already is accepted again: the request was repeated.
+   * Replaces the policy, and replies with its revision. Setting the current policy again succeeds without
+   * effect, so retries are safe.
    */
   set({ by, ifRevision, policy, resultLimits }: SetAccessPolicy): CommandReply {
     const denied = this.rules.check(by, 'admin', [''])
@@ -52,7 +51,7 @@ export class AccessControl implements Bookkeeping {
     return { kind: 'done', count: this.revision }
   }
 
-  /** Takes over the policy of another machine, which this one succeeds. */
+  /** Copies the policy from the machine of a backup. */
   adopt({ revision, rules }: AccessControl): void {
     if (revision === 0) return
     this.#dirtyRecords.touch(this)
@@ -60,7 +59,6 @@ export class AccessControl implements Bookkeeping {
     this.rules = rules
   }
 
-  /** Sets the policy as it was recorded. */
   restore({ revision, policy, resultLimits }: AccessRecord): void {
     this.revision = revision
     this.rules = new AccessRules(policy, resultLimits)
@@ -68,7 +66,7 @@ export class AccessControl implements Bookkeeping {
   }
 }
 
-/** Whether the second policy may deny what the first one allowed. */
+/** True if `after` may deny something that `before` allowed. */
 export function mayRevoke(before: Policy, after: Policy): boolean {
   const rulesOf = ({ isEnabled, roles, users }: Policy): string => JSON.stringify([isEnabled, roles, users])
   return after.isEnabled && before !== after && rulesOf(before) !== rulesOf(after)

@@ -16,10 +16,13 @@ import { type AccessDecision, RoleSet } from './role-set.js'
 
 const BUILT_IN = [builtIn(ADMIN_ROLE, POLICY_VERBS), builtIn(NODE_ROLE, ['members'])]
 const ACCESS_IS_OPEN: AccessDecision = { isAllowed: true, decidedBy: undefined }
-/** The cache is emptied after this many entries: each session has a principal of its own, and a WeakMap is rehashed in one step. */
+/**
+ * The cache of role sets is emptied after this many entries. Each session adds one, and a large WeakMap would
+ * block the event loop when it is rehashed.
+ */
 export const ROLE_SETS_MAX = 16_384
 
-/** An access policy, indexed. It never changes. */
+/** An immutable access policy, indexed for fast lookups. */
 export class AccessRules {
   readonly #roles: ReadonlyMap<string, RoleRules>
   readonly #rolesByUser: ReadonlyMap<string, readonly string[]>
@@ -44,28 +47,30 @@ export class AccessRules {
     this.#userByToken = new Map(policy.tokens.map(({ hash, user }) => [hash, user]))
   }
 
-  /** The policy and the limits of results as JSON. It is made only once, because a request that is compared with it may be far smaller. */
+  /**
+   * The policy and the result limits as JSON. The text is cached, so that a small request cannot force a
+   * large policy to be serialized again.
+   */
   get policyText(): string {
     this.#policyText ??= JSON.stringify([this.policy, this.resultLimits])
     return this.#policyText
   }
 
-  /** The user of a static token, by the SHA-256 of the token as hex. */
+  /** Returns the user of a static token, given the token's SHA-256 in hex. */
   userOfToken(hash: string): string | undefined {
     return this.#userByToken.get(hash)
   }
 
-  /** `name`: '' for what concerns no name. */
+  /** Pass '' as `name` for an action that concerns no name. */
   authorize(principal: Principal, verb: PolicyVerb, name: string): AccessDecision {
     return this.policy.isEnabled ? this.decide(principal, verb, name) : ACCESS_IS_OPEN
   }
 
-  /** Decides as if access control were enabled, so that a policy can be tried before that. */
+  /** Decides as if access control were enabled, so that a policy can be tested before it is enforced. */
   decide(principal: Principal, verb: PolicyVerb, name: string): AccessDecision {
     return this.#roleSetOf(principal).authorize(verb, name)
   }
 
-  /** `PERMISSION_DENIED` unless it is allowed for all these names. */
   check(principal: Principal, verb: PolicyVerb, names: readonly string[]): Refused | undefined {
     if (!this.policy.isEnabled) return undefined
     const roles = this.#roleSetOf(principal)
@@ -73,20 +78,20 @@ export class AccessRules {
     return denied === undefined ? undefined : permissionDenied(principal.name, verb, denied)
   }
 
-  /** Refuses a client without a role: it could do nothing but use memory. */
+  /** Refuses a client without a role, which could do nothing but use up memory. */
   checkRole(principal: Principal): Refused | undefined {
     if (!this.policy.isEnabled || !this.#roleSetOf(principal).isEmpty) return undefined
     const problem = `${nameOfUser(principal.name)} has no role; an administrator can give it one with "lockkeeper user set NAME --role client"`
     return refuse('PERMISSION_DENIED', problem)
   }
 
-  /** Whether one of its roles allows an intervention for some name. */
+  /** True if one of the principal's roles allows an intervention on some name. */
   mayIntervene({ name, roles }: Principal): boolean {
     if (!this.policy.isEnabled) return true
     return [...roles, ...(this.#rolesByUser.get(name) ?? [])].some((role) => this.#interveningRoles.has(role))
   }
 
-  /** How many roles `check` looks at, at most. */
+  /** An upper bound on the number of roles that `check` examines. */
   roleCountOf({ name, roles }: Principal): number {
     return this.policy.isEnabled ? roles.length + (this.#rolesByUser.get(name)?.length ?? 0) : 0
   }
@@ -95,19 +100,16 @@ export class AccessRules {
     return this.policy.isEnabled ? this.#roleSetOf(principal).quota : DEFAULT_USER_QUOTA
   }
 
-  /** See `RoleSet.resultBytesMax`. */
   resultBytesMaxOf(principal: Principal): number {
     return this.policy.isEnabled ? this.#roleSetOf(principal).resultBytesMax : 0
   }
 
-  /** See `RoleSet.nextReadable`. */
   readableBy(principal: Principal): (from: string) => string | undefined {
     if (!this.policy.isEnabled) return (from) => from
     const roles = this.#roleSetOf(principal)
     return (from) => roles.nextReadable(from)
   }
 
-  /** See `RoleSet.hiddenIn`. */
   hiddenFrom(principal: Principal, prefix: string): 'none' | 'some' | 'all' {
     return this.policy.isEnabled ? this.#roleSetOf(principal).hiddenIn(prefix) : 'none'
   }

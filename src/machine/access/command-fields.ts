@@ -1,4 +1,3 @@
-/** The fields of commands that describe clients and the access policy: see `commands/definitions.ts`. */
 import { choice, flag, inline, integer, list, struct, text } from '../../protocol/schema/kinds.js'
 import { LIMITS } from '../commands/limits.js'
 import { POLICY_VERBS } from '../commands/policy.js'
@@ -63,7 +62,7 @@ export const POLICY = struct('Policy', {
   },
 })
 
-/** The roles of a policy cannot get another field, so their limits of results are next to it. */
+/** Result limits are stored next to the policy, because `PolicyRole` cannot get another field. */
 export const RESULT_LIMIT = struct('ResultLimit', {
   doc: 'How many bytes of the quota of results each user with this role may use.',
   common: { role: [text(LIMITS.labelBytesMax, 1)], bytes: [integer(1, LIMITS.resultQuotaBytesMax)] },

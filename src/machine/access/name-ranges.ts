@@ -1,9 +1,9 @@
 /**
- * Divides all names into ranges, numbered in the order of code units, so that the names with any of some prefixes are whole
- * ranges. A name is then compared with prefixes in one search, however many roles have rules about them.
+ * Divides all names into sorted, numbered ranges, so that each of the given prefixes covers only whole
+ * ranges. Matching a name against all prefixes then takes a single binary search.
  */
 export class NameRanges {
-  /** Where the ranges from 1 on begin. */
+  /** The first name of each range, except range 0. */
   readonly #starts: readonly string[]
   readonly #byStart = new Map<string, number>()
 
@@ -16,12 +16,15 @@ export class NameRanges {
     return countUpTo(this.#starts, name)
   }
 
-  /** The first name of a range from 1 on. Undefined if there is no such range. */
+  /** Returns the first name of the range, or undefined for range 0 and past the last range. */
   startOf(range: number): string | undefined {
     return this.#starts[range - 1]
   }
 
-  /** The first range of one of the prefixes, and the first one after them. */
+  /**
+   * Returns the ranges that a prefix covers, with `to` exclusive. The prefix must be one of those passed to
+   * the constructor.
+   */
   spanOf(prefix: string): { readonly from: number; readonly to: number } {
     const end = endOf(prefix)
     const to = end === undefined ? this.#starts.length + 1 : this.#byStart.get(end)!
@@ -29,7 +32,9 @@ export class NameRanges {
   }
 }
 
-/** The first text that comes after all those with this prefix. Undefined: there is none. */
+/**
+ * Returns the smallest string that sorts after all strings with this prefix, or undefined if there is none.
+ */
 function endOf(prefix: string): string | undefined {
   for (let last = prefix.length - 1; last >= 0; last--) {
     const unit = prefix.charCodeAt(last)
@@ -38,7 +43,7 @@ function endOf(prefix: string): string | undefined {
   return undefined
 }
 
-/** The number of items that are not greater than this one. */
+/** Returns the number of elements that are less than or equal to `item`. */
 export function countUpTo<T extends string | number>(ascending: readonly T[], item: T): number {
   let low = 0
   let high = ascending.length

@@ -1,17 +1,17 @@
 import type { PolicyRule } from '../commands/command.js'
 import { countUpTo, type NameRanges } from './name-ranges.js'
 
-/** A rule, and the role that has it. */
 export interface RoleRule {
   readonly role: string
   readonly rule: PolicyRule
 }
 
-/** Rules about names with some prefixes. To find the one for a range of names takes a few steps, however many there are. */
+/** A set of prefix rules, in which a binary search finds the rule for a range of names. */
 export class PrefixRules {
-  /** In the order of their ranges, which do not overlap: of two nested prefixes, the shorter one is kept. */
+  /**
+   * The rules, sorted by range. They do not overlap, because only the shorter of two nested prefixes is kept.
+   */
   readonly #rules: { readonly found: RoleRule; readonly to: number }[] = []
-  /** The first range of each. */
   readonly #starts: number[] = []
 
   constructor(rules: readonly RoleRule[], ranges: NameRanges) {
@@ -30,7 +30,7 @@ export class PrefixRules {
     return range < to ? found : undefined
   }
 
-  /** The first range of the first rule that begins after this range; infinite if there is none. */
+  /** Returns the range at which the next rule begins after `range`, or infinity if no rule follows. */
   startAfter(range: number): number {
     return this.#starts[countUpTo(this.#starts, range)] ?? Number.POSITIVE_INFINITY
   }

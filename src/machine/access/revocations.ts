@@ -22,15 +22,14 @@ const CALLER_REVOKED = refuse(
 const CHANGED = refuse('BUSY', 'not performed, because another revocation came first; send the request again')
 
 /**
- * The certificates that nodes refuse. They are not part of the access policy, because a program that does not know them
- * would drop them when it replaces that.
+ * The certificates that nodes refuse. They are kept apart from the access policy, because an older program
+ * would drop them when it replaces the policy.
  */
 export class Revocations implements Bookkeeping {
   readonly kind = 'revocations'
   isRecorded = false
   isGone = false
   dirty: DirtyLink | undefined = undefined
-  /** Counts the changes. */
   revision = 0
   all: readonly RevokedCertificates[] = []
   readonly #dirtyRecords: ChangeTracker<Revocations>
@@ -67,7 +66,10 @@ export class Revocations implements Bookkeeping {
     this.all = all
   }
 
-  /** In a restored cluster, a removed number may be that of a member. So each is also revoked with the name of the old cluster. */
+  /**
+   * Adds `node:N@clusterId` for each revoked `node:N`. A restored cluster needs this, because it may have a
+   * member with the number of a node that the old cluster removed.
+   */
   addFormerCluster(clusterId: string): void {
     const added = this.all
       .filter(({ selector }) => isNodeSelector(selector) && !namesCluster(selector))
@@ -82,7 +84,10 @@ export class Revocations implements Bookkeeping {
     this.isRecorded = true
   }
 
-  /** If two administrators revoke each other at the same time, one of them stays. */
+  /**
+   * Refuses a bad selector, and revoking one's own certificate. It also refuses a revoked caller, so that two
+   * administrators cannot revoke each other at once.
+   */
   #check({ selector, undo, shown }: RevokeCertificates, rules: Rules): Refused | undefined {
     if (!isSelector(selector) || (!rules.revokesOtherClusters && namesCluster(selector)))
       return NOT_A_SELECTOR

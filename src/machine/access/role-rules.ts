@@ -8,7 +8,6 @@ interface VerbRules {
   readonly denied: PrefixRules
 }
 
-/** The rules of one role, by what they are about. */
 export class RoleRules {
   readonly #role: PolicyRole
   readonly #byVerb = new Map<PolicyVerb, VerbRules>()
@@ -21,14 +20,15 @@ export class RoleRules {
     return this.#role.quota
   }
 
-  /** Whether it has such a rule for `prefix`, or for a longer one. */
   hasRuleWithin(effect: PolicyRule['effect'], verb: PolicyVerb, prefix: string): boolean {
     return this.#role.rules.some(
       (rule) => rule.verb === verb && rule.effect === effect && rule.prefix.startsWith(prefix),
     )
   }
 
-  /** `ranges`: those of all rules of the policy with this verb. */
+  /**
+   * Returns the role's rules for a verb. `ranges` must be built from all rules of the policy with that verb.
+   */
   of(verb: PolicyVerb, ranges: NameRanges): VerbRules {
     const known = this.#byVerb.get(verb)
     if (known !== undefined) return known

@@ -5,17 +5,16 @@ import type { NameRanges } from './name-ranges.js'
 import type { RoleRule } from './prefix-rules.js'
 import type { RoleRules } from './role-rules.js'
 
-/** The rule that decides, and the role that has it. Undefined: no rule allows it, which denies it. */
+/** `decidedBy` is undefined if no rule matches, or if access control is disabled. */
 export interface AccessDecision {
   readonly isAllowed: boolean
   readonly decidedBy: RoleRule | undefined
 }
 
-/** What the roles of one client allow together. */
 export class RoleSet {
-  /** The smallest limits of all roles. */
+  /** Each limit is the smallest that any of the roles sets. */
   readonly quota: UserQuota
-  /** The smallest limit of their results in bytes; 0: there is none. */
+  /** The smallest limit that any of the roles sets on stored results, or 0 for no limit. */
   readonly resultBytesMax: number
   readonly #roles: readonly RoleRules[]
   readonly #rangesOf: (verb: PolicyVerb) => NameRanges
@@ -35,7 +34,7 @@ export class RoleSet {
     return this.#roles.length === 0
   }
 
-  /** A rule that denies it wins over all that allow it. */
+  /** A deny rule overrides all allow rules. Without a matching rule, access is denied. */
   authorize(verb: PolicyVerb, name: string): AccessDecision {
     const ranges = this.#rangesOf(verb)
     const range = ranges.rangeOf(name)
@@ -49,7 +48,7 @@ export class RoleSet {
     return { isAllowed: allowedBy !== undefined, decidedBy: allowedBy }
   }
 
-  /** Which of the possible names with this prefix may not be read. */
+  /** Returns how many of the possible names with this prefix the client may not read. */
   hiddenIn(prefix: string): 'none' | 'some' | 'all' {
     const { isAllowed, decidedBy } = this.authorize('read', prefix)
     if (!isAllowed && decidedBy !== undefined) return 'all'
@@ -59,8 +58,8 @@ export class RoleSet {
   }
 
   /**
-   * The name itself if it may be read. Otherwise a later position, in the order of code units, up to which no name may be
-   * read; undefined: none may. So a listing looks at few of the names that it leaves out, of which there may be millions.
+   * Returns `name` if it is readable. Otherwise returns the next string at which readable names may begin, or
+   * undefined if none follow. This lets a listing skip millions of hidden names at once.
    */
   nextReadable(name: string): string | undefined {
     const { isAllowed, decidedBy: denial } = this.authorize('read', name)

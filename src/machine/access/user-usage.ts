@@ -1,25 +1,26 @@
 import { LinearHashMap } from '../../collections/linear-hash-map.js'
 
-/** What one user has in the cluster: see `UserQuota`. */
+/** What one user currently counts against its `UserQuota`. */
 export interface UserUsage {
   readonly user: string
   sessions: number
-  /** This many of `sessions` have ended and are being removed. */
+  /** How many of `sessions` have ended and are still being removed. */
   endedSessions: number
-  /** Counts the names of claims, and of the cooldowns and stored results that they have left, which outlast the sessions. */
+  /**
+   * The names in the user's claims, plus its cooldowns, stored results and schedules, which outlast its
+   * sessions.
+   */
   names: number
   waiters: number
-  /** The number of its stored results. */
   results: number
-  /** What they and the reservations of its claims count as in the quota of results. */
+  /** The user's part of the result quota: its stored results, and the reservations of its claims. */
   resultBytes: number
 }
 
-/** The usage of each user, by its name. Clients without a credential are one user. */
+/** The usage of each user. All clients without a credential count as one user. */
 export class UserUsages {
   readonly #byUser: LinearHashMap<UserUsage>
 
-  /** `hashSeed`: see `LinearHashMap`. */
   constructor(hashSeed: number) {
     this.#byUser = new LinearHashMap(hashSeed)
   }
@@ -28,27 +29,26 @@ export class UserUsages {
     return this.#byUser.get(user)
   }
 
-  /** In no particular order. */
+  /** The order may differ between nodes. */
   values(): Iterable<Readonly<UserUsage>> {
     return this.#byUser.values()
   }
 
-  /** Counts a new session of the user. */
   join(user: string): UserUsage {
     return this.#add(user, 'sessions', 1)
   }
 
-  /** A session of the user is gone, and its claims are. */
+  /** The session must have no claims left. */
   leave(user: string): void {
     this.#add(user, 'sessions', -1)
   }
 
-  /** A cooldown or a schedule of the user begins or ends. */
+  /** Counts a cooldown or a schedule of the user when it begins (1) or ends (-1). */
   countAttribute(user: string, sign: 1 | -1): void {
     this.#add(user, 'names', sign)
   }
 
-  /** A stored result of the user begins or ends. It counts as a name too. */
+  /** Counts a stored result, which also counts as a name, when it begins (1) or ends (-1). */
   countResult(user: string, sign: 1 | -1, bytes: number): void {
     const usage = this.#add(user, 'names', sign)
     usage.results += sign

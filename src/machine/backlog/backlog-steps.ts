@@ -4,33 +4,35 @@ import { LIMITS } from '../commands/limits.js'
 import type { Deadlines } from '../deadlines.js'
 import type { Session } from '../sessions/sessions.js'
 
-/** The kinds of work in the backlog. Each goes as far as the budget does. `Backlog` decides their order. */
+/** The kinds of work in the backlog. Each stops when the budget is spent. `Backlog` decides their order. */
 export class BacklogSteps {
-  /** `workMax`: see `LIMITS.workMax`. */
   constructor(
     readonly lifecycle: ClaimLifecycle,
     readonly interventionHandler: InterventionHandler,
     readonly workMax: number,
   ) {}
 
-  /** The session ends now, and its claims are leftovers. */
+  /** Ends the session. Its claims remain as leftovers until they are removed. */
   end(session: Session, reason: 'expired' | 'closed'): void {
     const { sessions, entryEvents, at } = this.lifecycle
     const lateMs = Math.max(0, at - session.expiry.at)
     sessions.end(session, reason, at)
-    // An adapter session expires whenever it is not in use, and nobody loses anything.
+    // Adapter sessions expire whenever they are idle, and hold nothing, so their end is not reported.
     if (session.use === 'adapter') return
     entryEvents.event({ kind: 'sessionEnded', session: session.id, reason, lateMs })
     if (reason === 'expired' && session.claims.size > 0) entryEvents.noteExpiry(session)
   }
 
-  /** Ends the session, and removes it as far as the budget goes, usually all at once. */
+  /** Ends the session, and removes as much of it as the budget allows, which is usually everything. */
   endAndRemove(session: Session, reason: 'expired' | 'closed'): void {
     this.end(session, reason)
     this.#removeSession(session)
   }
 
-  /** The parts share `workMax`. Each gets what those before it have left, but no less than `workShareMin` of it. */
+  /**
+   * Runs the parts in order on a shared budget of `workMax`. Each part gets what the earlier parts have left,
+   * but at least the fraction `workShareMin`.
+   */
   share(parts: readonly (() => void)[]): void {
     const { budget } = this.lifecycle
     let left = this.workMax
@@ -61,14 +63,16 @@ export class BacklogSteps {
     }
   }
 
-  /** Removes ended sessions in this order. */
   removeSessions(order: Deadlines): void {
     const { sessions, budget } = this.lifecycle
     for (let next = order.first(); next !== undefined && !budget.isSpent; next = order.first())
       this.#removeSession(sessions.get(next.id)!)
   }
 
-  /** Removes a session as far as the budget goes. Half of it at a time is left for the grants that follow. */
+  /**
+   * Removes as much of a session as the budget allows. Each round reserves half of the remaining budget for
+   * granting the names that it frees.
+   */
   #removeSession(session: Session): void {
     const { budget } = this.lifecycle
     while (!budget.isSpent && !session.isGone) {
@@ -79,7 +83,6 @@ export class BacklogSteps {
     }
   }
 
-  /** First its claims, from the oldest on, and then its slots. */
   #removeNextOf(session: Session): void {
     const { sessions, budget } = this.lifecycle
     const { oldest } = session.claims

@@ -1,9 +1,10 @@
 /**
- * The work of a log entry that no command of it asks for: expiries of sessions and other deadlines, the removal of
- * leftovers (see `leftovers.ts`), and the grants that follow. Each entry does a bounded part of it.
+ * The work that no command asks for: expiring sessions and other deadlines, removing leftovers (see
+ * `leftovers.ts`), and granting the names that this frees. Each log entry does a bounded part of it.
  *
- * Small work does not wait for large. Each kind of work has a share of the budget, a command or an eviction takes at
- * most half of what is left, the smallest session is removed first, and each of them makes its own grants.
+ * Small work does not wait behind large work. Each kind has a share of the budget, a command or an eviction
+ * takes at most half of what is left, and the smallest session is removed first. Each of these makes its own
+ * grants.
  */
 
 import { LIMITS } from '../commands/limits.js'
@@ -11,10 +12,12 @@ import { type Deadline, isBefore } from '../deadlines.js'
 import { BacklogSteps } from './backlog-steps.js'
 
 export class Backlog extends BacklogSteps {
-  /** The half of the commands' budget that the present command leaves to the later ones. */
+  /**
+   * The part of the budget that is withheld from the current command, for the later commands of the entry.
+   */
   #reserved = 0
 
-  /** Whether the next entry has work to do, whatever its `at`. */
+  /** True if the next entry has work to do, even if no time passes. */
   get hasWork(): boolean {
     const { isBehind, claims, recheckedUpTo } = this.lifecycle
     return isBehind || !claims.grantQueue.isEmpty || recheckedUpTo !== undefined
@@ -26,7 +29,6 @@ export class Backlog extends BacklogSteps {
     return isBefore(expiry, other) ? expiry : other
   }
 
-  /** Before the commands of an entry. */
   beginEntry(): void {
     const { lifecycle } = this
     lifecycle.searchBudget.refill(LIMITS.deadlockLooksPerEntryMax)
@@ -67,18 +69,16 @@ export class Backlog extends BacklogSteps {
     claims.newWaiters.open()
   }
 
-  /** After each command: the grants that follow from it. */
   afterCommand(): void {
     const { budget, claims } = this.lifecycle
     budget.allow(1)
-    // A change of the access policy begins to check the waiters itself.
+    // The command has changed the access policy, so start rechecking the waiters on its budget.
     if (this.lifecycle.recheckedUpTo === '') this.lifecycle.recheckWaiters()
     this.lifecycle.grantNewWaiters()
     claims.newWaiters.close()
     budget.allow(this.#reserved)
   }
 
-  /** The waiters that other work has left, and then those whose permissions are checked again. */
   #grantQueuedWaiters(): void {
     const { lifecycle } = this
     lifecycle.claims.newWaiters.close()
@@ -88,7 +88,6 @@ export class Backlog extends BacklogSteps {
     lifecycle.claims.newWaiters.open()
   }
 
-  /** Evictions take turns. */
   #continueEvictions(): void {
     const { budget, evictions } = this.lifecycle
     for (let next = evictions.first; next !== undefined && !budget.isSpent; next = evictions.first) {

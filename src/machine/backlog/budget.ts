@@ -1,24 +1,26 @@
 import type { Acquire } from '../commands/command.js'
 import { LIMITS } from '../commands/limits.js'
 
-/** The work of adding or removing a claim on this name, or an attribute of it. */
+/** The work of adding or removing a claim or an attribute on this name. */
 export function workOfName(name: string): number {
   return 1 + Math.floor(name.length / LIMITS.charactersPerWork)
 }
 
-/** The work of removing or granting a claim. It is twice as much if its names may get a cooldown. A long owner counts as a long name does. */
+/**
+ * The work of removing or granting a claim. A long owner costs as much as a long name, and a claim that may
+ * leave a cooldown costs twice as much.
+ */
 export function workOf({ names, mode, options }: Pick<Acquire, 'names' | 'mode' | 'options'>): number {
   let work = workOfNames(names) + workOfName(options.owner) - 1
   if (options.minHoldMs + options.lockDelayMs > 0) work *= LIMITS.cooldownWorkFactor
   return work + (mode.kind === 'permits' ? mode.permits / LIMITS.permitsPerWork : 0)
 }
 
-/** The work of finding that a claim can't be granted yet. */
+/** The work of finding out that a claim cannot be granted yet. */
 export function examinationOf({ names }: { readonly names: readonly string[] }): number {
   return workOfNames(names) / LIMITS.examinedPerWork
 }
 
-/** The work of checking the permission for a claim: each role is looked up, and asked for each name. */
 export function permissionWorkOf(
   { names }: { readonly names: readonly string[] },
   roleCount: number,
@@ -33,9 +35,9 @@ export function workOfNames(names: readonly string[]): number {
 }
 
 /**
- * The work that one log entry may do beyond that of its commands. The unit is one name of a claim that is removed or
- * granted: about 3 µs without its replies and notices. Work beyond the budget is left to later entries, the same ones on every node. Parts of a unit
- * are sixteenths, which are exact.
+ * Limits the work that one log entry does beyond its commands. The rest is left to later entries, in the same
+ * way on every node. One unit is removing or granting a claim on one name, which takes about 3 µs without
+ * replies and notices.
  */
 export class Budget {
   #left = Number.POSITIVE_INFINITY
@@ -49,7 +51,7 @@ export class Budget {
     return this.#left <= 0
   }
 
-  /** Whether this much more work would bring the total to twice the budget. Even work that should not be delayed is delayed then. */
+  /** True if `work` would bring the total to twice the budget. At that point, even urgent work is delayed. */
   isOverdrawnAfter(work: number): boolean {
     return this.#left - work <= -this.#overdraft
   }
@@ -59,12 +61,14 @@ export class Budget {
     this.#overdraft = left
   }
 
-  /** The budget may get negative: work that has begun is finished. */
+  /** The budget may become negative, because work that has begun is always finished. */
   spend(count: number): void {
     this.#left -= count
   }
 
-  /** Takes half of what is left out of the budget, and returns it, to be allowed again after the next piece of work. */
+  /**
+   * Withholds half of the remaining budget, and returns that amount. The caller gives it back with `allow`.
+   */
   reserveHalf(): number {
     const half = Math.max(0, Math.floor(this.#left / 2))
     this.#left -= half

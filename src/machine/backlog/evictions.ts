@@ -3,11 +3,10 @@ import type { Eviction } from '../records/generated.js'
 
 const KINDS = ['steal', 'forceRelease'] as const
 
-/** The names that have been taken by force, and whose holders are not all removed yet. */
+/** The evictions in progress: names that were taken by force, and whose holders are not all removed yet. */
 export class Evictions {
-  /** By kind and name, in the order in which they are continued. */
+  /** The evictions by kind and name, in the order in which they will be continued. */
   readonly #byKey = new Map<string, Eviction>()
-  /** The greatest `upTo` of each name. */
   readonly #upTo = new Map<string, number>()
 
   get size(): number {
@@ -26,17 +25,16 @@ export class Evictions {
     return this.#byKey.get(keyOf(kind, name))
   }
 
-  /** The holders of the name have lost it up to this token; 0: none has. */
+  /** Returns the token up to which holders have lost the name, or 0 if it has no eviction. */
   upTo(name: string): number {
     return this.#upTo.get(name) ?? 0
   }
 
-  /** Whether the claim is lost by one of them. Members and waiters are not evicted. */
+  /** True if an eviction in progress has ended the claim. Members and waiters are never evicted. */
   covers(claim: Claim): boolean {
     return this.#nameLostBy(claim) !== undefined
   }
 
-  /** The eviction by which this claim is lost. */
   of(claim: Claim): Eviction | undefined {
     const name = this.#nameLostBy(claim)
     return name === undefined ? undefined : this.#on(name).find(({ upTo }) => claim.token! <= upTo)
@@ -47,7 +45,7 @@ export class Evictions {
     return names.find((name) => token <= this.upTo(name))
   }
 
-  /** If the name has an eviction of this kind, that keeps its place, its session and its note. */
+  /** If the name already has an eviction of this kind, only its `upTo` is updated. */
   add(eviction: Eviction): void {
     const { kind, name, upTo } = eviction
     this.#byKey.set(keyOf(kind, name), { ...eviction, ...this.get(kind, name), upTo })

@@ -6,30 +6,31 @@ import type { Bookkeeping, ChangeTracker } from '../records/dirty-records.js'
 import type { SummaryRecord, WaiterGroupRecord } from '../records/generated.js'
 import { forEach, type Steps, sortedById } from '../steps.js'
 
-/** Waiters that are examined together. A group never changes, so some of its claims may have left or been granted. */
+/**
+ * A batch of waiters in the grant queue. A group is immutable, so some of its claims may have left or been
+ * granted since.
+ */
 export interface WaiterGroup extends WaiterGroupRecord, Bookkeeping, Linked<WaiterGroup> {}
 
-/** What the grant queue needs of `Claims`. */
 interface ClaimsById {
   nextId: ClaimId
   get(id: ClaimId): Claim | undefined
 }
 
 /**
- * The waiters that may be granted next. They are examined in groups, and within a group the oldest one first.
- * There may be hundreds of thousands, so each full group that waits has a record of its own.
+ * The waiters that may have become grantable. They are examined in groups, oldest first within a group. There
+ * may be hundreds of thousands, so each full group is a separate record in checkpoints.
  */
 export class GrantQueue {
   readonly #claims: ClaimsById
   readonly #dirtyRecords: ChangeTracker<WaiterGroup>
   readonly #groupMax: number
-  /** The rest of the group that is being examined, the next one last. */
+  /** The remaining waiters of the group that is being examined, in reverse order. */
   #current: ClaimId[] = []
   readonly #full = new LinkedList<WaiterGroup>()
-  /** Those of the last group, which is not full. */
   #newest: ClaimId[] = []
 
-  /** `groupMax`: this many are sorted at once. */
+  /** `groupMax` is the size of a full group, which is sorted in one step. */
   constructor(claims: ClaimsById, dirtyRecords: ChangeTracker<WaiterGroup>, groupMax: number) {
     this.#claims = claims
     this.#dirtyRecords = dirtyRecords
@@ -40,7 +41,6 @@ export class GrantQueue {
     return this.#current.length + this.#full.size + this.#newest.length === 0
   }
 
-  /** It has at least one full group. */
   get isLong(): boolean {
     return this.#full.size > 0
   }
@@ -49,12 +49,12 @@ export class GrantQueue {
     return this.#full.size * this.#groupMax * BYTES.queuedId
   }
 
-  /** Those that are in no record of their own. */
+  /** The groups that are stored in the summary record, because they have no record of their own. */
   get summary(): Pick<SummaryRecord, 'currentGroup' | 'newestGroup'> {
     return { currentGroup: [...this.#current], newestGroup: [...this.#newest] }
   }
 
-  /** All of them, for checks of invariants: this takes linear time. */
+  /** The ids of all queued claims. This takes linear time, and is meant for checking invariants. */
   get ids(): readonly ClaimId[] {
     return [...this.#current, ...[...this.#full].flatMap(({ claims }) => claims), ...this.#newest]
   }
@@ -71,8 +71,8 @@ export class GrantQueue {
   }
 
   /**
-   * The queue must not be empty. Undefined if the next one no longer waits. Claims that a grant adds are examined after all that
-   * were in the queue before it.
+   * Takes the next claim, or returns undefined if that claim no longer waits. The queue must not be empty.
+   * Claims that are added meanwhile come after the current group.
    */
   take(): Claim | undefined {
     if (this.#current.length === 0) this.#beginGroup()
@@ -80,7 +80,7 @@ export class GrantQueue {
     return claim?.token === undefined ? claim : undefined
   }
 
-  /** To be called after the claims are restored. */
+  /** Call this after the claims are restored. */
   *restore({ currentGroup, newestGroup }: SummaryRecord, full: readonly WaiterGroupRecord[]): Steps<void> {
     this.#current = [...currentGroup]
     this.#newest = [...newestGroup]

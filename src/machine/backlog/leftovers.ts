@@ -1,7 +1,7 @@
 /**
- * A leftover is a claim that has ended, with its session or by force, and that the backlog has not removed yet. It
- * counts nowhere. Reads skip it. A command first removes the leftovers of its names. If they are too many for its
- * budget, it is not refused because of them: its claim waits for their removal, or it gets `BUSY`, to be repeated.
+ * A leftover is a claim that has ended, with its session or by force, but that the backlog has not removed
+ * yet. Reads skip leftovers, and a command first removes those on its names. If that exceeds its budget, the
+ * command does not fail for good: its claim waits for the removal, or it gets `BUSY` and is retried.
  *
  * A name is granted only after the leftovers in the way are removed, so watchers never see two holders.
  */
@@ -18,7 +18,6 @@ import type { SessionCounting, Sessions } from '../sessions/sessions.js'
 import type { Budget } from './budget.js'
 import type { Evictions } from './evictions.js'
 
-/** What these functions need of `ClaimLifecycle`. */
 export interface LeftoverState {
   readonly at: number
   readonly rules: { readonly leftovers: LeftoverRules }
@@ -38,25 +37,22 @@ export interface LeftoverState {
   grantWaiters(): void
 }
 
-/** How the machine treats what has ended and is not removed yet. */
+/** How the machine treats leftovers, which depends on the feature level. */
 export interface LeftoverRules extends SessionCounting {
-  /** Whether there may be claims that have ended, and that don't count. */
   mayExist(lifecycle: LeftoverState): boolean
-  /** Whether anything that has ended or is due may still be in the way of a command. */
+  /** True if anything that has ended or is due may still be in the way of a command. */
   mayBeInTheWay(lifecycle: LeftoverState): boolean
-  /** The eviction in progress by which this claim has already ended. */
   evictionOf(evictions: Evictions, claim: Claim): Eviction | undefined
-  /** Whether views leave this attribute out. */
+  /** True if views omit this attribute because its time is up. */
   hasLapsed(attribute: NameAttribute, at: number): boolean
-  /** Makes way for an acquire, or refuses it. */
+  /** Removes the leftovers in the way of an acquire, or refuses the acquire. */
   clearFor(lifecycle: LeftoverState, acquire: Acquire): Refused | undefined
-  /** See `hasLeftoverFirst`. */
   areFirst(lifecycle: LeftoverState, names: readonly string[]): boolean
-  /** Whether the wait of this claim is extended: see `waitsOnlyForBacklog`. */
+  /** True if the claim's wait limit should be extended: see `waitsOnlyForBacklog`. */
   extendsWait(lifecycle: LeftoverState, claim: Claim, at: number): boolean
-  /** Whether a new steal must let an earlier one have these names first. */
+  /** True if a new steal must let an earlier steal have these names first. */
   delaysSteal(lifecycle: LeftoverState, names: readonly string[]): boolean
-  /** Whether a steal that has waited for the removal of the holders ends the cooldown of the name. */
+  /** True if a steal ends the name's cooldown when its delayed eviction completes. */
   stealEndsCooldown(lifecycle: LeftoverState, name: string): boolean
 }
 
@@ -71,18 +67,25 @@ export const LEFTOVERS: LeftoverRules = {
   areFirst: hasLeftoverFirst,
   extendsWait: waitsOnlyForBacklog,
   delaysSteal,
-  // If other work has removed the holders, the steal may have had the name, and left a cooldown of its own.
+  // If other work removed the holders first, the stealing claim may already have held the name and left a
+  // cooldown, which must stay.
   stealEndsCooldown: isStealFirst,
 }
 
-/** Watchers count the members of a group, as a barrier does. So nobody joins before the leftovers have left. */
+/**
+ * A member is refused until all leftovers are removed from its group, because watchers such as barriers count
+ * the members.
+ */
 function clearFor(lifecycle: LeftoverState, { names, mode }: Acquire): Refused | undefined {
   if (mode.kind !== 'member') clearNames(lifecycle, names)
   else if (!names.every((name) => clearGroup(lifecycle, name))) return LEFTOVERS_IN_THE_WAY
   return undefined
 }
 
-/** A steal that waits for leftovers gets its names first. Otherwise a later one could not take them from it. */
+/**
+ * True if an earlier steal still waits for one of the names. It must be granted first, because a later steal
+ * can evict only holders.
+ */
 function delaysSteal(lifecycle: LeftoverState, names: readonly string[]): boolean {
   if (lifecycle.evictions.size === 0 && lifecycle.claims.grantQueue.isEmpty) return false
   return names.some((name) => isStealFirst(lifecycle, name))
@@ -93,8 +96,8 @@ function isStealFirst({ claims }: LeftoverState, name: string): boolean {
 }
 
 /**
- * Ends the attributes of these names that are due, and removes their leftovers as far as the budget goes.
- * Only the first waiters are looked at: those behind a live one are in nobody's way.
+ * Removes the leftovers on these names, as far as the budget allows, and ends their attributes that are due.
+ * Leftovers behind a live waiter are in nobody's way, and stay.
  */
 export function clearNames(lifecycle: LeftoverState, names: readonly string[]): void {
   if (!lifecycle.rules.leftovers.mayBeInTheWay(lifecycle)) return
@@ -111,15 +114,15 @@ export function clearNames(lifecycle: LeftoverState, names: readonly string[]): 
   }
 }
 
-/** Removes the leftovers among the members of a group. Returns false if some may remain. */
 function clearGroup(lifecycle: LeftoverState, name: string): boolean {
   const members = lifecycle.claims.queues.get(name)?.members
   return members === undefined || !lifecycle.mayHaveLeftovers || clearList(lifecycle, members, false)
 }
 
 /**
- * The first one is removed even if the budget is spent, unless it is overdrawn: an acquire may have 64 names, and the
- * first claim of each of them 64 more. Returns false if it had to stop early.
+ * Removes the leftovers from a list, and returns false if it had to stop early. The first leftover is removed
+ * even if the budget is spent, but not if it is overdrawn: an acquire may have 64 names, each with a leftover
+ * on 64 more.
  */
 function clearList(lifecycle: LeftoverState, list: LinkedClaims, isHeadOnly: boolean): boolean {
   const { budget } = lifecycle
@@ -138,7 +141,7 @@ function clearList(lifecycle: LeftoverState, list: LinkedClaims, isHeadOnly: boo
   return true
 }
 
-/** Whether a claim that is over is the first holder or the first waiter of one of these names. */
+/** True if the first holder or the first waiter of one of these names has ended or timed out. */
 export function hasLeftoverFirst(lifecycle: LeftoverState, names: readonly string[]): boolean {
   return names.some((name) => {
     const queue = lifecycle.claims.queues.get(name)
@@ -149,8 +152,8 @@ export function hasLeftoverFirst(lifecycle: LeftoverState, names: readonly strin
 }
 
 /**
- * Whether this waiter would have had its names, or its stored result, at the time `at` if the backlog had been done by
- * then. True also if there are leftovers and too many claims to look at.
+ * True if this waiter would have had its names, or its stored result, at the time `at`, had there been no
+ * backlog. Also true if there may be leftovers and the search runs out of budget.
  */
 function waitsOnlyForBacklog(lifecycle: LeftoverState, claim: Claim, at: number): boolean {
   const mayLook = beginSweep(lifecycle)
@@ -161,7 +164,10 @@ function waitsOnlyForBacklog(lifecycle: LeftoverState, claim: Claim, at: number)
   })
 }
 
-/** A steal ends the cooldown of a name when the last holder is removed. */
+/**
+ * True if a suspension or a cooldown keeps the claim out. A steal ignores the cooldown, which ends when the
+ * last holder is evicted.
+ */
 function isBlocked({ evictions }: LeftoverState, queue: Queue, claim: Claim, at: number): boolean {
   const { name, cooldown, suspension } = queue
   if (suspension !== undefined && !isDue(suspension, at)) return true
@@ -169,7 +175,10 @@ function isBlocked({ evictions }: LeftoverState, queue: Queue, claim: Claim, at:
   return cooldown !== undefined && !isDue(cooldown, at) && !isStolen
 }
 
-/** Whether the live holders and the live waiters before the claim leave room for it. Undefined if it is unknown. */
+/**
+ * True if the live holders, and the live waiters ahead of the claim, leave room for it. Undefined if the
+ * search runs out of budget.
+ */
 function hasRoom(
   lifecycle: LeftoverState,
   queue: Queue,
@@ -191,14 +200,14 @@ function hasRoom(
     const waiter = place.claim
     if (!mayLook(waiter)) return undefined
     if (lifecycle.isOver(waiter, at)) continue
-    // A waiter with other names may have to wait for those.
+    // A waiter on several names counts as a blocker, because it may have to wait for its other names.
     if (waiter.names.length > 1 || mode.kind === 'exclusive' || waiter.mode.kind === 'exclusive') return false
     if (waiter.mode.kind === 'permits') free -= waiter.mode.permits
   }
   return free >= 0
 }
 
-/** The number of holders that have not ended. Those that an eviction covers are not looked at again. */
+/** Counts the holders that have not ended, without visiting those that an eviction covers. */
 export function countLiveHolders(lifecycle: LeftoverState, { name, granted }: Queue): number {
   if (!lifecycle.mayHaveLeftovers) return granted.count
   const upTo = lifecycle.evictions.upTo(name)
@@ -208,7 +217,10 @@ export function countLiveHolders(lifecycle: LeftoverState, { name, granted }: Qu
   return count
 }
 
-/** The sweeps of one entry have a common budget, and a short one is always made. Returns what to ask before each look. */
+/**
+ * Starts a search for leftovers. Call the returned function before looking at each claim, and stop when it
+ * returns false. The searches of an entry share one budget, but a short search is always allowed.
+ */
 export function beginSweep({ sweepBudget }: LeftoverState): (claim: Claim) => boolean {
   let looked = 0
   return ({ names }) => {

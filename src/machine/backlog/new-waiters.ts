@@ -2,13 +2,12 @@ import type { Claim } from '../names/queues.js'
 import type { GrantQueue } from './grant-queue.js'
 
 /**
- * The waiters that the present piece of work may have made grantable. It examines them itself, so they don't wait in
- * the grant queue behind those of larger work. Between entries there are none.
+ * The waiters that the current command or backlog step may have made grantable. They are examined right away,
+ * instead of waiting in the grant queue behind larger work. There are none between entries.
  */
 export class NewWaiters {
   readonly #grantQueue: GrantQueue
   #isOpen = false
-  /** The rest of the round that is being examined, the next one last. */
   #round: Claim[] = []
   #added: Claim[] = []
 
@@ -16,12 +15,11 @@ export class NewWaiters {
     this.#grantQueue = grantQueue
   }
 
-  /** Until `close`, waiters are kept here. Otherwise they go to the grant queue. */
+  /** Until `close`, added waiters stay here. `close` moves the rest to the grant queue. */
   open(): void {
     this.#isOpen = true
   }
 
-  /** Leaves the rest to the grant queue. */
   close(): void {
     this.#isOpen = false
     for (let claim = this.take(); claim !== undefined; claim = this.take()) this.#grantQueue.add(claim)
@@ -32,7 +30,7 @@ export class NewWaiters {
     else this.#grantQueue.add(claim)
   }
 
-  /** The next one that still waits. They come in rounds, and within a round the oldest one first. */
+  /** Takes the next claim that still waits. Claims are taken in rounds, oldest first within a round. */
   take(): Claim | undefined {
     for (;;) {
       if (this.#round.length === 0) {

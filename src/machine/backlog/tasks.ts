@@ -4,8 +4,9 @@ import type { SessionId } from '../commands/command.js'
 import type { Claim, Task, TaskPlace } from '../names/queues.js'
 
 /**
- * The claims of each owner in each session. Claims without an owner are in no task. All sessions share one map, because one log
- * entry could make a Map of each of them grow.
+ * Indexes claims by task, which is one owner in one session. Claims without an owner are not indexed. All
+ * sessions share one map, because with a Map per session, one log entry could cause all of them to be
+ * rehashed.
  */
 export class Tasks {
   readonly #byKey: LinearHashMap<Task>
@@ -22,12 +23,11 @@ export class Tasks {
     return this.#byKey.get(keyOf(session, owner))
   }
 
-  /** In no particular order. */
+  /** The order may differ between nodes. */
   values(): IterableIterator<Task> {
     return this.#byKey.values()
   }
 
-  /** The claim waits at first. */
   add(claim: Claim): void {
     const { owner } = claim.options
     if (owner === '') return

@@ -7,7 +7,7 @@ import type { Session } from '../sessions/sessions.js'
 import type { ClaimLifecycle } from './claim-lifecycle.js'
 import { isVacant } from './grant-rule.js'
 
-/** Grants the first names that are free, each as a claim of its own. A request that is refused is granted nothing. */
+/** Grants the first `count` free names, each as a separate claim. A refused request is granted nothing. */
 export function acquireAny(lifecycle: ClaimLifecycle, session: Session, command: AcquireAny): CommandReply {
   const { slot, seq, names, count, label } = command
   clearNames(lifecycle, names)
@@ -29,7 +29,10 @@ export function acquireAny(lifecycle: ClaimLifecycle, session: Session, command:
   return { kind: 'grantedAny', grants }
 }
 
-/** Claims without options share one constant, as they do after a restart: see `claimBytes`. */
+/**
+ * Default options must be the shared constant, as they are after a restart, because `claimBytes` compares
+ * them by identity.
+ */
 function optionsOf({ owner, lockDelayMs, minHoldMs, traceParent }: AcquireAny): AcquireOptions {
   const options = { ...DEFAULT_ACQUIRE_OPTIONS, owner, lockDelayMs, minHoldMs, traceParent }
   return isDefaultAcquireOptions(options) ? DEFAULT_ACQUIRE_OPTIONS : options

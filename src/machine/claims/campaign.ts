@@ -1,8 +1,8 @@
 import type { Claim } from '../names/queues.js'
 
 /**
- * Guesses whether the claim is that of a candidate: the machine stores an election as a lock, and only the value that a candidate
- * publishes sets it apart. Only metrics depend on this. The command line guesses in the same way.
+ * Guesses whether the claim is a candidate in an election, which differs from a lock only in that candidates
+ * publish a value. Only metrics depend on this guess, which the command line also makes.
  */
 export function isCampaign({
   mode,

@@ -1,7 +1,7 @@
 /**
- * The life of a claim, from its queues to its end: `enter`, `wait` or `grant`, then `release`, `expire`, `evict` or
- * `leave`. Each of these changes queues, session, cooldowns and replies together, and reports the change. The cluster
- * time is here, and nowhere else in the machine.
+ * The life of a claim: `enter`, then `wait` or `grant`, and finally `leave`, `expire` or `evict`. These
+ * methods keep queues, sessions, cooldowns and replies consistent, and report each change. This class also
+ * owns the cluster time.
  */
 
 import { assert } from '../../../raft/assert.js'
@@ -44,17 +44,19 @@ export class ClaimLifecycle {
   readonly resultQuota: ResultQuota
   readonly budget = new Budget()
   readonly deadlocks: Deadlocks = new Deadlocks(this)
-  /** Limits the searches for claims that an owner may hold again, and those of `old-levels/deadlocks.ts`. */
+  /** Limits the searches for reentrant claims, and the searches in `old-levels/deadlocks.ts`. */
   readonly searchBudget = new Budget()
-  /** Limits the searches for leftovers. */
   readonly sweepBudget = new Budget()
   readonly evictions = new Evictions()
   /**
-   * After a change of the access policy, the first waiters of all names are checked again, over several entries. That is done for the names up to
-   * this one, or for all if it is undefined.
+   * After a change of the access policy, the first waiter of every name is rechecked, over several entries.
+   * This is the last name that was rechecked, or undefined if no recheck is in progress.
    */
   recheckedUpTo: string | undefined
-  /** Nothing has been released after this time: the `at` of the entry before, until the commands of an entry begin. */
+  /**
+   * Nothing has been released after this time. It is the `at` of the previous entry until the first command
+   * of the current entry begins.
+   */
   unchangedSince = 0
   /** The `at` of the newest entry. Only this class changes it. */
   at = 0
@@ -69,19 +71,19 @@ export class ClaimLifecycle {
     readonly access: AccessControl,
     readonly interventions: InterventionLog,
     readonly entryEvents: EntryEvents,
-    /** Only `Machine` replaces them, when the feature level rises. */
+    /** Only `Machine` replaces the rules, when the feature level rises. */
     public rules: Rules,
   ) {
     this.resultQuota = new ResultQuota(this)
   }
 
-  /** Whether something has ended, or is due, and is not removed yet. */
+  /** True if something has ended or is due, and is not removed yet. */
   get isBehind(): boolean {
     const isDue = this.expiries.isDue(this.at) || this.deadlines.isDue(this.at)
     return isDue || this.evictions.size + this.sessions.endings.size > 0
   }
 
-  /** Whether there may be claims that have ended, and that don't count: see `leftovers.ts`. */
+  /** True if some claims may have ended without being removed yet: see `leftovers.ts`. */
   get mayHaveLeftovers(): boolean {
     return this.rules.leftovers.mayExist(this)
   }
@@ -97,13 +99,15 @@ export class ClaimLifecycle {
     this.at = at
   }
 
-  /** Limits and quotas count what is not removed yet. Until it is, `LIMIT` is not final, and becomes `BUSY`. */
+  /**
+   * Turns `LIMIT` into `BUSY` while there is a backlog. Limits and quotas count leftovers, so a retry may
+   * succeed.
+   */
   unlessBehind(reply: CommandReply): CommandReply {
     const isLimit = reply.kind === 'refused' && reply.code === 'LIMIT'
     return isLimit && this.rules.leftovers.mayBeInTheWay(this) ? refusals.LEFTOVERS_IN_THE_WAY : reply
   }
 
-  /** `LIMIT` if the cluster has no room for this much more data. */
   checkData(data: string): Refused | undefined {
     const resultBytes = this.rules.resultRoom.bytesInLimit(this.nameAttributes)
     const bytes = this.claims.dataHeapBytes + resultBytes + heapBytesOf(data)
@@ -111,7 +115,7 @@ export class ClaimLifecycle {
     return refusals.limitReached('bytes of data in the cluster', LIMITS.dataHeapBytesMax)
   }
 
-  /** Adds the claim to the queues of all its names. The caller then lets it wait, grants it or retracts it. */
+  /** Adds a claim to the queues of all its names. The caller must then call `wait`, `grant` or `retract`. */
   enter(session: Session, request: ClaimRequest): Claim {
     const claim = this.claims.enter(session.id, request, this.at)
     this.sessions.addClaim(claim)
@@ -134,8 +138,8 @@ export class ClaimLifecycle {
   }
 
   /**
-   * Grants names to waiters that can have them now, as far as the budget goes. Waiters whose session or wait limit has
-   * ended are removed instead.
+   * Grants the waiters in the grant queue that can have their names, as far as the budget allows. Waiters
+   * that have ended or timed out are removed instead.
    */
   grantWaiters(): void {
     const { grantQueue } = this.claims
@@ -146,7 +150,7 @@ export class ClaimLifecycle {
     }
   }
 
-  /** Does the same for the waiters that the present piece of work has made grantable. */
+  /** Like `grantWaiters`, but for the waiters in `NewWaiters`. */
   grantNewWaiters(): void {
     while (!this.budget.isSpent) {
       const claim = this.claims.newWaiters.take()
@@ -169,8 +173,8 @@ export class ClaimLifecycle {
   }
 
   /**
-   * A first waiter that was checked against an earlier capacity may be too large for this one, or may now be in a deadlock.
-   * False if it just goes on waiting.
+   * Checks a first waiter that entered before its semaphore was resized, and so may be too large or be in a
+   * deadlock. Returns false if it simply keeps waiting.
    */
   #refuseAfterResize(first: Claim): boolean {
     const { queue } = first.places[0]!
@@ -189,8 +193,9 @@ export class ClaimLifecycle {
   }
 
   /**
-   * Its client has connected again, perhaps with other roles. Claims beyond the first hundred are checked only when
-   * they could be granted, and so are all if there is a backlog: the grant queue would grow without limit.
+   * Rechecks the permissions of a session's waiters after its client has reconnected, perhaps with other
+   * roles. To bound the grant queue, this covers only the first hundred claims, and none if that queue is
+   * long. The rest are checked before they are granted.
    */
   recheckWaitersOf({ claims }: Session): void {
     if (!this.access.policy.isEnabled || claims.size === claims.heldCount || this.budget.isSpent) return
@@ -202,7 +207,6 @@ export class ClaimLifecycle {
     }
   }
 
-  /** Adds the first waiters of more names to the grant queue, as far as the budget goes: see `recheckedUpTo`. */
   recheckWaiters(): void {
     if (this.recheckedUpTo === undefined || this.budget.isSpent) return
     const { queues } = this.claims
@@ -216,7 +220,7 @@ export class ClaimLifecycle {
     this.recheckedUpTo = undefined
   }
 
-  /** Refuses a claim whose session has lost the permission while it waited. */
+  /** Refuses a waiter whose session has lost its permission, and returns true in that case. */
   #isDenied(claim: Claim): boolean {
     const { principal } = this.sessions.get(claim.session)!
     const { rules } = this.access
@@ -235,12 +239,12 @@ export class ClaimLifecycle {
     const waitedMs = this.at - claim.since
     this.claims.uncountWait(claim)
     const granted = this.claims.grant(claim, this.#nextToken, this.at)
-    // The waiter may have died, so only its next request begins strict work.
+    // The waiter may have died, so work that is not repeatable begins only when its client asks again.
     this.decide(claim, claim.work?.repeatable === false ? { kind: 'askAgain', claim: claim.id } : granted)
     this.#granted(claim, waitedMs)
   }
 
-  /** What a waiter for work that is done once gets in place of a grant. */
+  /** Returns the stored result or the refusal that a waiter for `once` work gets instead of a grant. */
   answerFor(claim: Claim): StoredResultReply | Refused | undefined {
     return claim.options.fingerprint === undefined ? undefined : storedAnswer(this, claim)
   }
@@ -250,12 +254,15 @@ export class ClaimLifecycle {
     this.endWait(claim, answer, answer.kind === 'refused' ? 'cancelled' : 'storedResult')
   }
 
-  /** It has ended, or its wait limit has passed. It is not granted anything then, whenever it is removed. */
+  /**
+   * True if the claim has ended, or its wait limit has passed. Such a claim is never granted, however late it
+   * is removed.
+   */
   isOver(claim: Claim, at = this.at): boolean {
     return (claim.waitLimit?.at ?? at + 1) <= at || this.hasEnded(claim, at)
   }
 
-  /** Its session is over, or it was taken by force. */
+  /** True if the claim's session is over, or an eviction covers the claim. */
   hasEnded(claim: Claim, at = this.at): boolean {
     return this.#evictionOf(claim) !== undefined || this.sessions.get(claim.session)!.expiry.at <= at
   }
@@ -264,23 +271,30 @@ export class ClaimLifecycle {
     return this.rules.leftovers.evictionOf(this.evictions, claim)
   }
 
-  /** If both the wait limit and the session have ended, the earlier one is the reason. In a tie, it is the session. */
+  /**
+   * If both the wait limit and the session have ended, the earlier one is the reason. The session wins a tie.
+   */
   #reasonToExpire({ session: id, waitLimit }: Claim): 'timeout' | 'expired' | 'closed' {
     const session = this.sessions.get(id)!
     const hasTimedOut = waitLimit !== undefined && waitLimit.at < session.expiry.at
     return hasTimedOut ? 'timeout' : session.ended || 'expired'
   }
 
-  /** Removes a claim that is over, unless only its wait limit has passed and the backlog was all it waited for. */
+  /**
+   * Removes a claim that is over. A waiter that timed out only because of the backlog gets more time instead.
+   */
   expire(claim: Claim): void {
     if (!this.#deservesExtension(claim)) return this.#remove(claim)
     this.budget.spend(examinationOf(claim))
     this.claims.extendWait(claim, this.at + LIMITS.waitExtensionMs)
-    // It may have been taken from the grant queue for this.
+    // The caller may have taken the claim from the grant queue, so queue it again.
     this.claims.newWaiters.add(claim)
   }
 
-  /** A limit that is handled late must not profit from a release after it. So only a claim that waits for leftovers gets more time. */
+  /**
+   * True if a waiter timed out only because of the backlog. A timeout that is handled late must not benefit
+   * from a release that came after it.
+   */
   #deservesExtension(claim: Claim): boolean {
     if (this.hasEnded(claim)) return false
     const { at } = claim.waitLimit!
@@ -298,12 +312,15 @@ export class ClaimLifecycle {
       this.endWait(claim, reason === 'timeout' ? refusals.WAIT_TIMED_OUT : refusals.SESSION_EXPIRED, reason)
   }
 
-  /** Call this before a request that refers to this claim, so that the request does not find a leftover. */
+  /** Call this before a request that refers to the claim, so that the request never finds a leftover. */
   removeIfEnded(claim: Claim | undefined): void {
     if (claim !== undefined && this.mayHaveLeftovers && this.hasEnded(claim)) this.#remove(claim)
   }
 
-  /** Ends an attribute that is due. A stored result first goes to all who waited for it, one for each call. */
+  /**
+   * Ends an attribute that is due. If a stored result still has waiters, each call answers one of them
+   * instead.
+   */
   expireAttribute(attribute: NameAttribute): void {
     const isResult = this.rules.resultReachesAllWaiters && attribute.kind === 'storedResult'
     const waiter = isResult ? this.claims.queues.get(attribute.name)!.waiting.first?.claim : undefined
@@ -312,17 +329,18 @@ export class ClaimLifecycle {
     this.endAttribute(attribute)
   }
 
-  /** Removes a claim that waits. `outcome` is the reply to its request. */
+  /** Removes a waiting claim, and replies to its request with `outcome`. */
   endWait(claim: Claim, outcome: Refused | StoredResultReply | ReportedReply, reason: EndReason): void {
-    // An offer that was told to ask again has had its reply.
+    // An offer that holds the reservation has already received `askAgain` as its reply.
     const isAnswered = claim.offer && this.schedules.get(claim.names[0]!)!.reservation?.claim === claim.id
     if (!isAnswered) this.decide(claim, outcome)
     this.leave(claim, reason)
   }
 
   /**
-   * Removes a claim from its session and its queues, reports it, and starts the cooldowns that it leaves. An upgrade
-   * that waits to replace it is refused. Work that has begun under it becomes unknown, unless its client never had the grant.
+   * Removes a claim from its session and its queues, reports the change, and starts its cooldowns. A waiting
+   * upgrade of the claim is refused. If its work has begun, the outcome is recorded as unknown, unless the
+   * acquire was cancelled.
    */
   leave(claim: Claim, reason: EndReason, cooldownMs = 0): void {
     if (claim.offer !== undefined) {
@@ -350,15 +368,15 @@ export class ClaimLifecycle {
   }
 
   /**
-   * Refuses the upgrade of a claim on this name, all holders of which are being evicted: it would wait behind those
-   * that steal.
+   * Refuses the waiting upgrade on a name whose holders are being evicted. Otherwise the upgrade would wait
+   * behind the steals.
    */
   endUpgradeIn(name: string): void {
     const upgrade = this.upgradeIn(name)
     if (upgrade !== undefined) this.#endUpgrade(upgrade)
   }
 
-  /** The upgrade that waits for this name. There is at most one, and it is first. */
+  /** Returns the upgrade that waits for this name. There is at most one, and it is the first waiter. */
   upgradeIn(name: string): Claim | undefined {
     const first = this.claims.queues.get(name)?.waiting.first?.claim
     return first !== undefined && first.options.upgradeToken > 0 ? first : undefined
@@ -370,7 +388,10 @@ export class ClaimLifecycle {
     this.endWait(upgrade, refusals.BASE_GONE, 'cancelled')
   }
 
-  /** Takes the claim from its session, which is notified, and records the intervention. Only a key may still be waiting. */
+  /**
+   * Ends a claim by force, notifies its session, and records the intervention. The claim must be held, unless
+   * it is a key.
+   */
   evict(claim: Claim, { kind, name, session: by, note }: Omit<Eviction, 'upTo'>): void {
     const { token = 0 } = claim
     this.interventions.add({ kind, name, token, session: by, note, at: this.at })
@@ -403,13 +424,11 @@ export class ClaimLifecycle {
     this.entryEvents.noteAttribute(name)
   }
 
-  /** The next waiter of the name may be granted it now. */
   endAttribute(attribute: NameAttribute): void {
     this.claims.reconsider(this.nameAttributes.remove(attribute))
     this.entryEvents.noteAttribute(attribute.name)
   }
 
-  /** `LIMIT` if one more attribute of a name would be one too many. */
   checkAttributes(): Refused | undefined {
     const count = this.rules.resultRoom.attributesInLimit(this.nameAttributes)
     return count < LIMITS.nameAttributesMax ? undefined : refusals.TOO_MANY_NAME_ATTRIBUTES
@@ -425,7 +444,10 @@ export class ClaimLifecycle {
     this.leave(base, 'upgraded')
   }
 
-  /** A restored cluster calls this. The holders in the backup are lost, so their lock delays and minimum holds apply. */
+  /**
+   * Starts the cooldowns of a restored cluster. The holders in the backup count as lost, so their lock delays
+   * and minimum holds apply.
+   */
   startCooldownsOf(backup: ClaimLifecycle): void {
     for (const claim of backup.claims.values()) {
       const isClosed = backup.#reasonToExpire(claim) === 'closed' && !backup.evictions.covers(claim)
@@ -439,7 +461,7 @@ export class ClaimLifecycle {
     }
   }
 
-  /** The names of the claim are granted to nobody until then. A cooldown that lasts longer stays as it is. */
+  /** Puts the claim's names in cooldown until `untilAt`. A longer cooldown is not shortened. */
   startCooldowns(claim: Claim, untilAt: number, isOfRun: boolean, origin: ClaimLifecycle = this): void {
     if (untilAt <= this.at) return
     const user = origin.userOf(claim)
@@ -452,7 +474,10 @@ export class ClaimLifecycle {
     return this.sessions.get(session)!.principal.name
   }
 
-  /** Stores the outcome as the reply of the request that waits, and reports it. No request waits for a key. */
+  /**
+   * Stores the outcome as the reply to the waiting request, and reports it. Keys are skipped, because no
+   * request waits for them.
+   */
   decide(claim: Claim, outcome: ClaimOutcome): void {
     if (claim.keyed !== undefined) return
     const session = this.sessions.get(claim.session)!
@@ -463,7 +488,10 @@ export class ClaimLifecycle {
   }
 }
 
-/** When the cooldowns end that the options of a claim ask for, if it leaves at `at`; 0 without any. */
+/**
+ * Returns the end of the cooldown that the claim's options require if it leaves at `at`, or 0 if they require
+ * none.
+ */
 function cooldownEndOf({ token, options, since }: Claim, reason: EndReason, at: number): number {
   if (token === undefined || reason === 'cancelled') return 0
   const { lockDelayMs, minHoldMs } = options
@@ -471,7 +499,9 @@ function cooldownEndOf({ token, options, since }: Claim, reason: EndReason, at: 
   return Math.max(minHoldMs > 0 ? since + minHoldMs : 0, isLost && lockDelayMs > 0 ? at + lockDelayMs : 0)
 }
 
-/** The claim that waits to replace this one, which is held. It is the first waiter of all its names. */
+/**
+ * Returns the upgrade that waits to replace this held claim. An upgrade is the first waiter of all its names.
+ */
 export function upgradeOf({ places, token }: Claim): Claim | undefined {
   const first = places[0]!.queue.waiting.first?.claim
   return first?.options.upgradeToken === token ? first : undefined

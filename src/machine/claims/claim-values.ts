@@ -1,27 +1,25 @@
 import type { ClaimId, Mode, SessionId, Token } from '../commands/command.js'
 import type { Claim } from '../names/queues.js'
 
-/** A claim as it was at one moment. */
+/** An immutable copy of a claim's values. */
 export interface ClaimValues {
   readonly id: ClaimId
   readonly session: SessionId
   readonly label: string
   readonly names: readonly string[]
   readonly mode: Mode
-  /** For work that is done once. */
   readonly isOnce: boolean
   readonly data: string
-  /** '' unless it is a queue key. */
+  /** The key if the claim is a queue key, and otherwise ''. */
   readonly queueKey: string
   readonly owner: string
   readonly traceParent: string
   readonly priority: number
-  /** How many times its owner holds it. */
   readonly holdCount: number
   readonly permitNumbers: readonly number[]
-  /** Undefined while it waits. */
+  /** Undefined while the claim waits. */
   readonly token: Token | undefined
-  /** Cluster clock: waits, or is held, since then. */
+  /** The cluster time of the grant, or of the claim's arrival while it waits. */
   readonly since: number
 }
 

@@ -1,7 +1,7 @@
 /**
- * All claims, and the waiters that may be granted next. When a claim leaves or is granted, the next waiter of each of
- * its names enters the grant queue. It is examined when all removals of a step are done, so that a claim that is
- * removed in the same step is not granted first (P4; fault 45: checked at the moment of the grant).
+ * All claims, and the waiters that may be granted next. When a claim leaves or is granted, the first waiter
+ * of each of its names is queued for examination. It is examined only after the removals in progress, so that
+ * a claim that is about to be removed is not granted first (P4, fault 45).
  */
 
 import { assert } from '../../../raft/assert.js'
@@ -39,11 +39,12 @@ import { PermitNumbers } from './permit-numbers.js'
 import { WaitAges } from './wait-ages.js'
 
 const SHARED = { kind: 'shared' } as const
-/** Greater than all priorities. Successors are ranked from `first` on. */
+/**
+ * The ranks above all priorities. Upgrades have `first`, successors `first` or more, and steals `stealing`.
+ */
 const RANK = { first: LIMITS.priorityMax + 1, stealing: Number.MAX_SAFE_INTEGER } as const
 const NOWHERE: readonly QueuePlace[] = []
 
-/** What a claim is made from. */
 export interface ClaimRequest
   extends Pick<Acquire, 'slot' | 'seq' | 'names' | 'mode' | 'label' | 'data' | 'options'> {
   readonly keyed?: KeyFields
@@ -58,12 +59,11 @@ export class Claims {
   readonly leasedKeys: LeasedKeys
   readonly grantQueue: GrantQueue
   readonly newWaiters: NewWaiters
-  /** Tracks how long the queued claims have waited. */
   readonly waits = new WaitAges()
-  /** Tracks the same without the candidates of elections. */
+  /** Like `waits`, but without the candidates in elections. */
   readonly lockWaits = new WaitAges()
   nextId: ClaimId = 1
-  /** Greater than all tokens. There is one counter for all names, which is never reset (P2). */
+  /** Greater than every token granted so far. All names share this counter, which is never reset (P2). */
   nextToken: Token = 1
 
   readonly #deadlines: Deadlines
@@ -75,7 +75,6 @@ export class Claims {
   #heldBytes = 0
   #reservedResultBytes = 0
 
-  /** `groupMax`: see `GrantQueue`. */
   constructor(
     deadlines: Deadlines,
     dirtyRecords: ChangeTracker<Claim | WaiterGroup>,
@@ -96,17 +95,15 @@ export class Claims {
     return this.#byId.size
   }
 
-  /** The data of all claims: see `heapBytesOf`. */
   get dataHeapBytes(): number {
     return this.#dataHeapBytes
   }
 
-  /** What the claims for work that is done once, held and waiting, count as in the quota of results. */
+  /** The bytes that held and waiting claims have reserved in the result quota. */
   get reservedResultBytes(): number {
     return this.#reservedResultBytes
   }
 
-  /** Estimated memory of claims and names: see `BYTES`. */
   get heldBytes(): number {
     return this.#heldBytes + this.queues.size * BYTES.queue + this.grantQueue.heldBytes
   }
@@ -127,7 +124,6 @@ export class Claims {
     return this.#byId.values()
   }
 
-  /** `LIMIT` if there are too many claims, `CONFLICT` if a name is used in another way. */
   checkRoom(
     { names, mode, options }: Pick<Acquire, 'names' | 'mode' | 'options'>,
     rules: WorkRules,
@@ -148,7 +144,6 @@ export class Claims {
     return undefined
   }
 
-  /** Enters the queues of all its names, each behind the claims of the same rank. */
   enter(session: SessionId, request: ClaimRequest, at: number): Claim {
     const { slot, seq, names, mode, label, data, options, keyed, work, offer, isRun = false } = request
     const rank = options.steal ? RANK.stealing : options.upgradeToken > 0 ? RANK.first : options.priority
@@ -178,8 +173,8 @@ export class Claims {
   }
 
   /**
-   * From records in any order. Claims enter in the order of their ids and are granted in the order of their tokens, as
-   * on nodes that never stopped. So a search that looks at a limited number of them finds the same ones on every node.
+   * Restores the claims from records in any order. Claims enter in id order and are granted in token order,
+   * as on a node that never stopped. So a bounded search finds the same claims on every node.
    */
   *restoreAll(
     records: readonly ClaimRecord[],
@@ -236,8 +231,8 @@ export class Claims {
   }
 
   /**
-   * Puts a successor before all other waiters, earlier successors included, but behind steals that wait for the last
-   * holder. Its rank is a new one in its queues: among equal ranks, it would have to search for its place.
+   * Moves a successor ahead of all other waiters, including earlier successors, but not ahead of waiting
+   * steals. It gets a rank of its own, which saves searching for its place among equals.
    */
   promote(claim: Claim): void {
     this.#dirtyRecords.touch(claim)
@@ -247,7 +242,6 @@ export class Claims {
     for (const place of claim.places) place.queue.waiting.enter(place)
   }
 
-  /** How many times its owner holds it from now on. */
   setHoldCount(claim: Claim, count: number): void {
     this.#dirtyRecords.touch(claim)
     claim.holdCount = count
@@ -273,14 +267,13 @@ export class Claims {
     claim.keyed = keyed
   }
 
-  /** From now on the claim is a shared one. */
   downgrade(claim: Claim): void {
     this.#dirtyRecords.touch(claim)
     claim.mode = SHARED
     for (const place of claim.places) this.reconsider(place.queue)
   }
 
-  /** The first waiter of the queue may be grantable now. */
+  /** Queues the first waiter for examination, because it may have become grantable. */
   reconsider(queue: Queue): void {
     if (queue.waiting.first !== undefined) this.newWaiters.add(queue.waiting.first.claim)
   }
@@ -301,7 +294,7 @@ export class Claims {
       this.queues.leave(place)
       this.reconsider(place.queue)
     }
-    // Changes and replies may refer to the claim for a while. They do not need its places.
+    // Changes and replies may refer to the claim for a while, and should not keep its places in memory.
     claim.places = NOWHERE
   }
 
@@ -327,7 +320,7 @@ export class Claims {
     for (const place of claim.places) place.queue.listOf(claim).append(place)
   }
 
-  /** Takes free permit numbers for the claim, or those that it had before a restart. */
+  /** Assigns free permit numbers to the claim. A restored claim gets its recorded numbers back. */
   #takePermits(queue: Queue, claim: Claim, { permits }: PermitsMode): void {
     const { extras } = queue
     extras.permitNumbers ??= new PermitNumbers()
@@ -348,13 +341,15 @@ export class Claims {
   }
 }
 
-/** Refuses a claim for more permits than a resize has left. It would block the queue for ever. */
+/**
+ * Refuses a claim for more permits than the resized semaphore has, because it would block the queue forever.
+ */
 export function checkPermits({ name, capacity }: Queue, mode: Mode): Refused | undefined {
   if (mode.kind !== 'permits' || capacity === undefined || mode.permits <= capacity.permits) return undefined
   return exceedsCapacity(name, capacity.permits)
 }
 
-/** Whether it is a successor, an upgrade or a steal. */
+/** True if the claim is a successor, an upgrade or a steal. */
 export function isBeforeAll(claim: Claim | undefined): boolean {
   return claim !== undefined && claim.rank >= RANK.first
 }
@@ -364,7 +359,6 @@ export function grantOf({ id, token, permitNumbers }: Claim): GrantedReply {
   return permitNumbers === undefined ? granted : { ...granted, permitNumbers }
 }
 
-/** It is not granted yet. */
 function newClaim(record: Omit<ClaimRecord, 'kind' | 'token' | 'waitLimit'>): Claim {
   const { id, session, slot, seq, names, mode, label, options, data, rank, holdCount, permitNumbers, since } =
     record

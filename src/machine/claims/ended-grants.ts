@@ -5,8 +5,8 @@ import type { Sessions } from '../sessions/sessions.js'
 import type { Claims } from './claims.js'
 
 /**
- * To be called when a claim has left. No quota counts stored replies, so a large reply to `acquireAny` lasts only as long as one of its claims.
- * Otherwise a session that holds nothing could keep half a GiB.
+ * Drops a large stored reply to `acquireAny` when the last of its claims has left. No quota counts stored
+ * replies, so a session that holds nothing could otherwise keep half a GiB.
  */
 export function forgetEndedGrants(sessions: Sessions, claims: Claims, left: Claim): void {
   const slot = sessions.get(left.session)!.slots.get(left.slot)

@@ -1,14 +1,14 @@
 /**
- * When a claim is granted: when it is the first waiter in the queues of all its names, and compatible with the holders
- * of each. A claim on several names holds none of them while it waits. It enters all its queues in one log entry, so
- * any two claims are in the same order in all queues that they share. Therefore they can't deadlock.
+ * The grant rule: a claim is granted when it is the first waiter on all its names, and compatible with the
+ * holders of each. A claim on several names holds none of them while it waits. Any two claims have the same
+ * order in all queues that they share, so they cannot block each other.
  */
 import type { PermitsMode } from '../commands/command.js'
 import type { Claim, Queue } from '../names/queues.js'
 
 type ClaimUse = Pick<Claim, 'mode' | 'options'>
 
-/** False for a claim that is granted already, or has left: it is not the first waiter. */
+/** False for a claim that is already granted, or has left. */
 export function isGrantable(claim: Claim): boolean {
   const { mode } = claim
   if (claim.isGone) return false
@@ -21,7 +21,10 @@ export function isGrantable(claim: Claim): boolean {
   return true
 }
 
-/** Holders are compatible with each other, so it is enough to compare with the first. */
+/**
+ * True if the claim can hold the name together with its holders. Those are compatible with each other, so
+ * checking the first is enough.
+ */
 export function isCompatible({ mode, options }: Claim, queue: Queue): boolean {
   const holder = queue.granted.first?.claim
   switch (mode.kind) {
@@ -40,12 +43,12 @@ export function capacityOf(queue: Queue | undefined, mode: PermitsMode): number 
   return queue?.capacity?.permits ?? mode.capacity
 }
 
-/** It is negative while more are held than a resize has left. */
+/** The result is negative if a resize has reduced the capacity below the held permits. */
 export function freePermits(queue: Queue, mode: PermitsMode): number {
   return capacityOf(queue, mode) - (queue.permitNumbers?.taken ?? 0)
 }
 
-/** A new exclusive claim would be granted at once, and pass nobody. */
+/** True if a new exclusive claim would be granted at once, without overtaking any waiter. */
 export function isVacant(queue: Queue | undefined): boolean {
   if (queue === undefined) return true
   return (
@@ -53,7 +56,7 @@ export function isVacant(queue: Queue | undefined): boolean {
   )
 }
 
-/** How a claim uses a name. All claims on a name must use it in the same way, except for members. */
+/** Describes how a claim uses a name. All claims on a name, except members, must use it in the same way. */
 export function useOf({ mode, options }: ClaimUse, queue?: Queue): string {
   if (mode.kind === 'permits') return `a semaphore of ${capacityOf(queue, mode)}`
   return options.fingerprint === undefined
@@ -61,7 +64,6 @@ export function useOf({ mode, options }: ClaimUse, queue?: Queue): string {
     : `work that is done once, with fingerprint '${options.fingerprint}'`
 }
 
-/** What these functions need of `Rules`. */
 export interface WorkRules {
   readonly recordsWork: boolean
 }
@@ -72,7 +74,10 @@ export function isSameUse(a: ClaimUse, b: ClaimUse, queue: Queue, rules: WorkRul
   return isSameWork(fingerprint, b.options.fingerprint, rules)
 }
 
-/** An empty fingerprint matches any, so that a record still serves a caller that has begun to send one. */
+/**
+ * True if two fingerprints identify the same work. An empty one matches any other, so that stored results
+ * stay valid when a caller starts sending fingerprints.
+ */
 export function isSameWork(known: string, given: string | undefined, rules: WorkRules): boolean {
   return known === given || (rules.recordsWork && given !== undefined && (known === '' || given === ''))
 }

@@ -1,6 +1,6 @@
 /**
- * Interventions: steal, force-release, suspend, resume, and requests to release. Holders are notified, and
- * interventions are recorded. All holders lose a name at once; if they are many, some remain as leftovers for a while.
+ * Handles steals, forced releases, suspensions, resumptions and requests to release. All holders lose a name
+ * at the same moment, but if there are many, some remain as leftovers for a while.
  */
 
 import { workOf } from '../backlog/budget.js'
@@ -45,7 +45,10 @@ export class InterventionHandler {
     }
   }
 
-  /** Evicts the holders for a claim that is about to enter. Refused if one of the names is suspended. */
+  /**
+   * Evicts the holders on behalf of a claim that is about to enter. Refuses the steal if one of the names is
+   * suspended.
+   */
   steal(session: Session, { names, label }: Acquire): Refused | undefined {
     for (const name of names) {
       const { suspension } = this.#lifecycle.claims.queues.get(name) ?? {}
@@ -83,7 +86,7 @@ export class InterventionHandler {
     return { kind: 'done', count: 1 }
   }
 
-  /** Evicts all present holders: as many as the budget allows at once, the others in later entries. */
+  /** Evicts all current holders: as many as the budget allows now, and the rest in later entries. */
   #evict(kind: Eviction['kind'], session: Session, name: string, note: string): void {
     const upTo = this.#lifecycle.claims.nextToken - 1
     const eviction: Eviction = { kind, name, upTo, session: session.id, note }
@@ -93,8 +96,8 @@ export class InterventionHandler {
   }
 
   /**
-   * An eviction ends a waiting upgrade at once, whatever is left of the budget. So the request is refused if ending all its upgrades
-   * except the first would overdraw the budget.
+   * Refuses an eviction whose waiting upgrades would overdraw the budget, because they must be ended at once.
+   * The work of the first upgrade is not counted.
    */
   #checkUpgrades(names: readonly string[]): Refused | undefined {
     const [first, ...others] = new Set(names.flatMap((name) => this.#lifecycle.upgradeIn(name) ?? []))
@@ -105,7 +108,8 @@ export class InterventionHandler {
   }
 
   /**
-   * The number is limited because all evictions are in one record of a checkpoint. A name without holders needs none.
+   * Limits the number of evictions in progress, because a checkpoint stores them all in one record. A name
+   * without holders needs no eviction.
    */
   #checkEvictions(names: readonly string[]): Refused | undefined {
     const { queues } = this.#lifecycle.claims
@@ -119,7 +123,7 @@ export class InterventionHandler {
     )
   }
 
-  /** Continues an eviction as far as the budget goes. Returns true when it is done. */
+  /** Continues an eviction as far as the budget allows. Returns true when it is complete. */
   continueEviction(eviction: Eviction): boolean {
     if (!this.#removeHolders(eviction)) return false
     if (this.#lifecycle.rules.leftovers.stealEndsCooldown(this.#lifecycle, eviction.name))
@@ -127,7 +131,6 @@ export class InterventionHandler {
     return true
   }
 
-  /** Returns true when none is left. */
   #removeHolders(eviction: Eviction): boolean {
     const { claims, budget } = this.#lifecycle
     const holder = (): Claim | undefined => claims.queues.get(eviction.name)?.granted.first?.claim
@@ -170,8 +173,8 @@ export class InterventionHandler {
   }
 
   /**
-   * Asks the oldest holders to release, as many as the budget allows, and at least one. Returns their number, or
-   * undefined if too many leftovers come first.
+   * Asks the oldest holders to release: at least one, and as many as the budget allows. Returns how many were
+   * asked, or undefined if too many leftovers precede the first live holder.
    */
   #requestReleaseFrom(claims: Iterable<Claim>, note: string): number | undefined {
     const mayLook = beginSweep(this.#lifecycle)
@@ -191,7 +194,6 @@ export class InterventionHandler {
     return count
   }
 
-  /** The holders of the name, or the claim with this token, which may be a member. */
   #claims(name: string, token: number): Iterable<Claim> {
     if (token === 0) return this.#lifecycle.claims.queues.get(name)?.granted ?? []
     const claim = this.#withToken(name, token)

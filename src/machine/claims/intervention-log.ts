@@ -3,7 +3,6 @@ import { LIMITS } from '../commands/limits.js'
 import type { Bookkeeping, ChangeTracker, DirtyLink } from '../records/dirty-records.js'
 import type { Intervention } from '../records/generated.js'
 
-/** The newest interventions, in order. */
 export class InterventionLog implements Bookkeeping {
   readonly kind = 'interventions'
   isRecorded = false
@@ -11,11 +10,12 @@ export class InterventionLog implements Bookkeeping {
   dirty: DirtyLink | undefined = undefined
   readonly #dirtyRecords: ChangeTracker<InterventionLog>
   readonly #hashSeed: number
-  /** Up to twice as many as are kept, so that one more does not copy the others: an entry may evict thousands. */
+  /**
+   * Grows to twice the limit before it is trimmed, so that adding is cheap: one entry may evict thousands of
+   * claims.
+   */
   #recent: Intervention[] = []
-  /** Made when it is read. */
   #all: readonly Intervention[] | undefined
-  /** Made when it is read. */
   #byName: LinearHashMap<Intervention[]> | undefined
 
   constructor(dirtyRecords: ChangeTracker<InterventionLog>, hashSeed: number) {
@@ -28,7 +28,6 @@ export class InterventionLog implements Bookkeeping {
     return this.#all
   }
 
-  /** Those of one name, in order. */
   of(name: string): readonly Intervention[] {
     if (this.#byName === undefined) {
       this.#byName = new LinearHashMap(this.#hashSeed)

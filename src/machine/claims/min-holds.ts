@@ -3,8 +3,9 @@ import { type Deadline, Deadlines } from '../deadlines.js'
 import type { Claim } from '../names/queues.js'
 
 /**
- * When the minimum holds of the held claims end. No result depends on this. The leader logs the time before those ends as it does before
- * deadlines, because a new leader continues from the last time in the log, and a release would then leave too long a cooldown.
+ * Tracks when the minimum holds of held claims end. No reply depends on this. The leader logs the time more
+ * often near these ends, as it does near deadlines. Otherwise a new leader would continue from a stale time,
+ * and a release would leave too long a cooldown.
  */
 export class MinHolds {
   readonly #ends = new Deadlines()
@@ -22,7 +23,7 @@ export class MinHolds {
     this.#ends.remove(end)
   }
 
-  /** The result is infinite if none ends later. `at` must not decrease from one call to the next. */
+  /** Returns the first end after `at`, or infinity. `at` must not decrease from one call to the next. */
   nextEndAfter(at: number): number {
     while (this.#ends.isDue(at)) this.remove(this.#ends.first()!.id)
     return this.#ends.first()?.at ?? Number.POSITIVE_INFINITY

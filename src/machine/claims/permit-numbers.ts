@@ -1,27 +1,32 @@
-/** Permit numbers in one word. */
+/** The number of permits in one word of the bitmap. */
 const BITS = 32
-/** A word is one number: its index times this, plus its bits. */
+/** A word and its index are packed into one number, as `index * INDEX + bits`. */
 const INDEX = 2 ** BITS
-/** Empty words are dropped when they are more than this share: that copies all others. */
+/**
+ * Empty words are dropped only when they exceed this share of all words, because dropping them copies the
+ * array.
+ */
 const EMPTY_SHARE_MAX = 1 / 4
 
 /**
- * The permit numbers of a semaphore that are taken, as one bit each, so that the lowest free ones are found fast. Words without a taken number are
- * left out, so the memory depends on the permits that are held, not on the capacity.
+ * A sparse bitmap of the permit numbers that are taken in a semaphore. Empty words are left out, so its
+ * memory depends on the held permits and not on the capacity.
  */
 export class PermitNumbers {
   taken = 0
-  /** In ascending order. */
   #words: number[] = []
   #emptyWords = 0
-  /** The words with a lower index are full, so each of them is at the position of its index. */
+  /** All words below this index are full, so their position in `#words` equals their index. */
   #firstIndex = 0
 
   get isUnused(): boolean {
     return this.taken === 0
   }
 
-  /** Takes the lowest free ones. They are less than `taken` is afterwards, and so less than any capacity that allows them. */
+  /**
+   * Takes the lowest free numbers. Each is less than the new value of `taken`, and therefore within the
+   * capacity.
+   */
   take(count: number): readonly number[] {
     const permitNumbers: number[] = []
     while (permitNumbers.length < count) {
@@ -33,7 +38,6 @@ export class PermitNumbers {
     return permitNumbers
   }
 
-  /** Takes these, after a restart. */
   occupy(permitNumbers: readonly number[]): void {
     for (const permitNumber of permitNumbers) this.#mark(permitNumber)
   }
@@ -66,7 +70,7 @@ export class PermitNumbers {
     return position < this.#words.length && Math.floor(this.#words[position]! / INDEX) === index
   }
 
-  /** Where the word with this index is, or would have to be inserted. */
+  /** Returns the position of the word with this index, or the position at which to insert it. */
   #positionOf(index: number): number {
     if (index <= this.#firstIndex) return index
     let low = this.#firstIndex
@@ -80,7 +84,7 @@ export class PermitNumbers {
   }
 }
 
-/** The most words that are needed for this many permits: each may be in another one. */
+/** The most words that this many permits can occupy, which is when each is in a different word. */
 export function wordsMax(permits: number, capacity: number): number {
   return Math.min(permits, Math.ceil(capacity / BITS))
 }

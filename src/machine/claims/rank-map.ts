@@ -1,12 +1,15 @@
 import { OrderedKeys } from '../../collections/ordered-keys.js'
 import { PagedMap } from '../../collections/paged-map.js'
 
-/** Few, because the claims of one log entry may read the ranks of a thousand queues. */
+/**
+ * The index of ranks buffers only this many changes, because one log entry may read the ranks of a thousand
+ * queues.
+ */
 const CHANGED_MAX = 16
 
 /**
- * One value for each rank of a queue. Priorities are few, but there may be as many ranks as claims: each successor that
- * waits has its own.
+ * A sorted map from the ranks in a queue to values. Priorities are few, but each waiting successor has its
+ * own rank, so there may be as many ranks as claims.
  */
 export class RankMap<V> {
   readonly #values = new PagedMap<V>()
@@ -26,7 +29,6 @@ export class RankMap<V> {
     if (this.#values.delete(rank)) this.#ranks.toggle(rank)
   }
 
-  /** The value of the lowest rank that is at least this. */
   from(rank: number): V | undefined {
     const [nearest] = this.#ranks.from(rank)
     return nearest === undefined ? undefined : this.#values.get(nearest)

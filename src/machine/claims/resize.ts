@@ -1,6 +1,6 @@
 /**
- * The capacity of a resized semaphore is an attribute of its name. It outlasts the claims: otherwise an old program
- * would bring its own number back as soon as the semaphore is unused for a moment.
+ * Sets or unsets the capacity of a semaphore. The capacity is an attribute of the name, and outlasts the
+ * claims. Otherwise a program with the old capacity would restore it as soon as the semaphore was idle.
  */
 import { clearNames, hasLeftoverFirst } from '../backlog/leftovers.js'
 import type { CommandReply, Refused, Resize } from '../commands/command.js'

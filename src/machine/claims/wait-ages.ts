@@ -1,10 +1,15 @@
 const BUCKET_MS = 1_000
 
-/** How many claims wait, and for how long the oldest of them has waited, whatever the names. */
 export class WaitAges {
-  /** By the second in which they began. Claims enter in the order of time, so the oldest second comes first. */
+  /**
+   * The number of waits that began in each second. Claims enter in time order, so the oldest second comes
+   * first.
+   */
   readonly #counts = new Map<number, number>()
-  /** The newest second stays in `#counts` even without waits. A key that is deleted and added over and over makes a large Map slow. */
+  /**
+   * The newest second, which stays in `#counts` even at zero. Deleting and adding the same key repeatedly
+   * makes a large Map slow.
+   */
   #newest = 0
   #count = 0
 
@@ -12,7 +17,9 @@ export class WaitAges {
     return this.#count
   }
 
-  /** When the oldest wait began, up to a second too early, on the cluster clock; undefined if no claim waits. */
+  /**
+   * The cluster time at which the oldest wait began, rounded down to a second. Undefined if no claim waits.
+   */
   get oldestSince(): number | undefined {
     const [oldest] = this.#counts.keys()
     return this.#count === 0 ? undefined : oldest! * BUCKET_MS

@@ -1,6 +1,6 @@
 /**
- * The disk of each node. A node that comes back with an empty disk, or with that of another node, must not vote as the
- * member it was (fault 17).
+ * Records which disk each node has. A node that comes back with an empty disk, or with another node's disk,
+ * must not vote as the member it was (fault 17).
  */
 import type { CommandReply, RegisterDisk } from '../commands/command.js'
 import { LIMITS } from '../commands/limits.js'
@@ -10,13 +10,11 @@ import type { RegisteredDisk } from '../records/generated.js'
 
 const ACCEPTED: CommandReply = { kind: 'accepted' }
 
-/** One record for all. */
 export class Disks implements Bookkeeping {
   readonly kind = 'disks'
   isRecorded = false
   isGone = false
   dirty: DirtyLink | undefined = undefined
-  /** Counts the changes. */
   revision = 0
   readonly #dirtyRecords: ChangeTracker<Disks>
   readonly #byNode = new Map<number, number>()
@@ -33,7 +31,6 @@ export class Disks implements Bookkeeping {
     return [...this.#byNode].map(([node, disk]) => ({ node, disk }))
   }
 
-  /** Only the first registration of a node counts. */
   register({ node, disk }: RegisterDisk): CommandReply {
     const known = this.#byNode.get(node)
     if (known === disk) return ACCEPTED
@@ -48,7 +45,6 @@ export class Disks implements Bookkeeping {
     if (this.#byNode.has(node)) this.#change(() => this.#byNode.delete(node))
   }
 
-  /** As they were recorded. */
   restore(disks: readonly RegisteredDisk[]): void {
     for (const { node, disk } of disks) this.#byNode.set(node, disk)
     this.isRecorded = true

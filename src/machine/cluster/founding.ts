@@ -1,8 +1,9 @@
 /**
- * The founding id of the cluster: a random number that its first leader writes into the log, once. A cluster that is
- * created or restored again has another one, so nodes can tell the two apart. With it, a restored cluster gets its
- * first token from the wall clock of its first leader, and so does a new one that asks for that. Both come from the log,
- * so they are the same on all nodes.
+ * The founding id is a random number that a cluster's first leader writes into the log. A cluster that is
+ * recreated or restored gets a different id, so nodes can tell the two apart.
+ *
+ * The same command carries the leader's wall-clock time. A restored cluster derives its first token from that
+ * time, and a new cluster does so on request.
  */
 import type { FoundCluster, Refused } from '../commands/command.js'
 import { refuse } from '../commands/refusals.js'
@@ -10,26 +11,29 @@ import { refuse } from '../commands/refusals.js'
 /** 2020-01-01T00:00:00Z. */
 const TOKENS_EPOCH_MS = 1_577_836_800_000
 /**
- * A cluster with fewer changes of claims than this, a million a second, never reaches the first token of a cluster that is
- * restored at the same time. Tokens end at 2^53, in the year 2298.
+ * The clock yields about a million tokens per second, so a cluster with fewer changes of claims never catches
+ * up with it. Tokens reach 2^53 in the year 2298.
  */
 const TOKENS_PER_MS = 2 ** 10
 
-/** Greater than every token that this cluster, or one it was restored from, has granted before that time. */
+/**
+ * Returns a token greater than any that this cluster, or one it was restored from, granted before `wallMs`.
+ */
 export function firstTokenAt(wallMs: number): number {
   return (wallMs - TOKENS_EPOCH_MS) * TOKENS_PER_MS
 }
 
-/** The wall-clock time from which on the first token exceeds this one. */
+/** Returns the earliest wall-clock time at which `firstTokenAt` exceeds `token`. */
 export function earliestMsAfter(token: number): number {
   return Math.floor(token / TOKENS_PER_MS) + 1 + TOKENS_EPOCH_MS
 }
 
 export class Founding {
-  /** 0: not set yet. */
+  /** The founding id, or 0 until it is set. */
   id = 0
   /**
-   * Of a restored cluster that has no founding id yet: its ids and tokens must be greater than this. Otherwise 0.
+   * The number that the ids and tokens of a restored cluster must exceed. It is 0 unless that cluster still
+   * waits for its founding id.
    */
   awaitedAfter = 0
 
@@ -37,12 +41,15 @@ export class Founding {
     return this.awaitedAfter !== 0
   }
 
-  /** The wall-clock time from which on the cluster can start; 0: at any time. */
+  /** The earliest wall-clock time at which the cluster can start, or 0 for any time. */
   get earliestMs(): number {
     return this.isAwaited ? earliestMsAfter(this.awaitedAfter) : 0
   }
 
-  /** Only the first id counts. Returns the first token if it comes from the clock; it exceeds `newest`. */
+  /**
+   * Sets the founding id, unless it is already set. If tokens come from the clock, returns the first token,
+   * which exceeds `newest`.
+   */
   start({ foundingId, wallMs, tokensFromClock }: FoundCluster, newest: number): number | Refused | undefined {
     if (this.id !== 0) return undefined
     const earliestMs = Math.max(this.earliestMs, tokensFromClock ? earliestMsAfter(newest) : 0)

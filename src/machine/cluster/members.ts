@@ -1,6 +1,6 @@
 /**
- * The addresses of the members. Raft knows which nodes are members. Their addresses are here, so that every node gets
- * them from the log, a checkpoint or a snapshot, and can send them to its clients.
+ * The addresses of the members. Raft knows only which nodes are members. The addresses are replicated here,
+ * so that every node can pass them on to its clients.
  */
 import type { CommandReply, ForgetMember, Refused, SetMemberAddresses } from '../commands/command.js'
 import { LIMITS } from '../commands/limits.js'
@@ -10,13 +10,12 @@ import type { MemberAddresses } from '../records/generated.js'
 
 const ACCEPTED: CommandReply = { kind: 'accepted' }
 
-/** One record for all: with a record for each, the key of a removed member could come back. */
+/** All members share one record, because a member may come back, but the key of a deleted record must not. */
 export class Members implements Bookkeeping {
   readonly kind = 'members'
   isRecorded = false
   isGone = false
   dirty: DirtyLink | undefined = undefined
-  /** Counts the changes. */
   revision = 0
   readonly #dirtyRecords: ChangeTracker<Members>
   readonly #byId = new Map<number, MemberAddresses>()
@@ -33,7 +32,7 @@ export class Members implements Bookkeeping {
     return [...this.#byId.values()]
   }
 
-  /** A repetition changes nothing; other addresses replace the old ones. */
+  /** Idempotent. New addresses replace the old ones. */
   setAddresses({ node, peer, client }: SetMemberAddresses): CommandReply {
     const known = this.#byId.get(node)
     if (known?.peer === peer && known.client === client) return ACCEPTED
@@ -43,13 +42,11 @@ export class Members implements Bookkeeping {
     return ACCEPTED
   }
 
-  /** Also accepted for an unknown node. */
   forget({ node }: ForgetMember): CommandReply {
     if (this.#byId.has(node)) this.#change(() => this.#byId.delete(node))
     return ACCEPTED
   }
 
-  /** As they were recorded. */
   restore(members: readonly MemberAddresses[]): void {
     for (const member of members) this.#byId.set(member.id, member)
     this.isRecorded = true

@@ -1,6 +1,6 @@
 /**
- * What the machine takes and gives: commands, which are defined in `definitions.ts`; replies to them; and events, which
- * take effect later. All times are milliseconds of the cluster's clock, which is in the log.
+ * The inputs and outputs of the machine: commands (defined in `definitions.ts`), their replies, and events,
+ * which report later outcomes. Times are milliseconds of cluster time, unless stated otherwise.
  */
 import type { Command, RequestId } from './generated.js'
 import type { Refused } from './refusals.js'
@@ -8,19 +8,22 @@ import type { Refused } from './refusals.js'
 export type * from './generated.js'
 export type { Refused } from './refusals.js'
 
-/** Drawn from a counter in the log, from 1; never used again. */
+/** Assigned from a replicated counter that starts at 1, and never reused. */
 export type SessionId = number
 
-/** Drawn from a counter in the log when a claim enters its queues; orders claims by arrival. */
+/** Assigned from a replicated counter when a claim enters its queues, so ids order claims by arrival. */
 export type ClaimId = number
 
-/** Fencing token: greater than every token granted before it in this cluster (P2). From feature level 3 on, the revision of its grant. */
+/**
+ * A fencing token, which is greater than every token granted before it in this cluster (P2). From feature
+ * level 3 on, it is the revision of its grant.
+ */
 export type Token = number
 
 /** The commands of one log entry. `at` never decreases from one entry to the next. */
 export interface EntryCommands {
   readonly at: number
-  /** The term of the entry. The wall clock counts only in the term in which it was set. */
+  /** The Raft term of the entry. The wall clock is valid only in the term in which it was set. */
   readonly term?: number
   readonly commands: readonly Command[]
 }
@@ -29,17 +32,17 @@ export interface GrantedReply {
   readonly kind: 'granted'
   readonly claim: ClaimId
   readonly token: Token
-  /** The claim has these places of its semaphore, which count from 0. */
+  /** The numbers of the semaphore's permits that the claim holds, counted from 0. */
   readonly permitNumbers?: readonly number[] | undefined
 }
 
 interface GrantedAnyReply {
   readonly kind: 'grantedAny'
-  /** Each grant has the position of its name in the request, and its token. */
+  /** `index` is the position of the granted name in the request. */
   readonly grants: readonly { readonly index: number; readonly token: Token }[]
 }
 
-/** Work that is done once has been done: its result, and the token of the claim under which it was done. */
+/** The result of `once` work that is already done, and the token under which it was done. */
 export interface StoredResultReply {
   readonly kind: 'storedResult'
   readonly token: Token
@@ -54,7 +57,6 @@ interface BeganReply {
   readonly dueMs: number
 }
 
-/** Why a run is held up, was skipped or was interrupted. */
 export type RunReason =
   | ''
   | 'suspended'
@@ -74,7 +76,7 @@ export type RunReason =
   | 'forced'
   | 'givenBack'
 
-/** An offer gets this in place of a run. */
+/** A report about a schedule, which an offer receives instead of a run. */
 export interface ReportedReply {
   readonly kind: 'reported'
   readonly about: 'skipped' | 'interrupted' | 'heldUp'
@@ -82,7 +84,10 @@ export interface ReportedReply {
   readonly dueMs: number
 }
 
-/** A waiter for strict work holds the key now, or a scheduled run is reserved for an offer. The work begins with its next acquire. */
+/**
+ * Tells the client to acquire again, which begins the work. It goes to a waiter for non-repeatable work, and
+ * to an offer for which a scheduled run is reserved.
+ */
 interface AskAgainReply {
   readonly kind: 'askAgain'
   readonly claim: ClaimId
@@ -90,19 +95,18 @@ interface AskAgainReply {
 
 export interface SwappedReply {
   readonly kind: 'swapped'
-  /** This is the revision right after the last write. */
+  /** The revision right after the last write. */
   readonly revision: number
-  /** Each step has the revision of its write, or 0 if it has none. */
+  /** The revision of each step's write, or 0 for a step that only compares. */
   readonly revisions: readonly number[]
-  /** Each put has the token of its key. A key that waits and any other step have 0. */
+  /** The token of each step's key after a put. It is 0 for other steps, and for a key that waits. */
   readonly tokens: readonly number[]
 }
 
-/** The immediate reply to a command. `queued`: an event with this claim will follow. */
+/** The immediate reply to a command. After `queued`, a `decided` event for the claim follows. */
 export type CommandReply =
   | { readonly kind: 'opened'; readonly session: SessionId; readonly ttlMs: number }
   | { readonly kind: 'renewed'; readonly ttlMs: number }
-  /** Each session has its TTL here, or 0 if it was not renewed. */
   | { readonly kind: 'renewedEach'; readonly ttlsMs: readonly number[] }
   | { readonly kind: 'closed' }
   | GrantedReply
@@ -111,29 +115,26 @@ export type CommandReply =
   | AskAgainReply
   | BeganReply
   | ReportedReply
-  /** An operator's run is pending. `dueMs` is 0 unless a host has a cron expression. */
+  /** The run that an operator requested is pending. `dueMs` is 0 unless a host has a cron expression. */
   | { readonly kind: 'runDue'; readonly dueMs: number }
   | { readonly kind: 'queued'; readonly claim: ClaimId }
   | { readonly kind: 'released' }
-  /** `count` is the number of claims that it concerned. */
+  /** `count` depends on the command. For most, it is the number of affected claims. */
   | { readonly kind: 'done'; readonly count: number }
   | { readonly kind: 'cancelled' }
   | SwappedReply
-  /** A key was not as the swap had seen it. */
+  /** The comparison of a swap has failed. */
   | { readonly kind: 'changed' }
-  /** A command of the cluster itself. */
   | { readonly kind: 'accepted' }
   | Refused
 
-/** How a claim that was queued is decided. */
+/** The final reply to an acquire that was queued. */
 export type ClaimOutcome = GrantedReply | StoredResultReply | AskAgainReply | ReportedReply | Refused
 
 export type MachineEvent =
-  /** A claim that was queued has been granted, answered, or refused (TIMEOUT, CANCELLED, SESSION_EXPIRED, NOT_HELD). */
   | { readonly kind: 'decided'; readonly claim: ClaimId; readonly outcome: ClaimOutcome }
-  /** Something its holder must know of a claim. */
   | { readonly kind: 'noticed'; readonly session: SessionId; readonly notice: Notice }
-  /** The session is over; all its claims are gone. `lateMs`: since it expired. */
+  /** The session and all its claims have ended. `lateMs` is the time since its deadline. */
   | {
       readonly kind: 'sessionEnded'
       readonly session: SessionId
@@ -142,11 +143,12 @@ export type MachineEvent =
     }
 
 export interface Notice {
-  /** `lost`: the claim was ended by force. `releaseRequested`: its holder is asked to release it. */
+  /**
+   * With `lost`, the claim was ended by force. With `releaseRequested`, its holder is asked to release it.
+   */
   readonly kind: 'lost' | 'releaseRequested'
   readonly token: Token
   readonly note: string
 }
 
-/** What sessions ask for their own claims and of others, each numbered by its session. */
 export type Request = Extract<Command, RequestId>

@@ -1,10 +1,10 @@
 /**
- * Every command of the log, defined once. `npm run generate` writes `generated.ts` and the tables of `docs/reference/limits.md`
- * from it.
+ * Every command of the log, defined once. `npm run generate` writes `generated.ts` and the tables of
+ * `docs/reference/limits.md` from this file.
  *
- * To add an option or a command, follow "How to change it" in `CONTRIBUTING.md`. After the first release, what is
- * new belongs to the next feature level: a new command says `since`, a new field goes into `later`. A union must not
- * get another variant then, since nothing would refuse that below its level: add a field instead.
+ * To add an option or a command, follow "How to change it" in `CONTRIBUTING.md`. Anything new belongs to the
+ * next feature level: a new command gets `since`, and a new field goes into `later`. Do not add a variant to
+ * an existing union, because nothing would refuse it below its level. Add a field instead.
  */
 import {
   data,
@@ -22,9 +22,7 @@ import { KEY_STEP } from '../keys/command-fields.js'
 import { ADVANCE, OFFER, WALL_MS } from '../schedules/command-fields.js'
 import { LIMITS } from './limits.js'
 
-/** Ids are drawn from counters, or at random. */
 const ID = integer(1, Number.MAX_SAFE_INTEGER)
-/** 0 stands for none, or for all. */
 const ID_OR_0 = integer(0, Number.MAX_SAFE_INTEGER)
 const NAME = text(LIMITS.nameBytesMax, 1)
 const LABEL = text(LIMITS.labelBytesMax)
@@ -129,8 +127,8 @@ const RENEWED = struct('RenewedSession', { common: { session: [ID], key: [ID_OR_
 const OVERDUE = struct('OverdueSession', { common: { session: [ID], heardAt: [ID_OR_0] } })
 
 /**
- * Numbers from 64 on are requests of sessions, so that a node that does not know the command can still remember its
- * reply: see `decodeCommands`.
+ * Commands numbered from 64 on are requests of sessions. So a node can store the reply even to a request that
+ * it does not know: see `decodeCommands`.
  */
 export const COMMAND = union('Command', '', 'op', 'What the log tells the machine to do.', {
   unknown: {
@@ -177,7 +175,8 @@ export const COMMAND = union('Command', '', 'op', 'What the log tells the machin
     number: 8,
     doc: 'The first command of a cluster: see `founding.ts`.',
     common: { foundingId: [ID, 'Drawn at random.'], wallMs: [ID, 'By the wall clock of the leader.'] },
-    // It follows the rise to level 6 in one entry, which is decoded at the level before. So the machine checks its level.
+    // This field is not in `later`, because it shares an entry with the rise to level 6, and that entry is
+    // decoded at the previous level. The machine checks the level instead.
     rare: { tokensFromClock: [flag, 'From level 6 on, a new cluster begins as a restored one does.'] },
   },
   setAccessPolicy: {

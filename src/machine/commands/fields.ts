@@ -1,4 +1,3 @@
-/** Checks of single fields. */
 import { beyond, type Refused, refuse } from './refusals.js'
 
 export function checkInteger(what: string, value: number, min: number, max: number): Refused | undefined {
@@ -7,8 +6,8 @@ export function checkInteger(what: string, value: number, min: number, max: numb
 }
 
 /**
- * Control characters, NUL among them; surrogates without their other half; and U+FFFD, which is what UTF-8 makes of
- * them and of bytes that are no text: names that differ only in what was broken would become one.
+ * Matches control characters, lone surrogates and U+FFFD. UTF-8 conversion turns broken text into U+FFFD, so
+ * different broken names would collide.
  */
 const UNPRINTABLE = /[\p{Cc}\p{Cs}\ufffd]/u
 
@@ -26,13 +25,16 @@ export function checkText(
 
 const BROKEN = /[\p{Cs}\ufffd]/u
 
-/** Only programs read data, so it may have line ends and other control characters. */
+/**
+ * Unlike other text, data may contain line breaks and other control characters, because only programs read
+ * it.
+ */
 export function checkData(what: string, data: string, bytesMax: number): Refused | undefined {
   if (isLonger(data, bytesMax)) return tooLong(what, bytesMax, 'keep a reference instead')
   return data !== '' && BROKEN.test(data) ? refuse('INVALID', `${what} must be well-formed text`) : undefined
 }
 
-/** Names are compared code unit by code unit: names that merely look alike are different names. */
+/** Checks a list of distinct strings. They are compared by code units, without Unicode normalization. */
 export function checkTexts(
   what: string,
   texts: readonly string[],
@@ -50,7 +52,7 @@ export function checkTexts(
   return refuse('INVALID', `${what} must be distinct; name each once`)
 }
 
-/** Without a Set: see `LinearHashMap`. */
+/** Sorts instead of using a Set, which names must not pass through: see `LinearHashMap`. */
 function areDistinct(texts: readonly string[]): boolean {
   return [...texts].sort().every((text, k, sorted) => k === 0 || text !== sorted[k - 1])
 }
@@ -82,11 +84,11 @@ function tooLong(what: string, bytesMax: number, remedy: string): Refused {
 }
 
 function isLonger(text: string, bytesMax: number): boolean {
-  // A code unit has one to three bytes.
+  // A UTF-16 code unit takes one to three bytes in UTF-8, so most strings need no counting.
   return text.length > bytesMax || (3 * text.length > bytesMax && utf8Bytes(text) > bytesMax)
 }
 
-/** Bytes of well-formed text in UTF-8: a surrogate pair is four, two for each half. */
+/** Returns the UTF-8 length of well-formed text. Each half of a surrogate pair counts as two bytes. */
 export function utf8Bytes(text: string): number {
   let bytes = 0
   for (let i = 0; i < text.length; i++) {

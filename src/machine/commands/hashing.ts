@@ -1,4 +1,4 @@
-/** Hashes of single fields, each a step from the hash before it. They find mistakes, not forgeries. */
+/** Each function mixes one field into a running hash. The hash detects mistakes, not forgeries. */
 
 export function hashNumber(hash: number, value: number): number {
   return mix(mix(hash, value), Math.floor(value / 2 ** 32))
@@ -20,7 +20,6 @@ export function hashAbsent(hash: number): number {
   return mix(hash, 0x55aa55aa)
 }
 
-/** A step of MurmurHash3. */
 function mix(hash: number, word: number): number {
   const scrambled = Math.imul(word, 0xcc9e2d51)
   const next = hash ^ Math.imul((scrambled << 15) | (scrambled >>> 17), 0x1b873593)

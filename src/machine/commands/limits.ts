@@ -1,101 +1,109 @@
 /**
- * Everything that can grow in the state machine, and how far. Names end in their unit. The front end checks what a
- * request alone can exceed, the machine what depends on its state; both refuse with `LIMIT` and the number.
+ * The limits of everything that can grow in the state machine. The service checks what a request alone can
+ * exceed, and the machine checks what depends on its state. Both refuse with `LIMIT`.
  *
- * Every number that decides the result of applying a log is here, under the feature level that introduced it: the work
- * budgets and their weights decide in which entry a claim is granted, and so its token. Nodes of different versions
- * apply the same log, so a released number never changes. A later level adds a key of its own, which the machine reads
- * only from that level on: see `Rules`.
+ * Every number that affects the result of applying a log is here, under the feature level that introduced it.
+ * That includes the work budgets and their weights, which decide in which entry a claim is granted, and so
+ * its token. Nodes of different versions apply the same log, so a released number never changes. A later
+ * level adds a new key instead: see `Rules`.
  */
 const LEVEL_1 = {
-  /** Bytes of a name in UTF-8. */
+  /** Sizes of names, labels and data are measured in UTF-8. */
   nameBytesMax: 512,
-  /** Bytes of a label in UTF-8. */
   labelBytesMax: 256,
-  /** Bytes of the data of a claim, or of a result, in UTF-8. */
   dataBytesMax: 16 * 1024,
-  /** Bytes of memory for the data of all claims and results together: see `heapBytesOf`. */
+  /** The memory for the data of all claims, and at level 1 also of stored results: see `heapBytesOf`. */
   dataHeapBytesMax: 64 * 1024 * 1024,
   namesPerClaimMax: 64,
   priorityMax: 255,
-  /** Permits of a semaphore, and of one claim on it. */
+  /** The most permits that a semaphore can have. */
   capacityMax: 65_536,
   permitsPerClaimMax: 1_024,
-  /** A grant of more permits is stored only until its claim ends. */
+  /** The stored reply for a grant of more permits than this is dropped when its claim ends. */
   permitsRememberedMax: 16,
   /** With a shorter TTL, a session would expire during an ordinary pause of its process. */
   ttlMsMin: 100,
   ttlMsMax: 24 * 60 * 60 * 1000,
   waitMsMax: 24 * 60 * 60 * 1000,
-  /** The longest cooldown, suspension or storage of a result. */
+  /** The longest duration of a cooldown, a suspension or a stored result. */
   nameAttributeMsMax: 31 * 24 * 60 * 60 * 1000,
-  /** Cooldowns, suspensions and stored results together. */
+  /**
+   * The limit on all cooldowns, suspensions and capacities together. At level 1, stored results count too.
+   */
   nameAttributesMax: 1_000_000,
-  /** A search for a deadlock looks at this many claims, and finds nothing beyond them. */
+  /** Below level 5, a search for a deadlock gives up after looking at this many claims. */
   deadlockSearchMax: 1_000,
-  /** All searches of one log entry look at this many claims together, and then each looks only at the minimum. 20,000 take about 5 ms. */
+  /**
+   * The searches of one log entry may look at this many claims in total, which takes about 5 ms. After that,
+   * each search gets only its minimum.
+   */
   deadlockLooksPerEntryMax: 20_000,
   deadlockSearchMin: 50,
-  /** The longest cycle that is found. */
+  /** The longest cycle that is found below level 5. */
   deadlockDepthMax: 200,
-  /** A search for a claim to hold again compares this many. If both the name and the owner have more, it finds none. */
+  /**
+   * A reentrant acquire finds no claim to hold again if both the name and the owner have more held claims
+   * than this.
+   */
   reentrantSearchMax: 1_000,
-  /** That search always looks at this many claims, however many the requests of its log entry have looked at. */
+  /** A reentrant acquire may look at this many claims even if the search budget of its entry is spent. */
   reentrantSearchMin: 4,
-  /** Claims lost by force that are remembered for a session that is disconnected. */
+  /** A session remembers this many claims that it lost by force, in case its client is disconnected. */
   lossesPerSessionMax: 64,
   /**
-   * Each budget of a log entry allows this much work in addition to its commands: see `Backlog`. The unit is one name of a claim that is removed or
-   * granted: see `Budget`. With its replies and notices, it takes up to 20 µs in code that V8 has not optimised yet.
+   * The size of each work budget of a log entry: see `Backlog` and `Budget`. With its replies and notices,
+   * one unit takes up to 20 µs in code that V8 has not optimised yet.
    */
   workMax: 500,
-  /** Names whose holders are being evicted, over several entries. */
+  /** The most evictions that can be in progress at once. */
   evictionsMax: 1_024,
-  /** The machine keeps this many of the newest interventions for operators. */
   interventionsMax: 256,
-  /** Slots are numbered from 0. With 65,536 acquires waiting, one slot is still free to release in. */
+  /** With 65,536 acquires waiting, one slot is still free for a release. */
   slotsPerSessionMax: 65_536 + 1,
-  /** This counts held and waiting claims together. */
+  /** The limits on claims count both held and waiting claims. */
   claimsPerSessionMax: 131_072,
-  /** This counts held and waiting claims together. */
   claimsPerNameMax: 131_072,
-  /** This counts the held and waiting claims of all sessions. */
   claimsMax: 2_000_000,
   sessionsMax: 1_000_000,
-  /** The access policy has at most this many roles, and this many users and static tokens. */
   rolesMax: 1_000,
   usersMax: 2_000,
   accessTokensMax: 2_000,
   rulesPerRoleMax: 256,
-  /** One user or one credential has at most this many roles. */
+  /** The most roles that one user or one credential can have. */
   rolesPerUserMax: 16,
-  /** All users together have at most this many roles, because every node checks and copies them in one turn. */
+  /**
+   * The limit on the roles of all users together, which every node checks and copies in one turn of the event
+   * loop.
+   */
   userRolesMax: 8_000,
-  /** Bytes of the whole access policy, as JSON in UTF-8. */
+  /** The size limit of the whole access policy, as JSON in UTF-8. */
   policyBytesMax: 192 * 1024,
-  /** Nodes whose addresses are known. */
   membersMax: 64,
-  /** Ids of nodes are from 1. */
   nodeIdMax: 65_535,
-  /** Bytes of 'host:port'. */
   addressBytesMax: 300,
-  /** This many slots of a session store their refusals with the messages. With a message in each slot, a session could take 100 MiB. */
+  /**
+   * Only this many of a session's slots store the message of a refusal. With a message in every slot, a
+   * session could take 100 MiB.
+   */
   slotsWithMessagesMax: 1_024,
-  /** When the client of a session connects again, the permissions of this many claims are checked. */
+  /** When a session's client reconnects, the permissions of this many claims are rechecked at once. */
   recheckedAtOnceMax: 100,
 
-  // The weights of work. Parts of a unit are sixteenths, which are exact.
+  // The weights of the kinds of work. Fractions of a unit are sixteenths, so sums are exact.
   /** Taking this many permits is one unit of work. */
   permitsPerWork: 16,
-  /** Finding that a claim on this many names can't be granted yet is one unit. */
+  /** Finding that a claim on this many names cannot be granted yet is one unit of work. */
   examinedPerWork: 4,
-  /** A long name counts once more for each this many characters, which are hashed and compared. */
+  /** A name costs one more unit of work per this many characters, because they are hashed and compared. */
   charactersPerWork: 64,
-  /** Removing this many slots is one unit. */
+  /** Removing this many slots is one unit of work. */
   slotsPerWork: 8,
-  /** A claim is this many times the work if its names may get a cooldown. */
+  /** The work of a claim is multiplied by this if the claim may leave a cooldown. */
   cooldownWorkFactor: 2,
-  /** The work of looking up one role of a client. Cache hits don't lower it: every node must spend the same. */
+  /**
+   * The work of looking up one role of a client. Cache hits cost the same, because every node must spend the
+   * same amount.
+   */
   roleLookupWork: 1 / 4,
   /** The work of checking one name against one role. */
   roleCheckWork: 1 / 16,
@@ -103,19 +111,28 @@ const LEVEL_1 = {
   recheckWork: 1 / 16,
   /** The work of skipping a claim in the grant queue that no longer waits. */
   skippingWork: 1 / 16,
-  /** In a search, a claim counts once for each this many names. */
+  /** In a search, looking at a claim costs one look per this many of its names. */
   namesPerLook: 4,
-  /** Each kind of work that ends something gets at least this part of `workMax`. */
+  /** Each kind of work in the backlog gets at least this fraction of `workMax`. */
   workShareMin: 1 / 4,
 } as const
 
 const LEVEL_2 = {
-  /** Bytes of memory for stored results, unless an operator sets another quota. They no longer count toward the limits of level 1. */
+  /**
+   * The memory for stored results, unless an operator sets another quota. From this level on, results do not
+   * count toward the limits of level 1.
+   */
   resultQuotaBytesDefault: 64 * 1024 * 1024,
   resultQuotaBytesMax: 4 * 1024 * 1024 * 1024,
-  /** A result counts as at least this much, which also limits their number. Each claim for work that is done once reserves it. */
+  /**
+   * Each result counts as at least this size, which also limits the number of results. Each claim for `once`
+   * work reserves this much.
+   */
   resultBytesMin: 64,
-  /** The searches for leftovers look at this many claims in one log entry. After that, each looks only at the minimum. */
+  /**
+   * The searches for leftovers may look at this many claims per log entry. After that, each search gets only
+   * `sweepLooksMin`.
+   */
   sweepLooksPerEntryMax: 20_000,
   sweepLooksMin: 64,
   /** A wait limit is extended by this much at a time while its claim waits only for the backlog. */
@@ -123,90 +140,99 @@ const LEVEL_2 = {
 } as const
 
 const LEVEL_3 = {
-  /** Sessions that one command renews. */
+  /** The most sessions that one command renews. */
   renewalsMax: 1_000,
-  /** Keys that one swap compares or writes, and the bytes of all its values in UTF-8. */
   swapKeysMax: 128,
   swapValueBytesMax: 64 * 1024,
-  /** Bytes of the text that tells the queue keys of a name apart. */
+  /** The size limit of the string that distinguishes the queue keys of one name. */
   queueKeyBytesMax: 64,
-  /** A 64-bit integer in decimal. */
+  /** A lease id is a 64-bit integer in decimal. */
   leaseIdBytesMax: 20,
-  /** The longest TTL of a lease, and below level 4 of a key. */
+  /** The longest TTL of a lease. Below level 4, it also applies to keys. */
   keyTtlMsMax: 31 * 24 * 60 * 60 * 1000,
   /** An adapter session ends this long after its last request. */
   adapterTtlMs: 10_000,
-  /** They are opened even at `sessionsMax`, and count in no quota: keys can't be released without them. */
+  /**
+   * Adapter sessions are exempt from `sessionsMax` and from quotas, because keys cannot be released without
+   * them.
+   */
   adapterSessionsMax: 16_384,
-  /** A name with more claims than this is taken, even if all of them have ended. */
+  /** A swap treats a name with more claims than this as taken, even if all of them have ended. */
   leftoversOfFreeNameMax: 64,
 } as const
 
 const LEVEL_4 = {
-  /** Names among which one request takes those that are free. */
   candidateNamesMax: 128,
   /** The longest TTL of a key without a lease is 100,000 years. Its deadline is still a safe integer. */
   longKeyTtlMsMax: 100_000 * 365.25 * 24 * 60 * 60 * 1000,
 } as const
 
 const LEVEL_5 = {
-  /** The looks at claims and names in the first turn of a search for a deadlock, their growth with each turn, and those of the last. */
+  /**
+   * A search for a deadlock may look at this many claims and names in its first round. The budget grows by
+   * `cycleLooksFactor` per round, up to `cycleLooksMax`.
+   */
   cycleLooksMin: 64,
   cycleLooksFactor: 8,
   cycleLooksMax: 262_144,
-  /** Passing a claim that leads to no other queue counts as this part of a look. */
+  /** Passing over a claim that leads to no other queue costs this fraction of a look. */
   passingLooks: 1 / 8,
-  /** With this debt, searches get only their first turn. Each entry pays off `deadlockLooksPerEntryMax`. */
+  /**
+   * Once `Deadlocks.debt` reaches this, searches get only their first round. Each entry pays off
+   * `deadlockLooksPerEntryMax`.
+   */
   cycleDebtMax: 262_144,
-  /** The work of a search that is postponed after its first turn. */
+  /** The work that is charged for a deadlock search that is postponed after its first round. */
   postponedSearchWork: 16,
-  /** A reply to `acquireAny` with more grants is stored only until all its claims have ended. */
+  /** A stored reply to `acquireAny` with more grants than this is dropped when all its claims have ended. */
   grantsRememberedMax: 3,
-  /** Sessions for interventions count in no other limit or quota, so that an operator can relieve a full cluster. */
+  /**
+   * Operator sessions are exempt from all other limits and quotas, so that an operator can relieve a full
+   * cluster.
+   */
   operatorSessionsMax: 1_024,
   operatorTtlMs: 10_000,
-  /** Revoked keys and names. Removed nodes don't count. */
+  /** The limit on revoked certificate keys and names. Removed nodes do not count. */
   revocationsMax: 1_000,
 } as const
 
 const LEVEL_7 = {
-  /** Bytes of the description of work in UTF-8. */
   descriptionBytesMax: 512,
 } as const
 
 const LEVEL_8 = {
   schedulesMax: 100_000,
-  /** Cron expressions and periods of one schedule. */
   timesPerScheduleMax: 8,
   cronBytesMax: 256,
   timeZoneBytesMax: 64,
-  /** The newest runs of a schedule are kept, each with this many characters of its message. */
+  /** A schedule keeps a history of this many runs. */
   runsKeptMax: 20,
   runMessageLengthMax: 200,
-  /** A run is reserved for this long for the host that was told to ask again. */
+  /** How long a run stays reserved for the host that was told to ask again. */
   reservationMs: 2_000,
-  /** Steady sessions that one command gives a deadline. */
+  /** The most sessions in one `setDeadlines` command. */
   deadlinesMax: 2_000,
   /** A run that has not begun this long after its time is skipped. */
   runLateMsMax: 60 * 60 * 1000,
-  /** A schedule is overdue this long after a time that has had no run. */
+  /** A schedule is overdue if a run has not begun this long after it was due. */
   overdueAfterMs: 60 * 1000,
   /** The wall clock counts as set back if the last due time is this far ahead of it. */
   dueAheadMsMax: 2_000,
   /** A schedule is kept for at least this long without a host or a run. */
   scheduleKeptMsMin: 31 * 24 * 60 * 60 * 1000,
-  /** One command advances this many schedules, each by this many steps. */
   advancedSchedulesMax: 128,
   stepsPerScheduleMax: 8,
-  /** A user with more than this part of the quota of results leaves the next part of it to the other users. */
+  /**
+   * A user with more than this share of the result quota must leave `sparedShare` of it to the other users.
+   */
   largeUserShare: 1 / 2,
   sparedShare: 1 / 10,
-  /** One command forgets this many keys. A long key counts as several: see `workOfName`. */
+  /** The most keys that one command forgets. A long key counts as several: see `workOfName`. */
   forgottenKeysMax: 256,
 } as const
 
 const LEVEL_9 = {
-  /** A time is late if it becomes pending more than this after it was due. */
+  /** A run is late if it becomes pending more than this long after it was due. */
   punctualMsMax: 1_000,
 } as const
 
@@ -222,17 +248,16 @@ export const LIMITS_BY_LEVEL = {
   9: LEVEL_9,
 } as const
 
-/** Each node makes its own views, so their limits may change at any time. */
+/** The limits of views. Views are not replicated, so these limits may change in any release. */
 const OF_VIEWS = {
-  /** Names in one page of a listing. */
   pageMax: 1_000,
-  /** Sessions that are over and therefore left out of one page. */
+  /** One page of a listing skips at most this many sessions that are over. */
   sessionsSkippedMax: 5_000,
-  /** Gaps of hidden names that one step of a listing skips. A long name counts as several. */
+  /** One step of a listing skips at most this many ranges of hidden names. A long name counts as several. */
   namesSkippedMax: 500,
-  /** Records that one step of a search for the keys of a prefix looks at. */
+  /** One step of a search for the keys with a prefix looks at no more than this many records. */
   recordsSkippedMax: 5_000,
-  /** Claims shown of one list. Their full count is always shown. */
+  /** A view shows at most this many claims per list, but always the full count. */
   claimsShownMax: 100,
 } as const
 

@@ -1,6 +1,3 @@
-/** What an access policy can name without defining it. */
-
-/** What rules allow or deny. */
 export const POLICY_VERBS = [
   'acquire',
   'read',
@@ -13,19 +10,19 @@ export const POLICY_VERBS = [
 ] as const
 export type PolicyVerb = (typeof POLICY_VERBS)[number]
 
-/** These roles are part of every policy. The first one allows everything. */
+/** The built-in role that allows everything. */
 export const ADMIN_ROLE = 'admin'
-/** Of nodes, which rejoin the cluster as clients of its other nodes. */
+/** The built-in role of nodes, which rejoin the cluster as clients of the other nodes. */
 export const NODE_ROLE = 'node'
 
 const TOKEN_ID_LENGTH = 12
 
-/** By which people name a static token: the beginning of its hash. */
+/** Returns the short id by which people refer to a static token. */
 export function tokenId(hash: string): string {
   return hash.slice(0, TOKEN_ID_LENGTH)
 }
 
-/** A revocation names certificates by a selector: see `Revocation` in the contract. */
+/** True if the text is a valid selector of certificates: see `Revocation` in `lockkeeper.proto`. */
 export function isSelector(text: string): boolean {
   return /^(key:[0-9a-f]{64}|name:.+|node:[1-9]\d{0,2}(@[\w.-]{1,64})?)$/s.test(text)
 }

@@ -1,43 +1,42 @@
 import { LIMITS } from './limits.js'
 
 /**
- * Nodes compare digests of their replies, which include these codes. So the code with which the machine refuses a
- * command may only change with the feature level. Messages may change at any time.
+ * Nodes compare digests of their replies, which include these codes. So the code for a given refusal may
+ * change only with the feature level. Messages may change at any time.
  */
 export const REFUSAL_CODES = [
-  'TIMEOUT', // the wait limit passed, or the name was not free and waitMs was 0
-  'CANCELLED', // by its own session
-  'NOT_HELD', // no claim of this session that is held has that token
-  'SESSION_EXPIRED', // it was there: it expired or was closed
-  'SESSION_UNKNOWN', // there never was one with this id
-  'SESSION_FOREIGN', // the key is not that of this session
-  'STALE_REQUEST', // the slot has moved on: this repeats what was answered long ago
-  'LIMIT', // a numbered limit is reached
-  'INVALID', // makes no sense
-  'CONFLICT', // the name is in other use: another capacity, another fingerprint, suspended
-  'DEADLOCK', // the owner would wait for itself
-  'BUSY', // a restored cluster has no founding id yet, leftovers are in the way, or a search is postponed; to be repeated
-  'UNSUPPORTED', // not on this feature level, or in no version
-  'PERMISSION_DENIED', // the access policy does not allow it
+  'TIMEOUT', // The wait limit has passed, or the name was not free and `waitMs` was 0.
+  'CANCELLED', // The request's own session has cancelled it.
+  'NOT_HELD', // The session holds no claim with that token.
+  'SESSION_EXPIRED', // The session has expired or was closed.
+  'SESSION_UNKNOWN', // No session ever had this id.
+  'SESSION_FOREIGN', // The key does not match the session.
+  'STALE_REQUEST', // The slot already has a newer request.
+  'LIMIT',
+  'INVALID', // The request is malformed or contradicts itself.
+  'CONFLICT', // The name is suspended, or in use with another capacity or fingerprint.
+  'DEADLOCK', // The claim's owner would wait for itself.
+  'BUSY', // A temporary obstacle, such as leftovers. The client should retry.
+  'UNSUPPORTED', // The command is unknown, or above the cluster's feature level.
+  'PERMISSION_DENIED',
 ] as const
 
 export interface Refused {
   readonly kind: 'refused'
   readonly code: (typeof REFUSAL_CODES)[number]
-  /** The message is meant for people, and says what to do next. */
   readonly message: string
-  /** With `LIMIT`: the limit that was reached. */
+  /** The limit that was reached, if the code is `LIMIT`. */
   readonly limit?: number
-  /** This can be set with `BUSY`, which is never stored. It says that another node would not help. */
+  /** Set with `BUSY` if retrying on another node would not help. */
   readonly onEveryNode?: boolean
 }
 
-/** A message names the fields of the public contract exactly: `wait_ms`. */
+/** Messages must spell fields as the public API does, such as `wait_ms`. */
 export function refuse(code: Refused['code'], message: string): Refused {
   return { kind: 'refused', code, message }
 }
 
-// The frequent ones are one object each: a slot that remembers a refusal remembers a reference.
+// Frequent refusals are shared constants, so a slot that stores one needs only a reference.
 export const NOT_FREE = refuse('TIMEOUT', 'not free now; to wait in the queue, leave out if_available')
 export const WAIT_TIMED_OUT = refuse('TIMEOUT', 'wait_ms has passed; acquire again, or wait longer')
 export const TOO_LATE = refuse('TIMEOUT', 'the write has reached the log too late; send it again')
@@ -176,17 +175,16 @@ export function suspended(name: string, note: string): Refused {
   )
 }
 
-/** The note of an intervention may be empty. */
 export function withNote(text: string, note: string): string {
   return note === '' ? text : `${text} (${note})`
 }
 
-/** A quotation has this many characters from the beginning of a long text, and from its end. */
+/** A long text is quoted with this many characters from each end. */
 const QUOTED_CHARACTERS = 32
 
 /**
- * Quotes a text for a message that may be stored. It leaves out the middle of a long one, and never cuts a character in half. One log entry may
- * quote thousands of names, and a regular expression would take 10 µs for each.
+ * Quotes a text for a stored message, omitting the middle of a long text without splitting a surrogate pair.
+ * A regular expression would take 10 µs, and one entry may quote thousands of names.
  */
 export function quoted(text: string): string {
   const unitsAt = (at: number): number => ((text.codePointAt(at) ?? 0) > 0xffff ? 2 : 1)
@@ -205,7 +203,7 @@ export function nameOfUser(user: string): string {
 
 export function permissionDenied(user: string, verb: string, name: string): Refused {
   const where = name === '' ? '' : ` for ${quoted(name)}`
-  // `join` copies its parts: see `deadlockRefusal`.
+  // `join` copies its parts. A template string could keep the whole name in memory.
   const message = [nameOfUser(user), ` has no permission '${verb}'`, where, '; see the access policy'].join(
     '',
   )
@@ -224,7 +222,6 @@ export function tooManyNames(quota: number): Refused {
   )
 }
 
-/** Refuses a request for more than a limit allows. */
 export function beyond(limit: number, message: string): Refused {
   return { kind: 'refused', code: 'LIMIT', message, limit }
 }

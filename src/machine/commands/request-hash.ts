@@ -4,12 +4,13 @@ import { hashCommand } from './generated.js'
 const SEED = 0x6c6f636b
 
 /**
- * A hash of a request without its slot and seq, to recognize another request with the same numbers. 0: any request is
- * taken for a repetition of this one.
+ * Hashes a request without its slot and seq, to detect a different request that reuses those numbers. A hash
+ * of 0 matches any request.
  */
 export function hashRequest(request: Request): number {
   if (request.op === 'cancel' || request.op === 'unknownRequest') return 0
-  // Each node sets this flag by itself, so two copies of one request may differ in it.
+  // `dropsResult` is left out, because each node sets it by itself, so two copies of a request may differ in
+  // it.
   const sent = 'dropsResult' in request && request.dropsResult ? { ...request, dropsResult: false } : request
   return hashCommand(SEED, sent) || 1
 }

@@ -1,4 +1,4 @@
-/** Options of a claim that contradict each other. */
+/** Refuses an acquire whose options contradict each other. */
 import {
   type Acquire,
   DEFAULT_ACQUIRE_OPTIONS,

@@ -1,4 +1,4 @@
-/** Fields of `finish` and `settle` that contradict each other. */
+/** Refuses a `finish` or a `settle` whose fields contradict each other. */
 import { MARKERS } from '../../protocol/schema/work-keys.js'
 import type { Finish, Settle } from './generated.js'
 import { type Refused, refuse } from './refusals.js'

@@ -1,4 +1,4 @@
-/** What makes no sense in an access policy. */
+/** Refuses an access policy that is inconsistent or too large. */
 import { utf8Bytes } from './fields.js'
 import type { Policy } from './generated.js'
 import { LIMITS } from './limits.js'

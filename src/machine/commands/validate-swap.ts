@@ -1,4 +1,4 @@
-/** Steps of a swap that make no sense, alone or together. */
+/** Refuses a swap whose steps are invalid, alone or in combination. */
 import { isPut, SEEN } from '../keys/steps.js'
 import { checkInteger, utf8Bytes } from './fields.js'
 import type { KeyStep, Swap } from './generated.js'
@@ -18,7 +18,10 @@ export function validateSwap({ steps }: Swap): Refused | undefined {
   return broken === undefined ? undefined : refuse('INVALID', broken)
 }
 
-/** Without `allowsLongKeyTtls`, a long TTL gets the same refusal as on the nodes that don't know that rule. */
+/**
+ * Refuses a long key TTL unless the feature level allows it. The refusal is the same as on older nodes, which
+ * do not know the rule.
+ */
 export function checkKeyTtls(
   rules: { readonly allowsLongKeyTtls: boolean },
   steps: readonly KeyStep[],
@@ -46,7 +49,7 @@ function ofStep(step: KeyStep): string | undefined {
 export const QUEUE_KEY_STAYS =
   'a key that waits in a queue needs a lease, and keeps it; remove it, and put another one'
 
-/** With these rules, no write changes what the checks of another one have found. */
+/** Checks that the steps are independent, so that no write can invalidate the checks of another. */
 function ofSteps(steps: readonly KeyStep[]): string | undefined {
   const compare = (a: string, b: string): number => (a < b ? -1 : a > b ? 1 : 0)
   const sorted = [...steps].sort((a, b) => compare(a.name, b.name) || compare(a.key, b.key))

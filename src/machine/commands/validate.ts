@@ -1,6 +1,7 @@
 /**
- * What is invalid in any state. The front end checks it before it proposes. The machine checks it again, because a
- * command in the log may come from another version, and must be refused the same way on every node.
+ * The checks of a command that do not depend on the state. The service runs them before it proposes a
+ * command. The machine runs them again, because the command may come from another version, and every node
+ * must refuse it in the same way.
  */
 
 import { workOfNames } from '../backlog/budget.js'
@@ -13,7 +14,7 @@ import { validateOutcome } from './validate-outcome.js'
 import { validatePolicy } from './validate-policy.js'
 import { validateSwap } from './validate-swap.js'
 
-/** `INVALID`, `LIMIT` or `UNSUPPORTED`, with a message that says what to do; undefined if all is well. */
+/** Returns `INVALID`, `LIMIT` or `UNSUPPORTED`, or undefined if the command is valid. */
 export function validateCommand(command: Command): Refused | undefined {
   if (command.op === 'unknown' || command.op === 'unknownRequest') return UNSUPPORTED
   const problem = checkCommandFields(command)
@@ -28,7 +29,7 @@ export function validateCommand(command: Command): Refused | undefined {
   return command.op === 'setAccessPolicy' ? validatePolicy(command.policy) : undefined
 }
 
-/** An invalid request is stored in its slot with its refusal, unless its slot or seq is invalid. */
+/** True if the refusal of an invalid command can be stored, which requires a valid slot and seq. */
 export function remembersRefusal(command: Command): command is Request {
   return 'slot' in command && checkRequestIdFields(command) === undefined
 }

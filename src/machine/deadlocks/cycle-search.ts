@@ -22,19 +22,20 @@ export interface CycleEdge extends WaitForEdge {
 export interface CycleQuery {
   readonly origin: Claim
   /**
-   * `waiter`: the cycle leads from the origin to any claim of its task. `blocker`: it leads from any claim of that task
-   * to the origin, which has overtaken a waiter.
+   * With `waiter`, the cycle leads from the origin to any claim of its task. With `blocker`, it leads from
+   * any waiter of that task to the origin, which has overtaken other waiters.
    */
   readonly role: 'waiter' | 'blocker'
   readonly state: SearchedState
   readonly looks: Budget
 }
 
-/** The edges of a cycle that contains the origin. Undefined if there is none, or if the budget has run out. */
+/** Returns the edges of a cycle through the origin, or undefined if there is none or the budget runs out. */
 export function findCycle(query: CycleQuery): CycleEdge[] | undefined {
   const search = new CycleSearch(query)
   let edge = search.run()
-  // Any holder of a semaphore can make room, so such a cycle counts only if all its waiters are stuck.
+  // Any holder of a semaphore can make room, so a cycle through a semaphore counts only if all its waiters
+  // are stuck.
   if (edge?.hasPassedSemaphore)
     edge = new CycleSearch(
       query,
@@ -46,14 +47,17 @@ export function findCycle(query: CycleQuery): CycleEdge[] | undefined {
   return cycle.reverse()
 }
 
-/** How far a queue has been visited. Readers wait for less than other claims, so they have a cursor of their own. */
+/**
+ * How far the search has got in one queue. Readers wait for fewer claims than others do, so they have their
+ * own cursor.
+ */
 interface QueueVisit {
   hasSeenHolders: boolean
   readers: QueuePlace | undefined
   others: QueuePlace | undefined
 }
 
-/** A breadth-first search that continues in each queue where it has stopped. */
+/** A breadth-first search of the wait-for graph. When it returns to a queue, it resumes where it stopped. */
 class CycleSearch {
   /** The waiters that were reached, each with the edge that led to it. */
   readonly waiters = new Map<Claim, CycleEdge | undefined>()
@@ -63,13 +67,12 @@ class CycleSearch {
   readonly #visits = new Map<Queue, QueueVisit>()
   #closing: CycleEdge | undefined
 
-  /** With `stuck`, it follows only the waits in these places. */
+  /** If `stuck` is given, the search follows only the waits at those places. */
   constructor(query: CycleQuery, stuck?: ReadonlySet<QueuePlace>) {
     this.#query = query
     this.#stuck = stuck
   }
 
-  /** Returns the last edge of a cycle. */
   run(): CycleEdge | undefined {
     const { origin, role } = this.#query
     this.#tasks.add(taskOf(origin))
@@ -82,7 +85,7 @@ class CycleSearch {
     return this.#closing
   }
 
-  /** False if the search is over. */
+  /** Charges the budget for one look. Returns false if the budget is spent, or a cycle is certain. */
   #look(cost = 1): boolean {
     const { looks } = this.#query
     looks.spend(cost)
@@ -117,7 +120,10 @@ class CycleSearch {
       if (this.#leadsElsewhere(visit.others.claim)) this.#follow(claim, visit.others)
   }
 
-  /** The last writer waits for everything before it, which includes the readers. */
+  /**
+   * Visits the waiters ahead of a reader. Among those that wait only here, it is enough to follow the last
+   * writer, which waits for everything ahead of it.
+   */
   #visitBeforeReader({ claim }: QueuePlace, visit: QueueVisit): void {
     let writer: QueuePlace | undefined
     for (; this.#comesBefore(visit.readers, claim); visit.readers = visit.readers.next) {
@@ -132,7 +138,10 @@ class CycleSearch {
     return place !== undefined && isBefore(place.claim, claim) && this.#look(LIMITS.passingLooks)
   }
 
-  /** Most waiters wait only in this queue, for claims that are visited anyway. */
+  /**
+   * False for a waiter that waits only in this queue, as most do. The claims that it waits for are visited
+   * anyway.
+   */
   #leadsElsewhere(waiter: Claim): boolean {
     return (
       waiter.places.length > 1 ||
@@ -153,7 +162,7 @@ class CycleSearch {
     const hasPassedSemaphore = waiter.mode.kind === 'permits' || previous?.hasPassedSemaphore === true
     const edge = { name: place.queue.name, waiter, blocker, previous, hasPassedSemaphore }
     if (this.#closes(edge)) this.#closing = edge
-    // A reader waits only until the reader before it is granted.
+    // A reader waits only until the reader ahead of it is granted, not until that one releases.
     else if (areReaders(waiter, blocker)) this.#reach([blocker], edge)
     else if (!this.#tasks.has(taskOf(blocker))) {
       this.#tasks.add(taskOf(blocker))

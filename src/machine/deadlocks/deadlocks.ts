@@ -15,9 +15,12 @@ interface DeadlockVictim {
   readonly refusal: Refused
 }
 
-/** Finds deadlocks, as cycles in the graph of `wait-for.ts`. A long search for which there is no time now is postponed. */
+/**
+ * Finds deadlocks, which are cycles in the graph of `wait-for.ts`. A long search is postponed if earlier
+ * searches have used up the budget.
+ */
 export class Deadlocks {
-  /** The looks of long searches that later entries have not paid off yet. */
+  /** The cost of past long searches, in claims and names looked at. Each entry pays off a fixed amount. */
   debt = 0
   readonly #state: SearchedState
 
@@ -29,7 +32,10 @@ export class Deadlocks {
     this.debt = Math.max(0, this.debt - LIMITS.deadlockLooksPerEntryMax)
   }
 
-  /** `DEADLOCK` if this claim, which has just entered, closes a cycle. `SEARCH_POSTPONED` if that is not known. */
+  /**
+   * Returns `DEADLOCK` if this newly entered claim closes a cycle, and `SEARCH_POSTPONED` if there is no
+   * budget to find out.
+   */
   check(claim: Claim): Refused | undefined {
     const state = this.#state
     const isLast = claim.places.every(({ next }) => next === undefined)
@@ -42,8 +48,9 @@ export class Deadlocks {
   }
 
   /**
-   * A resize can close a cycle through the first waiter of a semaphore. The cycle may enter the queue at a later claim, and merely pass
-   * the first waiter. Refusing that waiter would then free nothing, so the victim is the later claim.
+   * Returns the claim to refuse if a resize has closed a cycle through the first waiter of a semaphore. If
+   * the cycle enters the queue at a later waiter, that waiter is the victim, because refusing the first would
+   * free nothing.
    */
   victimOfResize(first: Claim): DeadlockVictim | 'postponed' | undefined {
     if (!this.#state.rules.searchesLongQueues) {
@@ -57,7 +64,10 @@ export class Deadlocks {
     return { claim, refusal: deadlockRefusal(claim, path, this.#state) }
   }
 
-  /** Whether the claims that it has overtaken already waited for all that it waits for. */
+  /**
+   * True if the claim cannot close a cycle, because the waiters that it overtook already waited for
+   * everything that it waits for.
+   */
   #addsNoWait(claim: Claim): boolean {
     if (!isAlone(claim) || claim.places.length > 1) return false
     const { mode, places } = claim
@@ -68,7 +78,10 @@ export class Deadlocks {
     return mode.kind === 'shared' || other.kind === 'exclusive'
   }
 
-  /** Either direction may be long, so they take turns with growing budgets. The first turn is free. */
+  /**
+   * Searches backwards and forwards in turns, with growing budgets, because either direction may be long. The
+   * first round adds no debt.
+   */
   #search(origin: Claim, mayBlockOwnTask: boolean): CycleEdge[] | 'postponed' | undefined {
     const state = this.#state
     if (state.sessions.tasks.size === 0) return undefined

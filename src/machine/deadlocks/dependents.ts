@@ -4,12 +4,13 @@ import { type Claim, isBefore, type Queue, type QueuePlace, type Task } from '..
 import { isAlone, isSameTask, taskOf } from './wait-for.js'
 
 /**
- * Searches backwards, through the claims that may wait for the task of `origin`. False if no claim of that task is among
- * them, which rules out a cycle. Most tasks that join a long queue have few such claims. True if the budget runs out.
+ * Searches backwards, through the claims that may wait for the task of `origin`. Returns false if none
+ * belongs to that task, which rules out a cycle, and true if the budget runs out. For most tasks, there are
+ * few such claims.
  */
 export function mayWaitForItself(origin: Claim, looks: Budget): boolean {
   const tasks = new Set([taskOf(origin)])
-  /** The last waiter of each queue that has not been visited. */
+  /** For each queue, the last waiter that has not been visited yet. */
   const cursors = new Map<Queue, QueuePlace | undefined>()
 
   const leadsBackFrom = ({ queue, claim, next }: QueuePlace): boolean => {

@@ -3,10 +3,10 @@ import { quoted, refuse } from '../commands/refusals.js'
 import type { Claim } from '../names/queues.js'
 import { isSameTask, type SearchedState, type WaitForEdge } from './wait-for.js'
 
-/** The length of the message is limited because it is stored as the reply of the request. */
+/** The message names only this many steps of the cycle, because it is stored in the request's slot. */
 const STEPS_NAMED = 4
 
-/** `DEADLOCK`, with as much of the cycle in its message as the client of the claim may see. */
+/** Builds the `DEADLOCK` refusal. Its message shows as much of the cycle as the claim's client may see. */
 export function deadlockRefusal(
   claim: Claim,
   path: readonly WaitForEdge[],
@@ -21,10 +21,10 @@ export function deadlockRefusal(
   })
   if (path.length > STEPS_NAMED) steps.push(`${path.length - STEPS_NAMED} more`)
   const { name, blocker } = path.at(-1)!
-  // The last claim of a cycle is of the same owner as the first.
   const released = isShown(name) ? quoted(name) : 'what this owner holds'
   const remedy = blocker.token === undefined ? 'Wait for one claim at a time' : `Release ${released} first`
-  // `join` copies its parts. A template would refer to them, and a part of a name keeps the whole name in memory.
+  // `join` copies its parts. A template string would refer to them, and a slice of a name keeps the whole
+  // name in memory.
   const message = [`this claim would wait for ${steps.join(', which waits for ')}`, remedy].join('. ')
   return refuse('DEADLOCK', message)
 }

@@ -5,8 +5,9 @@ import type { Claim, Queue, QueuePlace, Task } from '../names/queues.js'
 import { isInTheWay, isSameTask, isTooLarge, type SearchedState, taskOf } from './wait-for.js'
 
 /**
- * The places in which these waiters wait for as long as the task of `origin` releases nothing. It begins with all of
- * them, and strikes out those that get their turn, until nothing changes. The result is void if the budget runs out.
+ * Returns the places at which these waiters are stuck until the task of `origin` releases something. It
+ * starts with all their places, and removes those that will get their turn, until nothing changes. The result
+ * is meaningless if the budget runs out.
  */
 export function stuckPlaces(
   waiters: Iterable<Claim>,
@@ -49,7 +50,7 @@ export function stuckPlaces(
       queues.add(place.queue)
     }
   }
-  // The queues that were found last depend on the fewest others.
+  // Start with the queues that were found last, because they depend on the fewest others.
   const order = [...queues].reverse()
   for (let before = 0; before !== stuck.size;) {
     before = stuck.size
@@ -58,10 +59,13 @@ export function stuckPlaces(
   return stuck
 }
 
-/** The claims that have a name, or will get it, and then keep it. They are compatible with each other. */
+/**
+ * The claims that hold a name, or will get it, and that will not release it. They are compatible with each
+ * other.
+ */
 class LastingHolders {
   readonly #queue: Queue
-  /** An upgrade ignores one holder, so two are enough to decide. */
+  /** The last two holders. Two are enough to decide, because an upgrade ignores only one. */
   readonly #lastTwo: Claim[] = []
   #permits = 0
 

@@ -1,7 +1,8 @@
 /**
- * The wait-for graph. A waiting claim waits for the holders of its names and for the waiters before it. A claim with an
- * owner stays until that owner has everything that it waits for. A claim without an owner is a task of its own, so
- * independent tasks of one session never cause a false alarm.
+ * The wait-for graph. A waiting claim waits for the holders of its names, and for the waiters ahead of it. A
+ * task is the claims of one owner in one session, and is assumed to release nothing while any of them waits.
+ * A claim without an owner is a task of its own, so independent work in one session never causes a false
+ * alarm.
  */
 import type { AccessControl } from '../access/access-control.js'
 import type { Budget } from '../backlog/budget.js'
@@ -12,7 +13,6 @@ import type { Claim, QueuePlace, Task } from '../names/queues.js'
 import type { Rules } from '../rules.js'
 import type { Sessions } from '../sessions/sessions.js'
 
-/** What the search needs of `ClaimLifecycle`. */
 export interface SearchedState {
   readonly rules: Pick<Rules, 'searchesLongQueues'>
   readonly access: AccessControl
@@ -27,14 +27,13 @@ export interface WaitForEdge {
   readonly blocker: Claim
 }
 
-/** The cost of looking at all its names, in claims. */
 export function costOfLookingAt({ names }: Claim): number {
   return Math.ceil(names.length / LIMITS.namesPerLook)
 }
 
 /**
- * Readers do not wait for holders that are readers, and an upgrade does not wait for the claim that it replaces. But a
- * reader never overtakes another that waits, because that may wait for another name.
+ * True if the waiter must wait for this holder. Readers do not block readers, and an upgrade does not wait
+ * for the claim that it replaces.
  */
 export function isInTheWay(holder: Claim, waiter: Claim): boolean {
   if (areReaders(holder, waiter)) return false
@@ -49,12 +48,12 @@ export function taskOf(claim: Claim): Task | Claim {
   return claim.taskPlace?.task ?? claim
 }
 
-/** Whether its task has no other claim. */
+/** True if the claim is the only one of its task. */
 export function isAlone({ taskPlace }: Claim): boolean {
   return taskPlace === undefined || taskPlace.task.held.size + taskPlace.task.waiting.size === 1
 }
 
-/** The claims that must be granted before this one is released. */
+/** Returns the claims that must be granted before this claim can be released. */
 export function waitsOf(claim: Claim): Iterable<Claim> {
   if (claim.taskPlace !== undefined) return claimsAt(claim.taskPlace.task.waiting)
   return claim.token === undefined ? [claim] : []
@@ -64,7 +63,10 @@ export function areReaders(a: Claim, b: Claim): boolean {
   return a.mode.kind === 'shared' && b.mode.kind === 'shared'
 }
 
-/** A waiter that no longer fits after a resize is refused when it is first, so it blocks nobody. */
+/**
+ * True if the waiter needs more permits than a resize has left. It blocks nobody, because it is refused when
+ * it reaches the front.
+ */
 export function isTooLarge({ queue, claim: { mode } }: QueuePlace): boolean {
   return mode.kind === 'permits' && mode.permits > capacityOf(queue, mode)
 }

@@ -1,6 +1,6 @@
 /**
- * The invariants of the machine between two entries. They look at everything, so they are for tests, the simulation and
- * `verify`. Throws at the first that is broken, with the values that show it.
+ * Checks the invariants that hold between entries, and throws at the first violation. It visits the whole
+ * state, so it is meant for tests, the simulation and offline tools such as `verify`.
  */
 import { assert } from '../../../raft/assert.js'
 import { UserUsages } from '../access/user-usage.js'
@@ -73,7 +73,10 @@ function checkQueue(machine: Machine, queue: Queue): void {
   assert(!waiters.some(({ hasBegun }) => hasBegun), 'work begins only under a holder', { name })
 }
 
-/** Waiters with different fingerprints may follow a claim that has an empty one. */
+/**
+ * Treats all `once` work as one use, because waiters with different fingerprints may queue behind a claim
+ * with an empty one.
+ */
 function kindOfUse({ rules }: Machine, claim: Claim, queue: Queue): string {
   return rules.recordsWork && claim.options.fingerprint !== undefined ? 'work' : useOf(claim, queue)
 }
@@ -94,7 +97,8 @@ function checkHolders({ name, permitNumbers, capacity }: Queue, holders: readonl
     assert(taken.length === 0 && permitNumbers === undefined, 'only semaphores have permit numbers', { name })
     return
   }
-  // Holders keep their permits through a resize. Those that came after it must have fitted next to them.
+  // Holders keep their permits through a resize, so the capacity is checked only if some holder entered after
+  // it.
   const max = capacity?.permits ?? mode.capacity
   const later = holders.flatMap((claim) =>
     claim.id > (capacity?.id ?? 0) ? (claim.permitNumbers ?? []) : [],
@@ -117,7 +121,6 @@ function checkHolders({ name, permitNumbers, capacity }: Queue, holders: readonl
   })
 }
 
-/** The claims of a list, after checking its links and its count. */
 function checkList(machine: Machine, queue: Queue, list: LinkedClaims): Claim[] {
   const claims: Claim[] = []
   let previous: QueuePlace | undefined
@@ -183,7 +186,7 @@ function checkClaim(machine: Machine, claim: Claim): void {
   assert(queuedClaim === id, 'P5: the slot of a waiter has the reply queued', { id, slot })
 }
 
-/** A later entry will decide this claim. */
+/** True if the backlog will handle this claim in a later entry. */
 function isLater({ at, claims, sessions }: Machine, { id, session }: Claim): boolean {
   return claims.grantQueue.ids.includes(id) || isOver(sessions.get(session)!, at)
 }
@@ -262,7 +265,10 @@ function checkSession(machine: Machine, session: Session): void {
   }
 }
 
-/** All claims of sessions were found above. So if the numbers are equal, every claim has a session. */
+/**
+ * `checkSession` has shown that each claim of a session exists. So equal counts prove that every claim is in
+ * its session.
+ */
 function checkOwnership({ sessions, claims: { size } }: Machine): void {
   let known = 0
   for (const { claims } of sessions.values()) known += claims.size
@@ -374,7 +380,7 @@ function checkHeldBytes({ claims, sessions, nameAttributes, schedules, heldBytes
   })
 }
 
-/** All expected deadlines were found above. So if the numbers are equal, there are no others. */
+/** The earlier checks have found all expected deadlines. So equal counts prove that there are no others. */
 function checkDeadlines(machine: Machine): void {
   let limitedWaits = 0
   for (const claim of machine.claims.values()) if (claim.waitLimit !== undefined) limitedWaits++

@@ -1,4 +1,3 @@
-/** The invariants of keys and of their sessions: see `invariants.ts`. */
 import { assert } from '../../../raft/assert.js'
 import { SEEN } from '../keys/steps.js'
 import type { Machine } from '../machine.js'
@@ -53,7 +52,6 @@ function checkUse({ sessions, at }: Machine, session: Session): void {
     })
 }
 
-/** Returns their number. */
 function checkQueueKeys({ claims }: Machine, { name, granted, waiting, keys }: Queue): number {
   const inQueue = [...claimsFrom(granted.first), ...claimsFrom(waiting.first)].filter(
     ({ keyed }) => keyed !== undefined && keyed.key !== '',

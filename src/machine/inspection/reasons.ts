@@ -1,4 +1,7 @@
-/** Why a claim waits, and whether the outcome of a key is unknown. The answers come from the rules that decide both, and change nothing. */
+/**
+ * Explains why a claim waits, and whether the outcome of a key is unknown. The answers use the machine's own
+ * rules, and change nothing.
+ */
 import { KEY_SUFFIXES, MARKERS } from '../../protocol/schema/work-keys.js'
 import { isDue } from '../backlog/leftovers.js'
 import type { ClaimLifecycle } from '../claims/claim-lifecycle.js'
@@ -18,15 +21,17 @@ export type Obstacle = { readonly name: string } & (
 export type Blocker = Readonly<Pick<Claim, 'session' | 'since'>>
 
 export interface ExplainedWait {
-  /** The session that has asked, if one has. */
   readonly asker: SessionId | undefined
-  /** This has the obstacle in the name that was asked for, or else those in the other names of the claim. It is never empty. */
+  /**
+   * The obstacle on the requested name or, if there is none, the obstacles on the claim's other names. Never
+   * empty.
+   */
   readonly obstacles: readonly Obstacle[]
-  /** Set if the claim cannot be granted before its own session releases this hold of the name. */
+  /** The session's own hold of the name, if that is what the claim waits for. */
   readonly ownHold: Blocker | undefined
 }
 
-/** A key has one name with a description for each attempt of a client of 0.9.0. */
+/** The most descriptions that are read for one key. A client of release 0.9.0 stored one for each attempt. */
 const DESCRIPTIONS_MAX = 100
 
 export class Reasons {
@@ -37,8 +42,8 @@ export class Reasons {
   }
 
   /**
-   * Explains the first waiter of the name, or that of the session. If the session has none, it explains a new exclusive claim. Returns
-   * undefined if nothing but the backlog is in the way.
+   * Explains why the first waiter on the name waits, or the first waiter of `asker` if given. If `asker` has
+   * none, explains why a new exclusive claim would wait. Returns undefined if only the backlog is in the way.
    */
   waitIn(name: string, asker?: SessionId): ExplainedWait | undefined {
     const queue = this.#lifecycle.claims.queues.get(name)
@@ -52,7 +57,6 @@ export class Reasons {
     return obstacles.length === 0 ? undefined : { asker, obstacles, ownHold: undefined }
   }
 
-  /** Returns what a caller of the key gets in place of a grant. */
   recordOf(key: string): KeyRecord | undefined {
     const own = this.#lifecycle.claims.queues.get(key)?.storedResult
     return own !== undefined && isDue(own, this.#lifecycle.at) ? undefined : recordOf(this.#lifecycle, key)
@@ -62,7 +66,10 @@ export class Reasons {
     return this.recordOf(key)?.data === MARKERS.unknown
   }
 
-  /** Returns the name if its outcome is unknown. A key that has only a mark is in no listing, so the mark stands for it. */
+  /**
+   * Returns the name if its outcome is unknown. For a mark `KEY#running`, returns KEY if that is unknown and
+   * appears in no listing itself.
+   */
   unknownKeyIn(name: string): string | undefined {
     if (this.isUnknown(name)) return name
     if (!name.endsWith(KEY_SUFFIXES.running)) return undefined
@@ -70,7 +77,7 @@ export class Reasons {
     return this.#lifecycle.claims.queues.get(key) === undefined && this.isUnknown(key) ? key : undefined
   }
 
-  /** Returns the newest description that a client of 0.9.0 has stored next to the key. */
+  /** Returns the newest description that a client of release 0.9.0 has stored next to the key. */
   releasedDescriptionOf(key: string, isShown: (name: string) => boolean): string | undefined {
     const prefix = key + KEY_SUFFIXES.about
     let newest = { token: -1, text: '' }
@@ -105,7 +112,11 @@ export class Reasons {
     return first === undefined || first === claim ? undefined : { name, kind: 'waiter', by: first }
   }
 
-  /** A reader that takes its lock again waits behind a writer, which waits for the reader. Tasks that share a semaphore take turns. */
+  /**
+   * Returns the session's own hold if it blocks the claim, even indirectly: a reader that locks again waits
+   * behind a writer, which waits for that reader. Holds of a semaphore do not count, because tasks take turns
+   * with its permits.
+   */
   #ownHold(queue: Queue, claim: Claim | undefined, session: SessionId): Claim | undefined {
     const own = this.#firstOf(queue.granted, session, claim?.options.upgradeToken)
     if (own === undefined || own.mode.kind === 'permits') return undefined
@@ -115,7 +126,10 @@ export class Reasons {
     return claim === undefined || (first !== undefined && isKeptOut(first)) ? own : undefined
   }
 
-  /** Thousands of sessions may ask about one long queue, so this searches the claims of the session if they are fewer. */
+  /**
+   * Returns the session's first live claim in the list. It searches the session's claims instead if they are
+   * fewer, because thousands of sessions may ask about one long queue.
+   */
   #firstOf(list: Queue['waiting'], session: SessionId, exceptToken = 0): Claim | undefined {
     const isWanted = (claim: Claim): boolean => claim.session === session && claim.token !== exceptToken
     const own = this.#lifecycle.sessions.get(session)?.claims

@@ -1,4 +1,4 @@
-/** What people and tools see of the machine. Views are copies, which never change. They have no leftovers. */
+/** Views are what people and tools see of the machine. They are immutable copies, and omit leftovers. */
 
 import { workOfName } from '../backlog/budget.js'
 import type { ClaimLifecycle } from '../claims/claim-lifecycle.js'
@@ -16,7 +16,6 @@ import {
 import { lifetimeOf, type SessionLifetime } from '../sessions/renewals.js'
 import { isOver, type Session, type Sessions } from '../sessions/sessions.js'
 
-/** What views are made from. */
 type State = Readonly<
   Pick<
     ClaimLifecycle,
@@ -31,31 +30,32 @@ export interface ClaimView extends ClaimValues, SessionLifetime {
   readonly sessionLabel: string
 }
 
-/** Lists have the first `LIMITS.claimsShownMax` claims; counts are complete. Times are cluster times in ms. */
+/**
+ * The state of one name. Each list has only its first `LIMITS.claimsShownMax` claims, but the counts are
+ * complete. Times are cluster times in ms.
+ */
 export interface NameView {
   readonly name: string
   readonly holders: readonly ClaimView[]
   readonly holderCount: number
-  /** The next one first. */
+  /** The waiters, in the order in which they will be granted. */
   readonly waiters: readonly ClaimView[]
   readonly waiterCount: number
   readonly members: readonly ClaimView[]
   readonly memberCount: number
   /** The name is granted to nobody until this time. */
   readonly cooldownUntil: number | undefined
-  /** `until` is undefined if it lasts until the name is resumed. */
+  /** `until` is undefined if the suspension lasts until the name is resumed. */
   readonly suspension: { readonly until: number | undefined; readonly note: string } | undefined
   readonly storedResult: { readonly token: Token; readonly data: string; readonly until: number } | undefined
-  /** Set while described work runs, or its outcome is unknown. */
+  /** The description of `once` work, while the work runs or its outcome is unknown. */
   readonly description?: string
-  /** Set if the semaphore was resized. */
   readonly capacity?: number
 }
 
 export interface ViewPage<View> {
-  /** Each is made when the iteration reaches it, from the state at that time. */
+  /** Each view is built lazily, from the state at the time when the iteration reaches it. */
   readonly views: Iterable<View>
-  /** Whether there are others after the last of these. */
   readonly more: boolean
 }
 
@@ -64,12 +64,12 @@ export type ClaimListKind = 'holders' | 'waiters' | 'members'
 export interface SessionView extends SessionLifetime {
   readonly session: SessionId
   readonly label: string
-  /** '' for a client without a credential. */
+  /** The user's name, or '' for a client without a credential. */
   readonly user: string
   readonly ttlMs: number
-  /** This is a time of the cluster clock. */
+  /** The cluster time at which the session was opened. */
   readonly openedAt: number
-  /** This counts held and waiting claims. */
+  /** The number of held and waiting claims. */
   readonly claimCount: number
   readonly heldCount: number
 }
@@ -114,7 +114,6 @@ function someClaim({ granted, waiting, members }: Queue, isWanted: (claim: Claim
   return false
 }
 
-/** Leaves out the attributes that are due. */
 function attributesOf({ cooldown, suspension, storedResult }: Queue, { rules, at }: State) {
   const unlessDue = <T extends NameAttribute>(attribute: T | undefined): T | undefined =>
     attribute !== undefined && rules.leftovers.hasLapsed(attribute, at) ? undefined : attribute
@@ -150,7 +149,6 @@ export function viewSession(session: Session, state: State): SessionView {
   }
 }
 
-/** Returns the view of a name that is not in use. */
 export function emptyView(name: string): NameView {
   return {
     name,
@@ -168,20 +166,29 @@ export function emptyView(name: string): NameView {
 
 export interface NamesQuery {
   readonly prefix: string
-  /** The last name of the page before; '' for the first page. */
+  /** The last name of the previous page, or '' for the first page. */
   readonly after: string
-  /** At least 1. At most `LIMITS.pageMax` are returned, where a long name counts as several: see `workOfName`. */
+  /**
+   * The page size, at least 1. `LIMITS.pageMax` also applies, where a long name counts as several: see
+   * `workOfName`.
+   */
   readonly limit: number
-  /** Names that it may not read are left out. */
+  /** Names that this principal may not read are left out. */
   readonly principal: Principal
 }
 
 export interface NamesPage extends ViewPage<NameView> {
-  /** Defined if the page is empty although more may follow. The search continues after this name, which the client must not see. */
+  /**
+   * Set if the page is empty although more names may follow. The search continues after this name, which the
+   * client must not see.
+   */
   readonly skippedTo: string | undefined
 }
 
-/** A client may have thousands of rules with hidden names between them: beyond `LIMITS.namesSkippedMax`, the search ends. */
+/**
+ * Returns a page of names. The page ends early after skipping `LIMITS.namesSkippedMax` hidden names, because
+ * a client may have thousands of rules with hidden names between them.
+ */
 export function viewNames(state: State, query: NamesQuery): NamesPage {
   const { queues } = state.claims
   const shown: Queue[] = []
@@ -206,8 +213,9 @@ export function viewNames(state: State, query: NamesQuery): NamesPage {
 }
 
 /**
- * Leaves out the sessions of single keys, and those that are over at the time `at`. A million may have expired at once, and are removed over many
- * entries, so the page ends beyond `LIMITS.sessionsSkippedMax` of them. Returns undefined if it would then be empty.
+ * Returns a page of the live sessions, except those of single keys. A million sessions may have just expired,
+ * so the page ends early after skipping `LIMITS.sessionsSkippedMax` of them. Returns undefined if that leaves
+ * it empty.
  */
 export function viewSessions(
   state: State,
@@ -228,7 +236,10 @@ export function viewSessions(
   return { views: viewsOf(open, view), more: false }
 }
 
-/** Claims of one list after the claim `after`, or from the first. Undefined if `after` is not in the list. */
+/**
+ * Returns a page of one list, starting after the claim `after` if given. Returns undefined if `after` is not
+ * in the list.
+ */
 export function viewClaims(
   queue: Queue | undefined,
   list: ClaimListKind,
@@ -243,7 +254,7 @@ export function viewClaims(
   return pageOf(live(claimsFrom(place.next), state), limit, viewIn(state.sessions))
 }
 
-/** Where hidden names follow each other, this yields only the first. */
+/** Yields the names with the prefix in order, but only the first of each hidden range. */
 function* namesAfter(
   queues: Queues,
   { prefix, after }: NamesQuery,
@@ -273,7 +284,6 @@ function claimsOf(queue: Queue, list: ClaimListKind): LinkedClaims | undefined {
   return list === 'holders' ? queue.granted : queue.waiting
 }
 
-/** Views of the first of these items. */
 function pageOf<Item, View>(
   items: Iterable<Item>,
   limit: number,

@@ -1,6 +1,7 @@
 /**
- * The requests of adapter sessions, through which a node acts for clients that have no session and don't number their
- * requests. The keys that they make belong to a lease, or each to a session of its own.
+ * The requests of adapter sessions. A node uses these on behalf of Redis and etcd clients, which have no
+ * session and do not number their requests. Each key that they create belongs to a lease, or to a session of
+ * its own.
  */
 
 import { clearNames } from '../backlog/leftovers.js'
@@ -29,7 +30,7 @@ export class AdapterRequests {
     this.#keys = keys
   }
 
-  /** Each request renews the session, so that a node needs no timer for it. */
+  /** Each request renews the adapter session, so the node needs no timer for renewals. */
   perform(adapter: Session, request: Swap | GrantLease): CommandReply {
     if (adapter.use !== 'adapter') return refusals.UNSUPPORTED
     renew(this.#lifecycle, adapter)
@@ -37,7 +38,7 @@ export class AdapterRequests {
     return request.op === 'swap' ? this.#swap(adapter, request) : this.#grantLease(adapter, request)
   }
 
-  /** The lease gets the key of the adapter session, which no client knows. */
+  /** The lease gets the secret key of the adapter session, which no client knows. */
   #grantLease({ key, principal }: Session, { lease, ttlMs, label }: GrantLease): CommandReply {
     const { sessions, access, at, rules } = this.#lifecycle
     const known = sessions.withLease(lease)
@@ -72,7 +73,10 @@ export class AdapterRequests {
     return { kind: 'swapped', revision: lifecycle.entryEvents.revision, revisions, tokens }
   }
 
-  /** A queue key that has ended may be anywhere in its queue, and a new one would have the same key. */
+  /**
+   * Removes the leftovers in the way of the steps. An ended queue key is removed wherever it is in its queue,
+   * because a new claim may reuse its key.
+   */
   #clear(steps: readonly KeyStep[]): void {
     const lifecycle = this.#lifecycle
     if (!lifecycle.isBehind) return
@@ -83,7 +87,6 @@ export class AdapterRequests {
     lifecycle.grantNewWaiters()
   }
 
-  /** Returns the claim of the key after a put. */
   #write(adapter: Session, write: PlannedWrite, label: string): Claim | undefined {
     switch (write.kind) {
       case 'compare':
@@ -118,7 +121,7 @@ export class AdapterRequests {
     const { step, old } = write
     const session = this.#sessionFor(adapter, write, label)
     if (old !== undefined) this.#remove(adapter, write, label)
-    // Revision 1 stands for a name that is taken.
+    // Skip revision 1, which `KeyStep.seen` uses to mean that a name is taken.
     lifecycle.entryEvents.skipTo(SEEN.taken)
     const claim = lifecycle.enter(session, {
       slot: 0,
@@ -136,7 +139,10 @@ export class AdapterRequests {
     return claim
   }
 
-  /** A lease gets the roles of this request: they are checked again when its key has waited. */
+  /**
+   * Returns the lease or a new session for a key. A lease takes on the roles of this request, which are
+   * checked again before a waiting key is granted.
+   */
   #sessionFor({ principal }: Session, { step, old, lease }: PlannedWrite, label: string): Session {
     const { sessions, at } = this.#lifecycle
     if (lease !== undefined) {
@@ -149,7 +155,10 @@ export class AdapterRequests {
     return sessions.create({ use: 'key', lease: '', key: 0, ttlMs, label, principal }, at, expiresAt)
   }
 
-  /** The fields of a key after a put, which must be the next change. */
+  /**
+   * Returns the fields of a key after a put. The put must be the next change, because this predicts its
+   * revision.
+   */
   #nextFields({ key, value, isBinary }: KeyStep, before: KeyFields | undefined): KeyFields {
     const modRevision = this.#lifecycle.entryEvents.revision + 1
     return {

@@ -1,4 +1,3 @@
-/** The parts of commands that belong to keys: see `commands/definitions.ts`. */
 import { choice, data, flag, integer, optional, struct, text } from '../../protocol/schema/kinds.js'
 import { LIMITS } from '../commands/limits.js'
 

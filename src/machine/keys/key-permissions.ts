@@ -1,4 +1,7 @@
-/** The permissions for keys. A holder that has lost its permissions can still find its key and release it. */
+/**
+ * The permission checks for keys. A holder that has lost its permissions can still find its own key and
+ * release it.
+ */
 import type { AccessRules } from '../access/access-rules.js'
 import type { KeyStep, Principal, Refused } from '../commands/command.js'
 import type { Rules } from '../rules.js'
@@ -12,7 +15,10 @@ interface GuardedKeys {
 }
 type NamedKey = Pick<KeyStep, 'name' | 'key'>
 
-/** A client that may acquire a name finds out anyway whether it is free. */
+/**
+ * Refuses to show a key unless the client may read, acquire or release it. A client that may acquire a name
+ * would find out anyway whether it is free.
+ */
 export function denialOfKey(state: GuardedKeys, principal: Principal, id: NamedKey): Refused | undefined {
   const { rules } = state.access
   if (rules.authorize(principal, 'acquire', id.name).isAllowed || mayRelease(state, principal, id))
@@ -20,7 +26,7 @@ export function denialOfKey(state: GuardedKeys, principal: Principal, id: NamedK
   return rules.check(principal, 'read', [id.name])
 }
 
-/** The permission `force` is checked later, when it is known that the keys are as the swap has seen them. */
+/** Checks the permissions for a swap, except `force`, which is checked after the comparison has succeeded. */
 export function denialOfSteps(
   state: GuardedKeys,
   principal: Principal,

@@ -1,6 +1,6 @@
 /**
- * Keys, as swaps compare them and reads show them. A raw key is the only claim that its name had when it was created. A
- * queue key waits among the other claims of its name. As everywhere, leftovers don't count.
+ * Keys as swaps compare them and reads show them. A raw key can be created only on a free name. A queue key
+ * waits among the other claims on its name. Leftovers are ignored.
  */
 
 import { isDue } from '../backlog/leftovers.js'
@@ -16,16 +16,16 @@ const PASSED_MAX = 128
 
 export interface KeyView extends KeyFields, SessionLifetime {
   readonly data: string
-  /** Undefined while it waits. */
+  /** Undefined while the key waits. */
   readonly token: Token | undefined
   readonly user: string
-  /** '' if it has none. */
+  /** The id of the key's lease, or '' if it has none. */
   readonly lease: string
 }
 
 export interface QueueKeyRange {
   readonly isNewestFirst: boolean
-  /** Inclusive. */
+  /** The greatest create revision to include. */
   readonly createRevisionMax: number
   readonly limit: number
 }
@@ -33,10 +33,9 @@ export interface QueueKeyRange {
 export interface QueueView {
   readonly keys: readonly KeyView[]
   readonly hasMore: boolean
-  /** Includes leftovers. */
+  /** The number of all queue keys on the name, including leftovers. */
   readonly count: number
   readonly isFree: boolean
-  /** Whether the oldest queue key holds the name. */
   readonly isHeldByOldest: boolean
   readonly holder: Pick<Claim, 'data' | 'keyed'> | undefined
 }
@@ -48,7 +47,7 @@ export class KeyViews {
     this.#state = state
   }
 
-  /** The claim of a key, even if it has ended. */
+  /** Returns the claim of a key, even if the claim has ended. */
   claimOf(name: string, key: string): Claim | undefined {
     const { queues, queueKeys } = this.#state.claims
     if (key !== '') return queueKeys.get(name, key)
@@ -56,7 +55,7 @@ export class KeyViews {
     return holder?.keyed?.key === '' ? holder : undefined
   }
 
-  /** What `KeyStep.seen` is compared with. */
+  /** Returns the value that `KeyStep.seen` is compared with. */
   modRevisionOf(name: string, key: string): number {
     const claim = this.claimOf(name, key)
     if (claim !== undefined && !this.#state.hasEnded(claim)) return claim.keyed!.modRevision
@@ -92,7 +91,10 @@ export class KeyViews {
     }
   }
 
-  /** Whether `LeasedKeys.below` has a key that `isVisible` accepts. It is also true if there are too many others to find out. */
+  /**
+   * True if `isVisible` accepts a live key from `LeasedKeys.below`. Also true if the search gives up after
+   * too many other keys.
+   */
   hasLeasedKeyBelow(name: string, rest: string, isVisible: (name: string, key: string) => boolean): boolean {
     let passed = 0
     for (const claim of this.#state.claims.leasedKeys.below(name, rest)) {
@@ -102,7 +104,6 @@ export class KeyViews {
     return false
   }
 
-  /** The first keys of a session, by age. */
   ofSession(id: number, limit: number): { readonly name: string; readonly key: string }[] {
     const keys = []
     for (const claim of this.#state.sessions.get(id)?.claims ?? []) {
@@ -112,7 +113,10 @@ export class KeyViews {
     return keys
   }
 
-  /** Members of a group are in nobody's way. A name with many leftovers is not free before most of them are removed. */
+  /**
+   * True if the name has no live holder or waiter, and no cooldown, suspension or stored result. A name with
+   * many leftovers is not free until most are removed.
+   */
   #isFree(queue: Queue | undefined): boolean {
     if (queue === undefined) return true
     const { at, mayHaveLeftovers } = this.#state
@@ -148,7 +152,10 @@ export class KeyViews {
   }
 }
 
-/** Searches from both ends: a waiter asks for its predecessor when it is last, and again when it is nearly first. */
+/**
+ * Returns the newest key created at or before `revision`. It searches from both ends, because a waiter asks
+ * for its predecessor when it is last, and again when it is nearly first.
+ */
 function newestUpTo(keys: LinkedClaims | undefined, revision: number): QueuePlace | undefined {
   const isWithin = ({ claim }: QueuePlace): boolean => claim.keyed!.createRevision <= revision
   let [front, back] = [keys?.first, keys?.last]

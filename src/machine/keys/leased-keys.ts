@@ -7,7 +7,10 @@ import type { Claim } from '../names/queues.js'
 const QUEUED = 'q'
 const RAW = 'r'
 
-/** Sorts the keys that have a lease, so that a read finds those below a prefix without passing other claims. Only reads use it. */
+/**
+ * A sorted index of the keys that have a lease, so that a read by prefix need not pass over other claims.
+ * Only reads use it.
+ */
 export class LeasedKeys {
   readonly #entries: OrderedKeys<string>
   readonly #byId = new IdMap<Claim>()
@@ -30,7 +33,7 @@ export class LeasedKeys {
     this.#entries.toggle(entryOf(claim))
   }
 
-  /** The keys of the names that begin with `name` and then `rest`, except the queue keys of `name` itself. */
+  /** Yields the keys whose names begin with `name + rest`, except the queue keys of `name` itself. */
   *below(name: string, rest: string): Generator<Claim, void> {
     const prefix = name + rest
     for (const entry of this.#entries.from(rest === '' ? `${name}\n${RAW}` : prefix)) {
@@ -40,7 +43,10 @@ export class LeasedKeys {
   }
 }
 
-/** Names have no control characters. So the queue keys of a name come first, then its raw key, and then longer names. */
+/**
+ * Names contain no control characters, so this sorts the queue keys of a name first, then its raw key, and
+ * then longer names.
+ */
 function entryOf({ names, keyed, id }: Claim): string {
   return `${names[0]}\n${keyed!.key === '' ? RAW : QUEUED}${id}`
 }

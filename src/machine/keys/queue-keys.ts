@@ -1,7 +1,7 @@
 import { LinearHashMap } from '../../collections/linear-hash-map.js'
 import { type Claim, LinkedClaims, type QueuePlace } from '../names/queues.js'
 
-/** Finds each queue key by its name and key, and keeps `Queue.keys`. Other claims are ignored. */
+/** Indexes queue keys by name and key, and maintains `Queue.keys`. Other claims are ignored. */
 export class QueueKeys {
   readonly #byPath: LinearHashMap<QueuePlace>
 
@@ -17,7 +17,7 @@ export class QueueKeys {
     return this.#byPath.get(pathOf(name, key))?.claim
   }
 
-  /** The claim must be in its queue, and newer than all others. */
+  /** The claim must already be in its queue, and be newer than all other keys. */
   add(claim: Claim): void {
     if (!claim.keyed?.key) return
     const { queue } = claim.places[0]!
@@ -37,7 +37,9 @@ export class QueueKeys {
   }
 }
 
-/** One text for each key. It is not a valid name unless `key` is empty, because names have no control characters. */
+/**
+ * Returns a unique string for a key. For a queue key, it contains a line break, so it never equals a name.
+ */
 export function pathOf(name: string, key: string): string {
   return key === '' ? name : `${name}\n${key}`
 }

@@ -1,7 +1,6 @@
-/** What can be said of the steps of a swap without looking at any claim. */
 import type { KeyStep } from '../commands/command.js'
 
-/** In place of a mod revision: see `KeyStep.seen`. */
+/** The values of `KeyStep.seen` that are not mod revisions. */
 export const SEEN = { absent: 0, taken: 1 } as const
 
 export function isPut({ action }: KeyStep): boolean {

@@ -1,4 +1,7 @@
-/** The checks of a swap whose keys are as it expects them. They change nothing, and no write fails after them. */
+/**
+ * Checks the writes of a swap whose comparison has succeeded. The checks change nothing, and no write can
+ * fail after them.
+ */
 
 import { hasLeftoverFirst } from '../backlog/leftovers.js'
 import type { ClaimLifecycle } from '../claims/claim-lifecycle.js'
@@ -13,18 +16,18 @@ import type { Claim } from '../names/queues.js'
 import { isRenewable, type Session } from '../sessions/sessions.js'
 
 export interface PlannedWrite {
-  /** `succeed`: a new claim takes the place of the old one. */
+  /** With `succeed`, a new claim replaces the old one. */
   readonly kind: 'compare' | 'remove' | 'create' | 'update' | 'succeed'
   readonly step: KeyStep
   /** The claim of the key before the write. */
   readonly old: Claim | undefined
-  /** That claim belongs to another user. */
+  /** True if the old claim belongs to another user. */
   readonly isForced: boolean
-  /** The lease of the key after a put; undefined if it has a session of its own. */
+  /** The lease of the key after a put, or undefined if the key has its own session. */
   readonly lease: Session | undefined
 }
 
-/** What the writes add. What they remove makes no room for them, except for the claim that a write replaces. */
+/** What the writes of a swap add. Removals are not subtracted, except for a claim that a write replaces. */
 interface Growth {
   sessions: number
   names: number
@@ -32,7 +35,6 @@ interface Growth {
   dataHeapBytes: number
 }
 
-/** `claims`: those of the steps. */
 export function planSwap(
   lifecycle: ClaimLifecycle,
   adapter: Session,
@@ -73,7 +75,10 @@ function planWrite(
   return { kind: isSameHolder ? 'update' : 'succeed', step, old, isForced, lease }
 }
 
-/** A user sees the values of its own keys. So it needs `read` to take over a key and keep the value. */
+/**
+ * Checks the permissions for writing another user's key. Taking it over with its value also needs `read`,
+ * because users can see the values of their own keys.
+ */
 function denialOfForce(
   { access: { rules }, rules: { takeoverNeedsRead } }: ClaimLifecycle,
   principal: Principal,
@@ -86,7 +91,6 @@ function denialOfForce(
   )
 }
 
-/** Whether the name can have the new claim. */
 function checkName(
   lifecycle: ClaimLifecycle,
   { kind, step: { name, key } }: PlannedWrite,

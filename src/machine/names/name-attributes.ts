@@ -1,5 +1,3 @@
-/** The cooldowns, suspensions, stored results and capacities of all names. Each ends by itself at its deadline, if it has one. */
-
 import { IdMap } from '../../collections/id-map.js'
 import type { UserUsages } from '../access/user-usage.js'
 import type { Deadline, Deadlines } from '../deadlines.js'
@@ -36,7 +34,6 @@ export class NameAttributes {
     return this.#byId.size
   }
 
-  /** The data of all stored results: see `heapBytesOf`. */
   get dataHeapBytes(): number {
     return this.#dataHeapBytes
   }
@@ -45,17 +42,14 @@ export class NameAttributes {
     return this.counts.storedResult
   }
 
-  /** See `quotaBytesOf`. */
   get resultQuotaBytes(): number {
     return this.#resultQuotaBytes
   }
 
-  /** The part of `heldBytes` that stored results take. */
   get resultHeldBytes(): number {
     return this.#resultHeldBytes
   }
 
-  /** Estimated memory: see `BYTES`. */
   get heldBytes(): number {
     return this.#heldBytes
   }
@@ -64,12 +58,12 @@ export class NameAttributes {
     return this.#byId.get(id)
   }
 
-  /** In the order of their ids, from `firstId` on. */
+  /** Returns the attributes in id order, starting at `firstId`. */
   values(firstId = 0): IterableIterator<NameAttribute> {
     return this.#byId.values(firstId)
   }
 
-  /** Replaces the attribute of the same kind that the name has. */
+  /** Replaces the name's attribute of the same kind, if it has one. */
   set(record: NameAttributeRecord): Queue {
     const queue = this.#queues.getOrCreate(record.name)
     const replaced = queue[record.kind]
@@ -78,7 +72,7 @@ export class NameAttributes {
     return queue
   }
 
-  /** Adds an attribute as it was recorded. Call this in the order of the ids. */
+  /** Restores an attribute from its record. Call this in id order. */
   restore(record: NameAttributeRecord): void {
     this.#add(this.#queues.getOrCreate(record.name), record).isRecorded = true
   }
@@ -138,7 +132,7 @@ export class NameAttributes {
   }
 }
 
-/** It copies field by field, because objects that are made with a spread take almost twice the memory. */
+/** Copies field by field, because an object that is built with a spread takes almost twice the memory. */
 function newAttribute(
   record: Exclude<NameAttributeRecord, { kind: 'storedResult' }>,
   deadline: Deadline | undefined,

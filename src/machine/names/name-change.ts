@@ -1,20 +1,28 @@
 import type { ClaimValues } from '../claims/claim-values.js'
 
-/** Why a claim has left its names; '' while it has not. */
+/** Why a claim has left its names, or '' if it has not left. */
 export type EndReason =
   '' | 'released' | 'expired' | 'closed' | 'cancelled' | 'timeout' | 'forced' | 'upgraded' | 'storedResult'
 
 /** A change of one claim on one name, for watches. */
 export interface NameChange {
-  /** Counts the changes of all names, from 1; the same on every node. It may skip numbers when level 3 begins. */
+  /**
+   * The sequence number of the change across all names, the same on every node. It starts at 1, and may skip
+   * numbers.
+   */
   readonly revision: number
   readonly kind: 'queued' | 'granted' | 'updated' | 'left'
   readonly name: string
-  /** As the change left it. */
+  /** The claim as it was right after the change. */
   readonly claim: ClaimValues
   readonly reason: EndReason
-  /** How long it had waited when it was granted, or had waited or held when it left, in ms; otherwise 0. */
+  /**
+   * For `granted`, how long the claim had waited. For `left`, how long it had waited or been held.
+   * Otherwise 0.
+   */
   readonly tookMs: number
-  /** If it has left, the label of its session, which may be gone at the end of the entry; otherwise ''. */
+  /**
+   * For `left`, the label of the claim's session, which may be gone by the end of the entry. Otherwise ''.
+   */
   readonly sessionLabel: string
 }

@@ -1,7 +1,7 @@
 /**
- * There is one queue for each name. A claim enters the queues of all its names in the same log entry. It is in their
- * lists `waiting` until it is granted, and then in `granted`; group members are in `members`. A queue exists while it
- * has claims, or the name has a cooldown, a suspension, a stored result or a capacity.
+ * Each name has one queue. A claim enters the queues of all its names in the same log entry. It is in their
+ * `waiting` lists until it is granted, and then in `granted`, or in `members` for a group. A queue exists
+ * only while its name has a claim or an attribute.
  */
 
 import { type HashEntry, hashOfKey, LinearHashTable } from '../../collections/linear-hash-map.js'
@@ -25,50 +25,53 @@ export interface Claim extends Bookkeeping {
   readonly kind: 'claim'
   readonly id: ClaimId
   readonly session: SessionId
-  /** The acquire that made it. While it waits, that is the newest request of the slot. Both are 0 for a key. */
+  /**
+   * The slot and seq of the acquire that made the claim, which stays the slot's newest request while the
+   * claim waits. Both are 0 for a key.
+   */
   readonly slot: number
   readonly seq: number
   readonly names: readonly string[]
-  /** An exclusive claim may be downgraded to a shared one. */
   mode: Mode
   readonly label: string
   readonly options: AcquireOptions
   data: string
-  /** Set if it is a key: a claim that a swap has made. */
+  /** Set if the claim is a key, which a swap has created. */
   keyed: KeyFields | undefined
-  /** Set if the machine keeps the record of its work. */
+  /** Set if the claim is for `once` work whose outcome the machine records. */
   readonly work: WorkRun | undefined
-  /** Its strict work may have taken effect, so the key is unknown if the claim ends without an outcome. */
+  /**
+   * True if non-repeatable work may have taken effect. If the claim then ends without an outcome, the outcome
+   * is recorded as unknown.
+   */
   hasBegun: boolean
-  /** Set if a host waits for a scheduled run. Such a claim has no place in any queue, and is never granted. */
+  /** Set if the claim is a host's offer to run a schedule. An offer is in no queue, and is never granted. */
   readonly offer: Offer | undefined
-  /** It holds its name for a scheduled run. */
+  /** True if the claim holds its name for a scheduled run. */
   readonly isRun: boolean
-  /** Stored, because `heapBytesOf` may read the whole text. */
+  /** The size of `data`, cached because `heapBytesOf` may scan the whole string. */
   dataHeapBytes: number
   /**
-   * Claims with a greater rank are first, whenever they arrived. The rank is the priority, or greater than all
-   * priorities.
+   * Waiters with a higher rank go first. The rank is the claim's priority, or above all priorities for an
+   * upgrade, a successor or a steal.
    */
   rank: number
-  /** How many times its owner holds it. */
+  /** The number of reentrant holds by the claim's owner. */
   holdCount: number
-  /** A claim on a semaphore has these numbers while it is held. */
   permitNumbers: readonly number[] | undefined
-  /** One per name, in the order of `names`, once it has entered its queues. */
+  /** The claim's place in each of its queues, in the order of `names`. */
   places: readonly QueuePlace[]
-  /** Undefined while it waits. */
+  /** Undefined while the claim waits. */
   token: Token | undefined
-  /** Cluster time since which it waits or is held. */
+  /** The cluster time of the grant, or of the claim's arrival while it waits. */
   since: number
-  /** Set while it waits with a limit. */
   waitLimit: Deadline | undefined
-  /** Its neighbours in `SessionClaims`. Those in a queue are in `places`. */
+  /** The neighbours in `SessionClaims`. The neighbours in queues are in `places`. */
   previous: Claim | undefined
   next: Claim | undefined
-  /** Undefined if it has no owner. */
+  /** Undefined if the claim has no owner. */
   taskPlace: TaskPlace | undefined
-  /** While it waits: whether it is in a group that has not begun. See `GrantQueue`. */
+  /** True if the waiter is in a group of the `GrantQueue` whose examination has not begun. */
   isInGrantQueue: boolean
 }
 
@@ -78,7 +81,6 @@ export interface Task {
   readonly waiting: LinkedList<TaskPlace>
 }
 
-/** The place of a claim in its task. */
 export interface TaskPlace extends Linked<TaskPlace> {
   readonly claim: Claim
   readonly task: Task
@@ -86,7 +88,7 @@ export interface TaskPlace extends Linked<TaskPlace> {
 
 export type NameAttributeRecord = CooldownRecord | SuspensionRecord | StoredResultRecord | CapacityRecord
 
-/** What a name can have without any claim on it. */
+/** State that a name can have even without any claim. */
 export type NameAttribute =
   ((CooldownRecord | SuspensionRecord) & TimedRecord) | ResultAttribute | CapacityAttribute
 
@@ -96,7 +98,6 @@ interface TimedRecord extends Bookkeeping {
   readonly deadline: Deadline | undefined
 }
 
-/** The place of a claim in one queue: a node of `LinkedClaims`. */
 export interface QueuePlace {
   readonly claim: Claim
   readonly queue: Queue
@@ -105,8 +106,9 @@ export interface QueuePlace {
 }
 
 /**
- * A list of waiters gets an index of its ranks at the first length, and loses it at the second. Shorter lists are searched: an index takes
- * 600 bytes or more, and nothing counts them.
+ * A list of waiters gets an index of its ranks when it grows to this length, and drops it at
+ * `UNINDEXED_LENGTH`. Short lists have none, because an index takes at least 600 bytes that no estimate
+ * counts.
  */
 const INDEXED_LENGTH = 16
 const UNINDEXED_LENGTH = 8
@@ -123,7 +125,10 @@ export class LinkedClaims {
     this.#insert(place, this.last)
   }
 
-  /** Inserts by rank, then by arrival. Fast for any length, because most claims come last, or last of their rank. */
+  /**
+   * Inserts by rank, and then by arrival. This is fast at any length, because most claims go to the end of
+   * the list or of their rank.
+   */
   enter(place: QueuePlace): void {
     const { rank } = place.claim
     this.#insert(place, this.#placeBefore(place.claim))
@@ -146,7 +151,6 @@ export class LinkedClaims {
     if (--this.count === UNINDEXED_LENGTH) this.#lastOfRank = undefined
   }
 
-  /** The first place whose rank is less than this. */
   firstBelow(rank: number): QueuePlace | undefined {
     let place = this.#lastOfRank?.from(rank) ?? this.first
     while (place !== undefined && place.claim.rank >= rank) place = place.next
@@ -184,23 +188,24 @@ export class LinkedClaims {
   }
 }
 
-/** The claims from this place on. */
 export function* claimsFrom(first: QueuePlace | undefined): Generator<Claim, void> {
   for (let place = first; place !== undefined; place = place.next) yield place.claim
 }
 
-/** The order is the same in all queues that two claims share, so claims on several names can't block each other. */
+/**
+ * Orders waiters by rank, and then by arrival. The order is the same in all queues, so claims on several
+ * names cannot block each other.
+ */
 export function isBefore(a: Claim, b: Claim): boolean {
   return a.rank === b.rank ? a.id < b.id : a.rank > b.rank
 }
 
-/** Few names have these fields. */
+/** The fields of a queue that few names need. */
 class QueueExtras {
-  /** In the order of their tokens. They neither wait nor block others. */
+  /** The members of a group, in token order. They neither wait nor block other claims. */
   members: LinkedClaims | undefined
-  /** The claims of `granted` and `waiting` that are queue keys, in the same order. See `QueueKeys`. */
+  /** The queue keys among the holders and waiters, in the same order: see `QueueKeys`. */
   keys: LinkedClaims | undefined
-  /** Set while the name is a semaphore with holders. */
   permitNumbers: PermitNumbers | undefined
   cooldown: (CooldownRecord & TimedRecord) | undefined
   suspension: (SuspensionRecord & TimedRecord) | undefined
@@ -210,11 +215,14 @@ class QueueExtras {
 /** All names without claims share this list, which stays empty. */
 const NO_CLAIMS = new LinkedClaims()
 
-/** There may be millions of names that have only a stored result, so a queue has its lists and its extras only while it needs them. */
+/**
+ * The claims and attributes of one name. Millions of names may have only a stored result, so the lists and
+ * extras are allocated on demand.
+ */
 export class Queue implements HashEntry<Queue> {
-  /** In the order of their grants. */
+  /** The holders, in the order of their grants. */
   granted = NO_CLAIMS
-  /** By rank, then in the order of arrival, which is that of claim ids. */
+  /** The waiters, by rank and then by arrival. */
   waiting = NO_CLAIMS
   storedResult: ResultAttribute | undefined
   next: Queue | undefined
@@ -229,7 +237,7 @@ export class Queue implements HashEntry<Queue> {
     return this.name
   }
 
-  /** Code that changes one of the extras gets them here. */
+  /** Allocates the extras on demand, so use this getter only to change them. */
   get extras(): QueueExtras {
     this.#extras ??= new QueueExtras()
     return this.#extras
@@ -259,17 +267,15 @@ export class Queue implements HashEntry<Queue> {
     return this.#extras?.capacity
   }
 
-  /** The number of all claims. */
   get count(): number {
     return this.granted.count + this.waiting.count + (this.#extras?.members?.count ?? 0)
   }
 
-  /** Nobody may be granted the name now. */
+  /** True while a cooldown or a suspension prevents all grants. */
   get isBlocked(): boolean {
     return (this.#extras?.cooldown ?? this.#extras?.suspension) !== undefined
   }
 
-  /** It has neither claims nor attributes. */
   get isEmpty(): boolean {
     return this.count === 0 && !this.isBlocked && (this.storedResult ?? this.#extras?.capacity) === undefined
   }
@@ -289,7 +295,7 @@ export class Queue implements HashEntry<Queue> {
     this.waiting.enter(place)
   }
 
-  /** Frees what only claims need, if there are none. */
+  /** Frees the lists and unused extras if the name has no claims. */
   shrink(): void {
     if (this.count > 0) return
     this.granted = NO_CLAIMS
@@ -300,7 +306,7 @@ export class Queue implements HashEntry<Queue> {
 
 export class Queues {
   readonly #byName: LinearHashTable<Queue>
-  /** Ordered by code units. */
+  /** All names, ordered by code units. */
   readonly names: OrderedKeys<string>
 
   constructor(hashSeed: number) {
@@ -316,7 +322,7 @@ export class Queues {
     return this.#byName.get(name)
   }
 
-  /** In no particular order. */
+  /** The order may differ between nodes. */
   values(): IterableIterator<Queue> {
     return this.#byName.values()
   }
@@ -339,7 +345,6 @@ export class Queues {
     this.names.toggle(queue.name)
   }
 
-  /** Creates the queue if there is none. */
   getOrCreate(name: string): Queue {
     const hash = this.#byName.hashOf(name)
     const found = this.#byName.get(name, hash)

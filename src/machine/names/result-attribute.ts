@@ -2,7 +2,10 @@ import type { Deadline } from '../deadlines.js'
 import type { Bookkeeping, DirtyLink } from '../records/dirty-records.js'
 import type { StoredResultRecord } from '../records/generated.js'
 
-/** There may be millions of these, and each field takes 8 bytes, or 24 with a large number. So a result is its own deadline. */
+/**
+ * A stored result. There may be millions, and each field takes 8 bytes, or 24 with a large number. To save
+ * memory, a result serves as its own `Deadline`.
+ */
 export class ResultAttribute implements StoredResultRecord, Deadline, Bookkeeping {
   readonly id: number
   readonly token: number
@@ -16,12 +19,15 @@ export class ResultAttribute implements StoredResultRecord, Deadline, Bookkeepin
   isGone = false
   dirty: DirtyLink | undefined = undefined
 
-  /** `name` and `user` are equal to those of the record. They are the strings that the machine has already. */
+  /**
+   * `name` and `user` equal those of the record. They are passed separately to reuse strings that the machine
+   * already has.
+   */
   constructor(
     record: StoredResultRecord,
     readonly name: string,
     readonly user: string,
-    /** Stored, because `heapBytesOf` may read the whole text. */
+    /** The size of `data`, cached because `heapBytesOf` may scan the whole string. */
     readonly dataHeapBytes: number,
   ) {
     this.id = record.id

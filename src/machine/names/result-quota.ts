@@ -1,6 +1,7 @@
 /**
- * The room for stored results. Work that has been done must be recorded, or it is done again. So every claim for
- * such work reserves room for a marker before the work starts, and a result that does not fit is replaced by the marker.
+ * The quota for stored results. Finished work must be recorded, or it would be done again. So each claim for
+ * `once` work reserves room for a short marker before the work starts, and a result that does not fit is
+ * replaced by that marker.
  */
 
 import { MARKERS } from '../../protocol/schema/work-keys.js'
@@ -13,23 +14,22 @@ import { limitReached, type Refused } from '../commands/refusals.js'
 import { BYTES, heapBytesOf, quotaBytesOf } from '../held-bytes.js'
 import type { NameAttributes } from './name-attributes.js'
 
-/** The limits of the cluster that results may have to share with claims and cooldowns. */
+/** The cluster-wide limits that results share with claims and cooldowns at level 1. */
 interface SharedLimits {
   checkData(data: string): Refused | undefined
   checkAttributes(): Refused | undefined
 }
 
-/** Where stored results get their room. */
+/** How room for stored results is accounted, which depends on the feature level. */
 export interface ResultRoom {
-  /** Refuses a claim for work whose result could not be recorded. */
+  /** Refuses a claim if there is no room to record the result of its work. */
   checkClaim(quota: ResultQuota, user: Principal): Refused | undefined
-  /** Refuses the release that brings this result. */
+  /** Refuses a release if there is no room for its result. */
   checkResult(limits: SharedLimits, result: string): Refused | undefined
-  /** Returns what is stored for this result. */
   fit(quota: ResultQuota, result: string, user: Principal): string
-  /** The bytes of results that count in the limit of data. */
+  /** The bytes of results that count toward `LIMITS.dataHeapBytesMax`. */
   bytesInLimit(attributes: NameAttributes): number
-  /** The number of attributes that count in their limit. */
+  /** The number of attributes that count toward `LIMITS.nameAttributesMax`. */
   attributesInLimit(attributes: NameAttributes): number
 }
 
@@ -41,7 +41,6 @@ export const RESERVED_ROOM: ResultRoom = {
   attributesInLimit: ({ size, resultCount }) => size - resultCount,
 }
 
-/** What `ResultQuota` needs of `ClaimLifecycle`. */
 interface QuotaState {
   readonly claims: Claims
   readonly nameAttributes: NameAttributes
@@ -50,9 +49,12 @@ interface QuotaState {
   readonly rules: { readonly sharesResultRoom: boolean }
 }
 
-/** All users share the quota. A role can limit the part of each, and the largest user must leave the last tenth to the others. */
+/**
+ * All users share this quota. A role can limit each user's part, and a user with more than half of the quota
+ * must leave the last tenth to the others.
+ */
 export class ResultQuota {
-  /** An operator has set this many bytes. It is 0 if none has. */
+  /** The quota in bytes that an operator has set, or 0 for the default. */
   setting = 0
   readonly #state: QuotaState
 
@@ -68,12 +70,15 @@ export class ResultQuota {
     return this.#state.nameAttributes.resultCount
   }
 
-  /** Estimated memory of the results, each of which keeps a name in use. No result of a command depends on it. */
+  /** The estimated memory of the results and their names. No reply depends on it. */
   get heldBytes(): number {
     return this.#state.nameAttributes.resultHeldBytes + this.count * BYTES.queue
   }
 
-  /** Includes the reservations. It exceeds the quota only if that was lowered, or did not apply yet. */
+  /**
+   * The bytes of results and reservations. They exceed the quota only if it was lowered, or was not enforced
+   * yet.
+   */
   get usedBytes(): number {
     return this.#state.nameAttributes.resultQuotaBytes + this.#state.claims.reservedResultBytes
   }
@@ -82,7 +87,6 @@ export class ResultQuota {
     return this.#fitsQuota(bytes) && this.#checkUser(bytes, user) === undefined
   }
 
-  /** `LIMIT` if there is no room for the reservation of another claim. */
   checkClaim(user: Principal): Refused | undefined {
     if (this.#fitsQuota(LIMITS.resultBytesMin))
       return this.#checkUser(LIMITS.resultBytesMin, user, ', so the work was not started')
@@ -93,7 +97,6 @@ export class ResultQuota {
     )
   }
 
-  /** `LIMIT` if the records of the user cannot grow by this much. */
   checkGrowth(bytes: number, user: Principal): Refused | undefined {
     if (bytes === 0) return undefined
     if (this.#fitsQuota(bytes)) return this.#checkUser(bytes, user)
@@ -104,7 +107,7 @@ export class ResultQuota {
     )
   }
 
-  /** What to store for a claim that still has its reservation. */
+  /** Returns the result if it fits, and otherwise the marker. Room for the marker must already be counted. */
   fit(result: string, user: Principal): string {
     const moreBytes = bytesBeyondMarker(result)
     return moreBytes === 0 || this.hasRoomFor(moreBytes, user) ? result : MARKERS.done
@@ -137,7 +140,7 @@ export class ResultQuota {
   }
 }
 
-/** What a result takes of the quota besides the room that is reserved for a marker. */
+/** The bytes that a result needs in the quota beyond the room reserved for a marker. */
 export function bytesBeyondMarker(result: string): number {
   return quotaBytesOf(heapBytesOf(result)) - LIMITS.resultBytesMin
 }

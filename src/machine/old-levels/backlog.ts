@@ -1,6 +1,7 @@
 /**
- * What only feature level 1 does, for old logs and for clusters with an old member. It must never change. The backlog
- * is done in the order of its arrival, with the budget of the commands too, and leftovers count until they are removed.
+ * The backlog of feature level 1, which old logs and clusters with an old member need. It must never change.
+ * Work is done in order of arrival, and also uses the budget of the commands. Leftovers count until they are
+ * removed.
  */
 
 import { Backlog } from '../backlog/backlog.js'
@@ -57,7 +58,10 @@ export const LEFTOVERS: LeftoverRules = {
   stealEndsCooldown: () => true,
 }
 
-/** The quota of results is only counted. Results share the limits of claims and cooldowns, and their release can be refused. */
+/**
+ * At level 1, the result quota is counted but not enforced. Results share the limits of claims and cooldowns,
+ * so a release with a result can be refused.
+ */
 export const SHARED_ROOM: ResultRoom = {
   checkClaim: () => undefined,
   checkResult: (limits, result) => limits.checkData(result) ?? limits.checkAttributes(),
@@ -66,7 +70,6 @@ export const SHARED_ROOM: ResultRoom = {
   attributesInLimit: ({ size }) => size,
 }
 
-/** Removes claims of sessions that are over from the heads of these queues. */
 function expireHeads(lifecycle: LeftoverState, names: readonly string[]): undefined {
   for (const name of names) {
     const queue = lifecycle.claims.queues.get(name)

@@ -1,4 +1,7 @@
-/** The search for deadlocks below feature level 5. It looks at a waiter again for each one behind it, so a long queue exhausts it. */
+/**
+ * The search for deadlocks below feature level 5. It revisits each waiter for every waiter behind it, so a
+ * long queue exhausts its budget.
+ */
 
 import { capacityOf, isGrantable } from '../claims/grant-rule.js'
 import type { PermitsMode, Refused } from '../commands/command.js'
@@ -14,7 +17,10 @@ import {
 } from '../deadlocks/wait-for.js'
 import type { Claim, Queue } from '../names/queues.js'
 
-/** The searches of one log entry have a common budget. A short search is always made. */
+/**
+ * Returns `DEADLOCK` if the claim closes a cycle. The searches of an entry share one budget, but a short
+ * search is always allowed.
+ */
 export function check(claim: Claim, lifecycle: SearchedState): Refused | undefined {
   const { searchBudget } = lifecycle
   const { deadlockSearchMin, deadlockSearchMax } = LIMITS
@@ -25,12 +31,12 @@ export function check(claim: Claim, lifecycle: SearchedState): Refused | undefin
   return path && deadlockRefusal(claim, path, lifecycle)
 }
 
-/** The steps from a claim to the task of the origin. Undefined: the claim does not wait for it. */
+/** The steps from a claim to the origin's task, or undefined if the claim does not wait for that task. */
 type Path = readonly WaitForEdge[] | undefined
 
 /**
- * The claim is in a cycle without the origin. Such a cycle has a semaphore in it, and another holder of that may still
- * release; but the claims of this cycle will not.
+ * The path of a claim that is in a cycle without the origin. Such a cycle passes through a semaphore. Other
+ * holders of the semaphore may still release, but the claims in the cycle will not.
  */
 const OTHER_CYCLE: Path = []
 
@@ -38,9 +44,8 @@ class Search {
   readonly #origin: Claim
   readonly #lifecycle: SearchedState
   readonly #looksMax: number
-  /** `OTHER_CYCLE` while the search is at this claim. */
+  /** The results so far. A claim that is still being visited has `OTHER_CYCLE`. */
   readonly #known = new Map<Claim, Path>()
-  /** The number of claims and names that were looked at. */
   #looked = 0
 
   constructor(origin: Claim, lifecycle: SearchedState, looksMax: number) {
@@ -53,7 +58,10 @@ class Search {
     return this.#looked
   }
 
-  /** A claim with a priority may have entered before claims for which its own task waits. */
+  /**
+   * Starts from every waiter of the origin's task, because an origin with a priority may have overtaken
+   * claims that its own task waits for.
+   */
   find(): Path {
     const path = this.#firstPath(waitsOf(this.#origin), (claim) => {
       this.#looked += costOfLookingAt(claim)
@@ -62,20 +70,19 @@ class Search {
     return isWhole(path) ? path : undefined
   }
 
-  /** The path from this waiter to the task of the origin. */
   #pathFrom(waiter: Claim, depth: number): Path {
     if (this.#known.has(waiter) || depth > LIMITS.deadlockDepthMax) return this.#known.get(waiter)
     this.#known.set(waiter, OTHER_CYCLE)
     this.#looked += costOfLookingAt(waiter)
     const path = this.#firstPath(waiter.places, ({ queue }) => this.#pathInQueue(queue, waiter, depth))
-    // This path may depend on claims that the search is at. From elsewhere it may be another one.
+    // A found path is not cached, because it may depend on which claims are still being visited.
     if (path !== undefined) this.#known.delete(waiter)
     else this.#known.set(waiter, path)
     return path
   }
 
   #pathInQueue(queue: Queue, waiter: Claim, depth: number): Path {
-    // A name without a blocker costs only a fraction of the search budget, so it must be fast.
+    // A name without a blocker is charged only a fraction of a look, so it needs a fast path.
     if (queue.granted.first === undefined && queue.waiting.first?.claim === waiter) return undefined
     const { mode } = waiter
     return mode.kind === 'permits'
@@ -89,7 +96,6 @@ class Search {
     )
   }
 
-  /** The claims for which it waits, until the search reaches its limit. */
   *#blockersOf(queue: Queue, waiter: Claim): Generator<Claim, void> {
     for (const holder of queue.granted) {
       if (this.#isExhausted()) return
@@ -97,14 +103,14 @@ class Search {
     }
     for (const other of queue.waiting) {
       if (other === waiter || this.#isExhausted()) return
-      // A waiter that no longer fits after a resize is refused when it is first.
+      // Skip a waiter that no longer fits after a resize, because it will be refused.
       if (other.mode.kind !== 'permits' || other.mode.permits <= capacityOf(queue, other.mode)) yield other
     }
   }
 
   /**
-   * Any holder of a semaphore that releases makes room. So it is a deadlock only if the claims before this one that
-   * never leave take too many permits.
+   * Any holder of a semaphore can make room by releasing. So there is a deadlock only if the stuck claims
+   * ahead of the waiter take too many permits.
    */
   #pathThroughPermits(queue: Queue, waiter: Claim, mode: PermitsMode, depth: number): Path {
     let found: Path
@@ -118,7 +124,7 @@ class Search {
     return taken > capacityOf(queue, mode) ? found : undefined
   }
 
-  /** A leftover is about to leave. */
+  /** Returns the path that leads on through a blocker. A leftover has none, because it is about to leave. */
   #pathThrough(queue: Queue, blocker: Claim, depth: number): Path {
     if (this.#lifecycle.hasEnded(blocker)) return undefined
     const step = { name: queue.name, blocker }
@@ -129,7 +135,6 @@ class Search {
     return isWhole(path) ? [step, ...path] : path
   }
 
-  /** The first path that leads to the task of the origin; otherwise `OTHER_CYCLE` if there is one. */
   #firstPath<T>(items: Iterable<T>, look: (item: T) => Path): Path {
     let found: Path
     for (const item of items) {
@@ -141,7 +146,7 @@ class Search {
     return found
   }
 
-  /** Call this before each look at a claim. */
+  /** Counts one look, and returns true once the limit is exceeded. */
   #isExhausted(): boolean {
     return ++this.#looked > this.#looksMax
   }

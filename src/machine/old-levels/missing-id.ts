@@ -1,4 +1,7 @@
-/** How level 7 tells that a key has no id. It also refuses some real ids, and misses `undefined` inside a key. */
+/**
+ * The patterns by which level 7 detects a key without an id. They also refuse some real ids, and miss
+ * `undefined` inside a key.
+ */
 import { RETAKE_PRIORITY } from '../once/released-keys.js'
 
 const MISSING_ID =

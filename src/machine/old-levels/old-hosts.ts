@@ -1,9 +1,10 @@
 /**
- * At level 8, hosts of release 0.10.0 share a schedule with new hosts, although they know nothing of schedules. Each time of their
- * cron expression is the key `NAME@TIME` of work that is done once, and `NAME@TIME#due` says that a host waits for it.
+ * At level 8, hosts of release 0.10.0 can share a schedule with newer hosts, although they know nothing of
+ * schedules. An old host runs each cron time as the `once` key `NAME@TIME`, and announces with
+ * `NAME@TIME#due` that it waits for that time.
  *
- * Whichever side has a time first keeps the other one out. Old hosts with a period or their own scheduler need nothing here: a run leaves
- * the cooldown that they expect, and theirs counts as a holder.
+ * Whichever side takes a time first keeps the other out. Old hosts with a period or their own scheduler need
+ * nothing here: a run leaves the cooldown that they expect, and their cooldown counts as a holder.
  */
 import { MARKERS } from '../../protocol/schema/work-keys.js'
 import type { StoredResultReply } from '../commands/command.js'
@@ -28,7 +29,10 @@ export const OLD_HOSTS: OldHostRules = {
   retire,
 }
 
-/** The level is about to rise, after which keys keep nobody out. So a pending time that an old host holds or has taken is left to it. */
+/**
+ * Skips each pending time that an old host holds or has taken, and frees the held keys. It runs just before
+ * level 9, where these keys keep nobody out.
+ */
 function retire(context: ScheduleContext): void {
   const concerned = [...context.schedules.values()].filter(
     ({ pending, heldKeys }) => pending || heldKeys.length > 0,
@@ -40,7 +44,10 @@ function retire(context: ScheduleContext): void {
   }
 }
 
-/** The latest time that an old host has announced and that has come, as text. A new record makes up for it. */
+/**
+ * Returns the latest time up to `wallMs` that an old host has announced, as text. A new schedule catches up
+ * on that time.
+ */
 function announcedTime({ claims }: ScheduleReading, name: string, wallMs: number): string | undefined {
   const last = keyOf(name, wallMs) + ANNOUNCED
   let latest: string | undefined
@@ -57,7 +64,10 @@ function announcedTime({ claims }: ScheduleReading, name: string, wallMs: number
   return latest
 }
 
-/** `held`: an old host may still run this time. `taken`: it has run or skipped it, or the outcome is unknown. */
+/**
+ * Returns `held` if an old host may still run this time, and `taken` if one has run or skipped it, or left
+ * its outcome unknown.
+ */
 function useOf({ claims }: ScheduleReading, name: string, run: PendingRun): 'held' | 'taken' | undefined {
   const queue = run.dueMs === 0 || run.isManual ? undefined : claims.queues.get(keyOf(name, run.dueMs))
   if (queue === undefined) return undefined
@@ -67,12 +77,14 @@ function useOf({ claims }: ScheduleReading, name: string, run: PendingRun): 'hel
   return granted.count + waiting.count > 0 || cooldown ? 'held' : undefined
 }
 
-/** True if an old host has begun this time, and has not recorded how it ended. */
 function isInterrupted({ claims }: ScheduleReading, name: string, run: PendingRun): boolean {
   return claims.queues.get(keyOf(name, run.dueMs))?.storedResult?.data === MARKERS.unknown
 }
 
-/** What an old host gets for the key of a time that a new host has had. It reads a result as the end of the run. */
+/**
+ * Returns the result that an old host gets for a time that a new host has handled. The old host reads it as
+ * the run's end time.
+ */
 function resultFor(
   { schedules }: Pick<ScheduleReading, 'schedules'>,
   key: string,
@@ -97,7 +109,9 @@ function resultOf({ outcome, reason, token, endMs }: EndedRun): StoredResultRepl
     : undefined
 }
 
-/** Before an acquire of work: the key of a time that a new host is about to run, or runs, gets a cooldown. */
+/**
+ * Puts the key in cooldown if a new host runs its time, or is about to. Call this before a `once` acquire.
+ */
 function holdBack(context: ScheduleContext, key: string): void {
   const schedule = scheduleOfKey(context.schedules, key)
   if (schedule === undefined || heldUntil(schedule, key) <= context.at) return
@@ -111,7 +125,7 @@ function holdBack(context: ScheduleContext, key: string): void {
   reviewHeldKeys(context, schedule)
 }
 
-/** Call this after each change of the schedule, so that each such cooldown lasts as long as its reason. */
+/** Updates the cooldowns that `holdBack` has started. Call this after each change of the schedule. */
 function reviewHeldKeys(context: ScheduleContext, schedule: ScheduleEntry): void {
   for (const name of schedule.heldKeys) reviewCooldown(context, schedule, name)
 }
@@ -138,7 +152,7 @@ function freeKey(context: ScheduleContext, schedule: ScheduleEntry, key: string)
   if (!schedule.isGone) context.schedules.update(schedule, { heldKeys })
 }
 
-/** A cluster time; 0 if an old host may have the key. */
+/** Returns the cluster time until which old hosts are kept from the key, or 0 if they may have it. */
 function heldUntil(schedule: ScheduleEntry, key: string): number {
   const { name, pending, begun, reservation } = schedule
   const forGood = Number.MAX_SAFE_INTEGER
@@ -147,7 +161,6 @@ function heldUntil(schedule: ScheduleEntry, key: string): number {
   return reservation === undefined ? pending!.notBeforeAt : forGood
 }
 
-/** True if the time is pending or running. */
 function isOpen(schedule: ScheduleEntry, key: string): boolean {
   const { name, pending, begun } = schedule
   return isFor(name, pending, key) || (isRunning(schedule) && isFor(name, begun!.pending, key))

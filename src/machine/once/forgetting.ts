@@ -1,6 +1,7 @@
 /**
- * How an operator deletes the records of keys that are done. A prefix may have millions of them, so a node finds them in its own
- * state, a page at a time, and the log has only the keys of each page. The machine checks each of those again.
+ * Deletes the records of finished keys for an operator. A prefix may have millions, so a node finds them in
+ * its own state, a page at a time, and proposes only the keys of each page. The machine checks each key
+ * again.
  */
 import { MARKERS } from '../../protocol/schema/work-keys.js'
 import { workOfName } from '../backlog/budget.js'
@@ -11,15 +12,15 @@ import { belongsToOtherKey, markOf } from './released-keys.js'
 
 export interface DoneKeysQuery {
   readonly prefix: string
-  /** The ids of the records are greater than `after`, and at most `upTo`. */
+  /** Only records with an id above `after` and at most `upTo` are searched. */
   readonly after: number
   readonly upTo: number
-  /** Only keys for which it has the permission `force` are found. */
+  /** Only keys on which this principal has the permission `force` are returned. */
   readonly principal: Principal
 }
 
 export interface DoneKeysPage {
-  /** They fit into one command. */
+  /** The keys, which are few enough for one `forgetResults` command. */
   readonly keys: readonly string[]
   /** The `after` of the next page; 0 if this is the last one. */
   readonly next: number
@@ -33,7 +34,9 @@ export function forgetResults(lifecycle: ClaimLifecycle, { keys, upTo, by }: For
   return { kind: 'done', count: done.length }
 }
 
-/** The pages follow the ids of the records and not their keys, so `next` reveals no name that the caller may not read. */
+/**
+ * Pages are ordered by record id and not by key, so that `next` reveals no name that the caller may not read.
+ */
 export function findDoneKeys(lifecycle: ClaimLifecycle, query: DoneKeysQuery): DoneKeysPage {
   const { prefix, after, upTo, principal } = query
   const keys: string[] = []
@@ -49,7 +52,10 @@ export function findDoneKeys(lifecycle: ClaimLifecycle, query: DoneKeysQuery): D
   return { keys, next: 0 }
 }
 
-/** A key that runs has no stored result. Callers that still wait for a result get it first. */
+/**
+ * True if the key's work is done and its record may be deleted. A record with waiters stays, so that they get
+ * the result.
+ */
 function isForgettable(lifecycle: ClaimLifecycle, key: string, upTo: number): boolean {
   const queue = lifecycle.claims.queues.get(key)
   const record = queue?.storedResult

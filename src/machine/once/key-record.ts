@@ -1,4 +1,7 @@
-/** What is known of the work for a key. Every look at a key goes through this file, which also asks the names that 0.9.0 has left next to it. */
+/**
+ * Looks up what is known of the work for a key. Every lookup goes through this file, which also reads the
+ * names that release 0.9.0 stored next to the key.
+ */
 import { MARKERS } from '../../protocol/schema/work-keys.js'
 import type { WorkRules } from '../claims/grant-rule.js'
 import type { Token } from '../commands/command.js'
@@ -6,7 +9,6 @@ import type { NameAttribute } from '../names/queues.js'
 import type { StoredResultRecord } from '../records/generated.js'
 import { isExcused, isMarked, type KeyNames, settlementOf } from './released-keys.js'
 
-/** What these functions need of `ClaimLifecycle`. */
 export interface KeyLifecycle extends KeyNames {
   readonly rules: WorkRules
   endAttribute(attribute: NameAttribute): void
@@ -16,13 +18,13 @@ export interface KeyRecord {
   readonly token: Token
   readonly data: string
   readonly run: number
-  /** The outcome is unknown, and the host of the work may still record it. */
+  /** True if the outcome is unknown, and the host that ran the work may still record it. */
   readonly awaitsHost: boolean
 }
 
 const MARKED: KeyRecord = { token: 0, data: MARKERS.unknown, run: 0, awaitsHost: true }
 
-/** Returns undefined if the key is free or held. */
+/** Returns undefined if the key is free, or is currently held. */
 export function recordOf(lifecycle: KeyLifecycle, key: string, priority = 0): KeyRecord | undefined {
   const queue = lifecycle.claims.queues.get(key)
   const own = queue?.storedResult
@@ -34,7 +36,10 @@ export function recordOf(lifecycle: KeyLifecycle, key: string, priority = 0): Ke
   return isMarked(lifecycle, key, priority) ? MARKED : undefined
 }
 
-/** Deletes an `(unknown)` that was settled as not done. It must precede whatever may grant the key or store a result for it. */
+/**
+ * Deletes an `(unknown)` marker that was settled as not done. Call this before granting the key or storing a
+ * result for it.
+ */
 export function dropExcusedMarker(lifecycle: KeyLifecycle, key: string): void {
   const own = lifecycle.claims.queues.get(key)?.storedResult
   if (own !== undefined && recordOf(lifecycle, key) === undefined) lifecycle.endAttribute(own)

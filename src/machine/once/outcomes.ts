@@ -1,4 +1,4 @@
-/** How the outcome of work is recorded: by its host with `finish`, or by an operator with `settle`. */
+/** Records the outcome of `once` work: its host does so with `finish`, and an operator with `settle`. */
 import { MARKERS } from '../../protocol/schema/work-keys.js'
 import { clearNames } from '../backlog/leftovers.js'
 import type { ClaimLifecycle } from '../claims/claim-lifecycle.js'
@@ -47,7 +47,10 @@ function finishAsNotDone(lifecycle: ClaimLifecycle, { name, run }: Finish): Comm
   return RECORDED
 }
 
-/** The claim of the run has ended. A strict host that finds no record is too late: an operator may have let the work run again. */
+/**
+ * Records a result after the run's claim has ended. If the key has no record, the result of non-repeatable
+ * work is rejected, because an operator may have let the work run again.
+ */
 function finishLate(
   lifecycle: ClaimLifecycle,
   session: Session,
@@ -118,7 +121,10 @@ export function settle(lifecycle: ClaimLifecycle, session: Session, command: Set
   return RECORDED
 }
 
-/** Removes what has ended in the name. Its waiters are examined after the command, so that they get its outcome. */
+/**
+ * Removes the leftovers on the name, and returns its queue. Waiters are examined only after the command, so
+ * that they get its outcome.
+ */
 function cleared(lifecycle: ClaimLifecycle, name: string): Queue | undefined {
   const { queues } = lifecycle.claims
   clearNames(lifecycle, [name])
@@ -127,7 +133,10 @@ function cleared(lifecycle: ClaimLifecycle, name: string): Queue | undefined {
   return queues.get(name)
 }
 
-/** Without a record, the key is free. Nobody waits for the host any more, so the cooldown ends. */
+/**
+ * Replaces an unknown outcome with `record`, or frees the key if that is undefined. The cooldown ends too,
+ * because it only gave the host time to report.
+ */
 function replaceUnknown(lifecycle: ClaimLifecycle, name: string, record: NewRecord | undefined): void {
   const { storedResult, cooldown } = lifecycle.claims.queues.get(name) ?? {}
   if (record !== undefined) store(lifecycle, record)
@@ -136,19 +145,20 @@ function replaceUnknown(lifecycle: ClaimLifecycle, name: string, record: NewReco
   lifecycle.entryEvents.noteAttribute(name)
 }
 
-/** A name that is in use as a lock or a semaphore gets no result. */
 function checkWaiters(queue: Queue | undefined): Refused | undefined {
   const first = (queue?.granted.first ?? queue?.waiting.first)?.claim
   if (first === undefined || first.options.fingerprint !== undefined) return undefined
   return refusals.otherUse(queue!.name, useOf(first, queue))
 }
 
-/** A record keeps only the name of its user. The roles of that user's credential are known if it makes the request itself. */
+/**
+ * Returns the principal for the user of a record. A record stores only the user's name, so the roles of the
+ * credential are known only if that user made the request.
+ */
 function principalOf(user: string, { principal }: Session): Principal {
   return principal.name === user ? principal : { name: user, roles: [] }
 }
 
-/** A new record has no reservation, and takes a name of its user. */
 function checkNewRecord(
   { resultQuota, access, sessions }: ClaimLifecycle,
   { principal }: Session,

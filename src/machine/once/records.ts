@@ -1,6 +1,7 @@
 /**
- * The record of a key. While the work runs, it is the key's claim. Afterwards it is the key's stored result, whose text is `(unknown)` if
- * strict work has begun and its outcome is not recorded. A key never has both a holder and a stored result.
+ * The record of a `once` key. While the work runs, the record is the key's claim, and afterwards its stored
+ * result. That result is `(unknown)` if non-repeatable work began and no outcome was recorded. A key never
+ * has both a holder and a stored result.
  */
 import { MARKERS } from '../../protocol/schema/work-keys.js'
 import { isSameWork, useOf } from '../claims/grant-rule.js'
@@ -16,7 +17,6 @@ import { checkNoTimeKey } from '../schedules/time-keys.js'
 import type { Sessions } from '../sessions/sessions.js'
 import { type KeyLifecycle, recordOf } from './key-record.js'
 
-/** What these functions need of `ClaimLifecycle`. */
 interface RecordState extends KeyLifecycle {
   readonly rules: Rules
   readonly nameAttributes: NameAttributes
@@ -25,7 +25,10 @@ interface RecordState extends KeyLifecycle {
   readonly sessions: Sessions
 }
 
-/** What the stored results of its names make of a claim. Returns undefined if it may hold them, or must wait. It changes nothing. */
+/**
+ * Returns the stored result or the refusal that a claim gets instead of its names. Returns undefined if the
+ * claim may hold them or must wait. Changes nothing.
+ */
 export function storedAnswer(
   lifecycle: RecordState,
   { names, mode, options }: Pick<Acquire, 'names' | 'mode' | 'options'>,
@@ -43,12 +46,15 @@ export function storedAnswer(
     return rules.oldHosts
       ? rules.oldHosts.resultFor(lifecycle, names[0]!)
       : checkNoTimeKey(lifecycle.schedules, names[0]!)
-  // The cooldown is the time in which a lost host can still record its result, so callers wait for that.
+  // During the cooldown, a lost host can still record its result, so callers wait until the cooldown ends.
   const isWithheld = record.awaitsHost && claims.queues.get(names[0]!)?.cooldown !== undefined
   return isWithheld ? undefined : { kind: 'storedResult', token: record.token, data: record.data }
 }
 
-/** Stores the result of a holder, which must leave next. It takes over the room that the claim has reserved. */
+/**
+ * Stores a holder's result in the room that its claim has reserved. The claim must leave right after this
+ * call.
+ */
 export function keepResult(lifecycle: RecordState, claim: Claim, result: string, ttlMs: number): void {
   if (claim.hasBegun) lifecycle.claims.setBegun(claim, false)
   const { principal } = lifecycle.sessions.get(claim.session)!
@@ -56,12 +62,18 @@ export function keepResult(lifecycle: RecordState, claim: Claim, result: string,
   store(lifecycle, recordOfClaim(claim, data, lifecycle.at + ttlMs, principal.name))
 }
 
-/** The result of a request, or the marker if its node has had no memory for it. A short result takes no more room than the marker. */
+/**
+ * Returns the result, or the marker if the proposing node was short of memory. A short result is kept,
+ * because it takes no more room than the marker.
+ */
 export function unlessDropped({ rules }: RecordState, result: string, dropsResult = false): string {
   return dropsResult && rules.sharesResultRoom && bytesBeyondMarker(result) > 0 ? MARKERS.done : result
 }
 
-/** The claim has left, and has started its cooldown. */
+/**
+ * Records the outcome of a claim's work as unknown. Call this after the claim has left and its cooldown has
+ * started.
+ */
 export function keepUnknown(lifecycle: RecordState, claim: Claim, user: string): void {
   const from = lifecycle.claims.queues.get(claim.names[0]!)?.cooldown?.untilAt ?? 0
   const untilAt = Math.max(from, lifecycle.at) + claim.work!.ttlMs
@@ -70,7 +82,6 @@ export function keepUnknown(lifecycle: RecordState, claim: Claim, user: string):
 
 export type NewRecord = Omit<StoredResultRecord, 'kind' | 'id'>
 
-/** Replaces the stored result of the key, and lets its waiters have the new one. */
 export function store({ nameAttributes, claims }: RecordState, record: NewRecord): void {
   const { name, untilAt, token, fingerprint, data, user, run } = record
   const description = data === MARKERS.unknown ? record.description : ''

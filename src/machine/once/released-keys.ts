@@ -1,10 +1,11 @@
 /**
- * Up to release 0.9.0, clients kept the record of strict work in names next to its key. Nodes refuse new claims on those names, but old
- * logs and backups bring them back, so they cannot be converted once. `key-record.ts` reads them through this file instead.
+ * Up to release 0.9.0, clients recorded non-repeatable work in names next to its key. Nodes refuse new claims
+ * on those names, but old logs and backups bring them back, so a one-time migration is not enough.
+ * `key-record.ts` reads them through this file instead.
  *
  * - `KEY#running`, the mark, is held during the work, and stays in cooldown if its host is lost.
- * - `KEY#settled` has the result that an operator has given, or that of work which was allowed to run again.
- * - `KEY#not-done-T` has a result if the work that has left `(unknown)` with the token T has done nothing.
+ * - `KEY#settled` has the result from an operator, or from work that was allowed to run again.
+ * - `KEY#not-done-T` has a result if the work that left `(unknown)` under the token T had no effect.
  */
 import { KEY_SUFFIXES } from '../../protocol/schema/work-keys.js'
 import { isDue } from '../backlog/leftovers.js'
@@ -13,26 +14,28 @@ import type { Acquire, SessionId } from '../commands/command.js'
 import type { Queue } from '../names/queues.js'
 import type { StoredResultRecord } from '../records/generated.js'
 
-/** It keeps a key of the user from being taken for the name of a settlement. */
+/** The fingerprint of settlements, which distinguishes them from users' keys with similar names. */
 const SETTLEMENT_FINGERPRINT = '(settlement)'
 const ABOUT = new RegExp(`${KEY_SUFFIXES.about}\\d+-[^#]*$`)
 /** A host that has lost its key during the work takes it again with this priority, to store its result. */
 export const RETAKE_PRIORITY = 255
 
-/** What these functions need of `ClaimLifecycle`. */
 export interface KeyNames {
   readonly at: number
   readonly claims: Claims
 }
 
-/** Returns the queue of the key's mark, if that is held or in cooldown. */
+/** Returns the queue of `KEY#running`, if that name is held or in cooldown. */
 export function markOf({ claims, at }: KeyNames, key: string): Queue | undefined {
   const mark = claims.queues.get(key + KEY_SUFFIXES.running)
   const isInCooldown = mark?.cooldown !== undefined && !isDue(mark.cooldown, at)
   return isInCooldown || mark?.granted.first !== undefined ? mark : undefined
 }
 
-/** True if a client tries to take the mark of a key that it has lost. It may not know that yet, and would begin the work. */
+/**
+ * True if a client tries to take the mark of a key that it has lost. The client may not know of the loss yet,
+ * and would begin the work.
+ */
 export function isLateMark({ claims }: KeyNames, session: SessionId, { names, options }: Acquire): boolean {
   const mark = names[0]!
   if (options.fingerprint !== undefined || !mark.endsWith(KEY_SUFFIXES.running)) return false
@@ -47,7 +50,6 @@ export function belongsToOtherKey({ name, fingerprint }: StoredResultRecord): bo
   return fingerprint === SETTLEMENT_FINGERPRINT || ABOUT.test(name)
 }
 
-/** True if the mark makes the outcome of the key unknown for a claim of this priority. */
 export function isMarked(lifecycle: KeyNames, key: string, priority: number): boolean {
   return priority !== RETAKE_PRIORITY && markOf(lifecycle, key) !== undefined
 }
@@ -56,7 +58,7 @@ export function settlementOf(lifecycle: KeyNames, key: string): StoredResultReco
   return settlementIn(lifecycle, key + KEY_SUFFIXES.settled)
 }
 
-/** True if this `(unknown)` was settled as not done. */
+/** True if this `(unknown)` marker was settled as not done. */
 export function isExcused(lifecycle: KeyNames, { name, token }: StoredResultRecord): boolean {
   const isSettled = settlementIn(lifecycle, name + KEY_SUFFIXES.notDone + token) !== undefined
   return isSettled && markOf(lifecycle, name) === undefined

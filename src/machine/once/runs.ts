@@ -1,4 +1,3 @@
-/** How a run gets its key, and begins. */
 import type { ClaimLifecycle } from '../claims/claim-lifecycle.js'
 import { grantOf } from '../claims/claims.js'
 import type { Acquire, CommandReply, Refused, WorkRun } from '../commands/command.js'
@@ -11,7 +10,10 @@ import { dropExcusedMarker } from './key-record.js'
 import { storedAnswer } from './records.js'
 import { isLateMark } from './released-keys.js'
 
-/** Returns the reply to an acquire that the record of its key decides. Such an acquire needs no room. */
+/**
+ * Returns the reply to an acquire if the record of its key decides it. Such an acquire makes no claim, so
+ * limits do not apply.
+ */
 export function replyByRecord(
   lifecycle: ClaimLifecycle,
   session: Session,
@@ -35,18 +37,26 @@ export function replyByRecord(
   )
 }
 
-/** A record on the name of a schedule would make it skip every run. */
+/**
+ * Refuses `once` work on the name of a schedule, because a stored result there would make the schedule skip
+ * every run.
+ */
 export function checkNoSchedule({ schedules, rules }: ClaimLifecycle, key: string): Refused | undefined {
   if (schedules.get(key) !== undefined) return refusals.otherUse(key, 'a schedule')
   return rules.oldHosts ? undefined : checkNoTimeKey(schedules, key)
 }
 
-/** The client gets the token with the reply to this acquire, so strict work may take effect from now on. */
+/**
+ * Marks non-repeatable work as begun. The reply to this acquire gives the client its token, so the work may
+ * take effect from here on.
+ */
 export function begin({ claims }: ClaimLifecycle, claim: Claim, { repeatable }: WorkRun): void {
   if (!repeatable) claims.setBegun(claim, true)
 }
 
-/** The work matters more than its description. */
+/**
+ * Drops the description of the work if the result quota has no room for it, so that the work can still run.
+ */
 export function withFittingDescription(
   { resultQuota }: ClaimLifecycle,
   { principal }: Session,
@@ -56,7 +66,10 @@ export function withFittingDescription(
   return { ...command, work: { ...command.work!, description: '' } }
 }
 
-/** A holder that has ended is removed first, whatever is left of the budget. */
+/**
+ * Returns the live claim that holds the key for this run. If that claim has ended, it is removed regardless
+ * of the budget.
+ */
 function holderOfRun(lifecycle: ClaimLifecycle, key: string, run: number): Claim | undefined {
   const holder = lifecycle.claims.queues.get(key)?.granted.first?.claim
   if (holder?.work?.run !== run) return undefined

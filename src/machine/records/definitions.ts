@@ -1,10 +1,10 @@
 /**
- * Every record of the machine, defined once: what is kept of it on disk, in backups, and sent to nodes that are behind.
- * `npm run generate` writes `generated.ts` from it. What changes on its own is a record of its own, and is written as
- * it is: a session is a `SessionRecord`.
+ * Every record of the machine, defined once. Records are the state in checkpoints, backups and snapshots.
+ * `npm run generate` writes `generated.ts` from this file. Each object that changes independently has its own
+ * record, and is written as it is: a session is a `SessionRecord`.
  *
- * A record has been checked when it was a command, and has a checksum since: readers check no limits, which may be
- * other ones tomorrow. After the first release, what is new belongs to the next feature level, as in commands.
+ * Readers check no limits, because a record was validated as a command, has a checksum, and may predate a
+ * change of the limits. Anything new belongs to the next feature level, as with commands.
  */
 
 import {
@@ -126,7 +126,6 @@ const REVOCATION = struct('RevokedCertificates', {
   common: { selector: [TEXT], note: [TEXT] },
 })
 
-/** A name can have these without any claim on it. */
 const OF_NAME = { id: [NUMBER, 'From the counter of claims.'], name: [TEXT] } as const
 const OF_USER = { user: [TEXT, 'Whose claim has left it. It counts as one name in their quota.'] } as const
 const UNTIL = [NUMBER, 'Cluster clock.'] as const

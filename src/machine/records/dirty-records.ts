@@ -1,44 +1,41 @@
 /**
- * What has changed since the last checkpoint. A checkpoint is of one moment, though it is taken in slices: what is
- * about to change before its slice comes is written down first. Its cost is what changed, not what exists; what came
- * and went between two checkpoints costs nothing.
+ * Tracks the records that have changed since the last checkpoint. A checkpoint captures one moment, although
+ * it is written in slices: an object that is about to change before its turn is copied first. So a checkpoint
+ * costs only as much as has changed, and an object that came and went in between costs nothing.
  */
 import { assert } from '../../../raft/assert.js'
 
 export interface RecordChange {
   readonly key: string
-  /** Plain values. Undefined: the record is deleted. */
+  /** The fields as plain values, or undefined if the record is deleted. */
   readonly fields: readonly unknown[] | undefined
 }
 
-/** What the dirty records note on each thing, and nobody else writes. */
+/** The state that `DirtyRecords` keeps in each tracked object. Other code only initializes it. */
 export interface Bookkeeping {
-  /** A checkpoint has it. */
+  /** True if the object is in a checkpoint. */
   isRecorded: boolean
-  /** Nothing of it is left in the machine. */
+  /** True once the object has been removed from the machine. */
   isGone: boolean
-  /** Where it is noted, while the newest checkpoint does not have it as it is. */
+  /** The object's place in the dirty list, while it has changes that no checkpoint has taken. */
   dirty: DirtyLink | undefined
 }
 
-/** For the owners of things that have records. */
 export interface ChangeTracker<Thing> {
-  /** To be called before a thing changes, or as soon as it is there. */
+  /** Call this before changing an object, and right after creating one. */
   touch(thing: Thing): void
-  /** To be called before a thing goes; it never changes again. */
+  /** Call this before removing an object, which must not change afterwards. */
   remove(thing: Thing): void
 }
 
-/**
- * A place in a circular list. Unlike a Set, a list never blocks the event loop to rehash, and costs little when things come and go.
- */
+/** A node of a circular list. Unlike a Set, a list never blocks the event loop to rehash. */
 export class DirtyLink<Thing = unknown> {
   previous: DirtyLink<Thing> = this
   next: DirtyLink<Thing> = this
 
   /**
-   * `item`: the thing, or the deletion of one that is gone, which may have been large. The head of the list has neither.
-   * `checkpoint`: the one that is to have it, numbered from 0.
+   * @param item is the object or, once that is gone, only its deletion. The list head has none.
+   * @param checkpoint is the number of the checkpoint that will contain the item
    */
   constructor(
     public item: Thing | RecordChange | undefined,
@@ -48,31 +45,36 @@ export class DirtyLink<Thing = unknown> {
 
 export class DirtyRecords<Thing extends Bookkeeping> implements ChangeTracker<Thing> {
   readonly #changeOf: (thing: Thing) => RecordChange
-  /** The next to begin: what is noted for an earlier one is frozen. */
+  /**
+   * The number of the next checkpoint. Links with a lower number are frozen: they belong to the checkpoint in
+   * progress.
+   */
   #checkpoint = 0
-  /** In the order of their first changes, so the frozen things come first. */
+  /** The dirty list, in order of first change, so frozen objects come first. */
   readonly #head = new DirtyLink<Thing>(undefined, 0)
   #size = 0
   #frozen = 0
-  /** Changed since they were frozen, or taken. */
+  /** The records that have been copied from frozen objects, and not taken yet. */
   readonly #written: RecordChange[] = []
 
-  /** `changeOf` makes the record of a thing as it is now. */
   constructor(changeOf: (thing: Thing) => RecordChange) {
     this.#changeOf = changeOf
   }
 
-  /** Things that changed since the last freeze. */
+  /** The number of objects that have changed since the last `freeze`. */
   get size(): number {
     return this.#size
   }
 
-  /** Changes of the frozen moment that are still to be taken. */
+  /** The number of records that the checkpoint in progress has yet to take. */
   get untaken(): number {
     return this.#frozen + this.#written.length
   }
 
-  /** Of those, the ones of things that have changed since then: they are kept twice until they are taken. */
+  /**
+   * The number of untaken records that had to be copied because their objects changed. The copies take extra
+   * memory until they are taken.
+   */
   get overtaken(): number {
     return this.#written.length
   }
@@ -95,7 +97,7 @@ export class DirtyRecords<Thing extends Bookkeeping> implements ChangeTracker<Th
     }
   }
 
-  /** All that is dirty now belongs to the next checkpoint, as it is now. */
+  /** Begins a checkpoint, which will contain the current state of all dirty objects. */
   freeze(): void {
     assert(this.untaken === 0, 'one checkpoint at a time')
     this.#frozen = this.#size
@@ -103,10 +105,13 @@ export class DirtyRecords<Thing extends Bookkeeping> implements ChangeTracker<Th
     this.#checkpoint++
   }
 
-  /** Up to `max` changes of the frozen moment; none: that was all. Each record has one, so their order doesn't matter. */
+  /**
+   * Takes up to `max` records of the checkpoint in progress, or none if it is complete. Each key appears
+   * once, so the order does not matter.
+   */
   take(max: number): readonly RecordChange[] {
     while (this.#written.length < max && this.#frozen > 0) this.#record(this.#head.next)
-    // From the end: the others would be moved, and there may be a million.
+    // Take from the end, because taking from the front would shift up to a million elements.
     return this.#written.splice(-max)
   }
 
@@ -120,7 +125,6 @@ export class DirtyRecords<Thing extends Bookkeeping> implements ChangeTracker<Th
     this.#size++
   }
 
-  /** It is frozen. */
   #record(link: DirtyLink<Thing>): void {
     const item = link.item!
     unlink(link)
@@ -135,7 +139,7 @@ export class DirtyRecords<Thing extends Bookkeeping> implements ChangeTracker<Th
 function unlink(link: DirtyLink): void {
   link.previous.next = link.next
   link.next.previous = link.previous
-  // As garbage in the old generation, it would keep its neighbours alive, and they theirs.
+  // Otherwise a dead link in the old generation would keep a chain of its neighbours alive.
   link.previous = link
   link.next = link
 }

@@ -1,9 +1,9 @@
 import type { MachineRecord } from './generated.js'
 
 /**
- * What becomes of each kind of record when a backup is restored. Everything is kept unless it belongs to a session or
- * describes the nodes of the old cluster. `Machine.restoredCluster` copies what is kept. What has `ended` is dropped too,
- * but leaves the cooldowns of a holder that is lost. For what is `adapted`, see `restoredSchedule`.
+ * What happens to each kind of record when a backup is restored. Everything is kept unless it belongs to a
+ * session or describes the nodes of the old cluster. An `ended` record is dropped too, but leaves the
+ * cooldowns of a lost holder. For `adapted`, see `restoredSchedule`.
  */
 export const AFTER_RESTORE: Readonly<
   Record<MachineRecord['kind'], 'kept' | 'adapted' | 'ended' | 'dropped' | 'derived'>
@@ -25,7 +25,7 @@ export const AFTER_RESTORE: Readonly<
   disks: 'dropped',
 }
 
-/** False for an unknown kind, so that its record is read, and refused. */
+/** Returns false for an unknown kind, so that the record is read and the restore fails. */
 export function isDroppedByRestore(key: string): boolean {
   return AFTER_RESTORE[key.split('/', 1)[0] as MachineRecord['kind']] === 'dropped'
 }

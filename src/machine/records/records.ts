@@ -1,6 +1,6 @@
 /**
- * The machine as records: see `definitions.ts`. Each has a key of its own; the storage may encode their fields in any
- * way.
+ * Converts between the machine's objects and its records: see `definitions.ts`. Each record has a unique key.
+ * The storage may encode the fields in any way.
  */
 
 import type { AccessControl } from '../access/access-control.js'
@@ -31,7 +31,6 @@ import {
   writeMachineRecord,
 } from './generated.js'
 
-/** Each of them is its own record. */
 export type Recorded =
   | Session
   | RequestSlot
@@ -45,11 +44,14 @@ export type Recorded =
   | AccessControl
   | Revocations
 
-/** The summary has this format. A machine of another format can't be restored. */
+/** The format number in the summary. Records of another format cannot be restored. */
 export const RECORD_FORMAT = 1
 export const SUMMARY_KEY = 'summary'
 
-/** Far more than there are constant refusals. Each slot may have one of its own, and a large Map grows in one step. */
+/**
+ * The cache of refusals is emptied at this size, far above the number of constant refusals. Each slot could
+ * add an entry, and a large Map is rehashed in one step.
+ */
 export const SHARED_REFUSALS_MAX = 4_096
 
 export function changeOf(thing: Recorded): RecordChange {
@@ -61,9 +63,7 @@ function keyOf(thing: Recorded): string {
   return 'id' in thing ? `${thing.kind}/${thing.id}` : thing.kind
 }
 
-/** Sorts records by kind. */
 export class RecordReader {
-  /** Undefined until it has been read. */
   summary: SummaryRecord | undefined
   readonly sessions: SessionRecord[] = []
   readonly slots: SlotRecord[] = []
@@ -71,7 +71,7 @@ export class RecordReader {
   readonly waiterGroups: WaiterGroupRecord[] = []
   readonly nameAttributes: NameAttributeRecord[] = []
   readonly schedules: ScheduleRecord[] = []
-  /** These are undefined if there never was anything in them. */
+  /** These records are undefined if they never had any content. */
   members: MembersRecord | undefined
   disks: DisksRecord | undefined
   interventions: InterventionsRecord | undefined
@@ -130,7 +130,6 @@ export class RecordReader {
     }
   }
 
-  /** One object for all slots that remember the same refusal. */
   #withSharedRefusal(slot: SlotRecord): SlotRecord {
     const { reply } = slot
     if (reply.kind !== 'refused') return slot

@@ -1,4 +1,7 @@
-/** Fills the sessions, claims and names of a new machine: from the records of a checkpoint, or from the machine of a backup. */
+/**
+ * Fills the sessions, claims and names of a new machine: from the records of a checkpoint, or from the
+ * machine of a backup.
+ */
 import { workOfName } from '../backlog/budget.js'
 import type { ClaimLifecycle } from '../claims/claim-lifecycle.js'
 import { restoredSchedule } from '../schedules/interventions.js'
@@ -47,7 +50,6 @@ export function* restoreRecords(
   lifecycle.deadlocks.debt = summary.searchDebt
 }
 
-/** Copies what `AFTER_RESTORE` keeps. */
 export function adoptBackup(restored: ClaimLifecycle, backup: ClaimLifecycle): void {
   restored.access.adopt(backup.access)
   restored.resultQuota.setting = backup.resultQuota.setting

@@ -1,4 +1,4 @@
-/** The steps of a schedule: times become due, and pending runs are skipped, held up or reserved. */
+/** Performs the steps of schedules: times become due, and pending runs are skipped, held up or reserved. */
 import { clearNames } from '../backlog/leftovers.js'
 import type { ClaimLifecycle } from '../claims/claim-lifecycle.js'
 import type { AdvanceSchedules, ReportedReply, RunReason, ScheduleAdvance } from '../commands/command.js'
@@ -45,7 +45,6 @@ export function advanceSchedules(lifecycle: ClaimLifecycle, command: AdvanceSche
   }
 }
 
-/** Removes what has ended in the name, so that it does not hold up a run. */
 export function clearName(lifecycle: ClaimLifecycle, name: string): void {
   clearNames(lifecycle, [name])
   lifecycle.grantNewWaiters()
@@ -60,7 +59,6 @@ export function applyRules(lifecycle: ClaimLifecycle, schedule: ScheduleEntry): 
   }
 }
 
-/** Removes the report from those that are owed. */
 export function takeReport(
   lifecycle: ClaimLifecycle,
   schedule: ScheduleEntry,
@@ -70,7 +68,7 @@ export function takeReport(
   return { kind: 'reported', about, reason, dueMs }
 }
 
-/** The leader proposes the schedule again if steps are left. */
+/** Takes a bounded number of steps. If any are left, the leader proposes the schedule again. */
 function takeSteps(lifecycle: ClaimLifecycle, schedule: ScheduleEntry): void {
   for (let count = 0; count < LIMITS.stepsPerScheduleMax; count++) {
     const step = nextStep(lifecycle, schedule, nowOf(lifecycle))
@@ -80,7 +78,10 @@ function takeSteps(lifecycle: ClaimLifecycle, schedule: ScheduleEntry): void {
   }
 }
 
-/** The last due time never goes back, so no time becomes pending twice, whatever a leader proposes. */
+/**
+ * Makes the proposed time pending, or skips it. `lastDueMs` never decreases, so no time becomes due twice,
+ * whatever a leader proposes.
+ */
 function makeDue(lifecycle: ClaimLifecycle, schedule: ScheduleEntry, advance: ScheduleAdvance): void {
   const { dueMs, firstMissedMs, lastMissedMs } = advance
   const now = nowOf(lifecycle)
@@ -93,7 +94,7 @@ function makeDue(lifecycle: ClaimLifecycle, schedule: ScheduleEntry, advance: Sc
   const isRestored = restoredAt !== undefined && dueMs <= now.wallMs - (now.at - restoredAt)
   change(lifecycle, schedule, { lastDueMs: dueMs, restoredAt: undefined })
   if (isRestored) return skip(lifecycle, schedule, run, 'restored', hasMissed ? firstMissedMs : 0)
-  // A time that was replaced must not take the place of a run that has a host.
+  // A time whose expression no host offers any more must not displace a run that is already waiting.
   if ((pending ?? afterRepeat) !== undefined && areReplaced(schedule, times))
     return skip(lifecycle, schedule, run, 'dropped', hasMissed ? firstMissedMs : 0)
   for (const older of [pending, afterRepeat])
@@ -114,7 +115,10 @@ function makeDue(lifecycle: ClaimLifecycle, schedule: ScheduleEntry, advance: Sc
   else makePending(lifecycle, schedule, run)
 }
 
-/** Lets the hosts of these expressions run the pending time too. A run on request needs no expression that names its time. */
+/**
+ * Lets the hosts of these cron expressions run the pending time too. A manual run is left alone, because it
+ * needs no matching expression.
+ */
 function shareTime(lifecycle: ClaimLifecycle, schedule: ScheduleEntry, keys: readonly string[]): void {
   const pending = schedule.pending!
   if (!lifecycle.rules.newExpressionTakesTime || pending.dueMs === 0 || pending.isManual) return
@@ -130,14 +134,16 @@ function makePending(lifecycle: ClaimLifecycle, schedule: ScheduleEntry, run: Pe
 }
 
 /**
- * After an outage, the run in progress may have ended long ago. Within twice its TTL, its host has said so or has lost its session. Returns
- * that cluster time, or 0 if this time does not wait.
+ * Returns the cluster time until which a due time waits for the run in progress, or 0 if it does not wait.
+ * After an outage, that run may have ended long ago. Within twice its TTL, its host either reports the end or
+ * loses its session.
  */
 function endOfWaitForRun(lifecycle: ClaimLifecycle, schedule: ScheduleEntry, dueMs: number): number {
   const { rules, claims, sessions, at } = lifecycle
   if (!rules.lateTimeAwaitsRun || !isRunning(schedule) || schedule.queues) return 0
   const { start, claim } = schedule.begun!
-  // The cluster clock stands still in an outage. A time can be punctual, and yet come before the host is back.
+  // Cluster time stands still during an outage, so this difference is the outage's length. Even a punctual
+  // time may come before the host has reconnected.
   const outageMs = msSince(start, nowOf(lifecycle)) - (at - start.at)
   if (!isLate(lifecycle, dueMs) && outageMs <= LIMITS.punctualMsMax) return 0
   return at + 2 * sessions.get(claims.get(claim)!.session)!.ttlMs
@@ -180,13 +186,16 @@ function takeHostStep(lifecycle: ClaimLifecycle, schedule: ScheduleEntry, step: 
   })
 }
 
-/** The time in which a run is held up does not count toward its hour. An old host may die before its run, so the run then waits for its lock. */
+/**
+ * Records the pending run's new obstacle. Time spent held up does not count toward `LIMITS.runLateMsMax`. A
+ * run that an old host has held up keeps waiting for the lock, because that host may die before it runs.
+ */
 function holdUp(lifecycle: ClaimLifecycle, schedule: ScheduleEntry, obstacle: RunReason): void {
   const { wallMs, at } = nowOf(lifecycle)
   const run = schedule.pending!
   const heldMs = run.obstacle === '' || run.untilMs === 0 ? 0 : Math.max(0, wallMs - run.heldUpSinceMs)
   const waits = run.waits || obstacle === 'oldHost'
-  // It is usual for a period to wait for a moment.
+  // Delay the report for a periodic run, because a short wait is normal for it.
   const delayMs = run.dueMs === 0 && obstacle !== 'suspended' ? LIMITS.overdueAfterMs : 0
   const isSilent = obstacle === '' || obstacle === 'oldHost' || (run.dueMs === 0 && obstacle === 'atLeast')
   const report = { about: 'heldUp', reason: obstacle, dueMs: run.dueMs, notBeforeAt: at + delayMs } as const

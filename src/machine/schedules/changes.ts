@@ -1,4 +1,3 @@
-/** The changes of a schedule that several of its transitions make. */
 import type { RunReason } from '../commands/command.js'
 import { LIMITS } from '../commands/limits.js'
 import type { EndedRun, Moment, OwedReport, PendingRun } from '../records/generated.js'
@@ -6,7 +5,10 @@ import type { ScheduleContext } from './context.js'
 import { checkRecord, checkTransition } from './invariants.js'
 import { isReplaced, isRunning, type ScheduleChanges, type ScheduleEntry, timeKeyOf } from './schedules.js'
 
-/** After these, nobody is owed a run: the policy or an operator has meant it to be skipped, or another host has had it. */
+/**
+ * The reasons for skipping that leave no run owed: the policy or an operator intended the skip, or another
+ * host took the run.
+ */
 const INTENDED: ReadonlySet<RunReason> = new Set(['suspended', 'running', 'atLeast', 'oldHost'])
 
 export function nowOf({ schedules, at }: ScheduleContext): Moment {
@@ -27,7 +29,7 @@ export function remove(context: ScheduleContext, schedule: ScheduleEntry): void 
   context.rules.oldHosts?.reviewHeldKeys(context, schedule)
 }
 
-/** @param dueMs is 0 for a period, which waits without a limit */
+/** @param dueMs is 0 for a periodic run, which waits without a time limit */
 export function newPending(dueMs: number, sinceMs: number, times: readonly string[]): PendingRun {
   return {
     dueMs,
@@ -90,12 +92,15 @@ export function skippedRun(
   }
 }
 
-/** True if this time was due before an outage or a stall had ended. */
+/** True if more than `LIMITS.punctualMsMax` has passed since `dueMs`, as after an outage or a stall. */
 export function isLate(context: ScheduleContext, dueMs: number): boolean {
   return context.rules.lateTimeAwaitsRun && dueMs > 0 && nowOf(context).wallMs - dueMs > LIMITS.punctualMsMax
 }
 
-/** Adds a skipped time to the line before it if it can, so that a long pause does not push the real runs out of the record. */
+/**
+ * Adds a skipped time to the history, merging it into the last line if possible. Otherwise a long pause would
+ * push the real runs out.
+ */
 function withSkipped(
   { rules }: ScheduleContext,
   schedule: ScheduleEntry,
@@ -107,7 +112,10 @@ function withSkipped(
   return schedule.runs.with(-1, { ...line, firstDueMs: before.firstDueMs || before.dueMs })
 }
 
-/** True if both lines are times that were skipped for one reason, and no time between them runs or may still run. */
+/**
+ * True if two history lines can be merged: both were skipped for the same reason, and no time between them
+ * runs or may still run.
+ */
 function follows(schedule: ScheduleEntry, before: EndedRun, line: EndedRun): boolean {
   if (before.outcome !== 'skipped' || before.reason !== line.reason || before.isManual || line.isManual)
     return false
@@ -118,7 +126,10 @@ function follows(schedule: ScheduleEntry, before: EndedRun, line: EndedRun): boo
   return !open.some((run) => run !== undefined && before.dueMs < run.dueMs && run.dueMs < line.dueMs)
 }
 
-/** A time that has waited for a run is skipped when the outage is long over. */
+/**
+ * True if the run is skipped right after an outage. A time that has waited for the run in progress does not
+ * count, because the outage is then long over.
+ */
 function followsOutage(
   context: ScheduleContext,
   { lastDueMs }: ScheduleEntry,
@@ -129,7 +140,10 @@ function followsOutage(
   return run.dueMs > 0 && !run.isManual && run.awaitsRunUntilAt === 0 && isLate(context, lastDueMs)
 }
 
-/** An offer outlasts an outage in which its host has lost the session, and would swallow a report. By this time, it has expired. */
+/**
+ * Returns a cluster time by which the offers of dead hosts have expired. Such offers outlast an outage, and a
+ * report that is sent to one would be lost.
+ */
 function afterDeadOffers(context: ScheduleContext, { offers }: ScheduleEntry): number {
   let ttlMs = 0
   for (const claims of offers.values())
@@ -139,8 +153,9 @@ function afterDeadOffers(context: ScheduleContext, { offers }: ScheduleEntry): n
 }
 
 /**
- * Records that a run will not begin. It may be the pending one. If its times were replaced by others, they are dropped in silence.
- * @param firstDueMs is given if the line also stands for earlier times
+ * Records that a run, pending or not, will not begin. If its times were replaced by others, they are dropped
+ * without a report.
+ * @param firstDueMs is given if the history line also covers earlier times
  */
 export function skip(
   context: ScheduleContext,

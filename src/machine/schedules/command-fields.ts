@@ -1,4 +1,3 @@
-/** The parts of commands that belong to schedules: see `commands/definitions.ts`. */
 import { flag, integer, list, struct, text } from '../../protocol/schema/kinds.js'
 import { LIMITS } from '../commands/limits.js'
 

@@ -7,39 +7,55 @@ import type { PendingRun } from '../records/generated.js'
 import type { Sessions } from '../sessions/sessions.js'
 import type { ScheduleEntry, Schedules } from './schedules.js'
 
-/** The part of `Rules` that concerns schedules. */
 export interface ScheduleRules {
-  /** The hour of a repeat, and the minute until it is overdue, count from the moment at which it becomes pending again, and not from its due time. */
+  /**
+   * A repeated run counts as late or overdue from the moment at which it becomes pending again, and not from
+   * its due time.
+   */
   readonly repeatGetsFullHour: boolean
-  /** A repeat after a loss waits for `atLeast` from the start of the run, and not from the loss. */
+  /** After a loss, a repeat waits for `atLeast` from the start of the lost run, and not from the loss. */
   readonly atLeastCountsFromStart: boolean
-  /** A time that comes late waits for the run in progress, whose end may only be unreported. Its reports wait for dead offers to expire. */
+  /**
+   * After an outage, a due time waits for the run in progress, which may have ended unreported. Reports also
+   * wait until the offers of dead hosts have expired.
+   */
   readonly lateTimeAwaitsRun: boolean
-  /** The leader can give a pending time to a new expression that also names it. */
+  /** The leader can give a pending time to a new cron expression that also matches it. */
   readonly newExpressionTakesTime: boolean
-  /** A pending time that was replaced stays so while the schedule has no host at all. */
+  /**
+   * A pending time whose expression was replaced still counts as replaced while the schedule has no hosts.
+   */
   readonly remembersReplacedTime: boolean
-  /** The offer of a shorter period shortens the current one. */
+  /** An offer with a shorter period shortens the current period. */
   readonly shorterPeriodAppliesAtOnce: boolean
-  /** The leader says how much its time of day is in doubt, so that the correction of a slow clock starts no run early. */
+  /**
+   * The leader logs an error bound with its wall-clock time, so that correcting a slow clock starts no run
+   * early.
+   */
   readonly keepsClockDoubt: boolean
-  /** Times that are skipped in a row for one reason share a line. */
+  /** Consecutive times that are skipped for the same reason share one line in the history. */
   readonly joinsSkippedTimes: boolean
-  /** A repeatable run that its host gives back leaves a line. */
+  /** A repeatable run that its host gives back leaves a line in the history. */
   readonly recordsGivenBackRuns: boolean
-  /** "Run now" has the time of a run that has failed, and its reply says which time runs. */
+  /** "Run now" repeats the due time of a failed run, and its reply says which time will run. */
   readonly runNowRepeatsFailedTime: boolean
   /** "Run now" is refused if the run would be skipped because the name is held. */
   readonly runNowNeedsFreeName: boolean
-  /** If hosts offer both cron and a period, "run now" goes to a host with cron, because only that one is told the time. */
+  /**
+   * If hosts offer both cron and a period, "run now" goes to a cron host, because only those are told the due
+   * time.
+   */
   readonly runNowPrefersCron: boolean
-  /** Nodes refuse a new expression whose two day fields other schedulers combine differently. */
+  /** Nodes refuse a new cron expression if other schedulers combine its two day fields differently. */
   readonly refusesAmbiguousDays: boolean
-  /** Defined while hosts of release 0.10.0 can share a schedule. Otherwise `once` refuses the keys of its times. */
+  /**
+   * Defined while hosts of release 0.10.0 can share a schedule. Otherwise `once` refuses their `NAME@TIME`
+   * keys.
+   */
   readonly oldHosts: OldHostRules | undefined
 }
 
-/** See `old-levels/old-hosts.ts`. */
+/** The rules for hosts of release 0.10.0: see `old-levels/old-hosts.ts`. */
 export interface OldHostRules {
   useOf(state: ScheduleReading, name: string, run: PendingRun): 'held' | 'taken' | undefined
   isInterrupted(state: ScheduleReading, name: string, run: PendingRun): boolean
@@ -50,7 +66,7 @@ export interface OldHostRules {
   retire(context: ScheduleContext): void
 }
 
-/** What schedules need of `ClaimLifecycle` to decide. */
+/** The part of `ClaimLifecycle` that schedules read to decide their next step. */
 export interface ScheduleReading {
   readonly rules: ScheduleRules
   readonly claims: Claims
@@ -58,7 +74,6 @@ export interface ScheduleReading {
   isOver(claim: Claim): boolean
 }
 
-/** What they need of it to change their records. */
 export interface ScheduleContext extends ScheduleReading {
   readonly at: number
   readonly sessions: Sessions

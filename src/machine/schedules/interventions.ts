@@ -1,4 +1,7 @@
-/** What operators do to a schedule. To pause it is to suspend its name. */
+/**
+ * The operations that operators perform on a schedule. Pausing is not among them: it suspends the schedule's
+ * name.
+ */
 import type { CommandReply, RunSchedule } from '../commands/command.js'
 import { LIMITS } from '../commands/limits.js'
 import { CLOCK_UNKNOWN, refuse } from '../commands/refusals.js'
@@ -78,7 +81,7 @@ export function runSchedule(context: ScheduleContext, { name, dueMs: givenMs }: 
   const { runNowRepeatsFailedTime } = context.rules
   const dueMs = hasCron ? givenMs || (runNowRepeatsFailedTime && failedTimeOf(schedule)) || wallMs : 0
   const untilMs = hasCron ? wallMs + LIMITS.runLateMsMax : 0
-  // A host with a period would run the job without its time.
+  // Prefer the cron hosts, because a host with a period would run the job without its due time.
   const times = context.rules.runNowPrefersCron && schedule.offers.has(PERIOD_KEY) ? cronKeys : []
   change(
     context,
@@ -88,21 +91,30 @@ export function runSchedule(context: ScheduleContext, { name, dueMs: givenMs }: 
   return runNowRepeatsFailedTime ? { kind: 'runDue', dueMs } : { kind: 'done', count: 1 }
 }
 
-/** True if a time of cron would be skipped now because of another claim. One that has ended is about to be removed. */
+/**
+ * True if another claim would cause a cron run to be skipped now. Leftovers do not count, because they are
+ * about to be removed.
+ */
 function wouldMeetHolder(context: ScheduleContext, schedule: ScheduleEntry): boolean {
   if (!context.rules.runNowNeedsFreeName || schedule.queues || hasLeftover(context, schedule.name))
     return false
   return obstacleOf(context, schedule, nowOf(context), true) === 'held'
 }
 
-/** The time of the last run that began, if that has failed or was interrupted; otherwise 0. Skipped times may have pushed out its line. */
+/**
+ * Returns the due time of the last run if it failed or was interrupted, and otherwise 0. Skipped times may
+ * have pushed that run out of the history.
+ */
 function failedTimeOf({ runs, hasFailed, begun }: ScheduleEntry): number {
   const last = runs.findLast(({ outcome }) => outcome !== 'skipped')
   if (last === undefined) return hasFailed ? (begun?.pending?.dueMs ?? 0) : 0
   return last.outcome === 'succeeded' ? 0 : last.dueMs
 }
 
-/** Hosts that wait would offer again at once, so their times stay, and begin now. */
+/**
+ * Deletes a schedule. If hosts are waiting, it only clears the history and restarts their times, because they
+ * would offer again at once.
+ */
 export function forgetSchedule(context: ScheduleContext, name: string): CommandReply {
   const schedule = context.schedules.get(name)
   if (schedule === undefined) return NO_SCHEDULE
@@ -119,14 +131,17 @@ export function forgetSchedule(context: ScheduleContext, name: string): CommandR
   return { kind: 'done', count }
 }
 
-/** A steal ends the cooldown of the name, and so the current period and the time of `atLeast`. */
+/** A steal ends the name's cooldown, so it also ends the current period and the wait for `atLeast`. */
 export function onSteal(context: ScheduleContext, name: string): void {
   const schedule = context.schedules.get(name)
   if (schedule === undefined) return
   change(context, schedule, { period: undefined, begun: isRunning(schedule) ? schedule.begun : undefined })
 }
 
-/** What a cluster that is restored from a backup has of a schedule. It repeats nothing, because the old cluster may have run it. */
+/**
+ * Returns the schedule as a restored cluster starts with it. Pending and interrupted runs are not repeated,
+ * because the old cluster may have run them.
+ */
 export function restoredSchedule(backup: ScheduleContext, schedule: ScheduleEntry): ScheduleRecord {
   const now = nowOf(backup)
   const { pending, afterRepeat, begun, period } = schedule
@@ -152,7 +167,8 @@ export function restoredSchedule(backup: ScheduleContext, schedule: ScheduleEntr
       (runs, run) => withRun({ runs }, skippedRun(run, 'restored', now.wallMs)),
       after.runs,
     ),
-    // With a start in the far future, only the cluster time counts, and that goes on from the restore.
+    // A wall-clock start in the far future makes `msSince` use only cluster time, which resumes at the
+    // restore.
     period:
       lengthMs === undefined
         ? undefined

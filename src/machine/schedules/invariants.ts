@@ -1,6 +1,7 @@
 /**
- * The invariants of a schedule that are cheap enough for every transition. They are on in production, so each of them must hold for the
- * logs of every feature level. `inspection/schedule-invariants.ts` has those that look at the claims.
+ * The invariants of a schedule that are cheap enough to check at every transition. They are checked in
+ * production, so they must hold at every feature level. `inspection/schedule-invariants.ts` has the
+ * invariants that involve claims.
  */
 import { assert } from '../../../raft/assert.js'
 import { LIMITS } from '../commands/limits.js'

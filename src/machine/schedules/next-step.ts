@@ -1,4 +1,7 @@
-/** What a schedule does next. The machine asks this to take its steps, and the leader to know when it must propose them. */
+/**
+ * Decides what a schedule does next, without changing anything. The machine uses this to take the steps, and
+ * the leader to know when to propose them.
+ */
 import type { RunReason } from '../commands/command.js'
 import { LIMITS } from '../commands/limits.js'
 import type { Claim } from '../names/queues.js'
@@ -10,18 +13,18 @@ import { msSince } from './wall-clock.js'
 /** A step that needs no host. */
 export type RuleStep =
   | { readonly kind: 'endReservation' | 'followRepeat' | 'beginPeriod' | 'noteClock' }
-  /** With `holdUp`, the reason is the new obstacle, or '' if it is gone. */
+  /** For `holdUp`, `reason` is the new obstacle, or '' if the obstacle is gone. */
   | { readonly kind: 'skip' | 'holdUp'; readonly reason: RunReason }
 
 export type HostStep =
   | { readonly kind: 'report'; readonly offer: Claim; readonly report: OwedReport }
   | { readonly kind: 'reserve'; readonly offer: Claim }
 
-/** Nothing is to be done for this long, unless the schedule or its name changes. */
+/** The schedule has nothing to do for `ms`, unless it or its name changes. */
 export interface Standstill {
   readonly kind: 'wait'
   readonly ms: number
-  /** The pending run could begin now. */
+  /** True if the pending run could begin now. */
   readonly isReady: boolean
 }
 
@@ -62,16 +65,23 @@ export function nextRuleStep(
   const step = stepOfPending(state, schedule, pending, now)
   if (step.kind !== 'wait' || !hasHostFor(schedule, PERIOD_KEY) || !areReplaced(schedule, pending.times))
     return step
-  // A time of cron that a period has replaced yields to it, as it would to a later time.
+  // The hosts have switched from cron to a period, so the pending cron time is dropped once the period is
+  // due.
   return leftMs <= 0 ? { kind: 'skip', reason: 'dropped' } : { ...step, ms: Math.min(step.ms, leftMs) }
 }
 
-/** True if the clocks were set back after a time was due. No time runs twice, so nothing runs until they have passed it again. */
+/**
+ * True if the wall clock was set back to before the last due time. No time runs twice, so no cron time is due
+ * until the clock catches up.
+ */
 export function isClockSetBack({ lastDueMs }: ScheduleEntry, now: Moment): boolean {
   return lastDueMs > now.wallMs + LIMITS.dueAheadMsMax
 }
 
-/** Until a period is due. It is infinite without one, and during a run. */
+/**
+ * Returns the time until the next periodic run is due. It is infinite during a run, and if the schedule has
+ * no period.
+ */
 export function periodLeftMs(schedule: ScheduleEntry, now: Moment): number {
   const { times, period } = schedule
   if (isRunning(schedule) || !times.some((time) => timeKeyOf(time) === PERIOD_KEY)) return FOR_EVER
@@ -88,7 +98,7 @@ function stepOfPending(
   if (oldUse === 'taken') return { kind: 'skip', reason: 'oldHost' }
   const leftMs = pending.untilMs === 0 || pending.obstacle !== '' ? FOR_EVER : pending.untilMs - now.wallMs
   if (leftMs <= 0) return { kind: 'skip', reason: hasHost(schedule, pending) ? 'late' : 'noHost' }
-  // Its removal is a change of the name.
+  // Wait for the leftover. Its removal changes the name, so the leader then looks at the schedule again.
   if (hasLeftover(state, schedule.name)) return wait(leftMs)
   const ignoresAtLeast = pending.isManual || pending.isRepeat
   const obstacle = oldUse === 'held' ? 'oldHost' : obstacleOf(state, schedule, now, ignoresAtLeast)
@@ -106,7 +116,10 @@ function stepOfPending(
   return { kind: 'wait', ms: leftMs, isReady: true }
 }
 
-/** What keeps a run from beginning now; '' if nothing does. A run passes the cooldown of another run, but no waiter (P3). */
+/**
+ * Returns what keeps a run from beginning now, or '' if nothing does. A run ignores the cooldown of an
+ * earlier run, but never overtakes a waiter (P3).
+ */
 export function obstacleOf(
   { claims }: ScheduleReading,
   schedule: ScheduleEntry,
@@ -128,7 +141,6 @@ function atLeastLeftMs({ atLeastMs, begun }: ScheduleEntry, now: Moment): number
   return begun === undefined ? 0 : atLeastMs - msSince(begun.start, now)
 }
 
-/** True if the first holder or waiter has ended, and is not removed yet. */
 export function hasLeftover(state: ScheduleReading, name: string): boolean {
   const queue = state.claims.queues.get(name)
   return [queue?.granted.first, queue?.waiting.first].some((place) => place && state.isOver(place.claim))
@@ -138,7 +150,7 @@ export function hasHost(schedule: ScheduleEntry, { times }: Pick<PendingRun, 'ti
   return times.length === 0 ? schedule.offers.size > 0 : times.some((key) => hasHostFor(schedule, key))
 }
 
-/** The oldest offer that waits for one of these times, or for any if none is given. */
+/** Returns the oldest live offer for one of these time keys, or for any key if `keys` is empty. */
 export function oldestOffer(
   state: ScheduleReading,
   schedule: ScheduleEntry,
@@ -155,7 +167,7 @@ export function oldestOffer(
   return oldest
 }
 
-/** The time after which a schedule without a host may be forgotten, as far as the machine can tell. */
+/** Returns the earliest cluster time at which an abandoned schedule may be forgotten. */
 export function keptUntilAt(schedule: ScheduleEntry): number {
   if (schedule.offers.size > 0 || isRunning(schedule)) return FOR_EVER
   const periodsMs = schedule.times.map(({ everyMs }) => 3 * everyMs)

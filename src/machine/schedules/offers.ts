@@ -1,4 +1,4 @@
-/** What the acquire of a host does: it begins a run, takes a report, or waits as an offer. */
+/** Handles the acquire of a host, which begins a run, receives a report, or waits as an offer. */
 import type { ClaimLifecycle } from '../claims/claim-lifecycle.js'
 import type { Acquire, CommandReply, Offer, Refused } from '../commands/command.js'
 import { LIMITS } from '../commands/limits.js'
@@ -26,7 +26,7 @@ const NOT_ITS_TURN = refusals.refuse(
   'the run was not started, because the name is not free, or another run has begun within at_least_ms',
 )
 
-/** @param checkRoom refuses what a new claim of the session would exceed */
+/** @param checkRoom returns a refusal if a new claim of the session would exceed a limit */
 export function offer(
   lifecycle: ClaimLifecycle,
   session: Session,
@@ -47,7 +47,7 @@ export function offer(
   if (timeKeyOf(command.offer) === '') return tryOnce(lifecycle, session, schedule, command)
   register(lifecycle, schedule, command.offer)
   const isReady = applyRules(lifecycle, schedule)
-  // A step may have dropped its time, which has no host at this moment.
+  // Register again, because `applyRules` may have dropped the offered time, which has no waiting host yet.
   register(lifecycle, schedule, command.offer)
   const reserved = reservedOffer(lifecycle, schedule, command)
   const reply = replyAtOnce(
@@ -64,7 +64,10 @@ export function offer(
   return { kind: 'queued', claim: claim.id }
 }
 
-/** A report comes first, or a host that always has a run would hear nothing. It delays a run only once, or slow hosts would run nothing. */
+/**
+ * Returns a report or a new run, or undefined if the host must wait. A report goes first, or a host that
+ * always has a run would never receive one. But it delays a run only once, or slow hosts would never run.
+ */
 function replyAtOnce(
   lifecycle: ClaimLifecycle,
   session: Session,
@@ -95,7 +98,7 @@ function tryOnce(
   return NOT_ITS_TURN
 }
 
-/** The offer that this request continues, after it was told to ask again. */
+/** Returns the reserved offer that this request continues after an `askAgain` reply. */
 function reservedOffer(
   { claims }: ClaimLifecycle,
   schedule: ScheduleEntry | undefined,
@@ -106,7 +109,10 @@ function reservedOffer(
   return isSame && timeKeyOf(claim.offer!) === timeKeyOf(command.offer) ? claim : undefined
 }
 
-/** If hosts take longer to ask again than a reservation lasts, they would pass it to each other for ever. So any of them may then begin. */
+/**
+ * True if this host may begin the pending run. Once a reservation has lapsed, any host may: otherwise slow
+ * hosts would pass the reservation around forever.
+ */
 function isItsTurn(lifecycle: ClaimLifecycle, schedule: ScheduleEntry, command: Offering): boolean {
   const { times } = schedule.pending!
   if (times.length > 0 && !times.includes(timeKeyOf(command.offer))) return false
@@ -168,7 +174,10 @@ function create(
   })
 }
 
-/** Times stay without a host, so that a deployment loses no run. A ninth replaces the oldest that has none. */
+/**
+ * Adds the offered cron expression or period to the schedule. It stays even without a host, so that a
+ * deployment loses no run. At the limit, it replaces the oldest one that has no host.
+ */
 function register(lifecycle: ClaimLifecycle, schedule: ScheduleEntry, offered: Offer): void {
   const { cron, timeZone, everyMs, atLeastMs, queues } = offered
   const key = timeKeyOf(offered)
@@ -190,7 +199,6 @@ function register(lifecycle: ClaimLifecycle, schedule: ScheduleEntry, offered: O
   change(lifecycle, schedule, { times, atLeastMs, queues, period, pending, activeAt: lifecycle.at })
 }
 
-/** Notes whether the pending time is replaced, now that a host offers `key`. */
 function pendingAfterOffer(
   { rules }: ClaimLifecycle,
   schedule: ScheduleEntry,
@@ -204,7 +212,10 @@ function pendingAfterOffer(
   }
 }
 
-/** The claim of a run leaves the cooldowns that hold off plain claims. */
+/**
+ * Begins a run. Its claim gets a minimum hold and a lock delay, whose cooldowns keep ordinary claims off the
+ * name.
+ */
 function begin(
   lifecycle: ClaimLifecycle,
   session: Session,
@@ -217,7 +228,8 @@ function begin(
   const cooldown = lifecycle.claims.queues.get(schedule.name)?.cooldown
   if (cooldown !== undefined) lifecycle.endAttribute(cooldown)
   const lockDelayMs = time === '' ? 0 : Math.max(atLeastMs, repeatable ? 0 : everyMs)
-  // Default options are one shared object, as they are after a restart.
+  // Keep the same object if possible, because default options must be the shared constant, as they are after
+  // a restart.
   const isSame = command.options.minHoldMs === atLeastMs && command.options.lockDelayMs === lockDelayMs
   const options = isSame ? command.options : { ...command.options, minHoldMs: atLeastMs, lockDelayMs }
   const claim = lifecycle.enter(session, { ...command, options, offer: undefined, isRun: true })

@@ -1,9 +1,11 @@
-/** How long the current period of a schedule with `every` is. */
 import type { CurrentPeriod } from '../records/generated.js'
 import type { ScheduleReading } from './context.js'
 import { PERIOD_KEY, type ScheduleEntry } from './schedules.js'
 
-/** Returns the period after a host has offered `everyMs`. Only an offer that is shorter than that of the last run changes it. */
+/**
+ * Returns the current period after a host has offered `everyMs`. It shrinks only if the offer is shorter than
+ * both that period and the period of the last run.
+ */
 export function shortened(
   { rules }: ScheduleReading,
   { begun }: ScheduleEntry,
@@ -15,7 +17,10 @@ export function shortened(
   return isShorter ? { ...period, lengthMs: everyMs } : period
 }
 
-/** A host that has waited through a run does not offer again, so its period counts at the end of that run. Returns 0 if none waits. */
+/**
+ * Returns the shortest period among the waiting offers, or 0 if there is none. It applies when a run ends,
+ * because hosts that waited through the run do not offer again.
+ */
 export function shortestOfferedMs({ offers }: ScheduleEntry): number {
   let shortestMs = 0
   for (const { offer } of offers.get(PERIOD_KEY) ?? [])

@@ -1,4 +1,7 @@
-/** The parts of records that belong to schedules: see `records/definitions.ts`. Times that end in `Ms` are by the wall clock. */
+/**
+ * The parts of records that belong to schedules: see `records/definitions.ts`. Times that end in `Ms` are by
+ * the wall clock.
+ */
 import { choice, flag, integer, list, optional, struct, text } from '../../protocol/schema/kinds.js'
 
 const NUMBER = integer(0, Number.MAX_SAFE_INTEGER)
@@ -17,7 +20,6 @@ export const MOMENT = struct('Moment', {
   },
 })
 
-/** Why a run is held up, was skipped or was interrupted. */
 const REASON = choice(
   '',
   'suspended',

@@ -1,4 +1,4 @@
-/** What becomes of a schedule when one of its claims leaves, and when a host says how its run has ended. */
+/** Updates a schedule when one of its claims leaves, and when a host reports how its run has ended. */
 import type { Finish, RunReason } from '../commands/command.js'
 import { LIMITS } from '../commands/limits.js'
 import type { EndReason } from '../names/name-change.js'
@@ -29,7 +29,6 @@ const NO_WAIT: RepeatWait = { ms: 0, notBeforeAt: 0, awaitsAtLeast: false }
 
 export const INTERRUPTED: RunResult = { outcome: 'interrupted', message: '', exitCode: undefined }
 
-/** What these functions need of `ClaimLifecycle`. */
 interface RunContext extends ScheduleContext {
   leave(claim: Claim, reason: EndReason): void
   removeIfEnded(claim: Claim | undefined): void
@@ -43,14 +42,17 @@ export function onOfferLeft(context: ScheduleContext, claim: Claim): void {
   change(context, schedule, { reservation, activeAt: context.at })
 }
 
-/** The claim of a run has left, perhaps without an outcome. If it was cancelled, its client never had the token. */
+/**
+ * Handles the end of a run's claim, which may come without an outcome. If the acquire was cancelled, the
+ * client never had the token, so the run is undone.
+ */
 export function onRunLeft(context: RunContext, claim: Claim, endReason: EndReason): void {
   const schedule = context.schedules.get(claim.names[0]!)!
   const { begun } = schedule
   if (begun?.claim !== claim.id) return
   if (endReason === 'cancelled') return undo(context, schedule)
   const reason = endReason === 'forced' || endReason === 'released' ? endReason : 'lost'
-  // A host that was cut off gets this long to say how its run has ended.
+  // A host that was cut off gets one TTL to report how its run ended.
   const graceMs = reason === 'lost' ? context.sessions.get(claim.session)!.ttlMs : 0
   const isRepeated = begun.repeatable && reason !== 'forced' && letsRepeatPass(schedule.pending)
   const report = {
@@ -67,13 +69,16 @@ export function onRunLeft(context: RunContext, claim: Claim, endReason: EndReaso
   if (!begun.repeatable && reason !== 'forced') coolDownForPeriod(context, schedule, claim)
 }
 
-/** The rest of the period holds off plain claims. */
+/** Puts the name in cooldown for the rest of the period, to keep ordinary claims out. */
 function coolDownForPeriod(context: RunContext, { begun, period }: ScheduleEntry, claim: Claim): void {
   if (period === undefined || begun!.everyMs === 0) return
   context.startCooldowns(claim, context.at + period.lengthMs - msSince(period.start, nowOf(context)), true)
 }
 
-/** Returns whether the outcome is recorded now, or undefined if the name has no scheduled run with that number. */
+/**
+ * Returns whether the outcome is recorded now, or undefined if the name has no scheduled run with that
+ * number.
+ */
 export function finishRun(context: RunContext, command: Finish): boolean | undefined {
   const schedule = context.schedules.get(command.name)
   if (schedule === undefined) return undefined
@@ -96,8 +101,8 @@ export function finishRun(context: RunContext, command: Finish): boolean | undef
 }
 
 /**
- * A repeatable run may have done part of its work before its host gave it back, so it keeps a line. That is routine in a deployment, and
- * does not count as a failure.
+ * Returns the history line for a repeatable run that its host gave back, because part of the work may be
+ * done. This is routine in a deployment, so it does not count as a failure.
  */
 function givenBack(
   { rules }: ScheduleContext,
@@ -137,12 +142,11 @@ function finishLate(
   return true
 }
 
-/** True for a line that counts for whether the schedule has failed. */
 function isOutcome({ outcome, reason }: EndedRun): boolean {
   return outcome !== 'skipped' && reason !== 'givenBack'
 }
 
-/** The run has done nothing, so it is pending again. It yields to a newer one. */
+/** Makes a run that had no effect pending again, unless a newer time supersedes it. */
 function undo(context: ScheduleContext, schedule: ScheduleEntry, changes: ScheduleChanges = {}): void {
   const begun = schedule.begun!
   const isRepeated = 'pending' in changes || letsRepeatPass(schedule.pending)
@@ -156,12 +160,18 @@ function undo(context: ScheduleContext, schedule: ScheduleEntry, changes: Schedu
     skip(context, schedule, { ...begun.pending, times: [] }, 'superseded')
 }
 
-/** A repeat yields to a newer time, unless that has only been waiting to learn how the run would end. */
+/**
+ * True if a repeat may go ahead. A repeat yields to a newer pending time, unless that time was only waiting
+ * for the run to end.
+ */
 function letsRepeatPass(pending: PendingRun | undefined): boolean {
   return pending === undefined || pending.awaitsRunUntilAt > 0
 }
 
-/** A lost host may still be working, so its repeat also waits for `atLeast`. `graceMs` is 0 unless the host was lost. */
+/**
+ * Returns how long a repeat must wait. A lost host may still be working, so its repeat also waits for
+ * `atLeast`. `graceMs` is 0 unless the host was lost.
+ */
 function waitBeforeRepeat(
   context: ScheduleContext,
   { atLeastMs, begun }: ScheduleEntry,
@@ -175,7 +185,10 @@ function waitBeforeRepeat(
   return { ms, notBeforeAt: at + (awaitsAtLeast ? graceMs : ms), awaitsAtLeast }
 }
 
-/** The time for which a repeat must wait does not count toward its hour. */
+/**
+ * Returns the changes that make a run pending again. The wait before the repeat does not count toward
+ * `LIMITS.runLateMsMax`.
+ */
 function repeated(
   context: ScheduleContext,
   schedule: ScheduleEntry,
@@ -201,7 +214,10 @@ function repeated(
   }
 }
 
-/** What the end of the run in progress changes. If it has outlasted its period, `skip` waits for the next multiple. */
+/**
+ * Returns the changes for the end of the run in progress. If the run outlasted its period and the schedule
+ * does not queue, the next run waits for the next multiple of the period.
+ */
 export function ended(
   context: ScheduleContext,
   schedule: ScheduleEntry,
@@ -230,7 +246,6 @@ export function ended(
   }
 }
 
-/** The line of a run, without its end. */
 export function lineOf({ pending, run, token, host, user, start }: BegunRun): EndedRun {
   return {
     ...skippedRun(pending ?? { dueMs: 0, isManual: false }, '', 0),

@@ -10,13 +10,12 @@ import type { PendingRun, ScheduleRecord } from '../records/generated.js'
 import { WallClock } from './wall-clock.js'
 
 export interface ScheduleEntry extends ScheduleRecord, Bookkeeping {
-  /** By the key of their time, the oldest first. No set is empty. They are recorded as claims. */
+  /** The waiting offers by time key, oldest first. No set is empty. Checkpoints store offers as claims. */
   readonly offers: Map<string, Set<Claim>>
 }
 
 export type ScheduleChanges = Partial<Omit<ScheduleRecord, 'kind' | 'id' | 'name' | 'user'>>
 
-/** What a new record has. */
 export const NO_HISTORY = {
   lastDueMs: 0,
   period: undefined,
@@ -33,10 +32,15 @@ export const NO_HISTORY = {
   restoredAt: undefined,
 } as const satisfies ScheduleChanges
 
-/** All periods of a schedule have this key, because the host that runs decides how long the next one is. */
+/**
+ * The time key that all periods of a schedule share. The host that runs decides how long the next period is.
+ */
 export const PERIOD_KEY = 'every'
 
-/** Identifies a time within its schedule. It is '' for a host with its own scheduler. */
+/**
+ * Identifies a cron expression or a period within its schedule. The key is '' for a host with its own
+ * scheduler.
+ */
 export function timeKeyOf({ cron, timeZone, everyMs }: Pick<Offer, 'cron' | 'timeZone' | 'everyMs'>): string {
   if (cron !== '') return `${cron} ${timeZone}`
   return everyMs > 0 ? PERIOD_KEY : ''
@@ -46,7 +50,6 @@ export function isRunning({ begun }: Pick<ScheduleEntry, 'begun'>): boolean {
   return begun !== undefined && begun.claim !== 0
 }
 
-/** A host that runs the job has no offer, and still counts. */
 export function hasHostFor(schedule: ScheduleEntry, key: string): boolean {
   return schedule.offers.has(key) || (isRunning(schedule) && schedule.begun!.time === key)
 }
@@ -57,21 +60,26 @@ export function hostCountOf(schedule: ScheduleEntry): number {
   return count
 }
 
-/** True if no host offers these times any more, although another time has one. That is so after an expression was changed. */
+/**
+ * True if the schedule has hosts, but none offers these time keys, as happens after a change of the cron
+ * expression.
+ */
 export function areReplaced(schedule: ScheduleEntry, keys: readonly string[]): boolean {
   return keys.length > 0 && hostCountOf(schedule) > 0 && !keys.some((key) => hasHostFor(schedule, key))
 }
 
-/** True if nobody is owed this run, because its times are replaced. That also holds between the hosts of a later deployment. */
+/**
+ * True if the run is no longer owed, because its times were replaced. While the schedule has no hosts, as
+ * during a deployment, `wasReplaced` decides.
+ */
 export function isReplaced(schedule: ScheduleEntry, { times, wasReplaced }: PendingRun): boolean {
   return hostCountOf(schedule) === 0 ? wasReplaced : areReplaced(schedule, times)
 }
 
 export class Schedules {
   readonly clock = new WallClock()
-  /** Ordered by code units. */
+  /** The names of all schedules, ordered by code units. */
   readonly names: OrderedKeys<string>
-  /** Estimated memory: see `BYTES`. */
   heldBytes = 0
   readonly #byName: LinearHashMap<ScheduleEntry>
   readonly #dirtyRecords: ChangeTracker<ScheduleEntry>
@@ -92,7 +100,7 @@ export class Schedules {
     return this.#byName.get(name)
   }
 
-  /** In no particular order. */
+  /** The order may differ between nodes. */
   values(): IterableIterator<ScheduleEntry> {
     return this.#byName.values()
   }
@@ -107,7 +115,7 @@ export class Schedules {
     this.#add(record).isRecorded = true
   }
 
-  /** The parts of a record are replaced, and never changed. */
+  /** Replaces fields of the schedule. Their values must never be mutated in place. */
   update(schedule: ScheduleEntry, changes: ScheduleChanges): void {
     this.#dirtyRecords.touch(schedule)
     this.heldBytes -= scheduleBytes(schedule)
@@ -115,7 +123,7 @@ export class Schedules {
     this.heldBytes += scheduleBytes(schedule)
   }
 
-  /** It must have no offers. */
+  /** The schedule must have no offers. */
   remove(schedule: ScheduleEntry): void {
     this.#dirtyRecords.remove(schedule)
     this.#byName.delete(schedule.name)

@@ -1,4 +1,4 @@
-/** Hosts of release 0.10.0 ran each time of a cron expression as the key `NAME@TIME` of `once`. */
+/** Hosts of release 0.10.0 ran each time of a cron expression as the `once` key `NAME@TIME`. */
 import type { Claims } from '../claims/claims.js'
 import { type Refused, refuse } from '../commands/refusals.js'
 import type { ScheduleEntry, Schedules } from './schedules.js'
@@ -18,18 +18,26 @@ export function scheduleOfKey(schedules: Pick<Schedules, 'get'>, key: string): S
   return schedules.get(key.slice(0, end))
 }
 
-/** Refuses such a key if its schedule has a cron expression, so that an old host gets an error, and no second run of a time. */
+/**
+ * Refuses a key `NAME@TIME` if the schedule NAME has a cron expression, so that an old host gets an error
+ * instead of running a time again.
+ */
 export function checkNoTimeKey(schedules: Pick<Schedules, 'get'>, key: string): Refused | undefined {
   return scheduleOfKey(schedules, key)?.times.some(({ cron }) => cron !== '') ? KEY_OF_A_TIME : undefined
 }
 
-/** An old host follows its own clock, so it may have taken a time early, before the schedule was there to refuse that key. */
+/**
+ * True if an old host has taken this time. Such a host follows its own clock, so it may have taken the key
+ * before the schedule existed to refuse it.
+ */
 export function isTakenByOldHost({ queues }: Claims, name: string, dueMs: number): boolean {
   const queue = queues.get(keyOf(name, dueMs))
   return queue !== undefined && (queue.granted.count > 0 || queue.storedResult !== undefined)
 }
 
-/** The time is written as `toISOString` does, so the keys of a name are ordered by time. */
+/**
+ * Returns `NAME@TIME`, with the time formatted as by `toISOString`, so that the keys of a name sort by time.
+ */
 export function keyOf(name: string, timeMs: number): string {
   // Years are counted from March of the year 0, so that a leap day is the last day of its year.
   const days = Math.floor(timeMs / DAY_MS) + 719_468

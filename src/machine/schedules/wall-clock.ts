@@ -1,11 +1,10 @@
 import type { Moment } from '../records/generated.js'
 
 /**
- * The time of day, for schedules and displays only. The leader sets it, and in between it runs with the cluster time. That stands still
- * without a leader, so the clock counts only in the term in which it was set.
+ * The time of day, used only for schedules and displays. The leader sets it, and in between it advances with
+ * cluster time. Cluster time stands still without a leader, so a setting is valid only within its term.
  */
 export class WallClock {
-  /** Undefined until it is set for the first time. */
   setting: Moment | undefined
   term = 0
   /** The term of the entry that is being applied. */
@@ -19,7 +18,7 @@ export class WallClock {
     return this.setting !== undefined && this.term === term
   }
 
-  /** A command that the leader has repeated has the time of its first copy, which has passed. */
+  /** A repeated command is ignored, because its wall-clock time is stale by then. */
   set(now: Moment): void {
     if (this.isCurrent && now.wallMs === this.setting!.wallMs) return
     this.setting = now
@@ -34,8 +33,9 @@ export class WallClock {
 }
 
 /**
- * The wall clock counts an outage, and the cluster clock is never set back. So the greater figure is the right one. The correction of a
- * wall clock that was in doubt is not time that has passed.
+ * Returns the time between two moments, by whichever clock shows more: cluster time misses outages, and the
+ * wall clock can be set back. `doubtMs` is subtracted, so that correcting a slow wall clock does not count as
+ * elapsed time.
  */
 export function msSince(then: Moment, now: Moment): number {
   return Math.max(now.wallMs - then.wallMs - then.doubtMs, now.at - then.at)

@@ -1,4 +1,7 @@
-/** What renewals and deadlines in the log do to sessions. `src/replica/renewals/README.md` explains why most renewals are not logged. */
+/**
+ * Applies logged renewals and deadlines to sessions. `src/replica/renewals/README.md` explains why most
+ * renewals are not logged.
+ */
 import type { CommandReply, KeepAliveSessions, SetDeadlines } from '../commands/command.js'
 import type { EntryEvents } from '../entry-events.js'
 import type { SessionRecord } from '../records/generated.js'
@@ -14,15 +17,14 @@ interface RenewalContext {
 
 type Expiring = Pick<SessionRecord, 'use' | 'expiry' | 'ttlMs'>
 
-/** How long a session lasts without a renewal, as views show it. */
 export interface SessionLifetime {
-  /** In cluster time. It is `NEVER` for a steady session, and for a key without a TTL. */
+  /** The cluster time of the expiry. It is `NEVER` for a steady session, and for a key without a TTL. */
   readonly expiresAt: number
-  /** Only a steady session has this. */
+  /** The TTL, which is set only for a steady session. */
   readonly steadyTtlMs?: number
 }
 
-/** A steady session has no deadline, because the leader keeps track of its renewals. */
+/** A steady session has no deadline in the machine, because the leader tracks its renewals. */
 export function isSteady({ use, expiry }: Pick<Expiring, 'use' | 'expiry'>): boolean {
   return expiry.at === NEVER && use !== 'key'
 }
@@ -32,7 +34,7 @@ export function lifetimeOf(session: Expiring): SessionLifetime {
   return isSteady(session) ? { expiresAt, steadyTtlMs: session.ttlMs } : { expiresAt }
 }
 
-/** A steady session shows its whole TTL. The result is undefined for a key without a TTL. */
+/** Returns the whole TTL for a steady session, and undefined for a key without a TTL. */
 export function ttlLeftMs({ expiresAt, steadyTtlMs }: SessionLifetime, at: number): number | undefined {
   return expiresAt === NEVER ? steadyTtlMs : Math.max(0, expiresAt - at)
 }
@@ -56,8 +58,10 @@ export function keepAliveSessions(context: RenewalContext, command: KeepAliveSes
 }
 
 /**
- * No deadline counts from before the last logged renewal, which the leader may not have applied when it proposed this.
- * @param expire ends a session whose deadline has passed, because the entry has already handled its other expiries
+ * Gives steady sessions a deadline. It never counts from before the last logged renewal, which the leader may
+ * not have applied when it proposed the command.
+ * @param expire ends a session whose new deadline has already passed, because the entry has finished its
+ * other expiries
  */
 export function setDeadlines(
   { sessions, at }: RenewalContext,

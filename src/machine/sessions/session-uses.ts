@@ -3,7 +3,10 @@ import { LIMITS } from '../commands/limits.js'
 import { refuse, SESSION_FOREIGN } from '../commands/refusals.js'
 import type { SessionRecord } from '../records/generated.js'
 
-/** In which sessions each request is made. Clients make those of operators too. `any` leaves the decision to its handler. */
+/**
+ * The kind of session that may make each request. Client sessions may also make operator requests. With
+ * `any`, the request's handler decides.
+ */
 const MADE_BY: Readonly<Record<Request['op'], 'client' | 'operator' | 'any'>> = {
   acquire: 'client',
   acquireAny: 'client',
@@ -30,13 +33,19 @@ const ONLY_INTERVENTIONS = refuse(
   'a session with for_interventions serves only interventions, in slot 0; open an ordinary session',
 )
 
-/** Refuses a request that this kind of session does not serve. The refusal is not stored, because it never changes. */
+/**
+ * Refuses a request that this kind of session does not serve. The refusal is not stored, because it never
+ * changes.
+ */
 export function checkUse({ use }: Pick<SessionRecord, 'use'>, { op, slot }: Request): Refused | undefined {
   if (use === 'operator') return MADE_BY[op] === 'operator' && slot === 0 ? undefined : ONLY_INTERVENTIONS
   return use === 'client' || MADE_BY[op] === 'any' ? undefined : SESSION_FOREIGN
 }
 
-/** Sessions that hold nothing, and are opened even in a full cluster. Each kind counts as one user, whose name is not valid. */
+/**
+ * The kinds of sessions that hold nothing, and can be opened even in a full cluster. Each kind is counted
+ * under a pseudo-user, whose name no real user can have.
+ */
 export const RESERVED_SESSIONS = {
   adapter: {
     account: '\0',

@@ -1,6 +1,6 @@
 /**
- * The sessions: their deadlines, and the replies to their requests. A session that is not renewed for its TTL expires,
- * with all its claims. Each slot stores the reply to its newest request: see `RequestId`.
+ * The sessions: their deadlines, and the replies to their requests. A session that is not renewed for its TTL
+ * expires, with all its claims. Each slot stores the reply to its newest request: see `RequestId`.
  */
 
 import { IdMap } from '../../collections/id-map.js'
@@ -44,40 +44,45 @@ import { SessionClaims } from './session-claims.js'
 import { RESERVED_SESSIONS } from './session-uses.js'
 import { toStored } from './stored-replies.js'
 
-/** The expiry of a key without a TTL, and of a steady session. */
+/** The expiry time of a key without a TTL, and of a steady session. */
 export const NEVER = Number.MAX_SAFE_INTEGER
 
 export interface Session extends Bookkeeping {
   readonly kind: 'session'
   readonly id: SessionId
   /**
-   * `client`: a client has opened it. `adapter`: a node numbers the swaps of one principal in it. `lease`: it has keys,
-   * and nodes renew it for a client that knows its `lease` id. `key`: it is the lifetime of one key, and ends with that.
-   * `operator`: a client makes only interventions in it.
+   * The kind of session:
+   * - `client`: an ordinary session.
+   * - `adapter`: a node numbers the swaps of one principal in it.
+   * - `lease`: it has keys, and nodes renew it for a client that knows its `lease` id.
+   * - `key`: it gives one key its lifetime, and ends with that key.
+   * - `operator`: a client makes only interventions in it.
    */
   readonly use: SessionRecord['use']
   readonly lease: string
   readonly key: number
-  /** The TTL changes only for the session of a key, where 0 means that it never expires. */
+  /**
+   * Only the session of a single key can change its TTL, or have a TTL of 0, which means that it never
+   * expires.
+   */
   ttlMs: number
   readonly label: string
   readonly openedAt: number
-  /** The session is over as soon as the cluster time reaches it, at that very millisecond. */
+  /** The session is over from the very millisecond at which cluster time reaches this deadline. */
   readonly expiry: Deadline
-  /** When the last renewal of a steady session was logged; 0 for other sessions. */
+  /** The cluster time of the last logged renewal of a steady session, or 0 for other sessions. */
   renewedAt: number
-  /** Set when its end is reported. Its claims and slots are removed after that, in steps. */
+  /** Set when the session's end is reported. Its claims and slots are then removed in steps. */
   ended: '' | 'expired' | 'closed'
-  /** Its place in `Sessions.endedBySize`. */
   placeBySize: Deadline | undefined
   readonly slots: PagedMap<RequestSlot>
-  /** Held and waiting, ordered by id. */
+  /** The held and waiting claims, ordered by id. */
   readonly claims: SessionClaims
-  /** The client that opened it, or has opened it again since: its name stays the same. */
+  /** The client that last opened or reopened the session. Its roles can change, but its name cannot. */
   principal: Principal
-  /** All sessions of the same user share this. */
+  /** All sessions of a user share this object. */
   readonly usage: UserUsage
-  /** The newest claims that it lost by force. Its client may have been disconnected when that happened. */
+  /** The most recent claims that the session lost by force, kept in case its client was disconnected. */
   losses: readonly Notice[]
 }
 
@@ -87,25 +92,36 @@ export interface RequestSlot extends Bookkeeping {
   readonly session: SessionId
   readonly number: number
   seq: number
-  /** If the hash of the request is 0, it is unknown, and any request with this seq is taken for a repetition. */
+  /**
+   * The hash of the request, or 0 if it is unknown, in which case any request with this seq counts as a
+   * repeat.
+   */
   hash: number
   reply: CommandReply
-  /** This is the greatest seq that was refused because this request waits, or 0. No request up to it is ever performed. */
+  /**
+   * The greatest seq that was refused while this request was waiting, or 0. No request up to that seq is ever
+   * performed.
+   */
   refusedSeq: number
 }
 
 export interface SessionCounting {
-  /** How many of the sessions of a user count in its quota, if `ended` of them are not removed yet. */
+  /**
+   * Returns how many of a user's sessions count toward its quota, if `ended` of them have ended and are not
+   * removed yet.
+   */
   countSessions(sessions: number, ended: number): number
 }
 
 export class Sessions {
-  /** Sessions that have ended and still have claims or slots, by the time of their end. */
+  /** The sessions that have ended and are not removed yet, ordered by end time. */
   readonly endings = new Deadlines()
-  /** Sessions that have ended and still have claims. Here `at` is the number of these claims. */
+  /**
+   * The sessions that have ended and still have claims, smallest first. Here `at` is the number of claims.
+   */
   readonly endedBySize = new Deadlines()
   nextId: SessionId = 1
-  /** The sum of `renewalLoadOf` for the sessions that have not ended. It decides no result. */
+  /** The sum of `renewalLoadOf` over the open sessions. No reply of the machine depends on it. */
   renewalLoad = 0
   readonly usages: UserUsages
   readonly tasks: Tasks
@@ -113,9 +129,12 @@ export class Sessions {
   readonly #deadlines: Deadlines
   readonly #dirtyRecords: ChangeTracker<Session | RequestSlot>
   readonly #byId = new IdMap<Session>()
-  /** The sessions of single keys are apart, so that a listing of the others need not skip a million of them. */
+  /** The sessions of single keys. They are kept apart, so that a listing need not skip a million of them. */
   readonly #ofKeys = new IdMap<Session>()
-  /** The keys come from `handleOf`. They are text, because clients choose them, and V8 hashes numbers without a secret. */
+  /**
+   * The open sessions by `handleOf`. The map keys are strings, because clients choose them, and V8 hashes
+   * numbers without a secret seed.
+   */
   readonly #byKey: LinearHashMap<Session>
   #heldBytes = 0
   #promisedBytes = 0
@@ -133,17 +152,15 @@ export class Sessions {
     return this.#byId.size + this.#ofKeys.size
   }
 
-  /** Sessions that have not ended. */
   get openCount(): number {
     return this.size - this.endings.size
   }
 
-  /** Estimated memory: see `BYTES`. */
   get heldBytes(): number {
     return this.#heldBytes + this.#promisedBytes
   }
 
-  /** The part of `heldBytes` that is not allocated yet: see `promisedBytes` of a claim. */
+  /** The part of `heldBytes` that claims may still allocate: see `promisedBytes` in `held-bytes.ts`. */
   get promisedBytes(): number {
     return this.#promisedBytes
   }
@@ -156,25 +173,24 @@ export class Sessions {
     return this.#byKey.get(String(key))
   }
 
-  /** The session that it returns may be over. */
+  /** The returned session may be over. */
   withLease(lease: string): Session | undefined {
     return this.#byKey.get(handleOf({ use: 'lease', lease, key: 0 }))
   }
 
-  /** The sessions of `listed`, and then those of single keys. */
   *values(): Generator<Session, void> {
     yield* this.#byId.values()
     yield* this.#ofKeys.values()
   }
 
-  /** Returns the sessions by id, from `first` on, without those of single keys. */
+  /** Returns the sessions in id order from `first`, except those of single keys. */
   listed(first: SessionId): IterableIterator<Session> {
     return this.#byId.values(first)
   }
 
   /**
-   * Repeated with the same key while the session lives, it returns the session as it was opened: id and
-   * TTL of the first request count. Its credential may have got other roles since.
+   * Opens a session. A repeat with the same key returns the live session with its original id and TTL, and
+   * updates its roles.
    */
   open(command: OpenSession, at: number, quota: UserQuota, leftovers: SessionCounting): CommandReply {
     const known = this.withKey(command.key)
@@ -203,7 +219,6 @@ export class Sessions {
     return { kind: 'opened', session: this.create(fields, at, at + ttlMs).id, ttlMs }
   }
 
-  /** `LIMIT` if the user can't have `count` more sessions. */
   checkRoom(name: string, count: number, quota: UserQuota, leftovers: SessionCounting): Refused | undefined {
     if (this.size + count > LIMITS.sessionsMax)
       return limitReached('sessions', LIMITS.sessionsMax, 'close some first')
@@ -227,7 +242,7 @@ export class Sessions {
     this.#heldBytes += sessionBytes(session)
   }
 
-  /** The key of this session expires this long after `at`; 0: never. */
+  /** Makes the session of a single key expire `ttlMs` after `at`, or never if that is 0. */
   setTtl(session: Session, ttlMs: number, at: number): void {
     this.setExpiry(session, ttlMs === 0 ? NEVER : at + ttlMs, 0)
     session.ttlMs = ttlMs
@@ -247,7 +262,6 @@ export class Sessions {
     session.losses = losses
   }
 
-  /** Stores the newest request of a slot and its reply. */
   remember(session: Session, number: number, seq: number, hash: number, reply: CommandReply): void {
     const slot =
       session.slots.get(number) ??
@@ -258,7 +272,6 @@ export class Sessions {
     slot.refusedSeq = 0
   }
 
-  /** Replaces the reply to the newest request of the slot. */
   setReply(slot: RequestSlot, reply: CommandReply): void {
     this.#dirtyRecords.touch(slot)
     this.#heldBytes -= slotBytes(slot)
@@ -266,18 +279,17 @@ export class Sessions {
     this.#heldBytes += slotBytes(slot)
   }
 
-  /** Records that a request is refused because the newest one of the slot waits. */
   refuseUpTo(slot: RequestSlot, seq: number): void {
     if (seq <= slot.refusedSeq) return
     this.#dirtyRecords.touch(slot)
     slot.refusedSeq = seq
   }
 
-  /** Its requests are refused from now on, and its key may be used for a new session. */
+  /** Marks the session as ended. Its requests are refused from here on, and a new session may use its key. */
   end(session: Session, reason: 'expired' | 'closed', at: number): void {
     this.#dirtyRecords.touch(session)
     this.#deadlines.remove(session.expiry)
-    // A newer session may have this key by now.
+    // A newer session may already have this key.
     const handle = handleOf(session)
     if (this.#byKey.get(handle) === session) this.#byKey.delete(handle)
     session.ended = reason
@@ -296,8 +308,8 @@ export class Sessions {
   }
 
   /**
-   * Removes some slots of a session that has ended and has no claims any more, and with the last slot the session itself. Returns the number of slots
-   * removed.
+   * Removes some slots of an ended session that has no claims left, and with the last slot the session
+   * itself. Returns the number of removed slots.
    */
   forgetSome(session: Session): number {
     const slots = session.slots.takeLastPage()
@@ -324,7 +336,10 @@ export class Sessions {
     return use === 'key' ? this.#ofKeys : this.#byId
   }
 
-  /** Returns undefined if the key is that of the session, and the session is not over. The session of a single key accepts no request. */
+  /**
+   * Refuses a wrong key, and a session that is over or unknown. The session of a single key accepts no
+   * request.
+   */
   authenticate(id: SessionId, key: number, at: number): Refused | undefined {
     const session = this.#byId.get(id)
     if (session !== undefined && session.key === key && isOver(session, at)) return SESSION_EXPIRED
@@ -332,7 +347,7 @@ export class Sessions {
     return id < this.nextId ? SESSION_EXPIRED : SESSION_UNKNOWN
   }
 
-  /** Adds a session as it was recorded. Call this in the order of the ids. Its slots and claims follow. */
+  /** Restores a session from its record. Call this in id order, before restoring slots and claims. */
   restore(record: SessionRecord): void {
     this.#add(record).isRecorded = true
   }
@@ -348,7 +363,7 @@ export class Sessions {
     return slot
   }
 
-  /** Creates a session without any check. */
+  /** Creates a session without checking any limit. */
   create(
     {
       use,
@@ -381,7 +396,6 @@ export class Sessions {
     return session
   }
 
-  /** The claim waits at first. */
   addClaim(claim: Claim): void {
     const session = this.get(claim.session)!
     const { claims, usage, principal } = session
@@ -394,7 +408,6 @@ export class Sessions {
     this.tasks.add(claim)
   }
 
-  /** The claim has waited, and is held from now on. */
   startHolding(claim: Claim): void {
     const { claims, usage } = this.get(claim.session)!
     claims.onGranted()
@@ -420,7 +433,10 @@ export class Sessions {
     this.#drop(session)
   }
 
-  /** With the numbers of released permits, the slots of one session could keep 700 MiB. Clients can't use a grant without them. */
+  /**
+   * Drops the stored reply to a grant of many permits, which is useless without its permit numbers. Otherwise
+   * the slots of one session could keep 700 MiB.
+   */
   #forgetGrant(slot: RequestSlot, { seq }: Claim): void {
     if (slot.seq === seq && slot.reply.kind === 'granted') this.setReply(slot, PERMITS_GONE)
   }
@@ -452,7 +468,7 @@ export class Sessions {
     }
     this.#mapOf(session).add(id, session)
     if (ended === '') this.renewalLoad += renewalLoadOf(session)
-    // This takes the key from an older session that is over.
+    // An open session takes over the key from any older session that is over.
     if (ended !== '') session.usage.endedSessions++
     else if (use !== 'key') this.#byKey.set(handleOf(session), session)
     this.#heldBytes += sessionBytes(session)
@@ -460,12 +476,15 @@ export class Sessions {
   }
 }
 
-/** The result does not depend on whether its end has been reported. */
+/** True if the session has ended or passed its deadline, whether or not that has been reported. */
 export function isOver({ ended, expiry }: Pick<SessionRecord, 'ended' | 'expiry'>, at: number): boolean {
   return ended !== '' || expiry.at <= at
 }
 
-/** The client of a lease notices a lost key only by losing the lease. That runs out, so that its other keys last as long as it expects. */
+/**
+ * A lease that has lost a key is not renewable, because its client notices the loss only by losing the lease.
+ * The lease runs out instead of ending at once, so its other keys last as long as the client expects.
+ */
 export function isRenewable(
   session: Pick<SessionRecord, 'use' | 'losses' | 'ended' | 'expiry'>,
   at: number,
@@ -478,7 +497,10 @@ export function accountOf({ use, principal }: Pick<Session, 'use' | 'principal'>
   return use === 'adapter' || use === 'operator' ? RESERVED_SESSIONS[use].account : principal.name
 }
 
-/** What an open session is found by. A client can find no other kind of session with a key. */
+/**
+ * Returns the lookup key of an open session. Other kinds of sessions get a prefix, so that a client's key can
+ * never find them.
+ */
 function handleOf({ use, key, lease }: Pick<Session, 'use' | 'key' | 'lease'>): string {
   return use === 'client' ? String(key) : `${use} ${use === 'lease' ? lease : key}`
 }

@@ -2,10 +2,16 @@ import type { CommandReply, StoredResultReply } from '../commands/command.js'
 import { LIMITS } from '../commands/limits.js'
 import { REFUSAL_CODES, refuse } from '../commands/refusals.js'
 
-/** Stored instead of a result, which may be large. A repeated request looks for the result again. */
+/**
+ * A placeholder that slots store instead of a result, which may be large. A repeated request looks the result
+ * up again.
+ */
 const FOUND: StoredResultReply = Object.freeze({ kind: 'storedResult', token: 0, data: '' })
 
-/** Stored in high slots instead of a refusal with its own message. Clients use the lowest slots first. */
+/**
+ * The generic refusals that high-numbered slots store, to save the memory of the messages. Clients use the
+ * lowest slots first.
+ */
 const WITHOUT_REASON = new Map(
   REFUSAL_CODES.map((code) => [
     code,
@@ -13,7 +19,6 @@ const WITHOUT_REASON = new Map(
   ]),
 )
 
-/** What a slot keeps of a reply. */
 export function toStored(reply: CommandReply, slot: number): CommandReply {
   if (reply.kind === 'storedResult') return FOUND
   return reply.kind === 'refused' && slot >= LIMITS.slotsWithMessagesMax
