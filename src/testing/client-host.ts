@@ -2,10 +2,16 @@ import type { Ports } from '../client/ports.js'
 import type { Process } from './simulated/process.js'
 import type { TestNodes } from './test-nodes.js'
 
-/** A timer of a client up to this length is a pause within a request, and runs by itself. Renewals are at least 33 ms apart. */
+/**
+ * Client timers up to this length are pauses within a request, so they fire without `advance()`. Renewals are
+ * at least 33 ms apart.
+ */
 const PAUSE_MS_MAX = 10
 
-/** The simulated machine of one client, and its faults. Beginning or ending a fault twice has no further effect. */
+/**
+ * The simulated machine of one client, and its faults. Beginning or ending a fault twice has no further
+ * effect.
+ */
 export class ClientHost {
   readonly ports: Ports
   readonly #nodes: TestNodes
@@ -20,7 +26,7 @@ export class ClientHost {
     this.ports = {
       clock: {
         ...process.clock,
-        // The code of a test cannot be stopped. What it does during a freeze sees the last moment before it.
+        // A test's own code cannot be frozen, so during a freeze it sees the time at which the freeze began.
         nowMs: () => this.#frozenAtMs ?? process.clock.nowMs(),
         after: (delayMs, action) => {
           if (delayMs <= PAUSE_MS_MAX) nodes.time.keepRunning(delayMs)
@@ -48,7 +54,7 @@ export class ClientHost {
     this.#process.continue()
   }
 
-  /** As at a SIGKILL: no timer of the client fires any more, and its connections are closed. */
+  /** Acts like SIGKILL: the client's timers stop, and its connections are closed. */
   kill(): void {
     this.#process.kill()
     this.#nodes.clients.gone(this.#process.name)

@@ -8,7 +8,7 @@ import { Random } from './simulated/random.js'
 import { TestNodes } from './test-nodes.js'
 import { VirtualTime } from './virtual-time.js'
 
-/** This limits the wait for something that should take a few seconds at most. */
+/** The longest wait for something that should take only seconds. */
 const LIMIT_MS = 5 * 60_000
 const SILENT = { info: (): void => undefined, warn: (): void => undefined }
 
@@ -17,13 +17,12 @@ export interface OperatedClusterOptions {
   readonly nodes: number
   /** The true time at which the first node starts, in ms since 1970. */
   readonly startMs: number
-  /** The cluster rises to this feature level, and no further. */
   readonly level: number
 }
 
 /**
- * The parts of the test kit with the controls of an operator: the level, the clock and the power of each node, and the calls for
- * schedules. It serves this project's own tests, and the package does not export it.
+ * A test cluster with an operator's controls: the feature level, each node's clock and power, and the calls
+ * for schedules. Only this project's tests use it.
  */
 export class OperatedCluster implements Disposable {
   readonly time = new VirtualTime()
@@ -36,12 +35,11 @@ export class OperatedCluster implements Disposable {
     this.operator = new ScheduleOperator(this.nodes)
   }
 
-  /** The true time, which a node sees only while its clock is right. */
+  /** The true time. A node's clock may differ from it. */
   get nowMs(): number {
     return this.nodes.wallMs()
   }
 
-  /** Starts the nodes that are not running, and lets time pass until they have a leader. */
   async startNodes(): Promise<void> {
     await this.nodes.start()
     await this.#untilLed()
@@ -64,7 +62,7 @@ export class OperatedCluster implements Disposable {
     }
   }
 
-  /** Lets time pass until the promise settles, and has its outcome. */
+  /** Lets time pass until the promise settles, and settles the same way. */
   settled<T>(promise: Promise<T>): Promise<T> {
     return this.time.untilSettled('a call', LIMIT_MS, promise)
   }

@@ -2,8 +2,9 @@ import { BEFORE_GUARD } from '../client/guards/fence.js'
 import type { Lock } from '../client/primitives/locks/lock.js'
 
 /**
- * Writes to the resource under the lock, and does not release it. Each call must change the resource, and in the same way: subtract 10, append
- * a row, or write `lock.token`. `await freezePoint()` marks a further place at which to freeze the holder, such as between a read and the write.
+ * Writes to the resource under the lock, without releasing the lock. Each call must change the resource in
+ * the same way: subtract 10, append a row, or write `lock.token`. Call `await freezePoint()` wherever else
+ * the holder should be frozen, such as between a read and the write.
  */
 export type FencedWork = (lock: Lock, freezePoint: () => Promise<void>) => unknown
 
@@ -22,7 +23,9 @@ export function describePoint({ kind, number }: Point): string {
 export class PausedWork {
   readonly passed: Point[] = []
   readonly ended: Promise<void>
-  /** Resolves with true when the work has stopped, and with false if it has ended without reaching the point. */
+  /**
+   * Resolves with true when the work has stopped, and with false if it has ended without reaching the point.
+   */
   readonly stopped: Promise<boolean>
   resume!: () => void
 

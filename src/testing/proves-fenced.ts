@@ -8,32 +8,35 @@ import { ChangingParts } from './resource-parts.js'
 import type { TestCluster } from './test-cluster.js'
 import { testCluster } from './virtual-cluster.js'
 
-/** The resource that is to refuse late writes. */
+/** The resource that must refuse late writes. */
 export interface GuardedResource {
-  /** Returns, or resolves with, what the work changes: anything that `structuredClone` can copy. */
+  /** Returns or resolves with the state that the work changes. `structuredClone` must be able to copy it. */
   readonly read: () => unknown
   /** The name of the lock. 'fenced' by default. */
   readonly name?: string
 }
 
-/** Taken now: the fake timers of test runners replace them later. */
+/** Captured at load time, because tests may fake the timers. */
 const { setTimeout, clearTimeout } = timers
 const realNow = performance.now.bind(performance)
 
-/** A holder that takes this long, plus ten times its usual time, waits for a row that the other one has locked. */
+/**
+ * A holder counts as blocked on the other holder's row lock after this time, plus ten times its usual
+ * duration.
+ */
 const BLOCKED_MS = 250
-/** A value can be the same by chance. A lost update shows each time. */
+/** How often a lost update must be seen, because a value can be equal by chance. */
 const CONFIRMATIONS = 3
 
 /**
- * Checks that a late write is refused, or else is seen by the next holder. It freezes a holder until its session has expired, and then lets it
- * continue, unaware of its loss: after two later holders have done the work, and at each point of the next holder's work. The points are the
- * start of the work, each use of a guard with the lock, and each freeze point; the holder is frozen at each of them. Tokens begin at 1, so the
- * resource must not remember those of another test.
+ * Checks that a late write is either refused or seen by the next holder. It freezes a holder at each point of
+ * the work: the start, each use of a guard, and each freeze point. When its session has expired, the holder
+ * continues, unaware of the loss: once after two later holders have done the work, and once at each point of
+ * the next holder's work. Tokens begin at 1, so the resource must not remember the tokens of another test.
  *
- * Rejects with a `NotFencedError` if a late write changes the resource after a later holder, or is overwritten by it; with a `TestClusterError`
- * if the write of a rightful holder changes nothing, because that proves nothing; and with what the work of a rightful holder throws. The late
- * holder may throw anything.
+ * Rejects with a `NotFencedError` if a late write succeeds after a later holder's write, or is overwritten by
+ * it. Rejects with a `TestClusterError` if a rightful holder's write changes nothing, and with whatever its
+ * work throws. The late holder may throw anything.
  */
 export async function provesFenced(work: FencedWork, guarded: GuardedResource): Promise<void> {
   if (typeof work !== 'function' || typeof guarded?.read !== 'function')
@@ -44,9 +47,9 @@ export async function provesFenced(work: FencedWork, guarded: GuardedResource): 
   const trial = new FencingTrial(cluster, work, guarded)
   const points = await trial.writeInTime()
   for (const frozen of points) await trial.writeLate(frozen)
-  // A next holder that has not begun has read nothing.
+  // Skip the next holder's start, at which it has read nothing yet.
   for (const frozen of points) for (const next of points.slice(1)) await trial.writeDuring(frozen, next)
-  // Otherwise the last late write may have had no effect only because there was nothing left to change.
+  // Check that a write still has an effect. The last late write may have found nothing left to change.
   await trial.writeInTime()
 }
 
@@ -60,7 +63,7 @@ class FencingTrial {
     readonly guarded: GuardedResource,
   ) {}
 
-  /** Resolves with the points that the work has passed. */
+  /** Runs the work as a rightful holder, and resolves with the points that it passed. */
   async writeInTime(): Promise<Point[]> {
     await using lock = await this.#lock()
     const before = await this.#read()
@@ -76,11 +79,12 @@ class FencingTrial {
     )
   }
 
-  /** The late holder continues after the next holders have ended. */
+  /** Resumes a frozen holder after later holders have finished, and checks that it changes nothing. */
   async writeLate(frozen: Point): Promise<void> {
     await using late = await this.#freezeAt(frozen)
     if (late === undefined) return
-    // Twice: a late holder that has read the same state as the next one also writes the same value, which would look like no write.
+    // Write twice. After a single write, a late holder that read the same state would write the same value,
+    // and go unnoticed.
     await this.writeInTime()
     await this.writeInTime()
     const expected = await this.#read()
@@ -92,7 +96,10 @@ class FencingTrial {
     )
   }
 
-  /** The late holder continues while the next holder is at `next`. Its write may go through, but then it must last. */
+  /**
+   * Resumes a frozen holder while the next holder is at `next`. The late write may succeed, but must then not
+   * be overwritten.
+   */
   async writeDuring(frozen: Point, next: Point): Promise<void> {
     let states: unknown[] | undefined
     for (let round = 0; round < CONFIRMATIONS; round++) {
@@ -105,7 +112,10 @@ class FencingTrial {
     )
   }
 
-  /** Resolves with the resource before the late holder continues, after it, and after the next holder; undefined if one blocks the other. */
+  /**
+   * Resolves with three states of the resource: before the late write, after it, and after the next holder's
+   * write. Resolves with undefined if one holder blocks the other.
+   */
   async #interleave(frozen: Point, point: Point): Promise<unknown[] | undefined> {
     await using late = await this.#freezeAt(frozen)
     if (late === undefined) return undefined
@@ -115,7 +125,7 @@ class FencingTrial {
     try {
       if (await this.#unlessBlocked(next.stopped))
         states = await this.#unlessBlocked(this.#readAround(late.finish))
-      // A timestamp of the next holder must differ from that of the late one.
+      // Wait, so that the two holders cannot write the same timestamp.
       if (states !== undefined) await new Promise((resolve) => setTimeout(resolve, 2))
     } finally {
       next.resume()
@@ -130,7 +140,10 @@ class FencingTrial {
     return [before, await this.#read()]
   }
 
-  /** Resolves with a holder that has stopped at this point and lost its session; undefined if the work has not used a guard as often again. */
+  /**
+   * Resolves with a holder that is frozen at `point` and has lost its session, or with undefined if the work
+   * used fewer guards this time.
+   */
   async #freezeAt(point: Point): Promise<(AsyncDisposable & { finish(): Promise<void> }) | undefined> {
     const lock = await this.#lock()
     const { stopped, ended, resume } = new PausedWork(this.work, lock, point)
@@ -146,7 +159,6 @@ class FencingTrial {
     await this.cluster.expire(lock)
     const finish = (): Promise<void> => {
       resume()
-      // A guard may refuse with any error.
       return ended.catch(() => undefined)
     }
     return { finish, [Symbol.asyncDispose]: finish }
@@ -165,7 +177,7 @@ class FencingTrial {
     return await keeper.lock(this.guarded.name ?? 'fenced')
   }
 
-  /** A copy: a resource in memory changes in place. */
+  /** Returns a copy, because an in-memory resource changes in place. */
   async #read(): Promise<unknown> {
     const value = await this.guarded.read()
     try {

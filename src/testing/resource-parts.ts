@@ -14,8 +14,8 @@ export class ChangingParts {
   }
 
   /**
-   * True if two writes have had the effect of one: the second has left such a part as the first had set it, so it has computed its value from
-   * what it read before the first.
+   * True if the second write lost the first one's update: it left unchanged a part that every write should
+   * change.
    */
   showLostUpdate(before: unknown, afterFirst: unknown, afterSecond: unknown): boolean {
     const [first, second] = [changedPaths(before, afterFirst), changedPaths(afterFirst, afterSecond)]
@@ -34,7 +34,7 @@ function partsOf(resource: unknown): Parts {
   const visit = (value: unknown, path: string, parents: readonly unknown[]): void => {
     const entries = parents.includes(value) ? [] : entriesOf(value)
     if (entries === undefined) parts.set(path, value)
-    // A text that is only appended to is a collection too.
+    // A string has a size too, because writes may append to it.
     const size = typeof value === 'string' ? value.length : entries?.length
     if (size !== undefined) parts.set(`${path}#`, size)
     for (const [key, child] of entries ?? [])
@@ -44,7 +44,7 @@ function partsOf(resource: unknown): Parts {
   return parts
 }
 
-/** By tag, because test runners have classes of their own. */
+/** Checks the tag instead of using `instanceof`, because test runners have their own built-in classes. */
 function entriesOf(value: unknown): [unknown, unknown][] | undefined {
   const tag = Object.prototype.toString.call(value).slice(8, -1)
   if (tag === 'Map' || tag === 'Set') return [...(value as Map<unknown, unknown>).entries()]

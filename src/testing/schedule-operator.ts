@@ -12,8 +12,8 @@ import type { TestNodes } from './test-nodes.js'
 const TIMEOUT_MS = 10_000
 
 /**
- * Makes the public calls with which the command line reads and steers schedules. Each method needs a leader, lets time pass until the
- * reply, and rejects with a `Problem` if the cluster refuses.
+ * Makes the calls with which the command line reads and controls schedules. Each method needs a leader, lets
+ * time pass until the reply, and rejects with a `Problem` if the cluster refuses.
  */
 export class ScheduleOperator {
   readonly #nodes: TestNodes
@@ -24,13 +24,13 @@ export class ScheduleOperator {
     this.#process = nodes.createProcess('operator')
   }
 
-  /** The first hundred schedules, each with its record. */
+  /** Resolves with the first hundred schedules. */
   async schedules(): Promise<ScheduleState[]> {
     const request = { prefix: '', after: '', pageSize: 0 }
     return (await this.#call<ListSchedulesResponse>('listSchedules', request)).schedules
   }
 
-  /** Resolves with the time that runs, if the reply has one. */
+  /** Resolves with the due time of the triggered run, if the reply has one. */
   async runNow(name: string, dueMs?: number): Promise<number | undefined> {
     const fields = dueMs === undefined ? { name } : { name: '', earlier: { name, dueMs } }
     return (await this.#intervene<RunScheduleResponse>('runSchedule', fields)).dueMs || undefined

@@ -20,7 +20,10 @@ import { peerAddressOf } from './simulated/simulated-transport.js'
 import type { VirtualTime } from './virtual-time.js'
 
 const HEAP_BYTES = 1024 ** 3
-/** The election timeouts of a server, in a fifth of the ticks: ticks and heartbeats are what virtual time costs. */
+/**
+ * A server's election timeouts with a fifth of the ticks, because ticks and heartbeats are the main cost of
+ * simulating time.
+ */
 const TUNING: NodeTuning = {
   tickMs: 50,
   raft: { ...RAFT_DEFAULTS, heartbeatTicks: 5, electionTicks: 12, disconnectTicks: 2 },
@@ -30,19 +33,20 @@ const TUNING: NodeTuning = {
   heapBytes: HEAP_BYTES,
 }
 const LATENCY_MS = 0.1
-/** Longer than the first few pauses of a client between two nodes. */
+/** Covers a client's first few pauses before it tries another node. */
 const BACKOFF_MS = 200
 
 const ignore = (): void => undefined
-/** Fake timers replace `Date` and the global `performance`, but not this one. */
+/**
+ * Uses the `performance` of node:perf_hooks, because fake timers replace `Date` and the global `performance`.
+ */
 const realWallMs = (): number => Math.floor(performance.timeOrigin + performance.now())
 const logger = pino({ level: 'silent' }, { write: ignore })
 
-/** The nodes of a test cluster, with their disks and networks. */
 export class TestNodes {
   readonly ids: readonly NodeId[]
   readonly clients: ClientNetwork
-  /** How far the wall clock of a node is ahead of `wallMs`. A slow clock has a negative error. */
+  /** How far each node's wall clock is ahead of `wallMs`; negative if it is behind. */
   readonly clockErrorsMs = new Map<NodeId, number>()
   readonly #paths = new Paths()
   readonly #peers: PeerNetwork
@@ -63,7 +67,8 @@ export class TestNodes {
     this.clients = new ClientNetwork({
       ...network,
       fullSocketShare: 0,
-      // The client pauses before it tries the next node. Its request is to complete by itself all the same.
+      // Keep time running through the client's backoff, so that its request still completes without
+      // `advance()`.
       onRefused: () => this.hasMajority && time.keepRunning(BACKOFF_MS),
       identityOf: () => ANONYMOUS,
     })
@@ -79,7 +84,10 @@ export class TestNodes {
     return this.#running.size > this.ids.length / 2
   }
 
-  /** The leader, once it has set the wall clock, and every running node is connected to it and has applied what it has. */
+  /**
+   * The leader, once it has set the wall clock and all running nodes are connected to it and caught up.
+   * Otherwise undefined.
+   */
   get leader(): NodeId | undefined {
     const nodes = [...this.#running.values()].map(({ node }) => node.parts)
     const leader = nodes.find(({ replica }) => replica.status.serving)?.replica
@@ -95,7 +103,6 @@ export class TestNodes {
     return isFollowed ? id : undefined
   }
 
-  /** The state machines of the nodes that are running. */
   get machines(): ReadonlyMachine[] {
     return [...this.#running.values()].map(({ node }) => node.parts.replica.machine)
   }
@@ -104,7 +111,7 @@ export class TestNodes {
     return [...this.#running.values()].some(({ node }) => node.parts.replica.machine.claims.withToken(token))
   }
 
-  /** The lock delay of the claim with this token, if it is for work that is done once; otherwise 0. */
+  /** Returns the lock delay of the claim with this token if it belongs to `once()`, and otherwise 0. */
   onceDelayMs(token: number): number {
     for (const { node } of this.#running.values()) {
       const options = node.parts.replica.machine.claims.withToken(token)?.options
@@ -117,19 +124,18 @@ export class TestNodes {
     return new Process(this.time.world, host, this.random.fork(), { clockRate: 1, busyness: 0 })
   }
 
-  /** Drops all packets between the host and the nodes. Returns a function that ends this. */
+  /** Drops all packets between the host and the nodes. Returns a function that ends the cut. */
   cutOff(host: string): () => void {
     return this.#paths.cut(
       this.ids.map(hostOf).flatMap((node) => [[host, node] as const, [node, host] as const]),
     )
   }
 
-  /** Starts the nodes that are not running. */
   async start(): Promise<void> {
     for (const [id, disk] of this.#disks) if (!this.#running.has(id)) await this.#start(id, disk)
   }
 
-  /** As at a SIGTERM. */
+  /** Stops the node gracefully, as SIGTERM does. */
   async stop(id: NodeId): Promise<void> {
     await this.#running.get(id)?.node.stop()
     this.kill(id)
@@ -162,7 +168,7 @@ export class TestNodes {
       wallMs: () => this.wallMs() + (this.clockErrorsMs.get(self) ?? 0),
       foundingWallMs: this.tokensFromClock ? realWallMs : undefined,
       logger,
-      // From an event of its own, so that it reaches the test and not a `catch` of the node.
+      // Throw from a separate event, so that the error reaches the test instead of a `catch` in the node.
       onFatal: (error) =>
         this.time.world.plan(0, () => {
           throw error

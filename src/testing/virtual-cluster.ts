@@ -13,14 +13,17 @@ import type { ClientOrClaim, TestCluster, TestClusterOptions } from './test-clus
 import { TestNodes } from './test-nodes.js'
 import { VirtualTime } from './virtual-time.js'
 
-/** This limits the wait for something that should take a few seconds at most. */
+/** The longest wait for something that should take only seconds. */
 const LIMIT_MS = 5 * 60_000
-/** This is long enough for a few requests. */
+/** Enough time for a few requests to complete. */
 const REQUESTS_MS = 10
-/** This is long enough for dropped packets to be sent again, and for clients to try another node. */
+/** Enough time for dropped packets to be resent, and for clients to try another node. */
 const RECOVERY_MS = 500
 
-/** Starts a cluster in this process, and resolves when it has a leader. Rejects with a `TestClusterError` for an invalid option. */
+/**
+ * Starts a cluster in this process, and resolves when it has a leader. Rejects with a `TestClusterError` for
+ * an invalid option.
+ */
 export async function testCluster(options: TestClusterOptions = {}): Promise<TestCluster> {
   const {
     seed = 1,
@@ -47,11 +50,11 @@ class VirtualCluster implements TestCluster {
   readonly #time = new VirtualTime()
   readonly #nodes: TestNodes
   readonly #hosts = new Map<Keeper, ClientHost>()
-  /** By token. */
+  /** The keeper that was granted each token. */
   readonly #holders = new Map<number, Keeper>()
   #clientCount = 0
   #closing: Promise<void> | undefined
-  /** The wall clock does not run before this. */
+  /** When the cluster became ready. The wall clock stands still until then. */
   #readyAtMs = Number.POSITIVE_INFINITY
 
   constructor({ seed, nodes, now, tokensFromClock }: Required<TestClusterOptions>) {
@@ -78,11 +81,12 @@ class VirtualCluster implements TestCluster {
     const keeper = await this.#time.untilSettled('a connection', LIMIT_MS, connecting)
     this.#hosts.set(keeper, host)
     keeper.onAcquire(({ held }) => held && this.#holders.set(held.token, keeper))
-    // A test that fails in the middle of a fault must not hang while it cleans up.
+    // Make `close` end the client's faults, so that a test that fails during a fault does not hang in its
+    // clean-up.
     const close = keeper.close.bind(keeper)
     let closing: Promise<void> | undefined
     keeper.close = (closeOptions) => {
-      // Virtual time would race against the work, so the test advances it.
+      // With a grace period, the test must advance time itself, or virtual time would race against the work.
       if (closeOptions?.finishMs || closeOptions?.waitMs) return close(closeOptions)
       host.thaw()
       host.reconnect()
@@ -160,7 +164,7 @@ class VirtualCluster implements TestCluster {
     await Promise.all(
       [...this.#hosts].map(async ([keeper, host]) => {
         await keeper.close({ waitFor: 'work' })
-        // The test may have injected a fault after its own close.
+        // End the faults again, in case the test injected one after closing this keeper.
         host.thaw()
         host.reconnect()
         await this.#time.untilSettled('a client to close', LIMIT_MS, shutdownOf(keeper)!.end())

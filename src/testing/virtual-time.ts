@@ -2,7 +2,10 @@ import { durationText } from '../client/time/durations.js'
 import { TestClusterError } from './errors.js'
 import { SimulatedWorld } from './simulated/world.js'
 
-/** Longer than any step of a request (a packet, a disk write, a turn of an event loop), and shorter than any timeout. */
+/**
+ * Longer than any step of a request (a packet, a disk write, a turn of an event loop), and shorter than any
+ * timeout.
+ */
 const STEP_MS_MAX = 0.5
 
 interface TimeWaiter {
@@ -12,8 +15,9 @@ interface TimeWaiter {
 }
 
 /**
- * Drives a simulated world from a test. What is due within a moment runs by itself, so a request completes without help. Then time
- * stands still until somebody lets it pass. So real I/O in a test, however slow, expires no session.
+ * Drives a simulated world from a test. Events that are due very soon run automatically, so a request
+ * completes without help. Otherwise time stands still until the test advances it, so slow real I/O never
+ * expires a session.
  */
 export class VirtualTime {
   readonly world = new SimulatedWorld(() => this.#wake())
@@ -22,7 +26,7 @@ export class VirtualTime {
   #runsUntilMs = 0
   #end: { readonly reason: unknown } | undefined
 
-  /** What is due within this time runs by itself, too. */
+  /** Lets the events of the next `ms` run automatically. */
   keepRunning(ms: number): void {
     this.#runsUntilMs = Math.max(this.#runsUntilMs, this.world.nowMs + ms + STEP_MS_MAX)
   }
@@ -35,7 +39,10 @@ export class VirtualTime {
     return this.#passUntil(() => isDue)
   }
 
-  /** Lets time pass until `isDone`. Rejects with a `TestClusterError` after `limitMs`; `what` completes "waited for …". */
+  /**
+   * Lets time pass until `isDone`. Rejects with a `TestClusterError` after `limitMs`; `what` completes
+   * "waited for …".
+   */
   async until(what: string, limitMs: number, isDone: () => boolean): Promise<void> {
     let isLate = false
     const limit = this.world.plan(limitMs, () => {
@@ -46,7 +53,7 @@ export class VirtualTime {
     if (isLate) throw new TestClusterError(`waited ${durationText(limitMs)} of virtual time for ${what}`)
   }
 
-  /** The same until the promise settles, with its outcome. */
+  /** Like `until`, but waits for the promise to settle, and settles the same way. */
   async untilSettled<T>(what: string, limitMs: number, promise: PromiseLike<T>): Promise<T> {
     let isSettled = false
     const settle = (): void => {
@@ -57,7 +64,7 @@ export class VirtualTime {
     return await promise
   }
 
-  /** Nothing runs any more, and all waiting is rejected with the reason. */
+  /** Stops time for good, and rejects all waits with `reason`. */
   stop(reason: unknown): void {
     this.#end ??= { reason }
     for (const { reject } of this.#waiters) reject(reason)
@@ -87,7 +94,7 @@ export class VirtualTime {
     } catch (error) {
       const isReported = this.#waiters.size > 0
       this.stop(error)
-      // As an unhandled rejection, which fails the test. Otherwise it would wait for a reply for ever.
+      // If nobody is waiting, fail the test with an unhandled rejection. Otherwise it would hang.
       if (!isReported) throw error
     }
   }

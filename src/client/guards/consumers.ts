@@ -17,7 +17,9 @@ import { durationText } from '../time/durations.js'
 import { digestOf } from './fingerprints.js'
 
 const DELAY_MS = 1_000
-/** Like an outage, these say nothing about the job. A keeper is closed when its process shuts down, and another worker takes over. */
+/**
+ * Errors that only delay a job, because they say nothing about it. After `CLOSED`, another worker takes over.
+ */
 const TEMPORARY: readonly ErrorCode[] = ['TIMEOUT', 'UNREACHABLE', 'SESSION_EXPIRED', 'CLOSED']
 const OTHER_JOB =
   'this attempt has not run, because its key belongs to another job, or to an earlier attempt that has called updateData. ' +
@@ -26,27 +28,31 @@ const POSTPONEMENTS = ['DelayedError', 'WaitingError', 'WaitingChildrenError']
 const RATE_LIMIT_MESSAGE = 'bullmq:rateLimitExceeded'
 
 export interface ConsumeOptions<Message> extends Omit<OnceOptions, 'fingerprint'> {
-  /** The same for all deliveries of a message, and unique in the cluster: `invoices/31`. */
+  /**
+   * Returns a key that is the same for all deliveries of a message, and unique in the cluster: `invoices/31`.
+   */
   readonly key: (message: Message) => string
   /**
-   * Identifies the content of a message, in at most 256 bytes. Another message under a used key is then refused with `CONFLICT`. For a job of
-   * BullMQ, the default is a digest of its name and data, so a job that calls `updateData` needs its own.
+   * Identifies the content of a message, in at most 256 bytes. A different message with the same key is then
+   * refused with `CONFLICT`. For a BullMQ job, the default is a digest of its name and data, so set this if
+   * the job calls `updateData`.
    */
   readonly fingerprint?: (message: Message) => string
-  /** Gets the error of a message that was handled, but whose result could not be stored. `console.error` by default. */
+  /** Called if a message was handled, but its result could not be stored. `console.error` by default. */
   readonly onError?: (error: unknown) => void
 }
 
 /**
- * Wraps the handler of a queue that delivers at least once, such as a processor of BullMQ. A duplicate waits for the first delivery and gets
- * its result.
+ * Wraps the handler of a queue that delivers at least once, such as a BullMQ processor. A duplicate waits for
+ * the first delivery and gets its result.
  *
- * Resolves whenever the message has been handled, so that it is acknowledged; with `undefined` if the result cannot be stored. Otherwise
- * it rejects as `keeper.once()` does. After the outcome `notDone`, let the message be delivered again. After a `NoResultError`, no delivery
- * runs until the key is settled, so move the message to the dead letters.
+ * Resolves whenever the message has been handled, so that it is acknowledged. The value is `undefined` if the
+ * result cannot be stored. Otherwise it rejects as `keeper.once()` does. After the outcome `notDone`, have
+ * the message redelivered. After a `NoResultError`, no delivery runs until the key is settled, so move the
+ * message to a dead-letter queue.
  *
- * A job of BullMQ fails without further attempts if its key is unknown or belongs to another job. It is delayed if it could not start
- * because the cluster is unavailable, and if it gives up at a shutdown and may run again.
+ * A BullMQ job fails without retries if its key has an unknown outcome or belongs to another job. It is
+ * delayed if an outage keeps it from starting, or if it gives up at a shutdown and may run again.
  */
 export function consumeOnce<Message, T>(
   keeper: Pick<Keeper, 'once'>,
@@ -83,23 +89,26 @@ export function consumeOnce<Message, T>(
       if (delay !== undefined && !hasStarted && isTemporary(error)) return await delay(error)
       if (outcomeOf(error) !== 'done') throw isJob(message) ? forBullmq(error, hasStarted, isStrict) : error
       callSafely(() => onError(error))
-      // Only a lost claim leaves a result that could have been stored.
+      // If only the claim was lost, the error carries a valid result.
       return (error instanceof LockLostError ? error.result : undefined) as Jsonified<T>
     }
   }
 }
 
-/** Carries an error of BullMQ through `once`, as the declaration that the job has done nothing. */
+/** Wraps a BullMQ error that postpones a job, so that `once` counts the job as not done. */
 class Postponed extends NotDoneError {}
 
-/** This is the condition of BullMQ's `Worker`, which knows its rate limit only by the message. It repeats a job after any other error. */
+/** Mirrors the check in BullMQ's `Worker`, which recognizes a rate limit only by the error message. */
 function isPostponement(error: unknown): boolean {
   const { name, message } = Object(error)
   const isOfBullmq = POSTPONEMENTS.includes(name) || message === RATE_LIMIT_MESSAGE
   return isOfBullmq && !mayHaveTakenEffect(error)
 }
 
-/** A further attempt is useless if the key is unknown, or belongs to another job. */
+/**
+ * Makes the error unrecoverable if a retry is useless: the key has an unknown outcome, or belongs to another
+ * job.
+ */
 function forBullmq(error: unknown, hasStarted: boolean, isStrict: boolean): unknown {
   if (hasStarted) {
     const isUnknown = isStrict ? outcomeOf(error) !== 'notDone' : mayHaveTakenEffect(error)
@@ -116,25 +125,26 @@ function fingerprintOfJob(message: unknown): string {
   return isJob(message) ? digestOf(name, data) : ''
 }
 
-/** What is used of a `Job` of BullMQ. */
+/** The part of a BullMQ `Job` that Lockkeeper uses. */
 export interface BullmqJob {
   moveToDelayed(timestamp: number, token?: string): Promise<void>
 }
 
 export interface BullmqOptions<Job> {
-  /** The name, or the names, that the job needs. */
+  /** Returns the name or names that the job must lock. */
   readonly name: (job: Job) => string | readonly string[]
-  /** A job that was delayed is tried again after half to all of this time, in ms; 1,000 by default. */
+  /** A delayed job is retried after 50 to 100 % of this time, in ms; 1,000 by default. */
   readonly delayMs?: number
 }
 
 /**
- * A processor for a `Worker` of BullMQ that runs each job under a lock. If the lock is taken or the cluster is unavailable, the job is
- * delayed: it does not occupy the worker or use up an attempt, and later jobs may pass it. So is a job that gives up at a shutdown.
- * Write through a guard.
+ * Returns a processor for a BullMQ `Worker` that runs each job under a lock. Write through a guard. A job is
+ * delayed if its lock is taken, if the cluster is unavailable, or if it gives up at a shutdown. It then does
+ * not occupy the worker or use up an attempt, and later jobs may pass it.
  *
- * BullMQ repeats a job that fails. So a job that completes is not failed because its lock was lost, or because its result is not JSON. And
- * if the handler throws an error that says that a step may have taken effect, the job fails for good.
+ * A handler that returns completes the job, even if its lock was lost or its result is not JSON, because
+ * BullMQ would repeat a failed job. If the handler's error says that a step may have taken effect, the job
+ * fails for good.
  */
 export function bullmqProcessor<Job extends BullmqJob, T>(
   keeper: Pick<Keeper, 'lock'>,
@@ -161,7 +171,10 @@ export function bullmqProcessor<Job extends BullmqJob, T>(
   }
 }
 
-/** Another worker then starts the job again, as after a crash. This is a part of the work, so that the closing keeper waits for it. */
+/**
+ * Delays a job that gives up at a shutdown, so that another worker restarts it. Call this inside the work, so
+ * that the closing keeper waits for it.
+ */
 async function delayIfGivenUp<T>(
   handle: () => T | Promise<T>,
   held: Held,
@@ -201,7 +214,7 @@ async function delayJob(
   throw withOutcome(Object.assign(error, { name: 'DelayedError' }), 'notDone')
 }
 
-/** BullMQ stores the result as JSON, and cannot complete the job if that throws. */
+/** Returns undefined for a result that is not JSON, because BullMQ could not complete the job with it. */
 function storable<T>(result: T): T {
   try {
     JSON.stringify(result)

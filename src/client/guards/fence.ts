@@ -3,14 +3,20 @@ import { LockkeeperError, RefusedError } from '../errors.js'
 import type { Held } from '../handles/held.js'
 import type { Permits } from '../primitives/locks/semaphore.js'
 
-/** A lock, a leadership or permits; or just the `names` and the `token` of one that another process holds. */
+/**
+ * A lock, a leadership or permits. For a claim that another process holds, its `names` and `token` are
+ * enough.
+ */
 export type FencedClaim = Pick<Held, 'names' | 'token'> &
   Partial<Pick<Permits, 'assertHeld' | 'permitNumbers'>>
 
-/** A later holder of the lock has used the resource. Nothing was written: stop, and do not try again with this lock. */
+/**
+ * A later holder of the lock has used the resource. Nothing was written: stop, and do not try again with this
+ * lock.
+ */
 export class StaleTokenError extends LockkeeperError {
   override readonly name = 'StaleTokenError'
-  /** The name for which a greater token is stored; `name#3` for permit 3 of a semaphore. */
+  /** The name for which a greater token is stored. Permit 3 of a semaphore appears as `name#3`. */
   readonly fence: string
   readonly token: number
 
@@ -25,29 +31,33 @@ export class StaleTokenError extends LockkeeperError {
 }
 shareClass(StaleTokenError, 'StaleTokenError')
 
-/** Stores the greatest token of each name. Every SQL guard and the Redis guard is one. */
+/** Stores the greatest token of each name. The SQL guards and the Redis guard implement it. */
 export interface FenceStore {
-  /** Stores the token, so that smaller ones are refused from now on. Rejects with a `StaleTokenError` if a greater one is stored. */
+  /**
+   * Stores the token, so that smaller ones are refused from now on. Rejects with a `StaleTokenError` if a
+   * greater one is stored.
+   */
   raise(claim: FencedClaim): Promise<void>
 }
 
-/** The longest name, a permit number, and the kind of the holder. */
+/** Fits the longest name, plus a permit number and the kind of holder. */
 export const FENCE_BYTES_MAX = 512 + 16
 
 /**
- * The keys under which a store has the tokens of one lock or permit.
+ * The keys under which a store keeps the tokens of one lock or permit.
  *
- * Permit 0 of `ticket` and the lock `ticket#0` have the same `name`. The procedure knows only that key, so every holder raises it. But
- * each kind of holder also has a key of its own, and ignores a token under `name` that the other kind has stored. A token that neither has
- * stored comes from the procedure. It counts for both kinds, so a holder copies it to `other` before it overwrites it.
+ * Permit 0 of `ticket` and the lock `ticket#0` have the same `name`. The SQL procedure knows only that key,
+ * so every holder raises it. Locks and permits also have one key each, and ignore a token that the other kind
+ * stored under `name`. A token that matches neither key came from the procedure and counts for both kinds, so
+ * a holder copies it to `other` before overwriting it.
  */
 export interface Fence {
   readonly name: string
-  /** Undefined if a permit can't have this name. */
+  /** Undefined if the name can only belong to a lock. */
   readonly kinds?: { readonly own: string; readonly other: string }
 }
 
-/** `provesFenced` gives its locks a method of this name. A guard awaits it before it uses the resource. */
+/** Names a hook that `provesFenced` adds to its locks. Guards await the hook before they use the resource. */
 export const BEFORE_GUARD: unique symbol = Symbol.for('lockkeeper.beforeGuard')
 
 export function beforeGuard(claim: FencedClaim): Promise<void> | undefined {
@@ -55,10 +65,10 @@ export function beforeGuard(claim: FencedClaim): Promise<void> | undefined {
 }
 
 /**
- * What has a token of its own: each name, and for a semaphore each permit, because their holders write at the same time. Sorted, so that
- * transactions on several of them can't deadlock.
+ * Returns one fence per name, or for a semaphore per permit, because permit holders write concurrently. The
+ * fences are sorted to avoid deadlocks.
  *
- * @throws RefusedError `INVALID` if it is not a claim; LockLostError if it is known to be lost
+ * @throws RefusedError `INVALID` if `claim` is not a claim; LockLostError if it is known to be lost
  */
 export function fencesOf(claim: FencedClaim): Fence[] {
   if (!Number.isSafeInteger(claim?.token) || claim.token < 1 || !Array.isArray(claim.names))
@@ -74,7 +84,7 @@ export function fencesOf(claim: FencedClaim): Fence[] {
       'a guard needs at least one name; each must be text of 1 to 512 bytes, without NUL',
     )
   claim.assertHeld?.()
-  // The name of a lock never contains a tab.
+  // A tab is a safe separator, because lock names never contain one.
   const [own, other] = permitNumbers ? ['\tpermit', '\tlock'] : ['\tlock', '\tpermit']
   return [...new Set(fences)]
     .sort()

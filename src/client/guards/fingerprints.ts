@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 
-/** A digest of what is asked for, and of its payload. Two objects that differ only in the order of their keys have the same. */
+/** Returns a digest of an operation and its payload. The order of object keys does not matter. */
 export function digestOf(what: string, payload: unknown): string {
   const bytes = payload instanceof Uint8Array ? payload : JSON.stringify(payload ?? null, sortKeys)
   return createHash('sha256').update(`${what}\n`).update(bytes).digest('hex')

@@ -1,27 +1,33 @@
 /**
- * Sends a command, such as `['get', 'a']`: `(args) => client.sendCommand(args)`, or with ioredis `(args) => client.call(...args)`. With a
- * cluster of node-redis, `(args) => cluster.sendCommand(args[3], false, args)`: that is the first key of a script.
+ * Sends a command, such as `['get', 'a']`. Use `(args) => client.sendCommand(args)` with node-redis, and
+ * `(args) => client.call(...args)` with ioredis. With a node-redis cluster, use
+ * `(args) => cluster.sendCommand(args[3], false, args)`, which routes by the script's first key.
  */
 export type SendToRedis = (args: [command: string, ...args: string[]]) => Promise<unknown>
 
-/** The arguments that are keys: every `step`th from `first` to `last`, which counts from the end if it is negative. */
+/** The positions of a command's keys. A negative `last` counts from the end. */
 interface KeyRange {
   readonly first: number
   readonly last: number
   readonly step: number
 }
 
-/** Asks Redis which arguments of a command are keys. A client prefixes and routes only the keys that a script declares. */
+/**
+ * Asks Redis which arguments of a command are keys. A script must declare them, so that the client prefixes
+ * and routes them.
+ */
 export class RedisKeyFinder {
   readonly #send: SendToRedis
-  /** By command. `varies` if the positions depend on the arguments, as with ZUNIONSTORE and subcommands. */
+  /**
+   * Caches the key range of each command. It is `varies` if it depends on the arguments, as with ZUNIONSTORE.
+   */
   readonly #ranges = new Map<string, KeyRange | 'varies'>()
 
   constructor(send: SendToRedis) {
     this.#send = send
   }
 
-  /** The indexes of the keys in `command`, whose name has index 0. */
+  /** Resolves with the indexes of the keys in `command`. The command name has index 0. */
   async positionsIn(command: readonly string[]): Promise<number[]> {
     const range = await this.#rangeOf(String(command[0]).toLowerCase())
     if (range === 'varies') return await this.#askAbout(command)
@@ -35,7 +41,7 @@ export class RedisKeyFinder {
     const known = this.#ranges.get(name)
     if (known !== undefined) return known
     const [info] = (await this.#send(['command', 'info', name])) as [unknown[] | null]
-    // Redis will refuse a command that it does not know.
+    // An unknown command gets an empty range, because Redis will refuse it anyway.
     if (!info) return { first: 1, last: 0, step: 1 }
     const [first, last, step] = info.slice(3, 6).map(Number) as [number, number, number]
     const isFixed = first > 0 && ![...(info[2] as unknown[])].map(String).includes('movablekeys')
@@ -44,7 +50,10 @@ export class RedisKeyFinder {
     return range
   }
 
-  /** Redis replies with the keys, not their positions. If a value equals a key, each candidate is replaced to see whether it is one. */
+  /**
+   * Redis returns the keys, not their positions. If a value equals a key, this replaces each candidate with a
+   * marker and asks again.
+   */
   async #askAbout(command: readonly string[]): Promise<number[]> {
     const keys = await this.#keysOf(command)
     const candidates = [...command.keys()].filter((k) => k > 0 && keys.includes(String(command[k])))

@@ -1,27 +1,28 @@
 /**
- * The Lua scripts of `RedisGuard`. Redis runs each without interruption.
+ * The Lua scripts of `RedisGuard`.
  *
- * A client may send a command again after a lost reply, at any later time. So each call has a record, a key that the guard creates before
- * the call and deletes after it. The call runs only while its record is `OPEN`, and leaves its result there. A call whose record has expired
- * does not run, so the limit on records never allows a second effect.
+ * A client may resend a command after a lost reply, at any later time. So each call has a record: a key that
+ * the guard creates before the call and deletes afterwards. The call runs only while its record is `OPEN`,
+ * and stores its result there. An expired record therefore never allows a second effect.
  *
- * An open record has no TTL, because a full Redis evicts such keys first. So the open records of a name are listed by their age, and a later
- * call deletes those that a crashed client has left. The list only serves that purpose, so a user who may not write it can do without.
+ * An open record has no TTL, because a full Redis evicts keys with a TTL first. Instead, the open records of
+ * a name are listed by age, and later calls delete those that crashed clients left. The list is optional,
+ * because the Redis user may lack the permission to write it.
  *
- * A full Redis refuses a script's `set`, unless the script has already written. A holder must still read and free memory there, so a `del`
- * comes before the `set` of a record. It never comes before the work, which could then exceed the limit.
+ * A full Redis refuses a script's `set`, unless the script has already written. A holder must still be able
+ * to read and free memory, so a `del` precedes the `set` of a record. It never precedes the work, which could
+ * then exceed the memory limit.
  */
 
-/** The call has not begun. */
 const OPEN = 'open'
-/** The status of a call that was not run now, but may have run before. */
+/** The status of a call that was skipped, but may have run earlier. */
 export const UNKNOWN_STATUS = '-1'
 
-/** A record that its guard could not delete is kept for this long. */
+/** How long a record is kept if its guard fails to delete it. */
 const RECORD_MS = 600_000
 const RESULT_BYTES_MAX = 65_536
 
-/** The keys are the record and the list. */
+/** Opens the record KEYS[1], adds it to the list KEYS[2], and deletes abandoned records. */
 export const OPEN_RECORD = `if redis.call('get', KEYS[1]) then return end
 redis.pcall('del', KEYS[1])
 redis.call('set', KEYS[1], '${OPEN}')
@@ -34,15 +35,15 @@ pcall(function()
   end
 end)`
 
-/** It has the same keys. Returns 1 if the call has never begun. */
+/** Deletes the record KEYS[1], and removes it from the list KEYS[2]. Returns 1 if the call never began. */
 export const DELETE_RECORD = `local state = redis.call('get', KEYS[1])
 redis.call('del', KEYS[1])
 redis.pcall('zrem', KEYS[2], KEYS[1])
 return state == '${OPEN}' and 1 or 0`
 
 /**
- * Takes its own keys and arguments from the ends of KEYS and ARGV, so that the work sees only the caller's. Returns the number of the fence
- * that refuses the token, or else stores the token. See `Fence` for those with three keys.
+ * Stores the token, or returns the number of the fence that refuses it. It pops its own keys and arguments
+ * off KEYS and ARGV, so that the work sees only the caller's. `Fence` explains fences with three keys.
  */
 const CHECK = `local token, sizes, fences = table.remove(ARGV), table.remove(ARGV), {}
 for i = #sizes, 1, -1 do
@@ -61,13 +62,14 @@ for i, keys in ipairs(fences) do
 end
 for key, value in pairs(writes) do redis.call('set', key, value) end`
 
-/** This needs no record, because it can run twice. */
+/** Checks and stores the token. It is idempotent, so it needs no call record. */
 export const RAISE = `${CHECK}
 return {0}`
 
 /**
- * The last key is the record. Returns 0 and the result of `script`, the number of a fence, or `UNKNOWN_STATUS`. The record comes before the
- * check, because a call that has run must not be reported as refused.
+ * Wraps `script` in the token check. The last key is the call's record. The Lua code returns 0 and the
+ * result, the number of a stale fence, or `UNKNOWN_STATUS`. It reads the record first, because a call that
+ * has run must not be reported as refused.
  */
 export const guarded = (script: string): string => `local function work() ${script}
 end
@@ -95,7 +97,7 @@ pcall(function()
 end)
 return {0, result}`
 
-/** The first argument lists the positions in the command of the KEYS. */
+/** Runs one command. ARGV[1] lists the positions at which the KEYS belong in it. */
 export const CALL = `local k = 0
 for at in table.remove(ARGV, 1):gmatch('%d+') do k = k + 1 ARGV[at + 1] = KEYS[k] end
 return redis.call(unpack(ARGV))`

@@ -15,7 +15,10 @@ import { RedisKeyFinder, type SendToRedis } from './redis-keys.js'
 import { CALL, DELETE_RECORD, guarded, OPEN_RECORD, RAISE, UNKNOWN_STATUS } from './redis-scripts.js'
 
 export interface RedisGuardOptions {
-  /** The `keyPrefix` of a node-redis client, whose `sendCommand` ignores it. ioredis needs none. */
+  /**
+   * The `keyPrefix` of a node-redis client, which `sendCommand` does not apply. ioredis does not need this
+   * option.
+   */
   readonly keyPrefix?: string
 }
 
@@ -30,21 +33,25 @@ const ignore = (): void => undefined
 
 const PREFIX = 'lockkeeper-fence:'
 
-/** Redis replies with these before it runs a script. */
+/** Errors that Redis returns without running the script. */
 const NOT_RUN =
   /^(NOAUTH|NOPERM|BUSY|LOADING|MOVED|ASK|TRYAGAIN|CLUSTERDOWN|MASTERDOWN|ERR Error compiling)\b(?!.*script: )/
 
 /**
- * Lets only the newest holder of a lock use Redis. Each method rejects with a `StaleTokenError` if a later holder has used a guard, and with a
- * `LockLostError` if the lock is known to be lost. The outcome of a broken connection or a failed script is `unknown`: Redis has no rollback.
- * A call has one effect, even if the client sends it again after a lost reply, as ioredis does.
- * In a Redis cluster, the name of the lock and all keys need the same hash tag: `{42}`.
+ * Lets only the newest holder of a lock use Redis. Each method rejects with a `StaleTokenError` if a later
+ * holder has used a guard, and with a `LockLostError` if the lock is known to be lost. The outcome of a
+ * broken connection or a failed script is `unknown`, because Redis has no rollback. A call takes effect at
+ * most once, even if the client resends it, as ioredis does. In Redis Cluster, the lock name and all keys
+ * need the same hash tag, such as `{42}`.
  */
 export class RedisGuard implements FenceStore {
   readonly #send: SendToRedis
   readonly #keyPrefix: string
   readonly #finder: RedisKeyFinder
-  /** By the first fence of a claim: resolves when its last command has been sent. So they keep their order, however long each takes to prepare. */
+  /**
+   * Keeps the commands of a claim in order. Maps its first fence to a promise that resolves when its latest
+   * command is sent.
+   */
   readonly #sent = new Map<string, Promise<unknown>>()
 
   constructor(send: SendToRedis, options: RedisGuardOptions = {}) {
@@ -104,7 +111,7 @@ export class RedisGuard implements FenceStore {
       return this.#command(guarded(script), input, fences, claim.token, record)
     }).catch(async (error) => {
       const deleted = opened.then(deleteRecord, ignore)
-      // The refusal may be that of a command that was sent again. Only the record says whether it has run before.
+      // The refusal may be for a resent command. Only the record shows whether the original ran.
       return explain(error, !isPrepared || (isNotRun(error) && String(await deleted) === '1'))
     })
     void deleteRecord()
@@ -135,7 +142,7 @@ export class RedisGuard implements FenceStore {
     return await (await sent).reply
   }
 
-  /** A user who may not run COMMAND can do without the positions, unless the keys need a prefix. */
+  /** The fallback if Redis refuses COMMAND. Key positions are needed only if the keys get a prefix. */
   async #withoutPositions(error: unknown): Promise<number[]> {
     if (!/^(NOPERM|ERR unknown)/.test(Object(error).message)) throw error
     const key = await this.#send(['eval', 'return KEYS[1]', '1', this.#prefixed(PREFIX)])
@@ -159,7 +166,7 @@ function keysOf({ name, kinds }: Fence): string[] {
   return [PREFIX + name, ...[kinds.own, kinds.other].map((key) => stemOf(name) + key.slice(name.length))]
 }
 
-/** In a cluster, a key that begins with this is in the slot of the token: a key without a hash tag becomes the tag of the others. */
+/** Returns a prefix for keys that must be in the same Redis Cluster slot as the token's key. */
 function stemOf(name: string): string {
   return name.includes('}') ? PREFIX + name : `{${PREFIX}${name}}`
 }

@@ -1,16 +1,17 @@
 /**
- * Proves that one function waits for another. The asynchronous context cannot: it says only where a call came from. An asynchronous stack
- * trace is the chain of functions that await the running one (https://v8.dev/docs/stack-trace-api). The chain ends at a callback, and at a
- * promise with several consumers, so a wait can be missed, but not invented.
+ * Proves that one function awaits another. The async context cannot, because it says only where a call came
+ * from. An async stack trace lists the functions that await the running one
+ * (https://v8.dev/docs/stack-trace-api). The trace ends at a callback or at a promise with several consumers,
+ * so it can miss a wait, but never invents one.
  */
 import { randomUUID } from 'node:crypto'
 import { runInThisContext } from 'node:vm'
 import { afterMicrotasks } from '../time/microtasks.js'
 
-/** A function whose frame has a name of its own. */
+/** A function with a unique name, which can be recognized in a stack trace. */
 export class AwaitingFrame {
   readonly name = `lend_${randomUUID().replaceAll('-', '')}`
-  /** Bun takes the name of a frame only from the source. */
+  /** Bun takes a frame's name only from the source text, so the function is compiled there. */
   readonly run: (work: () => unknown) => Promise<unknown> =
     'bun' in process.versions
       ? runInThisContext(`(async function ${this.name}(work) { return await work() })`)
@@ -19,7 +20,7 @@ export class AwaitingFrame {
 
 /** Resolves with the names of the functions that await the caller. */
 export async function awaitingNames(): Promise<ReadonlySet<string | null>> {
-  // The callers have yet to reach their `await`.
+  // Let the callers reach their `await` first.
   await afterMicrotasks()
   const { prepareStackTrace, stackTraceLimit } = Error
   const names = new Set<string | null>()

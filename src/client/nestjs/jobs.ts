@@ -6,7 +6,7 @@ import { assertKnown } from '../known-options.js'
 import type { ScheduleOptions } from '../primitives/schedules/schedule.js'
 import { runAsJob } from './lent-lock.js'
 
-/** As for `keeper.schedule()`. Without `onError`, errors go to the logger of Nest. */
+/** The options of `keeper.schedule()`. Without `onError`, errors go to Nest's logger. */
 export type ScheduledOptions = Partial<ScheduleOptions>
 
 export interface ElectedOptions extends Pick<ScheduledOptions, 'label' | 'onError'> {
@@ -14,7 +14,7 @@ export interface ElectedOptions extends Pick<ScheduledOptions, 'label' | 'onErro
   readonly value?: string
 }
 
-/** Starts to call a decorated method. `stop()` resolves when the call in progress has ended. */
+/** Starts the job of a decorated method. `stop()` resolves when the call in progress has ended. */
 type StartJob = (
   keeper: Keeper,
   method: (lock: CurrentLock) => unknown,
@@ -27,7 +27,10 @@ export interface RunningJob {
 
 const JOBS = 'lockkeeper:jobs'
 
-/** Calls the method on one instance of the application, once per period or at each time of `cron`, with its `ScheduledRun`. */
+/**
+ * Calls the method on one instance of the application, once per period or at each time of `cron`, with its
+ * `ScheduledRun`.
+ */
 export function Scheduled(name: string, options: ScheduledOptions): MethodDecorator {
   return declare((keeper, method, log) =>
     keeper.schedule(name, { ...options, onError: options.onError ?? log }, (run) =>
@@ -37,9 +40,9 @@ export function Scheduled(name: string, options: ScheduledOptions): MethodDecora
 }
 
 /**
- * Calls the method each time this instance becomes the leader, with a `CurrentLock`. Its `signal` is aborted when the leadership is lost, and
- * at shutdown: the method must end then. The instance keeps leading after the method has returned. If the method throws, the instance
- * resigns, and campaigns again.
+ * Calls the method each time this instance becomes the leader, with a `CurrentLock`. Its `signal` is aborted
+ * when the leadership is lost, and at shutdown: the method must end then. The instance keeps leading after
+ * the method has returned. If the method throws, the instance resigns, and campaigns again.
  */
 export function Elected(name: string, options: ElectedOptions = {}): MethodDecorator {
   assertKnown(options, { value: true, label: true, onError: true })
@@ -63,7 +66,10 @@ export function Elected(name: string, options: ElectedOptions = {}): MethodDecor
   })
 }
 
-/** The jobs of an object by their methods, inherited ones included. It warns of those that an override has switched off. */
+/**
+ * Returns the jobs of an object by method name, including inherited jobs. Warns about jobs that an override
+ * has disabled.
+ */
 export function jobsOf(instance: object): ReadonlyMap<string | symbol, readonly StartJob[]> {
   const jobs = new Map<string | symbol, readonly StartJob[]>()
   for (let owner = Object.getPrototypeOf(instance); owner !== null; owner = Object.getPrototypeOf(owner))
@@ -81,8 +87,8 @@ export function jobsOf(instance: object): ReadonlyMap<string | symbol, readonly 
 }
 
 /**
- * A job is declared for the method's name, because a decorator above may replace the function. It is also declared on the function,
- * which a mixin copies to another class.
+ * Records the job under the method's name, because another decorator may replace the function. Also records
+ * it on the function, because a mixin may copy that to another class.
  */
 function declare(job: StartJob): MethodDecorator {
   return (owner, key, { value }) => {

@@ -1,4 +1,7 @@
-/** A `@Lock` method would wait for ever for a name that its caller holds. So jobs and `@Lock` methods lend their locks to what they await. */
+/**
+ * Jobs and `@Lock` methods lend their locks to the calls that they await. Otherwise a `@Lock` method would
+ * wait forever for a name that its caller holds.
+ */
 
 import { type CurrentLock, enclosingLocks, runInLockContext, toCurrentLock } from '../handles/lock-context.js'
 import type { Keeper } from '../keeper.js'
@@ -7,13 +10,12 @@ import { AwaitingFrame } from './awaiting.js'
 
 const lentLocks = new WeakMap<CurrentLock, LentLock>()
 
-/** The calls that borrow a lock run one at a time, and the lender ends after them. */
+/** A lock that calls can borrow, one at a time. The lender waits for all borrowers before it ends. */
 export class LentLock {
   readonly keeper: Keeper
   readonly lock: CurrentLock
   readonly isShared: boolean
   readonly frame = new AwaitingFrame()
-  /** Resolves when the newest turn has ended. */
   #last = Promise.resolve()
 
   constructor(keeper: Keeper, lock: CurrentLock, isShared: boolean) {
@@ -23,8 +25,8 @@ export class LentLock {
   }
 
   /**
-   * Returns the locks on these names from whose work the running code stems, by name and then from the inside out. The fixed order keeps two
-   * calls from each borrowing what the other waits for.
+   * Returns the lent locks on these names that enclose the running code, sorted by name and then innermost
+   * first. The fixed order keeps two borrowers from deadlocking.
    */
   static originsOf(keeper: Keeper, names: readonly string[]): LentLock[] {
     const all = enclosingLocks().flatMap((lock) => lentLocks.get(lock) ?? [])
@@ -38,7 +40,7 @@ export class LentLock {
     try {
       return await this.frame.run(() => runInLockContext(this.lock, work))
     } finally {
-      // More calls may come meanwhile.
+      // Loop, because more borrowers may arrive during the wait.
       for (let last: unknown; last !== this.#last;) {
         last = this.#last
         await last

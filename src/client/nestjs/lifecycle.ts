@@ -28,9 +28,10 @@ export class KeeperLifecycle implements OnApplicationBootstrap, OnModuleDestroy,
   }
 
   onApplicationBootstrap(): void {
-    // The modules of the application close their pools before any hook of this one runs.
+    // Expect failures from the first signal on, because other modules close their pools before any of our
+    // shutdown hooks runs.
     this.#stopWatching = watchSignals(() => shutdownOf(this.#keeper)?.expectFailures())
-    // A provider may have several tokens.
+    // The same instance may be registered under several injection tokens.
     const seen = new Set<unknown>()
     for (const wrapper of [...this.#discovery.getProviders(), ...this.#discovery.getControllers()]) {
       const { instance } = wrapper
@@ -57,8 +58,8 @@ export class KeeperLifecycle implements OnApplicationBootstrap, OnModuleDestroy,
   }
 
   /**
-   * Nest has closed the HTTP server by now. Work may still run if its caller has hung up, or if it belongs to a module that Nest shuts
-   * down later.
+   * Closes the keeper. Work may still be running, if its HTTP caller has hung up or its module shuts down
+   * later.
    */
   async onApplicationShutdown(): Promise<void> {
     const options: ShutdownOptions = { ...this.#closeOptions, [CAUSE]: 'nestjs' }

@@ -9,13 +9,14 @@ type LockNames = string | readonly string[]
 
 export interface LockDecoratorOptions extends Omit<LockOptions, 'ifAvailable'> {
   /**
-   * Uses the lock of the decorated method that has started the call, without proof that this method awaits it. If it does not, both run at
-   * the same time, with one token. By default the module's `borrow` applies.
+   * If true, the call uses the lock of the decorated method that started it, without proof that the method
+   * awaits it. If the method does not, both run at the same time with one token. Defaults to the module's
+   * `borrow`.
    */
   readonly borrow?: boolean
 }
 
-/** Compiles only on methods that return a promise: an Observable would do its work after the release. */
+/** Accepts only methods that return a promise, because an Observable would do its work after the release. */
 type AsyncMethodDecorator = <Method extends (...args: never[]) => Promise<unknown>>(
   prototype: object,
   key: string | symbol,
@@ -23,9 +24,10 @@ type AsyncMethodDecorator = <Method extends (...args: never[]) => Promise<unknow
 ) => void
 
 /**
- * Runs each call of a method in `keeper.withLock()`, and rejects as that does. The method finds its lock with `assertHeld()`. On an object
- * without a keeper, the method does not run, and rejects with a `LockkeeperError` `NOT_CONNECTED`. If a method that has `@Lock`,
- * `@Scheduled` or `@Elected` with the same name awaits the call, it runs under the lock of that method.
+ * Runs each call of a method in `keeper.withLock()`, and rejects as `withLock()` does. The method gets its
+ * lock from `assertHeld()`. On an object without a keeper, the call rejects with a `LockkeeperError`
+ * `NOT_CONNECTED`. If a `@Lock`, `@Scheduled` or `@Elected` method holds the same name and awaits the call,
+ * the call runs under that method's lock.
  *
  * @param names the name or names, or a function that derives them from the arguments of the call
  */
@@ -53,11 +55,12 @@ export function Lock(
         work: () => method.apply(this, args),
       })
     }
-    // Nest keeps routes, guards and the like on the function, where the decorators below this one have put them.
+    // Copy the metadata, such as routes and guards, that other decorators have put on the original function.
     for (const name of Reflect.getOwnMetadataKeys(method))
       Reflect.defineMetadata(name, Reflect.getOwnMetadata(name, method), locked)
     descriptor.value = Object.defineProperty(locked, 'name', { value: method.name }) as typeof method
-    // As a property, so that it works in every scope, and for several applications in one process.
+    // Inject the keeper as a property, which works in every scope, and with several applications in one
+    // process.
     InjectKeeper()(prototype, KEEPER)
   }
 }

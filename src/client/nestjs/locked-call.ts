@@ -11,24 +11,22 @@ import { LentLock } from './lent-lock.js'
 
 const CHECK_MS_MAX = 250
 const LONG_WAIT_MS = 3_000
-/** Has the options of each method whose ignored limit was reported. */
+/** The options of the methods that were already warned about an ignored `maxHoldMs`. */
 const warned = new WeakSet<WaitingLockOptions>()
 
-/** One call of a `@Lock` method. */
 export interface LockedCall {
-  /** Names the method in a warning. */
   readonly where: string
   readonly keeper: Keeper
   readonly names: readonly string[]
   readonly options: WaitingLockOptions
-  /** It borrows without proof that it is awaited. */
+  /** True if the call borrows without proof that it is awaited. */
   readonly borrow: boolean
   readonly work: () => Promise<unknown>
 }
 
 /**
- * Borrows the names whose holder awaits this call, acquires the others, and runs the work. Every promise on the way to the work must have
- * one `await` as its only consumer: see `awaitingNames`.
+ * Borrows the names whose holder awaits this call, acquires the others, and runs the work. Every promise on
+ * the way to the work must have one `await` as its only consumer: see `awaitingNames`.
  */
 export async function borrowOrLock(call: LockedCall): Promise<unknown> {
   const { keeper, names, options, borrow, work } = call
@@ -48,7 +46,7 @@ export async function borrowOrLock(call: LockedCall): Promise<unknown> {
         `an exclusive @Lock would wait for its caller, which shares ${quote(lender.lock.names)}; make the lock of the caller exclusive`,
       )
     using _turn = await lender.takeTurn()
-    // The lender may have stopped waiting during an earlier turn.
+    // Check again, because the lender may have stopped awaiting this call while it waited for its turn.
     if (borrow || lender === (await awaitingOrigin(call))) return await runBorrowed(lender, call)
   }
 }
@@ -78,7 +76,10 @@ function warnOfIgnoredLimit({ where, options }: LockedCall, borrowed: readonly s
   )
 }
 
-/** Resolves with the lock. A caller may start a call and await it later: the call then leaves the queue, and this resolves with undefined. */
+/**
+ * Waits in the queue, and resolves with the lock. If the holder begins to await this call meanwhile, leaves
+ * the queue and resolves with undefined.
+ */
 async function queueUntilAwaited(call: LockedCall): Promise<Lock | undefined> {
   const { where, keeper, names, options } = call
   assertWaits(options)

@@ -10,16 +10,16 @@ import { borrowingKeepers, KEEPER } from './keeper-token.js'
 import { KeeperLifecycle } from './lifecycle.js'
 
 export interface LockkeeperModuleOptions extends ConnectOptions {
-  /** `host:port` of some nodes, in a list or separated by commas. */
+  /** The `host:port` addresses of some nodes, as a list or separated by commas. */
   readonly addresses: string | readonly string[]
   /**
-   * The default of `borrow` for every `@Lock`. Event listeners and timers that a locked method starts then run next to it, with its token, so
-   * prefer the option of the method.
+   * The default of `borrow` for every `@Lock`. Prefer setting it per method: here it also lets the listeners
+   * and timers of a locked method run concurrently, under the same token.
    */
   readonly borrow?: boolean
   /** At a shutdown, how long work may go on before its signal is aborted, in ms; 4,000 by default. */
   readonly finishMs?: number
-  /** How long the shutdown waits for releases after that, in ms; 3,000 by default. */
+  /** How long the shutdown waits for releases after `finishMs`, in ms; 3,000 by default. */
   readonly waitMs?: number
 }
 
@@ -29,20 +29,25 @@ export interface LockkeeperModuleAsyncOptions
 
 const closeOptionsOf = new WeakMap<Keeper, CloseOptions>()
 
-/** Import it once, in the root module. It connects while the application starts, which fails as `connect()` does, unless it is `lazy`. */
+/**
+ * Import this module once, in the root module. Unless `lazy` is set, it connects at startup, and the startup
+ * fails if `connect()` does.
+ */
 // biome-ignore lint/complexity/noStaticOnlyClass: Nest identifies a module by its class
 export class LockkeeperModule {
   static forRoot(options: LockkeeperModuleOptions): DynamicModule {
     return moduleOf({ useFactory: () => options }, options)
   }
 
-  /** With options from other providers, such as a `ConfigService`. */
+  /** Takes the options from other providers, such as a `ConfigService`. */
   static forRootAsync(options: LockkeeperModuleAsyncOptions): DynamicModule {
     return moduleOf(options)
   }
 }
 
-/** @param known also applies if a test replaces the keeper, so that `useFactory` is never called */
+/**
+ * @param known the options that still apply if a test replaces the keeper and `useFactory` is never called
+ */
 function moduleOf(
   { imports = [], inject = [], useFactory }: LockkeeperModuleAsyncOptions,
   known: Partial<LockkeeperModuleOptions> = {},
@@ -51,7 +56,8 @@ function moduleOf(
     const { addresses, borrow = false, finishMs, waitMs, ...options } = await useFactory(...injected)
     const closeOptions = toCloseOptions({ finishMs, waitMs }, DEPLOYMENT_TIMES)
     if (typeof borrow !== 'boolean') throw new RefusedError('INVALID', 'borrow must be true or false')
-    // An environment variable that is not set gets the error for an empty list.
+    // Treat missing addresses, such as an unset environment variable, as an empty list, which `connect`
+    // refuses.
     const keeper = await connect(addresses ?? [], options)
     closeOptionsOf.set(keeper, closeOptions)
     if (borrow) borrowingKeepers.add(keeper)
@@ -60,7 +66,7 @@ function moduleOf(
   }
   const startLifecycle = (keeper: Keeper, discovery: DiscoveryService): KeeperLifecycle => {
     if (known.borrow) borrowingKeepers.add(keeper)
-    // The defaults would never end for a keeper of the test kit, whose time stands still.
+    // A keeper that a test has injected gets no grace periods, because they would never end in virtual time.
     const closeOptions = closeOptionsOf.get(keeper) ?? toCloseOptions(known, { finishMs: 0, waitMs: 0 })
     return new KeeperLifecycle(keeper, discovery, closeOptions)
   }
@@ -76,7 +82,7 @@ function moduleOf(
   }
 }
 
-/** The other topics are warnings of the process. */
+/** Skips the topics that the keeper already emits as process warnings. */
 function logReport({ topic, message }: TroubleReport): void {
   if (WARNING_CODES[topic] === undefined) new Logger('Lockkeeper').warn(message)
 }

@@ -11,15 +11,18 @@ export type AcquireOutcome<H> =
   | { readonly kind: 'storedResult'; readonly result: StoredResult }
   | { readonly kind: 'unavailable' }
 
-/** The cluster enforces the wait limit. If it has not answered this long after it, in ms, we cancel the request ourselves. */
+/**
+ * The cluster enforces the wait limit. If it has not replied this long after the limit, we cancel the request
+ * ourselves.
+ */
 const WAIT_GRACE_MS = 500
 
 /**
- * Waits in the queues until the claim is granted or refused, the wait limit has passed, or the signal is aborted.
- * When the promise rejects, no claim is left behind.
+ * Waits until the claim is granted or refused, the wait limit has passed, or the signal is aborted. A
+ * rejection leaves no claim behind.
  *
- * @param onCancelled called when the request is given up without a reply of the cluster: the claim may have been granted meanwhile, and
- * is released in any case
+ * @param onCancelled called if the request is given up without a reply. The claim may have been granted, and
+ * is then released.
  */
 export function acquire<H extends HeldClaim>(
   session: HandleSession,
@@ -32,10 +35,10 @@ export function acquire<H extends HeldClaim>(
   return awaitGrant(session, send, request, waiting, onCancelled)
 }
 
-/** Sends a request, and returns how to cancel it. */
+/** Sends a request, and returns a function that cancels it. */
 export type SendClaim<H> = (handlers: AcquireHandlers<H>, limit: Limit | undefined) => () => void
 
-/** See `acquire`. Everything that this client acquires, it acquires here. */
+/** Acts like `acquire`, but sends the request with `send`. */
 export function awaitGrant<H>(
   session: HandleSession,
   send: SendClaim<H>,
@@ -63,7 +66,8 @@ export function awaitGrant<H>(
       },
       onFailed: (error: LockkeeperError): void => {
         stopListening?.()
-        // The session repeats a request that a node refuses with BUSY, so this one was withdrawn.
+        // The session retries after a node's BUSY, so this error means that the session has withdrawn the
+        // request.
         if (error.code === 'BUSY') onCancelled()
         if (error.code !== 'TIMEOUT') reject(error)
         else if (ifAvailable) resolve({ kind: 'unavailable' })
@@ -81,7 +85,7 @@ export function awaitGrant<H>(
   })
 }
 
-/** For claims that are not `WORK`: what was granted, or null if it was not available. */
+/** Returns what was granted, or null if it was not available. Do not use it for `WORK` claims. */
 export function heldOf<H>(outcome: AcquireOutcome<H>): H | null {
   switch (outcome.kind) {
     case 'held':
@@ -96,13 +100,19 @@ export function heldOf<H>(outcome: AcquireOutcome<H>): H | null {
   }
 }
 
-/** A request that does not wait in the queue still waits for a node that takes it. Undefined: no limit. */
+/**
+ * Returns the client's own time limit for a request, or undefined if there is none. Even a try-lock has to
+ * wait for a node.
+ */
 function limitOf({ ifAvailable, waitMs }: AcquireRequest, session: HandleSession): number | undefined {
   if (ifAvailable) return session.connectTimeoutMs
   return waitMs === 0 ? undefined : waitMs + WAIT_GRACE_MS
 }
 
-/** Without a sign of an outage, the cluster may just be late with its report that the wait limit has passed. */
+/**
+ * Returns the error for a request without a reply. Without signs of an outage, the cluster's own timeout may
+ * just be late.
+ */
 function unansweredError(
   { names, waitMs, ifAvailable }: AcquireRequest,
   limitMs: number,

@@ -16,23 +16,24 @@ export interface ClientContext {
   readonly clock: Clock
   readonly shutdown: Pick<Shutdown, 'finishing' | 'closed' | 'admits' | 'onStrictWorkFailed'>
   readonly connectTimeoutMs: number
-  /** The TTL of the keeper's sessions. */
   readonly ttlMs: number
-  /** At least 0, less than 1. */
   readonly random: () => number
-  /** See `Ports.secret`. */
+  /** Like `random`, but for keys. See `Ports.secret`. */
   readonly secret: () => number
-  /** In the keeper's session, or a new one if that is lost. @throws KeeperClosedError */
+  /** Acquires in the keeper's session, or in a new session if that one is lost. @throws KeeperClosedError */
   acquire<H extends HeldClaim>(
     Handle: HandleClass<H>,
     request: AcquireRequest,
     waiting: Omit<WaitOptions, 'waitMs'>,
   ): Promise<AcquireOutcome<H>>
-  /** Any operation but acquire and release. Resolves with the number of claims concerned. @throws KeeperClosedError */
+  /**
+   * Performs any operation except acquire and release. Resolves with the number of affected claims. @throws
+   * KeeperClosedError
+   */
   perform(operation: Operation): Promise<number>
   /**
-   * Sends it when `after` has resolved, also while a closing keeper still has its session. Resolves with whether the outcome is recorded.
-   * Rejects as `perform` does.
+   * Sends the outcome of work once `after` has resolved, even while the keeper is closing. Resolves with
+   * whether it was recorded. Rejects as `perform` does.
    */
   finish(request: FinishRequest, after?: Promise<unknown>): Promise<boolean>
   /** Opens or resumes an escrow session. @throws KeeperClosedError */

@@ -8,16 +8,17 @@ export const RETRY_FIRST_MS = 100
 export const RETRY_MAX_MS = 5_000
 
 interface Recording {
-  /** It gives up after this long, in ms. */
+  /** How long to keep trying. */
   readonly limitMs: number
-  /** Holds the request back until it resolves. */
+  /** Delays the request until this promise resolves. */
   readonly after?: Promise<unknown> | undefined
   readonly onFailure?: ((error: unknown) => void) | undefined
 }
 
 /**
- * Sends the outcome of work through outages and refusals, until the keeper is closed. Resolves with whether it is recorded, and never
- * rejects. Its first request is made before it returns, so that a closing keeper still sends it.
+ * Sends the outcome of work, and retries through outages and refusals until the keeper is closed. Resolves
+ * with whether it was recorded, and never rejects. The first request is made synchronously, so that a closing
+ * keeper still sends it.
  */
 export async function recordOutcome(
   context: ClientContext,
@@ -34,7 +35,7 @@ export async function recordOutcome(
     } catch (error) {
       if (!shutdown.closed.aborted) onFailure?.(error)
       if (hasCode(error, 'UNSUPPORTED') || hasCode(error, 'INVALID')) break
-      // A failed connection has taken its time. Without a pause, this request is the first one of the next session.
+      // Do not pause after a slow connection failure, so that this request is the first of the next session.
       const isOutage = hasCode(error, 'NOT_CONNECTED') || hasCode(error, 'SESSION_LOST')
       if (isOutage && clock.nowMs() - beganMs >= RETRY_FIRST_MS) continue
       await pause(clock, backoffMs(failures++, RETRY_FIRST_MS, RETRY_MAX_MS, random), shutdown.closed)

@@ -21,8 +21,8 @@ export function isOutage(error: unknown): boolean {
 }
 
 /**
- * True if work has thrown `error` because `signal` was aborted. The functions of Node.js wrap the reason of a signal. A closing keeper also
- * aborts the inner locks of the work, each with a reason of its own.
+ * True if work threw `error` because `signal` was aborted. Node.js wraps the signal's reason as a `cause`,
+ * and a closing keeper aborts each inner lock with a separate `KeeperClosedError`.
  */
 export function isAbort(error: unknown, signal: AbortSignal): boolean {
   const isReason = (each: unknown): boolean =>
@@ -30,20 +30,21 @@ export function isAbort(error: unknown, signal: AbortSignal): boolean {
   return signal.aborted && [error, (error as Error | undefined)?.cause].some(isReason)
 }
 
-/** True if a closing keeper has aborted the signal. */
 export function isClosed(signal: AbortSignal): boolean {
   return signal.reason instanceof KeeperClosedError
 }
 
-/** True if work has stopped with `error` after `signal` was aborted, and no step is reported that may have taken effect. */
+/**
+ * True if work stopped because `signal` was aborted, and `error` reports no step that may have taken effect.
+ */
 export function hasGivenUp(error: unknown, signal: AbortSignal): boolean {
   const isStopped = isAbort(error, signal) || (signal.aborted && outcomeOf(error) === 'notDone')
   return isStopped && !mayHaveTakenEffect(error)
 }
 
 /**
- * True if a step of `repeat` has ended only because its loop is over. Unlike `isAbort`, this accepts any `AbortError` and any closed keeper:
- * a step is our own code, whereas the user's work may have been aborted by something else, which must be reported.
+ * True if a step of `repeat` failed only because the loop is ending. Unlike `isAbort`, this accepts any
+ * `AbortError` or closed keeper, because a step is our own code and nothing else aborts it.
  */
 function isEndOfLoop(error: unknown, signal: AbortSignal): boolean {
   const isAborted = error === signal.reason || Object(error).name === 'AbortError'
@@ -51,8 +52,9 @@ function isEndOfLoop(error: unknown, signal: AbortSignal): boolean {
 }
 
 /**
- * The loop of schedules and leaders: runs `step` until `signal` is aborted, which must happen when the keeper is closed. A step that
- * fails is reported, and tried again after a pause. Rejects only with what `report` throws.
+ * The loop of schedules and leaders: runs `step` until `signal` is aborted, which must happen when the keeper
+ * is closed. A step that fails is reported, and tried again after a pause. Rejects only with what `report`
+ * throws.
  */
 export async function repeat(
   { clock, random }: Pick<ClientContext, 'clock' | 'random'>,
@@ -67,7 +69,8 @@ export async function repeat(
     } catch (error) {
       if (isEndOfLoop(error, signal)) return
       report(error)
-      // A failed connection has taken its time. However long the outage was, this host is back as soon as the cluster is.
+      // A failed connection has already waited, so reset the backoff. This host then resumes promptly even
+      // after a long outage.
       if (error instanceof LockkeeperError && error.code === 'NOT_CONNECTED') failures = 0
       await pause(clock, backoffMs(failures++, RETRY_FIRST_MS, RETRY_MAX_MS, random), signal)
     }

@@ -21,13 +21,16 @@ const RETRIED: ReadonlySet<ErrorCode> = new Set([
 const DELAY_FIRST_MS = 200
 const DELAY_MS_MAX = 5_000
 
-/** All attempts that `retries` allows have failed. `cause` is the error of the last one, and `code` is its code. */
+/**
+ * All attempts that `retries` allows have failed. `cause` is the error of the last one, and `code` is its
+ * code.
+ */
 export class RetriesExhaustedError extends LockkeeperError {
   override readonly name = 'RetriesExhaustedError'
   override readonly cause: LockkeeperError
-  /** How many attempts have failed with each code. */
+  /** The number of failed attempts for each error code. */
   readonly attempts: ReadonlyMap<ErrorCode, number>
-  /** A holder just after the last attempt. Undefined if there was none, or it could not be read. */
+  /** One of the holders just after the last attempt. Undefined if there was none, or it could not be read. */
   readonly holder: ClaimInfo | undefined
 
   constructor(
@@ -92,7 +95,7 @@ async function blockerOf(
   try {
     for (const name of names) for await (const holder of context.claims(name, 'holders')) return holder
   } catch (error) {
-    // A client may be allowed to acquire a name, but not to read it.
+    // Ignore the failure, because a client may be allowed to acquire a name but not to read it.
     if (!(error instanceof LockkeeperError)) throw error
   }
   return undefined

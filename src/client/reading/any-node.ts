@@ -5,7 +5,7 @@ import type { Route } from '../connection/route.js'
 import { ConnectError, NoReplyError } from '../errors.js'
 import type { ReaderPorts } from '../ports.js'
 
-/** Longer than an election: most reads need one node only. */
+/** Longer than an election, so that most reads need only one node. */
 export const CALL_TIMEOUT_MS = 2_000
 const RETRY_FIRST_MS = 20
 const RETRY_MAX_MS = 500
@@ -16,7 +16,7 @@ interface NodeSearch extends Pick<ReaderPorts, 'clock' | 'random'> {
   readonly timeoutMs: number
 }
 
-/** Calls one node after the other until one answers. Rejects with a refusal that is final, or a `ConnectError`. */
+/** Tries the nodes in turn until one replies. Rejects with a final refusal, or a `ConnectError`. */
 export async function callAnyNode<Response>(
   { clock, random, route, first, timeoutMs }: NodeSearch,
   call: (address: string, withinMs: number) => Promise<Response>,
@@ -30,7 +30,8 @@ export async function callAnyNode<Response>(
       route.trying(address)
       return await call(address, Math.min(CALL_TIMEOUT_MS, leftMs))
     } catch (error) {
-      // The last attempt gets only the time that is left, so its timeout must not hide why this address has failed.
+      // The last attempt gets only the remaining time, so its timeout must not replace an earlier failure of
+      // this address.
       const isCutShort = error instanceof NoReplyError && leftMs < CALL_TIMEOUT_MS
       if (!isCutShort || !failures.has(address)) failures.add(address, error, clock.nowMs())
     }

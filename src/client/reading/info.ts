@@ -1,4 +1,6 @@
-/** The state of the cluster as this client shows it: the messages of the contract, with words in place of enum values. */
+/**
+ * The cluster's state as this client shows it: the protocol's messages, with strings in place of enum values.
+ */
 
 import {
   ClaimMode,
@@ -49,7 +51,10 @@ const RESOURCES = {
 
 /** One claim on a name. */
 export interface ClaimInfo extends Omit<ClaimState, 'mode'> {
-  /** `unknown`, here and elsewhere: a value that only later versions of this client know. */
+  /**
+   * The claim's mode. Here and in other fields, `unknown` stands for a value that this client is too old to
+   * know.
+   */
   readonly mode: (typeof MODES)[ClaimMode]
 }
 
@@ -66,7 +71,7 @@ export interface NameInfo extends Omit<NameState, 'holders' | 'waiters' | 'membe
   readonly interventions: readonly InterventionInfo[]
 }
 
-/** What a node must have free to accept anything new. */
+/** The disk space or memory that a node must have free to accept anything new. */
 export interface ReserveInfo extends Omit<ResourceReserve, 'resource'> {
   readonly resource: (typeof RESOURCES)[ResourceKind]
 }
@@ -84,7 +89,7 @@ export function toClaimInfo(claim: ClaimState): ClaimInfo {
 export function toNameInfo(state: NameState): NameInfo {
   return {
     ...state,
-    // A node of 0.10.0 shows only the marker, and an unknown outcome must never pass for a known one.
+    // A 0.10.0 node sends only the marker, so derive `unknownKey` from it.
     ...(state.storedResult?.data === MARKERS.unknown && { unknownKey: state.name }),
     holders: state.holders.map(toClaimInfo),
     waiters: state.waiters.map(toClaimInfo),

@@ -5,31 +5,28 @@ import type { NodeConnector } from '../connection/node-connector.js'
 import { Route } from '../connection/route.js'
 import { ConnectError, RefusedError, UnreachableError } from '../errors.js'
 
-/** To find the leader, elections included. */
+/** How long to search for the leader, including any election. */
 const FIND_LEADER_MS = 5_000
 const READ_MS_MAX = 2_000
-/** A change of members waits until a majority of them has written it. */
+/** The timeout for a membership change, which waits until a majority has written it. */
 const CHANGE_MS_MAX = 60_000
 const PAUSE_MS = 200
 
-/** The members as the leader knows them. */
 export type LeaderView = ResponseOf<'listMembers'>
 
 /** Lists and changes the members of the cluster, through any node that reaches the leader. */
 export class Operator implements Disposable {
   readonly #connector: NodeConnector
   readonly #route: Route
-  /** In use until it fails. */
   #address: string
 
-  /** `tls`: as for `connect()`. */
   constructor(addresses: readonly string[], tls?: string) {
     this.#connector = createConnector(tls)
     this.#route = new Route(addresses)
     this.#address = this.#route.next()
   }
 
-  /** Rejects with a `ConnectError` if no leader is found in that time. */
+  /** Rejects with a `ConnectError` if no leader is found within `timeoutMs`. */
   async members(timeoutMs = FIND_LEADER_MS): Promise<LeaderView> {
     const endMs = performance.now() + timeoutMs
     while (performance.now() < endMs) {
@@ -41,8 +38,8 @@ export class Operator implements Disposable {
   }
 
   /**
-   * Repeats a request for a change until it has taken effect: `isDone` shows that when a reply was lost. Rejects with a refusal that is
-   * final.
+   * Repeats a change until it has taken effect. After a lost reply, `isDone` tells whether it has. Rejects
+   * with a final refusal.
    */
   async change<M extends LeaderMethod>(
     method: M,
@@ -72,7 +69,7 @@ export class Operator implements Disposable {
   async #readMembers(): Promise<LeaderView | undefined> {
     const address = this.#address
     this.#route.trying(address)
-    // Also a node that can't serve knows others.
+    // Read the status first, because even a node that cannot serve knows other nodes.
     const status = await this.#resultOf(address, this.#call(address, 'getStatus', {}, READ_MS_MAX))
     if (status?.topology !== undefined) this.#route.learn(status.topology, address, status.clusterId)
     const view =
@@ -90,7 +87,7 @@ export class Operator implements Disposable {
     return this.#connector.call(address, method, request, timeoutMs, this.#route.expectedAt(address))
   }
 
-  /** Undefined if another attempt, perhaps elsewhere, may do better. */
+  /** Resolves with undefined after a transient error. */
   async #resultOf<Result>(address: string, call: Promise<Result>): Promise<Result | undefined> {
     try {
       return await call
@@ -102,7 +99,6 @@ export class Operator implements Disposable {
   }
 }
 
-/** Another attempt, perhaps elsewhere, may do better. */
 function isTransient(error: unknown): error is RefusedError | UnreachableError {
   if (error instanceof UnreachableError) return true
   return error instanceof RefusedError && ['NOT_LEADER', 'NO_LEADER', 'STOPPING'].includes(error.code)

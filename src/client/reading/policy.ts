@@ -1,4 +1,3 @@
-/** The access policy of a cluster, as people write it. */
 import { parseSize } from '../../platform/input/sizes.js'
 import { ACCESS_VERBS, nameOfVerb, VERB_NAMES } from '../../protocol/access-verbs.js'
 import {
@@ -17,7 +16,7 @@ const EFFECTS: Readonly<Record<AccessEffect, string>> = {
   [AccessEffect.DENY]: 'deny',
 }
 
-/** `allow acquire:orders/` */
+/** Formats a rule, such as `allow acquire:orders/`. */
 export function ruleText({ effect, verb, prefix }: AccessRule): string {
   return `${EFFECTS[effect]} ${verbName(verb)}${prefix === '' ? '' : `:${prefix}`}`
 }
@@ -45,7 +44,10 @@ const LIMITS = {
 
 const RESULTS = 'results='
 
-/** Adds `sessions=100` or `results=16MiB` to the others. Undefined if there is no such limit, or no number. */
+/**
+ * Returns `others` plus a limit such as `sessions=100` or `results=16MiB`, or undefined if the text is
+ * invalid.
+ */
 export function parseLimit(
   text: string,
   others = AccessQuota.decode(new Uint8Array()),
@@ -60,7 +62,7 @@ export function parseLimit(
   return limit && { ...others, [limit]: Number(number) }
 }
 
-/** `sessions=100` */
+/** Formats each limit of a quota, such as `sessions=100`. */
 export function quotaText(quota: AccessQuota | undefined): string[] {
   const counts = Object.entries(LIMITS).flatMap(([what, limit]) =>
     quota?.[limit] ? `${what}=${quota[limit]}` : [],
@@ -68,7 +70,7 @@ export function quotaText(quota: AccessQuota | undefined): string[] {
   return quota?.resultBytes ? [...counts, RESULTS + exactSize(quota.resultBytes)] : counts
 }
 
-/** It is not rounded, so that `parseLimit` reads the same number. */
+/** Formats a size without rounding, so that `parseLimit` reads back the same number. */
 function exactSize(bytes: number): string {
   const power = [3, 2, 1].find((each) => bytes % 1024 ** each === 0) ?? 0
   return `${bytes / 1024 ** power}${['B', 'KiB', 'MiB', 'GiB'][power]}`

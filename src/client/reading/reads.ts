@@ -15,7 +15,6 @@ import { CALL_TIMEOUT_MS, callAnyNode } from './any-node.js'
 import { type ClaimInfo, type NameInfo, type NodeInfo, toClaimInfo, toNameInfo, toNodeInfo } from './info.js'
 import { MemberRefresh } from './member-refresh.js'
 
-/** The claims that hold a name, that wait for it, or that are members of it. */
 export type ClaimList = 'holders' | 'waiters' | 'members'
 
 const ROLES = {
@@ -24,7 +23,7 @@ const ROLES = {
   members: ClaimRole.MEMBER,
 } as const
 
-/** Reads the state of the cluster, at the node that the session is attached to or at any that replies. */
+/** Reads the cluster's state, from the session's node or else from any node that replies. */
 export class Reader {
   readonly #ports: ReaderPorts
   readonly #route: Route
@@ -45,7 +44,7 @@ export class Reader {
     this.#closed = true
   }
 
-  /** With a session, `waitReason` is that of its claim. */
+  /** With `sessionId`, the result's `waitReason` refers to that session's claim. */
   async get(name: string, sessionId?: number): Promise<NameInfo> {
     const { name: state } = await this.#call('getName', { name, sessionId })
     return toNameInfo(state!)
@@ -62,7 +61,7 @@ export class Reader {
     }
   }
 
-  /** Which names with this prefix `list` leaves out, because this client may not read them. */
+  /** Resolves with how many names with this prefix `list` omits, because this client may not read them. */
   async hiddenNames(prefix: string): Promise<'none' | 'some' | 'all'> {
     const { hidden } = await this.#call('listNames', { prefix, after: '', pageSize: 1 })
     if (hidden === HiddenNames.UNSPECIFIED) return 'none'
@@ -79,7 +78,7 @@ export class Reader {
         for (const { id } of page.claims) passed.push(id)
         for (const claim of page.claims) yield toClaimInfo(claim)
       } catch (error) {
-        // The last of them has left meanwhile. Those before it may still be there: continue after them.
+        // The claim that served as the cursor has left. Continue from the one before it.
         if (!(error instanceof RefusedError) || error.code !== 'NOT_HELD') throw error
         passed.pop()
       }
@@ -96,7 +95,6 @@ export class Reader {
     }
   }
 
-  /** Resolves with undefined if the name has none. */
   async schedule(name: string): Promise<ScheduleState | undefined> {
     return (await this.#call('getName', { name })).schedule
   }
@@ -111,7 +109,7 @@ export class Reader {
     }
   }
 
-  /** @param address calls this node only, and once */
+  /** @param address if given, only this node is called, without retries */
   async status(address: string | undefined): Promise<NodeInfo> {
     if (address === undefined) return toNodeInfo(await this.#call('getStatus', {}))
     const timeoutMs = Math.min(CALL_TIMEOUT_MS, this.#timeoutMs)
@@ -119,8 +117,8 @@ export class Reader {
   }
 
   /**
-   * Replaces the access policy by what `change` makes of it, again if another change comes first. Rejects with what
-   * `change` throws.
+   * Replaces the access policy with the result of `change`, and retries if another change comes first.
+   * Rejects with what `change` throws.
    */
   async changePolicy(change: (policy: AccessPolicy) => AccessPolicy): Promise<void> {
     for (;;) {
@@ -138,7 +136,7 @@ export class Reader {
     return await this.#call('getAccessPolicy', {})
   }
 
-  /** Lets any session expire now. Resolves with false if it is not open. */
+  /** Makes a session expire now. Resolves with false if it is not open. */
   async endSession(id: number): Promise<boolean> {
     const { wasOpen } = await this.#call('endSession', { id })
     return wasOpen
@@ -148,7 +146,6 @@ export class Reader {
     await this.#call('setResultQuota', { quotaBytes })
   }
 
-  /** Whether a user may do something, and why. */
   async access(request: CheckAccessRequest): Promise<CheckAccessResponse> {
     return await this.#call('checkAccess', request)
   }

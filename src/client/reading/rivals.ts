@@ -4,8 +4,9 @@ import type { GetStatusResponse } from '../../protocol/lockkeeper/v1/lockkeeper.
 export type NodeSelf = Pick<GetStatusResponse, 'clusterId' | 'nodeId' | 'topology'>
 
 /**
- * Whether two nodes are of different clusters that have the same name, each of which may grant the same lock. They have
- * different founding ids, or one leads alone while the other leads too: a sole voter is never replaced without knowing it.
+ * True if two nodes belong to different clusters of the same name, which could both grant the same lock.
+ * Either their founding ids differ, or both lead and one is its cluster's only member. A sole voter is never
+ * replaced without knowing it.
  */
 export function areRivals(one: NodeSelf, other: NodeSelf): boolean {
   if (one.clusterId !== other.clusterId) return false
@@ -14,7 +15,6 @@ export function areRivals(one: NodeSelf, other: NodeSelf): boolean {
   return one.nodeId !== other.nodeId && leads(one) && leads(other) && (isAlone(one) || isAlone(other))
 }
 
-/** Whether the node knows no member but itself. */
 export function isAlone({ nodeId, topology }: NodeSelf): boolean {
   return topology?.members.length === 1 && topology.members[0]?.id === nodeId
 }

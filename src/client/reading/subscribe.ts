@@ -1,14 +1,17 @@
 import { callSafely } from '../call-safely.js'
 import { ConnectError, KeeperClosedError } from '../errors.js'
 
-/** Gets what an iterator yields. */
+/** The callbacks of a subscription. */
 export interface Subscriber<T> {
   readonly onNext: (item: T) => void
-  /** There will be no more items, because the cluster has refused the watch. An outage is not reported here: see `onOutage`. */
+  /** Called if the cluster refuses the watch. No more items follow. Outages go to `onOutage` instead. */
   readonly onError: (error: unknown) => void
 }
 
-/** Passes each item to the subscriber until the returned function is called. A watch that cannot begin during an outage is tried again. */
+/**
+ * Passes each item to the subscriber until the returned function is called. A watch that cannot begin during
+ * an outage is tried again.
+ */
 export function subscribe<T>(
   iterate: (signal: AbortSignal) => AsyncIterable<T>,
   { onNext, onError }: Subscriber<T>,

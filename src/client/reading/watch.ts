@@ -8,11 +8,17 @@ import type { ConnectError } from '../errors.js'
 import { type ClaimInfo, type NameInfo, toClaimInfo, toNameInfo } from './info.js'
 
 export interface WatchOptions {
-  /** Continues after the `revision` of an earlier event, of any node. By default the first event is the state. */
+  /**
+   * Resumes after an earlier event with this `revision`, even one from another node. By default the first
+   * event is the current state.
+   */
   readonly afterRevision?: number
   /** Ends the watch: the iterator then throws the signal's reason. */
   readonly signal?: AbortSignal
-  /** Called each time no node could be used for `connectTimeoutMs`: the last event may be out of date. The watch keeps trying. The default is a warning. */
+  /**
+   * Called each time no node has been usable for `connectTimeoutMs`. The last event may then be out of date,
+   * and the watch keeps trying. By default, a warning is reported.
+   */
   readonly onOutage?: (error: ConnectError) => void
 }
 
@@ -22,20 +28,29 @@ export type WatchEvent = StateEvent | ChangeEvent
 export interface StateEvent {
   readonly kind: 'state'
   readonly state: NameInfo
-  /** Changes between the event before and this state may have been missed: too many came while no node was reached. */
+  /**
+   * True if changes may have been missed since the previous event, because too many happened while no node
+   * was reachable.
+   */
   readonly gap: boolean
-  /** To continue after this event. Counts the changes of all names of the cluster. */
+  /**
+   * Pass this as `afterRevision` to resume after this event. It counts the changes of all names in the
+   * cluster.
+   */
   readonly revision: number
 }
 
 export interface ChangeEvent {
-  /** The claim waits from now on; was granted, or has joined; has other data, or another mode; has left. */
+  /**
+   * What happened to the claim. `granted` includes joining a group, and `updated` means a change of data or
+   * mode.
+   */
   readonly kind: 'queued' | 'granted' | 'updated' | 'left'
   /** The claim after the change. */
   readonly claim: ClaimInfo
-  /** Why it has left; '' if it has not. */
+  /** Why the claim left; '' for other events. */
   readonly reason: (typeof REASONS)[LeaveReason]
-  /** To continue after this event. */
+  /** Pass this as `afterRevision` to resume after this event. */
   readonly revision: number
 }
 
@@ -58,7 +73,7 @@ const REASONS = {
   [LeaveReason.STORED_RESULT]: 'storedResult',
 } as const
 
-/** @param before the revision of the response before this one; undefined if the watch begins */
+/** @param before the revision of the previous response, or undefined at the start of the watch */
 export function* eventsIn(
   { state, changes, revision }: WatchResponse,
   before: number | undefined,
@@ -71,7 +86,7 @@ export function* eventsIn(
   }
 }
 
-/** Undefined for a change that only a later version knows. */
+/** Returns undefined for a kind of change that this client is too old to know. */
 function toEvent({ kind, claim, reason, revision }: ClaimChange): ChangeEvent | undefined {
   const known = KINDS[kind]
   if (known === undefined || claim === undefined) return undefined

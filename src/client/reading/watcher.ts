@@ -16,12 +16,12 @@ import { eventsIn, type WatchEvent, type WatchOptions } from './watch.js'
 const RETRY_FIRST_MS = 20
 const RETRY_MAX_MS = 500
 /**
- * How soon a watch moves to the node of the session, which leaves nodes that are silent or have no leader. Without a session, the watch starts
- * again from its revision, which costs a confirmed read: the node may be cut off, or no longer a member.
+ * How long a silent watch stays at a node other than the session's. Without a session, it then restarts from
+ * its revision, because its node may have been cut off or removed. Each restart costs a confirmed read.
  */
 const FOLLOW_MS = 5_000
 
-/** Watches names, by preference at the node of the session, and continues at another when that one fails. */
+/** Watches names, preferably at the session's node, and moves to another node after a failure. */
 export class Watcher {
   readonly #ports: ReaderPorts
   readonly #route: Route
@@ -31,7 +31,7 @@ export class Watcher {
   readonly #members: MemberRefresh
 
   /**
-   * @param timeoutMs after how long without a usable node an outage is reported
+   * @param timeoutMs how long an outage lasts before it is reported
    * @param closed ends all watches, with its reason
    */
   constructor(
@@ -50,10 +50,10 @@ export class Watcher {
   }
 
   /**
-   * Ends only with an error: a refusal that is final; a `ConnectError` if it could not begin in time; the reason of the signal, or
-   * of `closed`. Once it has begun, it outlasts every outage.
+   * Ends only by throwing: a final refusal, a `ConnectError` if it could not begin in time, or the reason of
+   * `signal` or `closed`. Once begun, it outlasts every outage.
    *
-   * @param failing reports the outages of a watch without `onOutage`
+   * @param failing reports outages if there is no `onOutage`
    */
   async *watch(
     name: string,
@@ -68,7 +68,7 @@ export class Watcher {
     let revision = options.afterRevision
     let hasBegun = false
     let foundingId: number | undefined
-    /** The revision is of a cluster that has been replaced. */
+    /** True if `revision` comes from a cluster that has since been replaced. */
     let isReplaced = false
     for (;;) {
       over.throwIfAborted()
@@ -108,8 +108,8 @@ export class Watcher {
   }
 
   /**
-   * Revisions begin again in a cluster that is created again, and its nodes accept those of the old one. So a watch that continues asks which
-   * cluster the node belongs to. At its beginning, it takes what the session knows.
+   * Resolves with the founding id of the node's cluster. A resumed watch must ask, because a recreated
+   * cluster restarts its revisions and would accept an old one. A new watch uses what the route knows.
    */
   async #foundingIdAt(
     address: string,
@@ -125,7 +125,7 @@ export class Watcher {
     if (stranger !== undefined) throw stranger
     this.#members.onStatus(status, address)
     const current = status.topology?.foundingId
-    // It may be founding a new cluster, and would then get a revision of the old one.
+    // The node may be founding a new cluster, and must not get a revision of the old one.
     if (current === undefined && known !== undefined)
       throw new UnreachableError('the node does not know the founding of its cluster yet')
     return current
@@ -135,7 +135,10 @@ export class Watcher {
     return this.#preferred() ?? this.#route.next()
   }
 
-  /** Yields the responses of one node. Returns if the node has answered, but the session is elsewhere, and nothing has come for too long. */
+  /**
+   * Yields the responses of one node. Returns if the node falls silent after a response, unless the session
+   * is attached to it.
+   */
   async *#responses(address: string, name: string, afterRevision: number | undefined, over: AbortSignal) {
     const { clock, connector } = this.#ports
     let hasAnswered = false

@@ -13,15 +13,14 @@ import { Serving } from './serving.js'
 import { type ConnectionNetwork, SimulatedConnection } from './simulated-connection.js'
 
 export interface ClientNetworkOptions extends Omit<ConnectionNetwork, 'serving' | 'connections'> {
-  /** A client has tried a node that is not running. */
+  /** Called when a client tries a node that is not running. */
   readonly onRefused?: () => void
 }
 
-/** From the moment at which a stopping node has sent its clients away until it closes their connections. */
+/** The longest that a stopping node waits for its clients to leave. */
 const DRAIN_MS = 1_000
 const DRAIN_LOOK_MS = 20
 
-/** The network between clients and nodes. */
 export class ClientNetwork {
   readonly #serving = new Map<string, Serving>()
   readonly #network: ConnectionNetwork
@@ -35,7 +34,7 @@ export class ClientNetwork {
     this.#network = { ...options, serving, connections: new Set() }
   }
 
-  /** What the clients of the node at this host connect to, in place of a gateway process. */
+  /** Returns the node's client API, which stands in for a gateway process. */
   apiOf(host: string, process: Process, servedClients: ServedClients): ClientServing {
     const serving = new Serving(process, servedClients, () => randomKey(this.options.random.next))
     return {
@@ -49,7 +48,7 @@ export class ClientNetwork {
     }
   }
 
-  /** The process at this host has ended, a node's or a client's: its connections are reset. */
+  /** Call this when the node or client at this host has ended. It breaks the host's connections. */
   gone(host: string): void {
     this.#serving.delete(host)
     for (const each of [...this.#network.connections]) {
@@ -58,29 +57,28 @@ export class ClientNetwork {
     }
   }
 
-  /** Clients that are attached to the node at this host. */
   attachedTo(host: string): number {
     return this.#serving.get(host)?.servedClients.servedStreams ?? 0
   }
 
-  /** The clock of the node at this address, if it serves. */
   clockAt(address: string): Clock | undefined {
     return this.#serving.get(toHost(address))?.servedClients.context.clock
   }
 
-  /** Resets some connections. */
   reset(which: (client: string, node: string) => boolean): void {
     for (const each of [...this.#network.connections]) if (which(each.client.name, each.node)) each.reset()
   }
 
-  /** The connectors of a process share its connections. */
   connector(client: Process): NodeConnector {
     const connections = this.#connections.get(client) ?? new Connections(this.#environmentOf(client))
     this.#connections.set(client, connections)
     return new NodeConnector({ connections, credentials: undefined, token: '', isGrpcForced: false })
   }
 
-  /** Any unary call, also one that only a gateway makes. Rejects with a `Problem`, after `timeoutMs` at the latest. */
+  /**
+   * Makes any unary call, even one that only a gateway makes. Rejects with a `Problem`, at the latest after
+   * `timeoutMs`.
+   */
   call(
     client: Process,
     address: string,
@@ -91,7 +89,7 @@ export class ClientNetwork {
     return this.connector(client).call(address, method as never, request as never, timeoutMs)
   }
 
-  /** The same for a streaming call. Throws a `Problem`. */
+  /** Makes any streaming call. Throws a `Problem`. */
   stream(
     client: Process,
     address: string,
@@ -122,7 +120,7 @@ export class ClientNetwork {
     }
   }
 
-  /** Resolves when no client is connected to this host any more, or after a moment. */
+  /** Resolves when this host has no busy connections, or after `DRAIN_MS`. */
   #drained(host: string, { clock }: Process): Promise<void> {
     const endMs = clock.nowMs() + DRAIN_MS
     return new Promise((resolve) => {

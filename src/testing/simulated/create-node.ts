@@ -8,11 +8,10 @@ import type { Process } from './process.js'
 import type { Random } from './random.js'
 import { CLUSTER_ID, type SimulatedTransport } from './simulated-transport.js'
 
-/** Settings of the nodes, the same for all of a cluster. */
 export interface NodeTuning
   extends Pick<NodeSettings, 'tickMs' | 'checkpointBytes' | 'applyBudget' | 'proposalLimits' | 'workMax'> {
   readonly raft: Omit<RaftConfig, 'id'>
-  /** Half of the heap is the reserve. */
+  /** The size of the heap, half of which is the memory reserve. */
   readonly heapBytes: number
 }
 
@@ -27,7 +26,6 @@ export interface NodeEnvironment
   readonly tuning: NodeTuning
 }
 
-/** `createNode` in a simulated process. */
 export function createSimulatedNode(environment: NodeEnvironment): Promise<Node> {
   const { self, nodes, joins, preference, tokensFromClock, tuning } = environment
   const { heapBytes: _, ...tuned } = tuning
@@ -69,7 +67,7 @@ function portsOf(environment: NodeEnvironment): NodePorts {
   }
 }
 
-/** Reports how much the state of the node takes; everything else is free. */
+/** A heap in which only the node's state takes up memory. */
 class SimulatedHeap {
   #heldBytes: () => number = () => 0
 

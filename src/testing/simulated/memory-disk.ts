@@ -16,15 +16,16 @@ import { LogTermIndex } from '../../storage/log/log-term-index.js'
 import { checkConsistency } from '../../storage/node-disk/consistency-check.js'
 import { type MemoryCheckpoint, MemoryRecordStore, MemoryStaging } from './memory-records.js'
 
-/** What a sync is for. */
 export type DiskChange = 'write' | 'compact' | 'checkpoint' | 'install'
 
 export interface MemoryDiskOptions {
-  /** Calls `done` when the disk has finished syncing; in the simulation, after a delay of its own choosing. */
+  /** Calls `done` when the disk has finished syncing. The simulation chooses the delay. */
   readonly sync: (done: () => void, what: DiskChange) => void
-  /** Uniform in [0, 1), from the seed. */
   readonly random: () => number
-  /** At most this many in each chunk of a snapshot, so that a small snapshot has several chunks, too. By default as many as fit. */
+  /**
+   * The most rows in a snapshot chunk, so that even a small snapshot can have several chunks. By default, as
+   * many as fit.
+   */
   readonly rowsPerChunk?: number
 }
 
@@ -37,8 +38,8 @@ export class FullDiskError extends Error {
 }
 
 /**
- * A disk that outlives the processes that use it. `open` returns the `NodeDisk` of the next process; `crash` is a power cut.
- * Changes are atomic, as in LevelDB. What was synced is never lost or altered.
+ * A disk that outlives the processes that use it. `open` returns the next process's `NodeDisk`, and `crash`
+ * is a power cut. Changes are atomic, and synced changes are never lost or altered.
  */
 export class MemoryDisk {
   readonly #options: MemoryDiskOptions
@@ -46,10 +47,9 @@ export class MemoryDisk {
   start: LogStart | undefined
   entries: Entry[] = []
   checkpoint: MemoryCheckpoint | undefined
-  /** With nothing left, writes fail. */
+  /** Writes fail while this is 0. */
   freeBytes = Number.MAX_SAFE_INTEGER
   facts: IdentityFacts = { disk: 1, fenceReports: [], wasMember: false, peerDisks: [], foundingId: 0 }
-  /** Changes of the running process that are not synced yet. */
   #unsynced = new Set<() => void>()
   #user: MemoryNodeDisk | undefined
 
@@ -63,13 +63,17 @@ export class MemoryDisk {
 
   open(): MemoryNodeDisk {
     assert(this.#user === undefined, 'a disk has one user at a time')
-    // A process that stopped in order may have left a change that a full disk refused. It must not appear at a later crash.
+    // A clean stop may leave a change that a full disk refused. Settle it now, so that it does not appear at
+    // a later crash.
     this.#settleUnsynced()
     this.#user = new MemoryNodeDisk(this)
     return this.#user
   }
 
-  /** The process ends. All of a change that was in progress is on the disk, or nothing of it; its promise never settles. */
+  /**
+   * Simulates a power cut. Each unsynced change is applied completely or not at all, and its promise never
+   * settles.
+   */
   crash(): void {
     this.#settleUnsynced()
     this.#user = undefined
@@ -81,14 +85,13 @@ export class MemoryDisk {
     for (const change of unsynced) if (this.#options.random() < 0.5) change()
   }
 
-  /** The process closes the disk. */
   release(): void {
     this.#user = undefined
   }
 
   /**
-   * Resolves when `change` is made and will survive a crash. If the process has ended: never, and nothing is changed. Rejects
-   * with a `FullDiskError`: then all of the change is on the disk after a crash, or nothing of it.
+   * Resolves when `change` is applied and durable. If the process has ended, it changes nothing and never
+   * settles. If it rejects with a `FullDiskError`, a crash may still apply the whole change.
    */
   synced(what: DiskChange, change: () => void): Promise<void> {
     const unsynced = this.#unsynced
@@ -105,13 +108,11 @@ export class MemoryDisk {
     )
   }
 
-  /** Where the entry with this index is in `entries`. */
   positionOf(index: number): number {
     return index - (this.start?.index ?? 0) - 1
   }
 }
 
-/** One process's view of the disk. */
 export class MemoryNodeDisk implements NodeDisk {
   readonly #disk: MemoryDisk
   readonly log: MemoryLogStore

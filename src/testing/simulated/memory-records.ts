@@ -14,7 +14,6 @@ import { checksumOf } from '../../storage/files/checksum.js'
 
 export interface MemoryCheckpoint {
   readonly start: LogStart
-  /** Values with their checksums, by key. */
   readonly rows: ReadonlyMap<string, Buffer>
 }
 
@@ -22,15 +21,12 @@ export function recordsOf({ rows }: MemoryCheckpoint): StateRecord[] {
   return [...rows].map(([key, checksummed]) => decodeRecord(key, checksummed))
 }
 
-/** The part of a memory disk that has the checkpoint. */
 interface CheckpointDisk {
   checkpoint: MemoryCheckpoint | undefined
   readonly rowsPerChunk: number
-  /** Resolves when the change is on the disk. */
   synced(what: 'checkpoint', change: () => void): Promise<void>
 }
 
-/** The records of one process's view of a memory disk. */
 export class MemoryRecordStore implements RecordStore {
   readonly #disk: CheckpointDisk
   #draft: CheckpointDraft | undefined
@@ -83,7 +79,7 @@ export class MemoryRecordStore implements RecordStore {
     return draft
   }
 
-  /** A peer's snapshot has replaced the checkpoint that was begun. */
+  /** Drops the checkpoint in progress, because a peer's snapshot has replaced it. */
   installed(): void {
     this.#draft = undefined
   }
@@ -166,7 +162,7 @@ export class MemoryStaging implements Staging {
 
   async abandon(): Promise<void> {}
 
-  /** For the disk on which it comes into force. */
+  /** Returns the loaded snapshot, for the disk to install as its checkpoint. */
   detach(): MemoryCheckpoint {
     assert(this.#isLoaded, 'a staging is loaded before it comes into force')
     return this.completed()

@@ -1,9 +1,9 @@
 import type { Random } from './random.js'
 import type { SimulatedWorld } from './world.js'
 
-/** Which hosts can send packets to each other, one direction at a time. Hosts are identified by name. */
+/** Tracks which hosts can send packets to which, separately for each direction. */
 export class Paths {
-  /** By `from>to`: the number of faults that cut it. */
+  /** The number of faults that cut each path, keyed by `from>to`. */
   readonly #cuts = new Map<string, number>()
   readonly #waiting = new Map<string, (() => void)[]>()
   readonly #onCut = new Set<() => void>()
@@ -12,12 +12,11 @@ export class Paths {
     return !this.#cuts.has(`${from}>${to}`)
   }
 
-  /** Both ways. */
+  /** True if packets can pass in both directions. */
   isClear(a: string, b: string): boolean {
     return this.isOpen(a, b) && this.isOpen(b, a)
   }
 
-  /** Returns a function that ends the cut. */
   cut(pairs: readonly (readonly [from: string, to: string])[]): () => void {
     const keys = pairs.map(([from, to]) => `${from}>${to}`)
     for (const key of keys) this.#cuts.set(key, (this.#cuts.get(key) ?? 0) + 1)
@@ -27,7 +26,6 @@ export class Paths {
     }
   }
 
-  /** Calls back once, when packets can pass again. */
   whenOpen(from: string, to: string, action: () => void): void {
     const key = `${from}>${to}`
     const waiting = this.#waiting.get(key)
@@ -35,7 +33,7 @@ export class Paths {
     else waiting.push(action)
   }
 
-  /** `listener` is called whenever something has been cut. Returns a function that removes it. */
+  /** Calls `listener` after each cut. Returns a function that removes it. */
   onCut(listener: () => void): () => void {
     this.#onCut.add(listener)
     return () => this.#onCut.delete(listener)
@@ -56,9 +54,8 @@ export class Paths {
 
 /** The quality of the network; faults change it. */
 export interface Weather {
-  /** Usual one-way latency, in ms. */
   latencyMs: number
-  /** Share of packets that take up to a hundred times longer. */
+  /** The fraction of packets that take up to a hundred times longer. */
   slowShare: number
 }
 
@@ -69,7 +66,10 @@ export function latencyMs(weather: Weather, random: Random): number {
 
 const LATENCY_MS_MAX = 2_000
 
-/** One direction of a connection, as TCP delivers: each packet once and in order, late if packets can't pass; or never, once closed. */
+/**
+ * One direction of a connection. Like TCP, it delivers each packet once and in order, and holds packets back
+ * while the path is cut.
+ */
 export class Channel {
   readonly #queue: { readonly atMs: number; readonly deliver: () => void }[] = []
   #lastAtMs = 0
@@ -92,7 +92,6 @@ export class Channel {
     if (this.#queue.length === 1) this.world.plan(atMs - this.world.nowMs, () => this.#arrive())
   }
 
-  /** Packets in flight are lost. */
   close(): void {
     this.#closed = true
   }
@@ -111,5 +110,5 @@ export class Channel {
   }
 }
 
-/** TCP does not notice at once that packets can pass again. */
+/** The longest that TCP takes to notice that a path is open again. */
 const RETRANSMIT_MS = 400

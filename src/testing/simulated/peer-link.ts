@@ -18,33 +18,38 @@ export interface PeerNetworkOptions {
   readonly paths: Paths
   readonly weather: Weather
   /**
-   * Worse than the port promises: items are lost, duplicated, reordered, and arrive after streams and processes have ended.
-   * Otherwise they are delivered as by TCP.
+   * If set, items are lost, duplicated and reordered, and may arrive after their stream or process has ended.
+   * That is worse than the real transport, which delivers as TCP does.
    */
   readonly wild: WildNetwork | undefined
-  /** For tests that inject a defect: changes an item on its way. */
+  /** Changes an item in transit, for tests that inject a defect. */
   readonly tamper: (item: PeerItem) => PeerItem
   /** The certificate that a node shows to a new connection. Without this, peers use no TLS. */
   readonly certificateOf?: (node: NodeId) => PeerCertificate
-  /** Whether every transfer of leadership fails now: the transferee is not notified. */
+  /** True while leadership transfers fail, because `timeout_now` messages are dropped. */
   readonly losesTransfers: () => boolean
 }
 
-/** Shares of items. */
+/** The fraction of items that suffer each fault. */
 export interface WildNetwork {
   lost: number
   doubled: number
-  /** Arrive many seconds later. */
+  /** The fraction that arrives many seconds late. */
   belated: number
 }
 
-/** Where a process accepts its peers. */
 export interface PeerEndpoint {
   readonly self: NodeId
   readonly process: Process
-  /** A node connects. Returns why it is refused. If it is accepted, `left` follows when its stream ends. */
+  /**
+   * Called when a node connects. Returns the refusal, if any. For an accepted node, `left` is called when its
+   * stream ends.
+   */
   connecting(hello: Uint8Array, certificate: PeerCertificate | undefined): HelloRefusal | undefined
-  /** With the hello of that stream: the peer may have connected again before. */
+  /**
+   * Called when a peer's stream ends. `hello` identifies the stream, because the peer may have reconnected
+   * already.
+   */
   left(peer: NodeId, hello: Uint8Array): void
   receive(from: NodeId, items: Uint8Array): void
 }
@@ -54,21 +59,20 @@ export interface PeerLinkParts {
   readonly from: NodeId
   readonly to: NodeId
   readonly address: string
-  /** Of the sender. */
+  /** The sender's process. */
   readonly process: Process
   readonly handlers: PeerHandlers
-  /** Called for each attempt. */
+  /** Builds the hello for each connection attempt. */
   readonly hello: () => Uint8Array
-  /** Whether the sender accepts this certificate from the other end. */
   readonly trusts: (certificate: PeerCertificate) => boolean
-  /** The process that listens at the address now. */
+  /** Returns the endpoint that currently listens at the address. */
   readonly endpointAt: (address: string) => PeerEndpoint | undefined
 }
 
 const BELATED_MS_MAX = 20_000
 const REDIAL_MS_MIN = 50
 const REDIAL_MS_MAX = 1_000
-/** When a stream that is cut off is given up, because its pings are not answered. */
+/** The range of time after which unanswered pings close a stream. */
 const PING_MS_MIN = 5_000
 const PING_MS_MAX = 10_000
 
@@ -76,9 +80,7 @@ const PING_MS_MAX = 10_000
 export class SimulatedPeerLink implements OutboundLink {
   readonly #parts: PeerLinkParts
   #channel: Channel | undefined
-  /** The hello that opened the channel. */
   #hello: Uint8Array | undefined
-  /** What the other end showed then. */
   #certificate: PeerCertificate | undefined
   #ended = false
   #retry: Timer | undefined
@@ -121,7 +123,7 @@ export class SimulatedPeerLink implements OutboundLink {
     }
   }
 
-  /** The stream is reset; both sides learn of it when a packet can pass. */
+  /** Resets the stream. The sender learns of it once a packet can reach it. */
   broken(): void {
     if (this.#channel === undefined) return
     this.#close()
@@ -137,7 +139,7 @@ export class SimulatedPeerLink implements OutboundLink {
     else paths.whenOpen(receiver, sender, notify)
   }
 
-  /** The sender closes it, or has ended. What is in flight still arrives. */
+  /** Closes the link from the sender's side. Items in flight still arrive. */
   stop(): void {
     this.#ended = true
     this.#retry?.cancel()
@@ -164,7 +166,7 @@ export class SimulatedPeerLink implements OutboundLink {
     if (!this.#ended) process.take(() => handlers.onDisconnected(to))
   }
 
-  /** A stopped process sends no hello, and does not reply to any. */
+  /** Tries to connect, which succeeds only if both processes are awake. */
   #dial(): void {
     const { network, process, handlers, from, to, address, hello, endpointAt } = this.#parts
     const { world, weather, random, paths } = network
@@ -195,7 +197,7 @@ export class SimulatedPeerLink implements OutboundLink {
     this.#retry = world.plan(random.between(REDIAL_MS_MIN, REDIAL_MS_MAX), () => this.#dial())
   }
 
-  /** Something was cut. If it is this link, and lasts, its pings will notice. */
+  /** Called after each cut. If this link stays cut until its pings time out, it closes and redials. */
   #watch(): void {
     if (this.#channel === undefined || this.#pings !== undefined || this.#isClear()) return
     const { world, random } = this.#parts.network
@@ -213,7 +215,8 @@ export class SimulatedPeerLink implements OutboundLink {
     const { world, weather, random, paths, wild } = this.#parts.network
     const belated = random.chance(wild?.belated ?? 0) ? random.between(0, BELATED_MS_MAX) : 0
     world.plan(belated + latencyMs(weather, random), () => {
-      // After the faults, late messages of a former leader must not delay the next election.
+      // Once the faults have ended, drop belated items, so that a former leader's messages do not delay the
+      // next election.
       if (belated > 0 && wild?.belated === 0) return
       if (paths.isOpen(...this.#hosts)) this.#arrive(bytes)
     })
@@ -222,7 +225,7 @@ export class SimulatedPeerLink implements OutboundLink {
   #arrive(bytes: Uint8Array): void {
     const { from, to, address, endpointAt } = this.#parts
     const endpoint = endpointAt(address)
-    // The next incarnation of a node has the same address.
+    // Check the id, because a node's next incarnation has the same address.
     if (endpoint?.self === to) endpoint.process.take(() => endpoint.receive(from, bytes))
   }
 
@@ -235,7 +238,7 @@ export class SimulatedPeerLink implements OutboundLink {
   }
 }
 
-/** The same for all incarnations of a node. */
+/** Returns the host name, which all incarnations of a node share. */
 export function hostOf(id: NodeId): string {
   return `n${numberOf(id)}`
 }

@@ -5,12 +5,11 @@ import { peerAddressOf, SimulatedTransport, type SimulatedTransportParts } from 
 
 type TransportObserver = Pick<SimulatedTransportParts, 'onSent' | 'onAccepted'>
 
-/** The network between nodes: each node dials each other one, and sends on the stream that it opened. */
+/** The network between nodes. Each node dials every other node, and sends on the stream that it opened. */
 export class PeerNetwork {
-  /** Every transfer of leadership fails. */
+  /** While this is true, every leadership transfer fails. */
   losesTransfers = false
   readonly #options: PeerNetworkOptions
-  /** The processes that listen, by address. */
   readonly #transports = new Map<string, SimulatedTransport>()
 
   constructor(options: Omit<PeerNetworkOptions, 'losesTransfers'>) {
@@ -38,7 +37,7 @@ export class PeerNetwork {
     return transport
   }
 
-  /** The process has ended, or has closed its streams. What it has sent is still in flight. */
+  /** Call this when a node has ended or closed its streams. What it has sent stays in flight. */
   gone(id: NodeId): void {
     const address = peerAddressOf(id)
     this.#transports.get(address)?.end()
@@ -46,7 +45,6 @@ export class PeerNetwork {
     for (const { links } of this.#transports.values()) links.get(id)?.broken()
   }
 
-  /** Resets some streams. */
   reset(which: () => boolean): void {
     for (const { links } of this.#transports.values())
       for (const link of links.values()) if (which()) link.broken()

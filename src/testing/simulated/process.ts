@@ -2,20 +2,20 @@ import type { Clock, Timer } from '../../platform/clock.js'
 import type { Random } from './random.js'
 import type { SimulatedWorld } from './world.js'
 
-/** By how much the clocks of two machines may differ in rate; real oscillators do by 0.02 %. */
+/** The most by which a clock's rate may be off. Real oscillators differ by 0.02 %. */
 export const DRIFT_MAX = 0.005
 
 export interface ProcessOptions {
   /** The rate of its machine's monotonic clock: 1 is true time. */
   readonly clockRate: number
-  /** How often something else blocks its event loop for some milliseconds. */
+  /** The probability that a turn of the event loop is delayed by up to 25 ms. */
   readonly busyness: number
 }
 
 /**
- * A process with its event loop and its machine's clock. It can be killed: then nothing happens in it any more.
- * It can be stopped (SIGSTOP): then its input waits, and its clock continues. If only its event loop is blocked, its other threads
- * continue as well.
+ * A simulated process, with its event loop and its machine's clock. After `kill`, nothing happens in it.
+ * After `stop` (SIGSTOP), its input waits while its clock continues. `block` stops only the event loop, and
+ * not the other threads.
  */
 export class Process {
   readonly clock: Clock
@@ -50,7 +50,7 @@ export class Process {
     }
   }
 
-  /** Another event loop of the same process. */
+  /** Creates another event loop in the same process. */
   thread(): Process {
     const thread = new Process(this.#world, this.name, this.#random.fork(), this.#options, this.#originMs)
     this.#threads.push(thread)
@@ -61,17 +61,17 @@ export class Process {
     return this.#alive
   }
 
-  /** Running, and up to date with what happened while it was stopped. */
+  /** True if the process is running, and has caught up on its backlog. */
   get awake(): boolean {
     return this.#alive && !this.#stopped
   }
 
-  /** True time in which it was not stopped. */
+  /** The total true time for which the process was not stopped. */
   get awakeMs(): number {
     return this.#world.nowMs - this.#stoppedMs
   }
 
-  /** Input from outside arrives now. */
+  /** Delivers input from outside. A stopped process queues it, and a dead one drops it. */
   take(action: () => void): void {
     if (!this.#alive) return
     if (this.#stopped) this.#backlog.push(action)
@@ -132,13 +132,13 @@ export class Process {
     this.#world.plan(this.#lagMs(), () => this.take(() => this.#endTurn()))
   }
 
-  /** What the actions plan with `soon` runs in the same turn, as with the system's clock. */
+  /** Actions that are added with `soon` during the loop run in the same turn, as with the real clock. */
   #endTurn(): void {
     for (let k = 0; k < this.#soon.length; k++) this.#soon[k]!()
     this.#soon = []
   }
 
-  /** The duration of the remaining turn. Sometimes something long is in it. */
+  /** Returns a random, occasionally long, delay for the rest of the current turn. */
   #lagMs(): number {
     const { busyness } = this.#options
     return this.#random.next() < busyness ? this.#random.between(1, 25) : this.#random.between(0.01, 0.3)

@@ -1,4 +1,4 @@
-/** All randomness of a simulation, from one seed. sfc32 (Chris Doty-Humphrey): 128 bits of state, small and fast. */
+/** The seeded source of all randomness in a simulation. The algorithm is sfc32, by Chris Doty-Humphrey. */
 export class Random {
   #a: number
   #b: number
@@ -12,13 +12,15 @@ export class Random {
     for (let k = 0; k < 15; k++) this.#bits()
   }
 
-  /** Uniform in [0, 1), with 53 bits: the product makes secrets and numbers of it that must not collide. */
+  /**
+   * Returns a number in [0, 1). It has 53 random bits, because secrets and ids made from it must not collide.
+   */
   readonly next = (): number => {
     const high = this.#bits() >>> 5
     return (high * 2 ** 26 + (this.#bits() >>> 6)) / 2 ** 53
   }
 
-  /** An independent generator, so that one more draw here changes nothing there. */
+  /** Returns an independent generator, so that extra draws from one do not affect the other. */
   fork(): Random {
     return new Random(this.next() * 2 ** 53, this.#bits())
   }
@@ -27,7 +29,7 @@ export class Random {
     return min + this.next() * (max - min)
   }
 
-  /** From `min` to `max`, both included. */
+  /** Both bounds are inclusive. */
   integer(min: number, max: number): number {
     return min + Math.floor(this.next() * (max - min + 1))
   }
@@ -40,12 +42,10 @@ export class Random {
     return choices[Math.floor(this.next() * choices.length)]!
   }
 
-  /** Each with the given probability. */
   some<T>(choices: readonly T[], probability: number): T[] {
     return choices.filter(() => this.chance(probability))
   }
 
-  /** Waiting times between independent events. */
   exponential(mean: number): number {
     return -mean * Math.log(1 - this.next())
   }

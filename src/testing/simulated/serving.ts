@@ -11,7 +11,6 @@ import type { ServedClients } from '../../service/served-clients.js'
 import type { Process } from './process.js'
 
 const ignore = (): void => undefined
-/** A node without sockets. */
 export const NO_PORTS = (): PortsStatus => ({
   clientPort: undefined,
   peerPort: undefined,
@@ -19,7 +18,10 @@ export const NO_PORTS = (): PortsStatus => ({
   certificateExpiresMs: 0,
 })
 
-/** A node that clients can reach. Calls pass through both ends of the real link to a gateway, which here share one process. */
+/**
+ * A node that clients can reach. Calls pass through the real link between gateway and core, with both ends in
+ * one process.
+ */
 export class Serving {
   readonly process: Process
   readonly servedClients: ServedClients

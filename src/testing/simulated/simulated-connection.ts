@@ -15,15 +15,14 @@ import type { Random } from './random.js'
 import type { Serving } from './serving.js'
 import type { SimulatedWorld } from './world.js'
 
-/** What the connections of a network share. */
 export interface ConnectionNetwork {
   readonly world: SimulatedWorld
   readonly random: Random
   readonly paths: Paths
   readonly weather: Weather
-  /** Share of the frames of nodes that have to wait for room in their socket. */
+  /** The fraction of a node's frames that must wait for room in the socket. */
   readonly fullSocketShare: number
-  /** What the credential of a client says. */
+  /** Returns the identity that a client's credential proves. */
   readonly identityOf: (client: string) => ClientIdentity
   readonly observe?: (identity: ClientIdentity, method: string) => CallObserver
   /** Undefined while no node runs at the host. */
@@ -31,24 +30,23 @@ export interface ConnectionNetwork {
   readonly connections: Set<SimulatedConnection>
 }
 
-/** Sees the messages of one call when they leave its client, and when they reach it. */
+/** Sees the requests of one call as they leave the client, and the responses as they reach it. */
 export interface CallObserver extends CallReceiver {
   onRequest(request: Uint8Array): void
 }
 
-/** Both are called in the process of the client, and neither after `close`. */
+/** These callbacks run in the client's process, and never after `close`. */
 interface ConnectionOutcomes {
   readonly onConnected: () => void
   readonly onBroken: (problem: UnreachableError) => void
 }
 
-/** When a client gives up a connection that is cut off, because its pings are not answered. */
+/** The range of time after which unanswered pings make a client drop a connection. */
 const PING_MS_MIN = 5_000
 const PING_MS_MAX = 7_000
-/** How long a frame may wait for room in a socket. */
 const TAKING_MS_MAX = 20
 
-/** Both ends of a connection between a client and a node, with real messages, as TCP carries them. */
+/** Both ends of a connection between a client and a node. It carries real messages, as TCP would. */
 export class SimulatedConnection implements CallTransport {
   readonly isDirect = true
   readonly client: Process
@@ -113,7 +111,7 @@ export class SimulatedConnection implements CallTransport {
     this.isIdle = isIdle
   }
 
-  /** Called by the client. The node learns of it when the packet arrives. */
+  /** Closes the client's end. The node learns of it when the packet arrives. */
   close(): void {
     if (!this.#isOpen) return
     this.#isOpen = false
@@ -124,7 +122,7 @@ export class SimulatedConnection implements CallTransport {
     this.#toNode(() => this.#accepted!.close())
   }
 
-  /** Frames in flight are lost. Both ends learn of it when a packet can pass. */
+  /** Resets the connection, and drops the frames in flight. Both ends learn of it once a packet can pass. */
   reset(): void {
     this.#up.close()
     this.#down.close()
@@ -151,7 +149,7 @@ export class SimulatedConnection implements CallTransport {
     channel.send(() => this.client.take(() => this.#isOpen && action()))
   }
 
-  /** A socket takes a frame at once or, if it is full, some time later. */
+  /** Simulates a full socket by occasionally pausing the stream. */
   #sometimesPause(stream: RelayedCall): void {
     const { world, random, fullSocketShare } = this.#network
     if (!random.chance(fullSocketShare)) return

@@ -27,16 +27,13 @@ import type { Process } from './process.js'
 export interface SimulatedTransportParts {
   readonly network: PeerNetworkOptions
   readonly self: NodeId
-  /** The number of the disk of this node. */
   readonly disk: number
   readonly process: Process
   readonly endpointAt: (address: string) => PeerEndpoint | undefined
   readonly onStarted: () => void
   readonly onStopped: () => void
-  /** After each item that has been sent. */
   readonly onSent: (item: PeerItem) => void
   readonly disconnect: (peer: NodeId) => void
-  /** A peer is accepted from now on. */
   readonly onAccepted: (hello: Hello) => void
 }
 
@@ -46,7 +43,10 @@ const SAVING_DISK: HelloRefusal = { reason: 'the disk of this node is being save
 
 type NodeTransport = NodePorts['transport']
 
-/** The transport of one process. As in `PeerTransport`, a `PeerTable` decides which nodes are dialed and disconnected. */
+/**
+ * The transport of one process. As in `PeerTransport`, a `PeerTable` decides which nodes are dialed and
+ * disconnected.
+ */
 export class SimulatedTransport implements NodeTransport, PeerEndpoint {
   readonly #parts: SimulatedTransportParts
   readonly #peers: PeerTable<SimulatedPeerLink>
@@ -84,7 +84,6 @@ export class SimulatedTransport implements NodeTransport, PeerEndpoint {
     this.#parts.onStopped()
   }
 
-  /** As if its process had ended. */
   end(): void {
     this.#handlers = undefined
     this.#peers.stop()
@@ -112,7 +111,7 @@ export class SimulatedTransport implements NodeTransport, PeerEndpoint {
     this.#parts.onSent(item)
   }
 
-  /** Correct nodes never cause this. */
+  /** Throws, because correct nodes never break the protocol. */
   closeInbound(peer: NodeId, reason: string): void {
     throw new Error(`node ${peer} breaks the protocol: ${reason}`)
   }
@@ -121,7 +120,6 @@ export class SimulatedTransport implements NodeTransport, PeerEndpoint {
     return this.#isFenced ? new Set() : this.#peers.connected()
   }
 
-  /** Only real networks are measured. */
   roundTripsMs(): ReadonlyMap<NodeId, number> {
     return new Map()
   }
@@ -138,7 +136,7 @@ export class SimulatedTransport implements NodeTransport, PeerEndpoint {
     if (isMeantFor(hello, this.#peers.receiver)) this.#handlers?.onHello(hello, refused === undefined)
     if (refused !== undefined) return refused
     const isMember = this.#peers.directory.addresses.has(hello.from)
-    // Its next hello will find the disk saved.
+    // Refuse the peer while its disk number is being saved. It will dial again.
     if (isMember && this.#handlers?.remember(hello.from, hello.disk) !== undefined) return SAVING_DISK
     this.#parts.onAccepted(hello)
     this.#hellos.set(hello.from, frame)

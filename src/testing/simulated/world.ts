@@ -3,20 +3,20 @@ import type { Timer } from '../../platform/clock.js'
 
 interface Planned {
   readonly atMs: number
-  /** Breaks ties: first planned, first run. */
+  /** Breaks ties between events for the same moment. */
   readonly order: number
   action: (() => void) | undefined
 }
 
-/** Taken now: the fake timers of test runners replace it later. */
+/** Captured at load time, because tests may fake the timers. */
 const { setImmediate } = timers
 
-/** Events of one batch of immediates; see `runWhile`. */
+/** The number of immediates that `runWhile` queues at once. */
 const BATCH = 64
 
 /**
- * True time, which no process of the simulation can see, and everything that is planned. Many
- * processes share it, each with a clock that drifts, and one run has a million events.
+ * Holds the true time of a simulation, and all planned events. Processes see only their own clocks, which
+ * drift.
  */
 export class SimulatedWorld {
   #nowMs = 0
@@ -30,7 +30,7 @@ export class SimulatedWorld {
     return this.#nowMs
   }
 
-  /** Until the next event; infinite if there is none. */
+  /** The time until the next event, or infinity if there is none. */
   get nextInMs(): number {
     return this.#nextAtMs() - this.#nowMs
   }
@@ -39,7 +39,7 @@ export class SimulatedWorld {
     return this.#events
   }
 
-  /** Runs `action` once, `delayMs` of true time from now. What is planned for the same moment runs in the order of planning. */
+  /** Runs `action` after `delayMs` of true time. Events for the same moment run in the order of planning. */
   plan(delayMs: number, action: () => void): Timer {
     const planned: Planned = { atMs: this.#nowMs + Math.max(0, delayMs), order: this.#order++, action }
     this.#push(planned)
@@ -58,8 +58,7 @@ export class SimulatedWorld {
   }
 
   /**
-   * Runs one event at a time, and all promises that it settles before the next: immediates queued together run in order, with
-   * the microtasks drained after each.
+   * Runs events one at a time, each in its own immediate, so that Node.js drains the microtasks between them.
    */
   async runWhile(goesOn: () => boolean): Promise<void> {
     for (let more = true; more;) {
@@ -87,7 +86,6 @@ export class SimulatedWorld {
     }
   }
 
-  /** Drops the cancelled events before it. */
   #nextAtMs(): number {
     while (this.#heap.length > 0 && this.#heap[0]!.action === undefined) this.#pop()
     return this.#heap[0]?.atMs ?? Number.POSITIVE_INFINITY

@@ -12,25 +12,24 @@ interface FastifyReply {
   send?(...payload: never[]): unknown
 }
 
-/** See "Diagnostics Channel Hooks" in the reference of Fastify 5. */
+/** An event of Fastify 5. See "Diagnostics Channel Hooks" in its reference. */
 interface HandlerEvent {
   readonly reply: FastifyReply
   readonly async: boolean
 }
 
-/** The replies whose handlers are running. */
 const running = new WeakMap<FastifyReply, HttpHandler>()
-/** Those of them for which `send` has not been called. */
+/** The running replies on which `send` has not been called. */
 const unsent = new WeakSet<FastifyReply>()
 let isSubscribed = false
 
-/** Makes a `preHandler` hook of Fastify from a middleware. */
+/** Turns a middleware into a Fastify `preHandler` hook. */
 export function fastifyHook<Request>(middleware: Middleware<Request>) {
   if (!isSubscribed) watchHandlers()
   isSubscribed = true
   return (request: Request, reply: FastifyReply, done: (error?: Error) => void): void => {
     const response = reply.raw as ServerResponse
-    // The headers of earlier hooks, such as CORS, also belong on the replies of the middleware.
+    // Copy the headers of earlier hooks, such as CORS, so that the middleware's replies have them too.
     setHeaders(response, reply.getHeaders())
     middleware(request, response, (error) => void done(error))
   }
@@ -42,7 +41,7 @@ function watchHandlers(): void {
   on('start', ({ reply }) => enter(reply))
   on('end', ({ reply, async }) => async || leave(reply, false))
   on('asyncEnd', ({ reply }) => {
-    // Fastify sends the empty reply of a handler that returns nothing only if the client is still there.
+    // Send the empty reply of a handler that returned nothing. Fastify skips it if the client has left.
     if (unsent.has(reply) && !reply.raw.headersSent && !reply.raw.writableEnded) reply.send?.()
     leave(reply, true)
   })
@@ -58,7 +57,7 @@ function enter(reply: FastifyReply): void {
     unsent.delete(reply)
     LateReply.find(reply.raw)?.begin()
   })
-  // Fastify does not publish the end of a handler that takes over the response.
+  // Treat `hijack` as the end of the handler, because Fastify then publishes no end event.
   if (reply.hijack !== undefined)
     beforeCall(reply as Required<FastifyReply>, 'hijack', () => leave(reply, false))
 }

@@ -9,7 +9,7 @@ export const TOKEN_HEADER = 'fencing-token'
 export interface FencingOptions<Request> extends HandlerLimits {
   /** Where the greatest tokens are stored: an SQL guard or a Redis guard. */
   readonly store: FenceStore
-  /** The name of the lock that this request needs; undefined if it needs none. */
+  /** Returns the name of the lock that the request needs, or undefined if it needs none. */
   readonly name: (request: Request) => string | undefined
 }
 
@@ -18,7 +18,8 @@ export const FENCING_OPTIONS = { store: true, name: true, waitMs: true, abandonM
 const claims = shareValue('fencedClaims', new WeakMap<object, FencedClaim>())
 
 /**
- * The name and token with which an HTTP request or a gRPC message was admitted, for `guard.transaction()`.
+ * Returns the name and token with which an HTTP request or a gRPC message was admitted. Pass them to
+ * `guard.transaction()`.
  *
  * @throws RefusedError `INVALID` if its token was not checked
  */
@@ -31,20 +32,24 @@ export function claimOf(request: object): FencedClaim {
   )
 }
 
-/** The header that carries the token, for any HTTP or gRPC client. @throws LockLostError if the lock is known to be lost */
+/**
+ * Returns the header that carries the token, for any HTTP or gRPC client. @throws LockLostError if the lock
+ * is known to be lost
+ */
 export function fencingHeaders(claim: FencedClaim): { 'fencing-token': string } {
   fencesOf(claim)
   return { [TOKEN_HEADER]: String(claim.token) }
 }
 
 /**
- * Admits requests by their tokens. A check alone is not enough: the handler of an earlier holder may have passed it, and write after the next
- * holder has read. So a request also waits until the handlers with smaller tokens have ended.
+ * Admits requests by their tokens. An earlier holder's handler may have passed the check already, and could
+ * write after the next holder has read. So a request also waits until all handlers with smaller tokens have
+ * ended.
  */
 export class FenceCheck<Request> {
   readonly limits: Required<HandlerLimits>
   readonly #options: FencingOptions<Request>
-  /** By name, the handlers in progress and their tokens. */
+  /** The running handlers of each name, with their tokens. */
   readonly #running = new Map<string, Map<HandlerRun, number>>()
 
   constructor(options: FencingOptions<Request>) {
@@ -56,8 +61,8 @@ export class FenceCheck<Request> {
   }
 
   /**
-   * Resolves when the handler may run. Rejects with a `StaleTokenError`; a `RefusedError` `INVALID` for a bad token or name, or `TIMEOUT`
-   * after `waitMs`; or the error of the store.
+   * Resolves when the handler may run. Rejects with a `StaleTokenError`, the store's error, or a
+   * `RefusedError`: `INVALID` for a bad token or name, `TIMEOUT` after `waitMs`.
    *
    * @param subject what the handler passes to `claimOf()`
    */
@@ -65,7 +70,7 @@ export class FenceCheck<Request> {
     const name = this.#options.name(request)
     if (name === undefined) return
     const claim = { names: [name], token: toToken(header) }
-    // Before the token is stored, so that every request that stores a greater one finds this one.
+    // Register before storing the token, so that every request with a greater token waits for this one.
     const running = this.#register(name, claim.token, run)
     await this.#options.store.raise(claim)
     const earlier = [...running].filter(([, token]) => token < claim.token).map(([{ ended }]) => ended)

@@ -6,7 +6,7 @@ import { HandlerRun } from './handler-run.js'
 
 /** A request message of a gRPC call. */
 export interface FencedMessage<Message> {
-  /** Such as `/shop.Stock/Set`. */
+  /** The path of the method, such as `/shop.Stock/Set`. */
   readonly path: string
   readonly message: Message
 }
@@ -31,11 +31,12 @@ const FAILED_PRECONDITION = 9
 const UNAVAILABLE = 14
 
 /**
- * A server interceptor that checks the metadata `fencing-token` for each request message. A message also waits until the unary handlers with
- * smaller tokens have replied. Streams are not waited for: the stream of a frozen holder would never end.
+ * Returns a server interceptor that checks the `fencing-token` metadata for each request message. A message
+ * also waits until the unary handlers with smaller tokens have replied. It does not wait for streams, because
+ * a frozen holder's stream would never end.
  *
- * Ends the call with `INVALID_ARGUMENT` without a valid token, `FAILED_PRECONDITION` for a stale one, and `UNAVAILABLE` after `waitMs` or if
- * the store fails.
+ * Ends the call with `INVALID_ARGUMENT` without a valid token, `FAILED_PRECONDITION` for a stale one, and
+ * `UNAVAILABLE` after `waitMs` or if the store fails.
  *
  * @param grpc the module `@grpc/grpc-js` of your server
  */
@@ -65,7 +66,7 @@ export function fencingInterceptor<Message extends object, Call extends Intercep
         next(metadata)
       },
       async onReceiveMessage(message: Message, next: (message: Message) => void): Promise<void> {
-        // A unary call with a second message never reaches its handler.
+        // End the previous run, because a unary call with a second message never reaches its handler.
         run?.end()
         const current = new HandlerRun(check.limits.abandonMs)
         run = current
@@ -80,7 +81,7 @@ export function fencingInterceptor<Message extends object, Call extends Intercep
       },
       onCancel: () => run?.disconnected(),
     }
-    // The reply to a cancelled call is a message without a status; an error is a status without a message.
+    // Either a message or a status ends the run: a cancelled call sends no status, and an error no message.
     const onReply = (reply: unknown, next: (reply: unknown) => void): void => {
       if (!responseStream) run?.end()
       next(reply)

@@ -1,16 +1,18 @@
 import { toTimerMs } from '../../options.js'
 
 export interface HandlerLimits {
-  /** How long a request waits for the handlers of other requests before it is refused, in ms; 30,000 by default. */
+  /**
+   * How long a request waits for the handlers of other requests before it is refused, in ms; 30,000 by
+   * default.
+   */
   readonly waitMs?: number
   /**
-   * A handler whose end cannot be seen is assumed to have ended this long after its client disconnected or a timeout replied for it, in ms;
-   * 60,000 by default.
+   * If a handler's end cannot be observed, it is assumed this long after the client disconnects or a timeout
+   * replies, in ms; 60,000 by default.
    */
   readonly abandonMs?: number
 }
 
-/** @throws RefusedError `INVALID` */
 export function toHandlerLimits({
   waitMs = 30_000,
   abandonMs = 60_000,
@@ -18,7 +20,7 @@ export function toHandlerLimits({
   return { waitMs: toTimerMs('waitMs', waitMs), abandonMs: toTimerMs('abandonMs', abandonMs) }
 }
 
-/** The time in which the handler of a request may write. It does not end when the client disconnects: the handler continues. */
+/** The period in which a request's handler may write. It can outlast the client's connection. */
 export class HandlerRun {
   readonly ended: Promise<void>
   readonly #abandonMs: number
@@ -27,7 +29,10 @@ export class HandlerRun {
   #isDisconnected = false
   #isAbandoned = false
 
-  /** @param isRunning whether the handler is known to be running. It is not abandoned then. */
+  /**
+   * @param isRunning true while the handler is known to be running, in which case `abandonMs` does not end
+   * the run
+   */
   constructor(abandonMs: number, isRunning: () => boolean = () => false) {
     this.#abandonMs = abandonMs
     this.#isRunning = isRunning
@@ -40,17 +45,17 @@ export class HandlerRun {
     return this.#isDisconnected
   }
 
-  /** `abandonMs` has passed. */
+  /** True once `abandonMs` has passed since the client disconnected. */
   get isAbandoned(): boolean {
     return this.#isAbandoned
   }
 
-  /** The handler has ended, or will not be called. */
+  /** Call this when the handler has ended, or will not be called. */
   end(): void {
     this.#resolve()
   }
 
-  /** Some handlers never reply to a client that is gone. They must not block others for ever. */
+  /** Ends the run after `abandonMs`, because some handlers never reply to a client that has left. */
   disconnected(): void {
     this.#isDisconnected = true
     const timer = setTimeout(() => {

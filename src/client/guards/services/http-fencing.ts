@@ -12,16 +12,18 @@ import {
 import { HttpHandler } from './http-handler.js'
 import { type Middleware, type MiddlewareRequest, sendProblem } from './middleware.js'
 
-/** Distinguishes a stale token from the other conflicts of a service. Its value is the name, percent-encoded. */
+/** Marks a 409 as caused by a stale token. Its value is the percent-encoded lock name. */
 const STALE_HEADER = 'stale-fence'
-/** `fetch` has these codes in the cause of its error if it has found nobody to send to. */
+/** The codes in the `cause` of a `fetch` error which prove that the request was never sent. */
 const NOT_SENT = /^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN|UND_ERR_CONNECT_TIMEOUT|ERR_INVALID_URL)$/
 
 /**
- * Runs the handler only if the `Fencing-Token` header is at least as great as every earlier one for the name, and only after the handlers
- * that this middleware has admitted with smaller tokens have ended. Use one instance for all routes of a resource.
+ * Runs the handler only if the `Fencing-Token` header is at least as great as every earlier token for the
+ * name. It first waits for the handlers that it has admitted with smaller tokens, so use one instance for all
+ * routes of a resource.
  *
- * Replies 400 without a valid token, 409 to a stale one, and 503 after `waitMs`. Errors of the store go to `next`.
+ * Replies 400 without a valid token, 409 to a stale one, and 503 after `waitMs`. Errors of the store go to
+ * `next`.
  */
 export function fencingMiddleware<Request extends MiddlewareRequest>(
   options: FencingOptions<Request>,
@@ -33,7 +35,7 @@ export function fencingMiddleware<Request extends MiddlewareRequest>(
     const run = handler.run(check.limits.abandonMs)
     check.admit(request, request, request.headers[TOKEN_HEADER], run).then(
       () => {
-        // The client has left, or a timeout has replied, while the request was waiting.
+        // Skip the handler if the client left, or a timeout replied, while the request was waiting.
         if (!run.isDisconnected && !response.writableEnded) return handler.start(next)
         handler.skip()
         run.end()
@@ -52,8 +54,9 @@ export function fencingMiddleware<Request extends MiddlewareRequest>(
 }
 
 /**
- * `fetch` with the `Fencing-Token` header. Rejects with a `StaleTokenError` if the token is refused, or a `LockLostError` before it is sent.
- * If a request that can write is aborted or gets no reply, the outcome of the error is `unknown`.
+ * Calls `fetch` with the `Fencing-Token` header. Rejects with a `StaleTokenError` if the token is refused,
+ * and with a `LockLostError` if the lock is known to be lost. If a request that can write is aborted or gets
+ * no reply, the error's outcome is `unknown`.
  */
 export async function fencedFetch(
   claim: FencedClaim,
@@ -74,7 +77,10 @@ export async function fencedFetch(
   throw new StaleTokenError(decodeURIComponent(fence), claim.token)
 }
 
-/** The reason of a lock's signal is copied. As the cause of its copy, it still shows that the signal has ended the work. */
+/**
+ * Marks the outcome as unknown. If that copies the error, the original becomes the cause, so that an abort is
+ * still recognized.
+ */
 function unconfirmed(error: unknown): unknown {
   const marked = withOutcome(error, 'unknown')
   return marked === error ? error : Object.assign(marked as Error, { cause: error })

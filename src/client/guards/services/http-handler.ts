@@ -1,9 +1,9 @@
 /**
- * Finds out when the handler of an HTTP request has ended. That is neither its reply nor the closing of its socket: a timeout may reply
- * for it, its client may leave, and it may go on after its own reply.
+ * Detects when the handler of an HTTP request has ended. Neither the reply nor the closed socket proves that:
+ * a timeout may reply for the handler, the client may leave, and the handler may continue after replying.
  *
- * The end is known if the handler's promise is: Fastify publishes it, `next` may return it, and `trackHandler()` reports it. Otherwise a
- * reply counts as the end, unless it may have come from a timeout.
+ * The end is known if the handler's promise is visible: through Fastify, the result of `next`, or
+ * `trackHandler()`. Otherwise a reply counts as the end, unless a timeout may have sent it.
  */
 
 import { AsyncLocalStorage } from 'node:async_hooks'
@@ -14,20 +14,20 @@ import { HandlerRun } from './handler-run.js'
 
 const TIMEOUT_STATUSES = [408, 503, 504]
 
-/** The response whose handler has started the code that is running. */
+/** Holds the response whose handler started the running code. */
 const handling = new AsyncLocalStorage<ServerResponse>()
 const handlers = shareValue('httpHandlers', new WeakMap<object, HttpHandler>())
 
-/** All middlewares of a request share one. */
+/** Tracks the handler of one request. All middlewares of the request share one instance. */
 export class HttpHandler {
   readonly #response: ServerResponse
   readonly #runs: HandlerRun[] = []
-  /** `doubtful`: a timeout may have sent it. */
+  /** A reply is `doubtful` if a timeout may have sent it. */
   #reply: 'none' | 'doubtful' | 'final' = 'none'
-  /** `end` itself calls the methods that show a late attempt. */
+  /** True during `end`, whose own calls must not count as a late attempt to reply. */
   #isReplying = false
   #calls = 0
-  /** Nothing is left of the handler once `#calls` is 0, whoever has replied. */
+  /** True if the handler has certainly ended once `#calls` is 0. */
   #isEndKnown = false
 
   static of(response: ServerResponse): HttpHandler {
@@ -36,20 +36,22 @@ export class HttpHandler {
     return handler
   }
 
-  /** Undefined if no middleware of ours has seen the response. */
   static find(response: object): HttpHandler | undefined {
     return handlers.get(response)
   }
 
   private constructor(response: ServerResponse) {
     this.#response = response
-    // A handler that comes too late still tries to reply. Each way of replying begins with one of these.
+    // A late handler still tries to reply, and every reply begins with one of these methods.
     for (const method of ['setHeader', 'writeHead'] as const)
       beforeCall(response, method, () => this.#onAttempt())
     beforeCall(response, 'end', () => (this.#reply === 'none' ? this.#onReply() : this.#onAttempt()))
   }
 
-  /** Lasts until the handler has ended. If that cannot be seen, until `abandonMs` after the response is closed. */
+  /**
+   * Returns a run that ends with the handler or, if that cannot be observed, `abandonMs` after the response
+   * closes.
+   */
   run(abandonMs: number): HandlerRun {
     const run = new HandlerRun(abandonMs, () => this.#calls > 0)
     this.#runs.push(run)
@@ -64,7 +66,7 @@ export class HttpHandler {
     queueMicrotask(() => handling.run(this.#response, () => this.track(next)))
   }
 
-  /** The handler has not ended before `call` has returned, and the promise that it returns has settled. */
+  /** Counts the handler as running until `call` has returned and its promise has settled. */
   track<T>(call: () => T): T {
     this.enter()
     let result: T | undefined
@@ -87,7 +89,7 @@ export class HttpHandler {
     this.#update()
   }
 
-  /** A middleware replies in its place. */
+  /** Call this if a middleware replies instead of the handler. */
   skip(): void {
     this.#isEndKnown = true
     this.#update()
@@ -128,8 +130,8 @@ export class HttpHandler {
 }
 
 /**
- * Wraps an async handler of Express, so that the middlewares before it know when it has ended. Fastify needs no such wrapper, nor does
- * node:http if the function that you give as `next` returns the promise of the handler.
+ * Wraps an async Express handler, so that the middlewares before it know when it has ended. Fastify needs no
+ * wrapper. Neither does node:http, if your `next` returns the handler's promise.
  */
 export function trackHandler<Handler extends (request: never, response: never, ...rest: never[]) => unknown>(
   handler: Handler,
@@ -142,12 +144,14 @@ export function trackHandler<Handler extends (request: never, response: never, .
   } as unknown as Handler
 }
 
-/** The response of node:http, or the one in a reply of Fastify. */
 export function rawOf(response: object): object {
   return (response as { readonly raw?: object }).raw ?? response
 }
 
-/** Calls `listener` before each call of the method. A response has no events for these, and none at all once its client is gone. */
+/**
+ * Calls `listener` before each call of the method. Events would not do: a response emits none once its client
+ * has left.
+ */
 export function beforeCall<Method extends string>(
   target: Record<Method, (...args: never[]) => unknown>,
   method: Method,

@@ -3,7 +3,7 @@ import type { MiddlewareRequest } from './middleware.js'
 
 const HEADER = 'idempotency-key'
 const KEY = /^[ -~]{1,255}$/
-/** A string of RFC 8941, which the IETF draft asks for. Clients of Stripe send the key without quotes. */
+/** A quoted string of RFC 8941, as the IETF draft requires. Stripe clients send the key unquoted. */
 const QUOTED = /^"((?:[^"\\]|\\["\\])*)"$/
 
 export type KeyHeader =
@@ -30,7 +30,7 @@ export function keyOf(request: MiddlewareRequest): KeyHeader {
   }
 }
 
-/** Node.js joins the lines of a repeated header with commas, and a proxy may have done so before. */
+/** Detects a repeated header, even if a proxy has already joined its values with commas. */
 function isRepeated(request: MiddlewareRequest, value: string): boolean {
   const { rawHeaders = [] } = request.raw ?? request
   if (rawHeaders.filter((name, k) => k % 2 === 0 && name.toLowerCase() === HEADER).length > 1) return true

@@ -22,26 +22,30 @@ import { digestOfUploads } from './uploads.js'
 
 export interface IdempotencyOptions<Request> extends HandlerLimits {
   /**
-   * Whose keys these are, such as `payments/customer-7`, in at most 400 bytes. It begins the name in the cluster. Requests with the same
-   * scope can get each other's responses, so include the authenticated user.
+   * Returns the namespace of the request's key, such as `payments/customer-7`, in at most 400 bytes. It is
+   * the prefix of the name in the cluster. Requests with the same scope can get each other's responses, so
+   * include the authenticated user.
    */
   readonly scope: (request: Request) => string
   /**
-   * Tells operators what the request is about, such as `order 17`. `lockkeeper locks --unknown` shows it, and everybody who may read the
-   * scope can see it. It is cut to 512 bytes. If it fails, `onError` is called, and the handler runs
-   * all the same. It has no effect with `atMostOnce: false`.
+   * Tells operators what the request is about, such as `order 17`. `lockkeeper locks --unknown` shows the
+   * text to everybody who may read the scope. It is cut to 512 bytes. If the function fails, `onError` is
+   * called, and the handler still runs. It has no effect with `atMostOnce: false`.
    */
   readonly describe?: (request: Request) => string
   /** How long a response is stored; '24h' by default, up to 31 days. */
   readonly ttl?: Duration
-  /** Replies 400 to a request without a key, unless its method is GET, HEAD or OPTIONS. */
+  /** If true, a request without a key gets 400, unless its method is GET, HEAD or OPTIONS. */
   readonly required?: boolean
   /**
-   * True by default: if a server is lost during a handler, retries get 410. With false, they run the handler again; that is safe only if
-   * the handler detects a repetition itself.
+   * True by default: if a server is lost during a handler, retries get 410. With false, they run the handler
+   * again; that is safe only if the handler detects a repetition itself.
    */
   readonly atMostOnce?: boolean
-  /** Called if a handler has run, but its claim was lost or no response could be stored. `console.error` by default. */
+  /**
+   * Called if a handler has run, but its claim was lost or no response could be stored. `console.error` by
+   * default.
+   */
   readonly onError?: (error: unknown) => void
 }
 
@@ -60,23 +64,28 @@ const SAFE_METHODS = ['GET', 'HEAD', 'OPTIONS']
 const retryable = shareValue('retryableResponses', new WeakSet<object>())
 
 /**
- * Says that the handler has done nothing, so that a retry with the same `Idempotency-Key` runs it again. Call it before you reply.
+ * Declares that the handler has done nothing, so that a retry with the same `Idempotency-Key` runs it again.
+ * Call it before you reply.
  *
- * @param response of node:http or Express, or the reply of Fastify
+ * @param response a node:http or Express response, or a Fastify reply
  */
 export function allowRetry(response: object): void {
   retryable.add(rawOf(response))
 }
 
 /**
- * Runs the handler at most once for each `Idempotency-Key`, across all servers. Concurrent requests with the key wait; they and later ones
- * get the same response, with `Idempotent-Replayed: true`. Once the handler has begun, its response is kept whatever its status, unless it
- * calls `allowRetry()`. Requests without a key, and GET, HEAD and OPTIONS, pass through. It must come after the body parser, because it
- * compares `request.body`, and the files in `request.file` and `request.files`.
+ * Runs the handler at most once for each `Idempotency-Key`, across all servers. Concurrent requests with the
+ * key wait. They and later requests get the same response, with `Idempotent-Replayed: true`. The response is
+ * stored whatever its status, unless the handler calls `allowRetry()`. Requests without a key, and GET, HEAD
+ * and OPTIONS, pass through. Put the middleware after the body parser, because it compares `request.body`,
+ * `request.file` and `request.files`.
  *
- * Replies 400 to a key that is malformed, repeated or made of a missing id, 409 after `waitMs`, 410 if the response could not be stored (about 11 KiB can) or the
- * handler left none, 415 if the body was not parsed, and 422 if the key was used with another method, URL, body or file. Errors of the cluster
- * go to `next`, and the handler does not run.
+ * Errors of the cluster go to `next`, and the handler does not run. The middleware replies
+ * - 400 if the key is malformed, repeated or made from a missing id;
+ * - 409 after `waitMs`;
+ * - 410 if the handler left no response, or it could not be stored (the limit is about 11 KiB);
+ * - 415 if the body was not parsed;
+ * - 422 if the key was used with another method, URL, body or file.
  */
 export function idempotencyMiddleware<Request extends MiddlewareRequest>(
   keeper: Pick<Keeper, 'once'>,
@@ -99,11 +108,11 @@ export function idempotencyMiddleware<Request extends MiddlewareRequest>(
     const handler = HttpHandler.of(response)
     let hasRun = false
     const work = async (name: string, uploads: string): Promise<RecordedResponse> => {
-      // A timeout has replied while the request was waiting.
       if (response.writableEnded) throw new NotDoneError('the request has a reply already')
       hasRun = true
       const recorded = await runHandler(response, next, abandonMs)
-      // As a result, the missing response would count as done, and no operator could find or settle it.
+      // If a missing response were stored, the key would count as done, and no operator could find or settle
+      // it.
       if (atMostOnce && recorded.status === undefined) throw new NoResultError(name, 'unknown')
       return { ...recorded, uploads }
     }
@@ -112,7 +121,7 @@ export function idempotencyMiddleware<Request extends MiddlewareRequest>(
       const prefix = scope(request)
       const waiting = { ttl, waitMs, signal, fingerprint: fingerprintOf(request) }
       const uploads = (await digestOfUploads(request)) ?? ''
-      // Release 0.1.0 took the quotes for a part of the key.
+      // Look under the quoted spelling too, because release 0.1.0 treated the quotes as part of the key.
       const earlier =
         spelling === key ? undefined : await findStored(keeper, nameOf(prefix, spelling), waiting)
       const name = nameOf(prefix, key)
@@ -162,13 +171,12 @@ async function runHandler(
   handler.start(next)
   const recorded = await recording
   if (!retryable.has(response)) return recorded
-  // A handler that says so has nothing left to do, whatever its status.
+  // A handler that allows a retry has nothing left to do, whatever status it sent.
   handler.skip()
   await run.ended
   throw new NotDoneError('the handler allows a retry')
 }
 
-/** A description only helps operators, so no request fails because of it. */
 function descriptionOf(describe: () => unknown, onError: (error: unknown) => void): string {
   try {
     const text = describe()
@@ -180,7 +188,7 @@ function descriptionOf(describe: () => unknown, onError: (error: unknown) => voi
   }
 }
 
-/** Waits for a request in progress, but runs nothing. */
+/** Resolves with the stored response, if any. It waits for a request in progress, but runs no handler. */
 async function findStored(
   keeper: Pick<Keeper, 'once'>,
   name: string,
@@ -193,7 +201,7 @@ async function findStored(
       { ...options, strict: false },
     )
   } catch (error) {
-    // A stored response is found even if there is no room for another.
+    // `LIMIT` also means that nothing is stored, because a full cluster still returns stored responses.
     if (error instanceof NotDoneError || (error as LockkeeperError).code === 'LIMIT') return undefined
     throw error
   }
@@ -230,14 +238,14 @@ function fingerprintOf({ method, url, originalUrl = url, body }: MiddlewareReque
   return digestOf(`${method} ${originalUrl}`, body)
 }
 
-/** A client that disconnects leaves the queue. Once the handler has begun, only the cluster can say whether its response was stored. */
+/** Returns a signal that is aborted if the client disconnects before the handler has begun. */
 function closeSignal(response: ServerResponse, isWaiting: () => boolean): AbortSignal {
   const aborter = new AbortController()
   response.once('close', () => isWaiting() && aborter.abort())
   return aborter.signal
 }
 
-/** A response that release 0.9.0 has stored has no digest. */
+/** Responses stored by release 0.9.0 have no digest, and match any uploads. */
 function assertSameUploads(recorded: RecordedResponse, uploads: string): void {
   if ((recorded.uploads ?? uploads) !== uploads)
     throw new RefusedError('CONFLICT', 'other files were uploaded')

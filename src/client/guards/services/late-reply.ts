@@ -3,25 +3,28 @@ import { shareValue } from '../../copies.js'
 import type { HandlerRun } from './handler-run.js'
 import { beforeCall } from './http-handler.js'
 
-/** A reply begins with one of these. The last two are those of Express. */
+/** Every reply begins with one of these methods. The last two belong to Express. */
 const FIRST_CALLS = ['setHeader', 'writeHead', 'status', 'sendFile']
 const END_EVENTS = ['finish', 'close']
 
 const lateReplies = shareValue('lateReplies', new WeakMap<object, LateReply>())
 
 /**
- * Lets a handler complete its reply after its client has left, so that it can be recorded. Node.js and the frameworks send no file or
- * stream to a closed response. So after its 'close' event, the response looks open to them, and discards what is written.
+ * Lets a handler complete its reply after the client has left, so that the reply can be recorded. Node.js and
+ * the frameworks send no file or stream to a closed response. So this makes the response look open, and
+ * discards what is written.
  */
 export class LateReply {
   readonly #response: ServerResponse
   readonly #hidden = new Map<string, PropertyDescriptor | undefined>()
   #isActive = false
-  /** These have seen the real end of the response. */
+  /** The listeners that have already seen the response close. */
   #earlierListeners: readonly unknown[] = []
   #timer: NodeJS.Timeout | undefined
 
-  /** To be called before the response is recorded. A reply is cut off `abandonMs` after its client has left. */
+  /**
+   * Call this before the response is recorded. The reply is cut off `abandonMs` after the client has left.
+   */
   static allow(response: ServerResponse, run: HandlerRun, abandonMs: number): void {
     const reply = new LateReply(response)
     lateReplies.set(response, reply)
@@ -44,7 +47,10 @@ export class LateReply {
     methods.write = (...args) => (this.#isActive ? this.#discard(args.at(-1)) : write.apply(response, args))
   }
 
-  /** The handler begins to reply. Until then, `destroyed` shows it that its client has left. */
+  /**
+   * Called when the handler begins to reply. Until then, `destroyed` tells the handler that its client has
+   * left.
+   */
   begin(): void {
     if (this.#isActive) this.#show({ destroyed: false, socket: null, stream: undefined })
   }
@@ -54,11 +60,11 @@ export class LateReply {
     this.#isActive = true
     this.#earlierListeners = END_EVENTS.flatMap((event) => this.#response.rawListeners(event))
     this.#timer = setTimeout(() => this.#end(['close']), abandonMs).unref()
-    // `pipeline()` reads this before it calls any method.
+    // Reset `closed` at once, because `pipeline()` reads it before it calls any method.
     this.#show({ closed: false })
   }
 
-  /** It applies backpressure, so that a long stream does not block the event loop. */
+  /** Applies backpressure, so that a long stream does not block the event loop. */
   #discard(callback: unknown): boolean {
     this.#show({ headersSent: true })
     setImmediate(() => {
@@ -85,7 +91,8 @@ export class LateReply {
       if (descriptor === undefined) Reflect.deleteProperty(response, name)
       else Object.defineProperty(response, name, descriptor)
     setImmediate(() => {
-      // With HTTP/2, `end` has no effect on a closed response, and Fastify would wait for it for ever.
+      // With HTTP/2, `end` has no effect on a closed response, so Fastify would wait for `writableEnded`
+      // forever.
       if (events.includes('finish')) this.#show({ writableEnded: true })
       for (const event of events)
         for (const listener of response.rawListeners(event))

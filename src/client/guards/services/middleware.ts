@@ -18,8 +18,9 @@ export interface MiddlewareRequest {
 }
 
 /**
- * As in Express: it replies itself, or calls `next`. If `next` gets an error, it must reply without running the handler. If `next` returns
- * a promise, the handler is protected until that settles.
+ * An Express-style middleware: it either replies or calls `next`. If `next` gets an error, it must reply
+ * without running the handler. If `next` returns a promise, the handler is protected until that promise
+ * settles.
  */
 export type Middleware<Request> = (
   request: Request,
@@ -34,7 +35,9 @@ export function setHeaders(response: ServerResponse, headers: ResponseHeaders): 
     if (value !== undefined) response.setHeader(name, value)
 }
 
-/** Replies with problem details (RFC 9457), unless something else, such as a timeout, has replied meanwhile. */
+/**
+ * Replies with problem details (RFC 9457), unless something else, such as a timeout, has replied meanwhile.
+ */
 export function sendProblem(
   response: ServerResponse,
   status: number,

@@ -4,24 +4,29 @@ import { beforeCall } from './http-handler.js'
 import { type ResponseHeaders, sendProblem, setHeaders } from './middleware.js'
 
 export interface RecordedResponse {
-  /** Missing if the handler did not complete the response. It may have done its work all the same. */
+  /** Undefined if the handler did not complete the response. It may still have done its work. */
   readonly status?: number
-  /** Missing if it is too large to be stored. */
+  /** Undefined if the content is too large to store. */
   readonly content?: RecordedContent
-  /** The digest of the uploaded files of the request; '' if it had none. Releases up to 0.9.0 have not stored it. */
+  /**
+   * The digest of the request's uploaded files, or '' if it had none. Releases up to 0.9.0 did not store it.
+   */
   readonly uploads?: string
 }
 
 interface RecordedContent {
   readonly headers: ResponseHeaders
-  /** In base64. */
+  /** The body in base64. */
   readonly body: string
   readonly trailers?: ResponseHeaders | undefined
 }
 
-/** The 16 KiB of a stored result, less room for the status and the digest of the uploads. */
+/** A stored result has 16 KiB. This leaves room for the status and the uploads' digest. */
 const CONTENT_BYTES_MAX = 16_000
-/** These belong to one connection or moment. Cookies are credentials, and others may read a stored result. */
+/**
+ * Headers that apply to only one connection or moment. Cookies are left out because others may read a stored
+ * result.
+ */
 const NOT_REPLAYED = new Set([
   'connection',
   'content-length',
@@ -31,17 +36,21 @@ const NOT_REPLAYED = new Set([
   'transfer-encoding',
 ])
 
-/** Resolves with what is written to the response from now on, also if its client is gone; or with nothing, if `run` ends without a reply. */
+/**
+ * Resolves with what is written to the response from now on, even if the client has left. The result is empty
+ * if `run` ends without a reply.
+ */
 export async function record(response: ServerResponse, run: HandlerRun): Promise<RecordedResponse> {
   const earlier = response.getHeaders()
   const chunks: Buffer[] = []
   let bytes = 0
   let isComplete = false
   let trailers: ResponseHeaders | undefined
-  // Taken before earlier middleware sees the response: if that compresses it, it also compresses the replay.
+  // Captured before earlier middleware, such as compression, changes the headers. That middleware also
+  // processes the replay.
   let head: { readonly status: number; readonly headers: ResponseHeaders } | undefined
   const add = (chunk: unknown, encoding: unknown): void => {
-    // With HTTP/2, `end` passes its chunk on to `write`.
+    // With HTTP/2, `end` passes its chunk on to `write`, which would record it twice.
     if (isComplete) return
     head ??= { status: response.statusCode, headers: response.getHeaders() }
     if (bytes > CONTENT_BYTES_MAX || (typeof chunk !== 'string' && !(chunk instanceof Uint8Array))) return
@@ -107,13 +116,16 @@ export function replay(response: ServerResponse, recorded: RecordedResponse | 'd
   response.statusCode = status
   const body = Buffer.from(content.body, 'base64')
   if (content.trailers === undefined) return void response.end(body)
-  // HTTP/1.1 has trailers only after a body in chunks.
+  // Write the body separately, because HTTP/1.1 sends trailers only with chunked encoding.
   response.write(body)
   response.addTrailers(content.trailers)
   response.end()
 }
 
-/** `writeHead` takes an object, or names and values in turn, or pairs of them. */
+/**
+ * Normalizes the headers argument of `writeHead`: an object, a flat list of names and values, or a list of
+ * pairs.
+ */
 function toHeaders(argument: unknown): ResponseHeaders {
   if (typeof argument !== 'object' || argument === null) return {}
   const entries = Array.isArray(argument) ? argument : Object.entries(argument)

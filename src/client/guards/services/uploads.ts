@@ -1,4 +1,4 @@
-/** Parsers of uploads keep the files out of `request.body`, so its fingerprint does not cover them. */
+/** Upload parsers keep files out of `request.body`, so the files need a digest of their own. */
 import { createHash } from 'node:crypto'
 import { createReadStream } from 'node:fs'
 import { digestOf } from '../fingerprints.js'
@@ -6,7 +6,10 @@ import { digestOf } from '../fingerprints.js'
 /** A file as multer, express-fileupload or formidable describes it. */
 type Upload = Readonly<Record<string, unknown>>
 
-/** Returns undefined without files. It must be called before the handler, which may move them. Rejects if one cannot be read. */
+/**
+ * Resolves with undefined if there are no files, and rejects if one is unreadable. Call it before the
+ * handler, which may move them.
+ */
 export async function digestOfUploads(request: object): Promise<string | undefined> {
   const { file, files } = request as { readonly file?: unknown; readonly files?: unknown }
   const described: string[] = []
@@ -24,7 +27,7 @@ function* uploadsIn(value: unknown, field: string): Generator<[string, Upload], 
   else for (const [name, each] of Object.entries(value)) yield* uploadsIn(each, name)
 }
 
-/** Only the size is known of a file that went straight to a store such as S3. */
+/** Falls back to the size for a file that went straight to a store such as S3. */
 async function digestOfContent(upload: Upload): Promise<unknown> {
   const bytes = [upload.buffer, upload.data].find((each) => each instanceof Uint8Array && each.length > 0)
   if (bytes !== undefined) return digestOf('content', bytes)

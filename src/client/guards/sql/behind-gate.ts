@@ -4,21 +4,21 @@ type Admitting = Pick<StatementGate, 'admit'> &
   Partial<Pick<StatementGate, 'sentEnding' | 'noteEnd' | 'noteError'>>
 type HandleMethod = (...args: unknown[]) => unknown
 
-/** Their first argument is a statement: a string, or an object with `text` (pg) or `sql` (mysql2). */
+/** Methods whose first argument is a statement: a string, or an object with `text` (pg) or `sql` (mysql2). */
 const TAKES_SQL = /^(query|execute|exec|prepare)$/
-/** These send a statement, and report its end to a callback or by a promise. */
+/** Methods that send a statement, and report its outcome through a callback or promise. */
 const SENDS = /^(query|execute)$/
 /** The methods of mysql2 that end a transaction. */
 const ENDS = /^(commit|rollback|beginTransaction|changeUser|reset)$/
 const SENDS_NOTHING = /^(promise|escape\w*|format|on|once|off|emit|(add|remove)Listener)$/
-/** Their results can send statements too. */
+/** Methods whose results can send statements too. */
 const RETURNS_HANDLE = /^(promise|prepare|iterate|transaction|createTagStore)$/
-/** These properties lead from one handle of a connection to another. */
+/** Properties that lead to another handle on the same connection. */
 const LEADS_TO_HANDLE = /^(connection|statement|database|db)$/
 
 /**
- * A connection of pg, mysql2 or SQLite that asks the gate before each call, as do the prepared statements that it returns. Its `release`
- * does nothing, because the guard releases the connection.
+ * Wraps a pg, mysql2 or SQLite connection, so that it and its prepared statements ask the gate before each
+ * call. The wrapper's `release` does nothing, because the guard releases the connection.
  */
 export function behindGate<Handle>(handle: Handle, gate: Admitting, takesSql = true): Handle {
   if (Object(handle) !== handle) return handle
@@ -45,7 +45,7 @@ export function behindGate<Handle>(handle: Handle, gate: Admitting, takesSql = t
     if (!(result instanceof Promise)) return wrap(result)
     return key === 'prepare' ? result.then(wrap) : result
   }
-  // Not a proxy of the handle itself, which could not replace its read-only properties.
+  // The target is a stand-in, because a proxy of the handle itself could not replace read-only properties.
   const view: Handle = new Proxy(typeof real === 'function' ? () => undefined : Object.create(real), {
     get(_, key) {
       const value = real[key]
@@ -61,7 +61,10 @@ export function behindGate<Handle>(handle: Handle, gate: Admitting, takesSql = t
   return view
 }
 
-/** Calls a method. If it has a callback or returns a promise, this reports its end before its caller learns of it. */
+/**
+ * Calls `method`. If it takes a callback or returns a promise, `onEnd` sees the outcome before the caller
+ * does.
+ */
 function observe(method: HandleMethod, args: unknown[], onEnd: (error?: unknown) => void): unknown {
   const callback = args.at(-1)
   if (typeof callback === 'function')
@@ -84,14 +87,14 @@ function observe(method: HandleMethod, args: unknown[], onEnd: (error?: unknown)
   )
 }
 
-/** A tagged template is a statement for any method. */
+/** Returns the SQL text in an argument, if any. A tagged template counts as SQL for every method. */
 function textOf(argument: unknown, takesSql: boolean): string | undefined {
   const { text, sql, raw } = Object(argument)
   if (Array.isArray(argument) && Array.isArray(raw)) return argument.join('?')
   return takesSql ? [argument, text, sql].find((value) => typeof value === 'string') : undefined
 }
 
-/** Reports the error in the way that the caller expects: to its callback, by a rejected promise, or else by throwing it. */
+/** Reports the error as the caller expects: to its callback, as a rejection, or by throwing. */
 function refuse(handle: object, key: string, args: unknown[], error: unknown): unknown {
   const callback = args.at(-1)
   if (!SENDS.test(key) && !ENDS.test(key)) throw error

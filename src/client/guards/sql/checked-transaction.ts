@@ -24,9 +24,11 @@ export interface TransactionOptions<Transaction> {
 export interface TransactionPlan<Transaction, T> {
   /** Runs before the work, which does not begin if this rejects. */
   prepare?(run: RunStatement): Promise<unknown>
-  /** The user's part, if there is one. */
+  /** The user's part of the transaction. */
   readonly work?: (transaction: Transaction) => T | PromiseLike<T>
-  /** The guard's part. It runs after every statement of the work, and the transaction commits if it resolves. */
+  /**
+   * The guard's check, which runs after the work's last statement. The transaction commits if it resolves.
+   */
   check(run: RunStatement): Promise<unknown>
 }
 
@@ -36,7 +38,10 @@ export type TransactionAttempt<T> =
 
 const ignore = (): void => undefined
 
-/** One attempt at a transaction: the work, the check, and the commit, with nothing in between and nothing after them. */
+/**
+ * One attempt at a transaction: the work, the check and the commit, with no other statement in between or
+ * afterwards.
+ */
 export class CheckedTransaction<Transaction, T> {
   readonly #options: TransactionOptions<Transaction>
   readonly #plan: TransactionPlan<Transaction, T>
@@ -44,7 +49,7 @@ export class CheckedTransaction<Transaction, T> {
   readonly #gate: StatementGate
   readonly #frame: TransactionFrame
   readonly #isGated: boolean
-  /** `checked`: the library is to commit. `committing`: the guard has sent the commit. */
+  /** In the stage `checked`, the library commits. In `committing`, the guard has sent the commit itself. */
   #stage: 'working' | 'checked' | 'committing' | 'committed' = 'working'
   #state: 'ended' | 'disconnected' | undefined
   #probe: TransactionFrame['probe']
@@ -65,7 +70,6 @@ export class CheckedTransaction<Transaction, T> {
     })
   }
 
-  /** Never rejects. */
   async run(): Promise<TransactionAttempt<T>> {
     const { driver, isolation } = this.#options
     let body: Promise<void> | undefined
@@ -83,7 +87,8 @@ export class CheckedTransaction<Transaction, T> {
           begun,
         )
       } finally {
-        // This error comes first. A library may replace it with that of its rollback, or settle while the work still runs.
+        // The body's error takes precedence. A library may report its rollback error instead, or settle
+        // before the body has ended.
         await body
       }
       if (body === undefined)
@@ -101,7 +106,7 @@ export class CheckedTransaction<Transaction, T> {
     const { ownEnd } = this.#frame
     const gate = this.#gate
     const run: RunStatement = (sql) => gate.sendOwn(sql, () => driver.query(transaction, sql))
-    // These fail if the connection is broken, which must not hide the outcome.
+    // A failed clean-up only marks the connection as dirty, so that it does not hide the outcome.
     const cleanUp = async (statements: readonly string[]): Promise<void> => {
       for (const sql of statements) await run(sql).catch(() => (gate.isDirty = true))
     }
@@ -132,7 +137,8 @@ export class CheckedTransaction<Transaction, T> {
       for (const sql of this.#frame.before) await run(sql)
       this.#probe = this.#frame.probe
     } catch (error) {
-      // A driver of the user may prepare every statement, which MySQL does not support for a savepoint.
+      // Tolerate error 1295: a user's driver may prepare every statement, and MySQL cannot prepare a
+      // savepoint.
       if (this.#isGated || !codesOf(error).includes('1295')) throw error
     }
   }
@@ -146,13 +152,13 @@ export class CheckedTransaction<Transaction, T> {
         'INVALID',
         'the guard cannot see the statements of this version of the database library; report the version to Lockkeeper',
       )
-    // The results of a user's driver are not observed: they may be builders that run when they are awaited.
+    // With a user's driver, do not observe results: they may be query builders that run when awaited.
     const view = this.#isGated ? transaction : behindGate(transaction, { admit: (sql) => gate.admit(sql) })
     this.#result = await gate.openDuring(() => work(view))
     if (gate.failure !== undefined) throw gate.failure.error
   }
 
-  /** The gate refuses the statements that end a transaction, but the server may end it. */
+  /** Rejects if the server has ended the transaction, which the gate cannot prevent. */
   async #assertOpen(run: RunStatement): Promise<void> {
     const probe = this.#probe
     this.#probe = undefined
@@ -165,7 +171,8 @@ export class CheckedTransaction<Transaction, T> {
   }
 
   #noteProblem(error: unknown): void {
-    // PostgreSQL replies 25P02 in a transaction that has failed, and Prisma P2028 after a timeout of its own.
+    // Two errors do not mean a lost connection: 25P02 (failed PostgreSQL transaction) and P2028 (Prisma
+    // timeout).
     if (!codesOf(error).some((code) => code === '25P02' || code === 'P2028')) this.#state = 'disconnected'
   }
 
@@ -190,15 +197,17 @@ export class CheckedTransaction<Transaction, T> {
     return {
       outcome: mayHaveCommitted && !mayRepeat ? 'unknown' : 'notDone',
       error: wasIdle ? idleTooLong(idleMsMax, this.#pauseMs, error) : error,
-      // The server has rolled back: the work has caught a deadlock, or a library has replaced that error.
+      // A transaction that the server rolled back may be repeated. The work or the library may have hidden a
+      // deadlock error.
       mayRepeat: mayRepeat || this.#state === 'ended',
     }
   }
 }
 
 /**
- * If `serializable` is the session's default, a standby refuses only the first query, which is the work's. The guard sends none before it,
- * because that would fix the snapshot. So it begins the transaction again without the work, and the gate sees whether that fails too.
+ * Detects a standby whose session defaults to `serializable`. Such a standby refuses only the first query,
+ * which belongs to the work: an earlier query by the guard would fix the snapshot. So this restarts the
+ * transaction without the work, and the gate sees whether a trivial query fails too.
  */
 async function askForSnapshot(run: RunStatement): Promise<void> {
   await run('rollback and chain')

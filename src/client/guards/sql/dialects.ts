@@ -4,48 +4,53 @@ import { INSTALL_SQL } from './generated.js'
 /** `mysql` includes MariaDB. */
 export type DialectName = 'postgres' | 'mysql' | 'sqlite'
 
-/** What a guard knows of one transaction. */
 interface TransactionFacts {
   /** The server ends the transaction if it is idle for this long. */
   readonly idleMs: number
-  /** False if it has only the statements of the guard. */
+  /** False if the transaction contains only the guard's statements. */
   readonly hasWork: boolean
-  /** See `SqlDriver`. */
   readonly keepsConnection: boolean
-  /** False for a driver of the user. The gate then sees only the calls on the transaction itself. */
+  /** False for a user's driver. The gate then sees only the calls on the transaction object. */
   readonly isGated: boolean
 }
 
-/** The statements around the work of a transaction. */
 export interface TransactionFrame {
   readonly before: readonly string[]
-  /** Given if the transaction can end without the gate's notice. The statement then fails with the code `ended`. It runs at most once. */
+  /**
+   * Set if the transaction can end without the gate noticing. `sql` runs at most once, and fails with the
+   * code `ended` in that case.
+   */
   readonly probe?: { readonly sql: string; readonly ended: string }
   /**
-   * Given if settings belong to the connection. They must last until the transaction ends, and be restored before the library returns the
-   * connection to its pool. So the guard ends the transaction between these statements, and the library's own commit has no effect.
+   * Set if the guard must end the transaction itself, between these statements. This lets it restore the
+   * connection's settings before the library returns the connection to the pool. The library's own commit
+   * then has no effect.
    */
   readonly ownEnd?: { readonly before: readonly string[]; readonly after: readonly string[] }
 }
 
-/** What differs between databases. */
 export interface Dialect {
   /** If this statement succeeds, there is nothing to install. */
   readonly findTable?: string
-  /** The statements that create the table. */
   install(tablePerSchema: boolean): readonly string[]
-  /** Given if the transactions without work need this level. */
+  /** The isolation level for the guard's own transactions, if they need a specific one. */
   readonly ownIsolation?: 'read committed'
-  /** A literal for the text with these UTF-8 bytes. Each library has its own placeholders; hex works with all, and needs no escaping. */
+  /**
+   * Returns a string literal for these UTF-8 bytes. Hex needs no escaping, and avoids each library's
+   * placeholder syntax.
+   */
   text(hex: string): string
-  /** Follows an insert: the greater token stays. */
+  /** Returns the clause that makes an insert keep the greater token. */
   keepGreater(token: number): string
-  /** Follows a select: the rows are the newest, and nobody can change them until the transaction ends. */
+  /** The clause that makes a select read the newest rows, and lock them until the transaction ends. */
   readonly lockRows: string
-  /** Follows the name of the table in a select, which then locks no other rows. */
+  /** The hint after the table name that keeps a select from locking other rows. */
   readonly indexHint?: string
   frame(facts: TransactionFacts): TransactionFrame
-  /** True if an error, such as a deadlock, can end the transaction and leave the connection in autocommit mode. */
+  /**
+   * True if an error, such as a deadlock, can end the transaction and leave the connection in autocommit
+   * mode.
+   */
   readonly endsOnError: boolean
   /** The codes of errors after which a transaction can be repeated. */
   readonly conflict: RegExp
@@ -65,8 +70,8 @@ export const DIALECTS: Readonly<Record<DialectName, Dialect>> = {
       ...(tablePerSchema ? ['set local lockkeeper.table_per_schema = on'] : []),
       INSTALL_SQL,
     ],
-    // A snapshot would hide a table that another process has just created. And if the storing of a token were serializable, it would make
-    // the transactions of other locks fail.
+    // At a higher level, a snapshot could hide a newly created table, and storing a token could make other
+    // locks' transactions fail.
     ownIsolation: 'read committed',
     text: (hex) => `convert_from(decode('${hex}', 'hex'), 'UTF8')`,
     keepGreater: onConflict,
@@ -81,7 +86,7 @@ export const DIALECTS: Readonly<Record<DialectName, Dialect>> = {
   },
   mysql: {
     findTable: FIND_TABLE,
-    // A text column would ignore case and trailing spaces.
+    // The column is binary, because a text column would ignore case and trailing spaces.
     install: () => [`${table(`varbinary(${FENCE_BYTES_MAX})`)} engine = InnoDB`],
     text: (hex) => `x'${hex}'`,
     keepGreater: (token) => `on duplicate key update token = greatest(token, ${token})`,
@@ -97,18 +102,21 @@ export const DIALECTS: Readonly<Record<DialectName, Dialect>> = {
     install: () => [table('text')],
     text: (hex) => `cast(x'${hex}' as text)`,
     keepGreater: onConflict,
-    // There is one writer at a time, and a transaction that has read an older state can't write.
+    // SQLite needs no row locks: it has one writer at a time, and a transaction that read an older state
+    // cannot write.
     lockRows: '',
     frame: () => ({ before: [] }),
     endsOnError: false,
-    // node:sqlite has the text of SQLITE_BUSY instead of its name.
+    // node:sqlite reports the message of SQLITE_BUSY instead of its name.
     conflict: /^(SQLITE_BUSY.*|database is locked)$/,
   },
 }
 
 /**
- * A deadlock ends the transaction, and autocommit would commit the statements queued behind it. Without autocommit they begin a new one, which
- * lacks the savepoint and is rolled back. But a connection that returned to its pool like that would lose the writes of its next user.
+ * Turns autocommit off during the work. A deadlock ends the transaction, and autocommit would commit the
+ * statements queued behind it. Instead they begin a new transaction, which lacks the savepoint and is rolled
+ * back. This requires `keepsConnection`: a connection returned to the pool without autocommit would lose its
+ * next user's writes.
  */
 function mysqlFrame({ idleMs, hasWork, keepsConnection, isGated }: TransactionFacts): TransactionFrame {
   const confines = hasWork && keepsConnection
@@ -122,7 +130,8 @@ function mysqlFrame({ idleMs, hasWork, keepsConnection, isGated }: TransactionFa
   return {
     before: [apply, 'savepoint lockkeeper'],
     probe: { sql: 'release savepoint lockkeeper', ended: '1305' },
-    // Without a gate, late statements still arrive. They find the session read-only, and then a read-only transaction that the library ends.
+    // Without a gate, late statements still reach the server. So the session turns read-only, and the library
+    // gets a read-only transaction to end.
     ownEnd: isGated
       ? { before: [], after: [restore] }
       : {
@@ -136,17 +145,19 @@ export function isConflict(dialect: Dialect, error: unknown): boolean {
   return codesOf(error).some((code) => dialect.conflict.test(code))
 }
 
-/** True if the server takes no writes, as an old primary after a failover. These are the codes of PostgreSQL and of MySQL. */
+/**
+ * True if PostgreSQL or MySQL reports that the server is read-only, as an old primary is after a failover.
+ */
 export function isReadOnly(error: unknown): boolean {
   return codesOf(error).some((code) => /^(25006|1290|1792|1836)$/.test(code))
 }
 
-/** PostgreSQL has this code for any feature that it lacks. A standby refuses the level `serializable` with it. */
+/** True for PostgreSQL's `feature_not_supported`, with which a standby refuses the level `serializable`. */
 export function isUnsupported(error: unknown): boolean {
   return codesOf(error).includes('0A000')
 }
 
-/** True if the database has replied to a commit by refusing it: after a conflict, or because of a deferred constraint or trigger. */
+/** True if the database refused a commit, because of a conflict or a deferred constraint or trigger. */
 export function isRefusedCommit(dialect: Dialect, error: unknown): boolean {
   const refusal = /^((22|23|P0)[0-9A-Z]{3}|SQLITE_CONSTRAINT.*|constraint failed)$/
   return isConflict(dialect, error) || codesOf(error).some((code) => refusal.test(code))
@@ -155,7 +166,7 @@ export function isRefusedCommit(dialect: Dialect, error: unknown): boolean {
 const CODE_FIELDS = ['code', 'errno', 'errstr', 'originalCode']
 const CAUSE_FIELDS = ['cause', 'meta', 'driverAdapterError']
 
-/** The codes of an error and of its causes: ORMs wrap the error of the database. */
+/** Returns the codes of an error and of its causes, because ORMs wrap database errors. */
 export function codesOf(error: unknown, depth = 5): string[] {
   if (typeof error !== 'object' || error === null || depth === 0) return []
   return [

@@ -1,8 +1,8 @@
 import type { TransactionWork } from './sql-driver.js'
 
 /**
- * Is like `library(work)`, but awaits the work here and passes its outcome on. So an asynchronous stack trace leads from the work to our
- * caller, whatever the library does with its promises. `@Lock` needs that to lend its lock.
+ * Acts like `library(work)`, but awaits the work directly. The async stack trace then leads from the work to
+ * our caller, whatever the library does with its promises. `@Lock` needs that trace to lend its lock.
  */
 export async function awaitDirectly<Transaction>(
   library: (work: TransactionWork<Transaction>) => PromiseLike<unknown>,
@@ -18,9 +18,9 @@ export async function awaitDirectly<Transaction>(
   const ended = Promise.resolve(
     library((transaction) => {
       const working = work(transaction)
-      // The library repeats the work, or has settled already.
+      // `onBegun` is cleared if the library is repeating the work, or has already settled.
       if (onBegun === undefined) return working
-      // With `resolve` itself as the handler, the trace would follow the library's promise.
+      // Wrap `resolve`, because the stack trace would otherwise follow the library's promise.
       return new Promise((resolve, reject) =>
         onBegun?.(() => working.then((value) => resolve(value), reject)),
       )

@@ -4,7 +4,7 @@ import { behindGate } from './behind-gate.js'
 import { endedEarly } from './checked-transaction.js'
 import { SqlGuard, type SqlGuardOptions } from './sql-guard.js'
 
-/** What the guard uses of a client of `pg`. */
+/** The part of a `pg` client that the guard uses. */
 export interface PostgresClient {
   query(sql: string): Promise<{ readonly rows: unknown }>
   release(destroy?: boolean): void
@@ -12,21 +12,23 @@ export interface PostgresClient {
   off(event: 'error', listener: () => void): unknown
 }
 
-/** What it uses of a `Pool` of `pg`. TypeScript infers `Client` only if both overloads are listed. */
+/**
+ * The part of a `pg` pool that the guard uses. TypeScript infers `Client` only if both overloads are listed.
+ */
 export interface PostgresPool<Client> {
   readonly totalCount: number
   connect(): Promise<Client>
   connect(callback: never): void
 }
 
-/** What it uses of a connection of `mysql2/promise`. */
+/** The part of a `mysql2/promise` connection that the guard uses. */
 export interface MysqlConnection {
   query(sql: string): Promise<[rows: unknown, fields: unknown]>
   release(): void
   destroy(): void
 }
 
-/** What it uses of a database of `better-sqlite3`, `libsql` or `node:sqlite`. */
+/** The part of a `better-sqlite3`, `libsql` or `node:sqlite` database that the guard uses. */
 export interface SqliteDatabase {
   exec(sql: string): unknown
   prepare(sql: string): { all(): unknown }
@@ -34,7 +36,10 @@ export interface SqliteDatabase {
 
 const ignore = (): void => undefined
 
-/** A client of `pg` whose connection ends emits an error, which ends the process if nobody listens. Its next query reports it, too. */
+/**
+ * Keeps the error event of a disconnected `pg` client from crashing the process. The next query still reports
+ * the error.
+ */
 export function tolerateDisconnect(client: Pick<PostgresClient, 'on' | 'off'>): void {
   client.off('error', ignore)
   client.on('error', ignore)
@@ -66,7 +71,9 @@ export function postgresGuard<Client extends PostgresClient>(
   )
 }
 
-/** A guard for a pool of `mysql2/promise`, with MySQL or MariaDB. The tables must be transactional (InnoDB). */
+/**
+ * A guard for a pool of `mysql2/promise`, with MySQL or MariaDB. The tables must be transactional (InnoDB).
+ */
 export function mysqlGuard<Connection extends MysqlConnection>(
   pool: { getConnection(): Promise<Connection> },
   options?: SqlGuardOptions,
@@ -100,8 +107,8 @@ export function mysqlGuard<Connection extends MysqlConnection>(
 const sqliteQueues = new WeakMap<SqliteDatabase, Promise<void>>()
 
 /**
- * A guard for SQLite. Give it a connection of its own: other statements on it would become part of the guard's transactions. These run one
- * at a time, so one must not wait for another.
+ * A guard for SQLite. Give it its own connection, because other statements would become part of the guard's
+ * transactions. The transactions run one at a time, so none may wait for another.
  */
 export function sqliteGuard<Database extends SqliteDatabase>(
   database: Database,
@@ -118,13 +125,14 @@ export function sqliteGuard<Database extends SqliteDatabase>(
         return await run(sql)
       },
       gatedTransaction(gate, work) {
-        // Some errors roll the transaction back, and later statements would be committed one by one.
+        // Check before each statement that the transaction is open. Some errors roll it back, and later
+        // statements would autocommit.
         const admit = (sql?: string): void => {
           gate.admit(sql)
           if (beginsTransaction(database)) throw gate.fail(endedEarly())
         }
         const watched = () => work(behindGate(database, { admit }))
-        // Not "begin immediate": a holder that freezes after a read would block all writers.
+        // Avoid "begin immediate", with which a holder that freezes after a read would block all writers.
         const done = Promise.resolve(sqliteQueues.get(database)).then(() =>
           transact({ run, begin: ['begin'], work: watched, release: ignore }),
         )
@@ -136,7 +144,9 @@ export function sqliteGuard<Database extends SqliteDatabase>(
   )
 }
 
-/** True if no transaction was open. Not every library has a property for that. */
+/**
+ * Tries to begin a transaction, and returns true if none was open. Some libraries offer no other way to tell.
+ */
 function beginsTransaction(database: SqliteDatabase): boolean {
   try {
     database.exec('begin')

@@ -4,7 +4,7 @@ import type { RunStatement } from './checked-transaction.js'
 import type { Dialect } from './dialects.js'
 import { countTransaction, type MysqlServer } from './mysql-counters.js'
 
-/** The token was stored and is gone, so an earlier holder may have written since. */
+/** A stored token has disappeared, so an earlier holder may have written since. */
 export class MissingFenceError extends RefusedError {
   constructor(name: string) {
     super(
@@ -14,7 +14,10 @@ export class MissingFenceError extends RefusedError {
   }
 }
 
-/** The rows of one claim in `lockkeeper_fences`. Each method runs in an open transaction. `mysql` is given in that dialect. */
+/**
+ * The rows of one claim in `lockkeeper_fences`. Each method runs in an open transaction. The `mysql` argument
+ * is set only for MySQL.
+ */
 export class FenceRows {
   readonly #dialect: Dialect
   readonly #fences: readonly Fence[]
@@ -28,7 +31,6 @@ export class FenceRows {
     this.#keys = fences.flatMap(({ name, kinds }) => (kinds ? [name, kinds.own, kinds.other] : [name])).sort()
   }
 
-  /** Stores the token, and checks it. */
   async raise(run: RunStatement, mysql: MysqlServer | undefined): Promise<void> {
     if (this.#keys.length > this.#fences.length) await this.#copyOldTokens(run)
     const keys = this.#fences.flatMap(({ name, kinds }) => (kinds ? [name, kinds.own] : [name]))
@@ -36,13 +38,16 @@ export class FenceRows {
     await this.check(run, mysql)
   }
 
-  /** Resolves only if each fence has exactly this token, and leaves the rows locked. Rejects with a `StaleTokenError` or a `MissingFenceError`. */
+  /**
+   * Resolves only if each fence has exactly this token, and leaves the rows locked. Rejects with a
+   * `StaleTokenError` or a `MissingFenceError`.
+   */
   async check(run: RunStatement, mysql: MysqlServer | undefined): Promise<void> {
     this.#compare(await this.#read(run))
     if (mysql !== undefined) await run(countTransaction(this.#fences, mysql))
   }
 
-  /** Is like `check`, but locks and writes nothing. */
+  /** Acts like `check`, but locks and writes nothing. */
   async assertVisible(run: RunStatement): Promise<void> {
     this.#compare(await this.#read(run, ''))
   }
@@ -54,7 +59,7 @@ export class FenceRows {
     if (missing !== undefined) throw new MissingFenceError(missing.name)
   }
 
-  /** See `Fence`. */
+  /** Copies a token that the SQL procedure stored to the rows of both kinds. See `Fence`. */
   async #copyOldTokens(run: RunStatement): Promise<void> {
     await this.#store(run, this.#keys, 0)
     const stored = await this.#read(run)
@@ -86,7 +91,7 @@ export class FenceRows {
   }
 }
 
-/** The greatest token of the holders of this fence; NaN if a row is missing. */
+/** Returns the greatest token that holders of this fence have stored, or NaN if a row is missing. */
 function tokenOf({ name, kinds }: Fence, stored: ReadonlyMap<string, number>): number {
   const at = (key: string): number => stored.get(key) ?? Number.NaN
   if (kinds === undefined) return at(name)
@@ -95,7 +100,7 @@ function tokenOf({ name, kinds }: Fence, stored: ReadonlyMap<string, number>): n
   return shared > other ? shared : own
 }
 
-/** The options of a pool can make a row an array, nest it, or rename its columns. */
+/** Accepts several shapes, because pool options can make a row an array, nest it, or rename its columns. */
 function toEntry(row: unknown): [name: string, token: number] {
   const columns = Object(row)
   const [name, token] =

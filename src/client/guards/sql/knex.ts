@@ -4,7 +4,6 @@ import { type OrmGuardOptions, ormGuard, type PooledConnection, rowsOf, thenRele
 import type { IsolationLevel, TransactionWork } from './sql-driver.js'
 import type { SqlGuard } from './sql-guard.js'
 
-/** What the guard uses of an instance of Knex. */
 interface KnexInstance<Transaction> {
   transaction(
     work: TransactionWork<Transaction>,
@@ -17,7 +16,10 @@ interface KnexInstance<Transaction> {
   }
 }
 
-/** A guard for an instance of Knex, also on the application's `connectionPool`. The work gets a Knex transaction. */
+/**
+ * A guard for a Knex instance, which may use the application's `connectionPool`. The work gets a Knex
+ * transaction.
+ */
 export function knexGuard<
   Transaction extends { raw(sql: string): PromiseLike<unknown>; isCompleted(): boolean },
 >(knex: KnexInstance<Transaction>, options: OrmGuardOptions): SqlGuard<Transaction> {
@@ -25,9 +27,9 @@ export function knexGuard<
     keepsConnection: true,
     async gatedTransaction(gate, work, isolationLevel) {
       const connection = (await knex.client.acquireConnection()) as PooledConnection & PostgresClient
-      // Knex listens only to the connections that it has opened itself.
+      // Knex handles error events only on the connections that it opened itself.
       if ('off' in connection) tolerateDisconnect(connection)
-      // Knex calls the work even if `begin` has failed, and the error of the work would hide that one.
+      // Knex calls the work even if `begin` failed. Skip it then, or its error would hide that failure.
       const ifBegun = async (transaction: Transaction) =>
         transaction.isCompleted() ? undefined : await work(transaction)
       await thenRelease(
@@ -50,17 +52,21 @@ export function knexGuard<
 async function discard(connection: PooledConnection, client: KnexInstance<never>['client']): Promise<void> {
   keepOutOf(Object(client).pool, connection)
   try {
-    // With the application's pool of mysql2, `destroyRawConnection` would only release the connection.
+    // With the application's mysql2 pool, `destroyRawConnection` would release the connection without closing
+    // it.
     await (connection.destroy === undefined ? client.destroyRawConnection(connection) : connection.destroy())
   } catch {
-    // The connection is closed already, which must not hide the outcome.
+    // Ignore the error of a connection that is already closed, so that it does not hide the outcome.
   }
 }
 
-/** The connections that a guard has closed, for each pool of tarn. */
+/** The connections that a guard has closed, for each tarn pool. */
 const discarded = new WeakMap<object, WeakSet<object>>()
 
-/** The pools of the drivers notice a closed connection. A pool of tarn asks only its `validate`, which the application may have left out. */
+/**
+ * Keeps a tarn pool from reusing a closed connection. Tarn relies on `validate`, which the application may
+ * not have configured.
+ */
 function keepOutOf(pool: { validate?(connection: object): unknown } | undefined, connection: object): void {
   if (pool?.validate === undefined) return
   const closed = discarded.get(pool) ?? new WeakSet()

@@ -1,9 +1,11 @@
 import { FENCE_BYTES_MAX, type Fence } from '../fence.js'
 import type { RunStatement } from './checked-transaction.js'
 
-/** What a guard has to know of a server of MySQL or MariaDB. */
 export interface MysqlServer {
-  /** True if MariaDB can refuse to change a row that is newer than the snapshot, as it does by default from version 11.6. */
+  /**
+   * True if MariaDB can refuse to change a row that is newer than the snapshot, as it does by default from
+   * version 11.6.
+   */
   readonly hasSnapshotIsolation: boolean
   readonly isGalera: boolean
 }
@@ -18,9 +20,10 @@ export async function describeMysql(run: RunStatement): Promise<MysqlServer> {
 }
 
 /**
- * Returns the statement that counts a transaction, in the row that has the name of each fence and a tab. Galera notices a holder on another
- * node only if both change the same row, and the procedure in clients/sql/mysql.sql compares the counter with its snapshot. The guard
- * compares nothing, so the parallel transactions of one holder all commit.
+ * Returns the statement that increments each fence's transaction counter, the row named after the fence plus
+ * a tab. Galera detects a holder on another node only if both change the same row. The procedure in
+ * clients/sql/mysql.sql also compares the counter with its snapshot. The guard does not, so one holder's
+ * parallel transactions all commit.
  */
 export function countTransaction(fences: readonly Fence[], server: MysqlServer): string {
   const rows = fences.map(({ name }) => {

@@ -1,4 +1,3 @@
-/** What the guards for all ORMs have in common. */
 import { RefusedError } from '../../errors.js'
 import type { GatedDriver } from './sql-driver.js'
 import { assertOneOf, SqlGuard, type SqlGuardOptions } from './sql-guard.js'
@@ -9,7 +8,6 @@ export interface OrmGuardOptions extends SqlGuardOptions {
   readonly dialect: 'postgres' | 'mysql'
 }
 
-/** A connection of a pool of pg or mysql2. */
 export interface PooledConnection {
   release(): void
   end(): unknown
@@ -17,8 +15,9 @@ export interface PooledConnection {
 }
 
 /**
- * Runs the transaction of an ORM, and then releases its connection. It is reusable only if the server has confirmed the end of the
- * transaction: while a nested one is still in progress, TypeORM tries to end that one instead.
+ * Runs an ORM's transaction, and then releases its connection. The connection is reusable only if the server
+ * has confirmed the end of the transaction, because TypeORM may have ended an unfinished nested transaction
+ * instead.
  */
 export async function thenRelease(
   gate: StatementGate,
@@ -39,7 +38,7 @@ export async function thenRelease(
   }
 }
 
-/** The server then rolls back, and the pool drops the connection. */
+/** Closes the connection, so that the server rolls back and the pool drops it. */
 export function close(connection: PooledConnection): unknown {
   return connection.destroy === undefined ? connection.end() : connection.destroy()
 }
@@ -53,7 +52,7 @@ export function ormGuard<Transaction>(
   return new SqlGuard({ ...driver, dialect }, rest)
 }
 
-/** Knex and Drizzle return the result of `pg` or `mysql2` as it is. */
+/** Extracts the rows from a `pg` or `mysql2` result, which Knex and Drizzle return unchanged. */
 export function rowsOf(result: unknown, { dialect }: OrmGuardOptions): unknown {
   return dialect === 'mysql' ? (result as unknown[])[0] : (result as { rows: unknown }).rows
 }

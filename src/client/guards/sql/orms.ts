@@ -25,7 +25,7 @@ export function drizzleGuard<Transaction extends { execute(sql: string): Promise
   options: OrmGuardOptions,
 ): SqlGuard<Transaction> {
   const pool = database.$client as Partial<NodeJS.EventEmitter> | undefined
-  // On a single connection, Drizzle mixes the statements of concurrent transactions: one would commit the unchecked writes of another.
+  // Require a pool: on a single connection, one transaction could commit the unchecked writes of another.
   if (!pool || !('totalCount' in pool || 'getConnection' in pool))
     throw new RefusedError(
       'INVALID',
@@ -37,7 +37,7 @@ export function drizzleGuard<Transaction extends { execute(sql: string): Promise
     gatedTransaction(gate, work, isolationLevel) {
       let connection: PooledConnection | undefined
       const begun = (transaction: Transaction): Promise<unknown> => {
-        // Each transaction has a session of its own, through which all of its builders send.
+        // Each transaction has its own session, through which all its query builders send their statements.
         const { session } = transaction as { session?: { client?: PooledConnection } }
         connection ??= session?.client === (pool as unknown) ? undefined : session?.client
         if (session && connection) session.client = behindGate(connection, gate)
@@ -58,7 +58,10 @@ export function drizzleGuard<Transaction extends { execute(sql: string): Promise
   })
 }
 
-/** If its `begin` fails, Drizzle never returns the client to the pool of `pg`. This view of the database lets the guard do that. */
+/**
+ * Returns a view of the database that passes each `pg` client to `note`. The guard can then release the
+ * client, which Drizzle leaks if `begin` fails.
+ */
 function notingClient<Database extends object>(
   database: Database,
   note: (client: PooledConnection) => void,
@@ -68,7 +71,7 @@ function notingClient<Database extends object>(
   const connect = async (): Promise<PooledConnection> => {
     const client = await session.client.connect()
     note(client)
-    // Only the guard releases it, even if a later version of Drizzle tries to.
+    // The wrapper disables `release`, so that only the guard releases the client.
     return behindGate(client, { admit: () => undefined })
   }
   const replacing = (target: object, key: string, value: unknown) =>
@@ -80,7 +83,10 @@ function notingClient<Database extends object>(
   )
 }
 
-/** A guard for a `PrismaClient`. The work gets an interactive transaction, to which the client's `transactionOptions` apply. */
+/**
+ * A guard for a `PrismaClient`. The work gets an interactive transaction, to which the client's
+ * `transactionOptions` apply.
+ */
 export function prismaGuard<Transaction extends PrismaTransaction>(
   prisma: PrismaInstance<Transaction>,
   options: OrmGuardOptions,

@@ -13,7 +13,7 @@ export interface PrismaTransaction {
   $queryRawUnsafe(sql: string): PromiseLike<unknown>
 }
 
-/** What the guard uses of a `PrismaClient`, besides `$extends`. */
+/** The part of a `PrismaClient` that the guard uses, besides `$extends`. */
 export interface PrismaInstance<Transaction> {
   $transaction(
     work: TransactionWork<Transaction>,
@@ -27,10 +27,16 @@ interface PrismaOperation {
   query(args: unknown): PromiseLike<unknown>
 }
 
-/** MySQL refuses this with ER_CANT_CHANGE_TX_CHARACTERISTICS in a transaction. Outside of one, it has no effect. */
+/**
+ * Inside a transaction, MySQL refuses this statement with ER_CANT_CHANGE_TX_CHARACTERISTICS. Outside, it has
+ * no effect.
+ */
 const PROBE = { sql: 'set transaction read write', open: '1568' }
 
-/** Prisma hides its connection, so the gate is a client extension, which every operation passes when it is awaited. */
+/**
+ * Prisma hides its connection, so the gate is a client extension, which every operation passes when it is
+ * awaited.
+ */
 export function prismaDriver<Transaction extends PrismaTransaction>(
   prisma: PrismaInstance<Transaction>,
 ): Omit<GatedDriver<Transaction>, 'dialect'> {
@@ -52,8 +58,9 @@ export function prismaDriver<Transaction extends PrismaTransaction>(
 }
 
 /**
- * An operation can be several statements, which must all precede the check. And after its timeout Prisma returns the connection to its pool,
- * so the guard can't turn off the autocommit of MySQL. Instead, an operation waits until the one before it has left the transaction open.
+ * Runs Prisma operations one at a time, each only if the previous one left the transaction open. An operation
+ * can be several statements, which must all precede the token check. Turning off MySQL's autocommit is not an
+ * option, because Prisma returns the connection to its pool after a timeout.
  */
 function oneAtATime(
   gate: StatementGate,
@@ -91,7 +98,7 @@ function oneAtATime(
   }
 }
 
-/** The arguments of a raw query are its text and values, or a tagged template. */
+/** Returns the SQL of a raw query, whose arguments are either text and values, or a tagged template. */
 function textOf(args: unknown): string | undefined {
   const text = Array.isArray(args) ? args[0] : Object(args).sql
   return typeof text === 'string' ? text : undefined

@@ -10,8 +10,8 @@ export type TransactionWork<Transaction> = (transaction: Transaction) => Promise
 export interface SqlDriver<Transaction> {
   readonly dialect: DialectName
   /**
-   * True if the connection never returns to its pool before `work` has ended, not even after a timeout or a rollback. With MySQL, the guard
-   * then turns autocommit off meanwhile.
+   * True if the connection never returns to its pool before `work` has ended, not even after a timeout or a
+   * rollback. With MySQL, the guard then turns autocommit off during the work.
    */
   readonly keepsConnection?: boolean
   /** Commits if `work` resolves, and rolls back if it rejects. */

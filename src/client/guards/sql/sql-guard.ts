@@ -17,33 +17,38 @@ import { describeMysql, type MysqlServer } from './mysql-counters.js'
 import { type GatedDriver, ISOLATION_LEVELS, type IsolationLevel, type SqlDriver } from './sql-driver.js'
 
 export interface SqlGuardOptions {
-  /** By default that of the database. The guard is correct with each of them. */
+  /** The isolation level; the database's default if omitted. The guard is correct at every level. */
   readonly isolation?: IsolationLevel
   /**
-   * The database ends a transaction that is idle for this long, in ms; 10,000 by default. Until then, a frozen holder blocks the rows that it
-   * has locked. MySQL rounds up to seconds.
+   * The database ends a transaction that is idle for this long, in ms; 10,000 by default. Until then, a
+   * frozen holder blocks the rows that it has locked. MySQL rounds up to seconds.
    */
   readonly idleMsMax?: number
   /**
-   * How often the work may run again after a deadlock or a serialization failure; 0 by default. Raise it only for work that has no effect
-   * outside of its transaction.
+   * How often the work may run again after a deadlock or a serialization failure; 0 by default. Raise it only
+   * for work that has no effect outside of its transaction.
    */
   readonly retries?: number
-  /** Lets `install()` accept a table of fences although another schema of PostgreSQL has one. It is only for tenants that never share a lock. */
+  /**
+   * Lets `install()` accept a fence table even if another PostgreSQL schema has one. Use it only for tenants
+   * that never share a lock.
+   */
   readonly tablePerSchema?: boolean
 }
 
-/** The limit for the steps of the guard itself. */
+/** The most attempts at each of the guard's own steps. */
 const ATTEMPTS_MAX = 10
-/** The longest pause after the first conflict. It doubles with each one. */
+/** The longest pause after the first conflict. It doubles with each further conflict. */
 const BACKOFF_MS = 4
 const BACKOFF_MS_MAX = 1_024
 
 /**
- * Lets only the newest holder of a lock write to a database. The table `lockkeeper_fences` has the greatest token of each name.
+ * Lets only the newest holder of a lock write to a database. The table `lockkeeper_fences` has the greatest
+ * token of each name.
  *
- * A holder commits its token before it reads anything. Each transaction checks the token last, and locks its row until the commit. So the
- * transaction of an earlier holder commits before the next holder's first read, or never.
+ * A holder commits its token before it reads anything. Each transaction checks the token last, and locks its
+ * row until the commit. So the transaction of an earlier holder commits before the next holder's first read,
+ * or never.
  */
 export class SqlGuard<Transaction> implements FenceStore {
   readonly #options: TransactionOptions<Transaction>
@@ -51,10 +56,13 @@ export class SqlGuard<Transaction> implements FenceStore {
   readonly #retries: number
   readonly #tablePerSchema: boolean
   readonly #raised = new WeakSet<FencedClaim>()
-  /** Is known once a token has been stored in MySQL. */
+  /** Set when the first token is stored in MySQL. */
   #mysql: MysqlServer | undefined
 
-  /** For a library that has no guard yet. @throws RefusedError `INVALID` for invalid options */
+  /**
+   * Creates a guard for a library that has no built-in one. @throws RefusedError `INVALID` for invalid
+   * options
+   */
   constructor(driver: SqlDriver<Transaction> | GatedDriver<Transaction>, options: SqlGuardOptions = {}) {
     assertKnown(options, { isolation: true, idleMsMax: true, retries: true, tablePerSchema: true })
     const { isolation, idleMsMax = 10_000, retries = 0, tablePerSchema = false } = options
@@ -71,8 +79,9 @@ export class SqlGuard<Transaction> implements FenceStore {
   }
 
   /**
-   * Creates the table `lockkeeper_fences` unless it exists; only then does it need the privilege. Call it at each start. In PostgreSQL, it
-   * rejects with the SQLSTATE 55000 if the table would be a second one.
+   * Creates the table `lockkeeper_fences` if it is missing, and needs the privilege to create tables only
+   * then. Call it at each start. In PostgreSQL, it rejects with SQLSTATE 55000 if another schema already has
+   * the table.
    */
   async install(): Promise<void> {
     const { findTable, install } = this.#dialect
@@ -92,12 +101,14 @@ export class SqlGuard<Transaction> implements FenceStore {
   }
 
   /**
-   * Runs `work` in a transaction that commits only if no later holder of the lock has used a guard of this database. No earlier holder can
-   * change what `work` reads. It runs at most once, unless the guard has `retries`. A statement that would end the transaction is
-   * refused, and so is every statement after `work` has ended.
+   * Runs `work` in a transaction that commits only if no later holder of the lock has used a guard of this
+   * database. No earlier holder can change what `work` reads. It runs at most once, unless the guard has
+   * `retries`. A statement that would end the transaction is refused, and so is every statement after `work`
+   * has ended.
    *
-   * Rejects with a `StaleTokenError` or a `LockLostError` if the lock was lost, a `RefusedError` `TIMEOUT` after `idleMsMax`, what `work`
-   * throws, or the library's error. `outcomeOf(error)` is `notDone`, or `unknown` if the connection broke during the commit.
+   * Rejects with a `StaleTokenError` or a `LockLostError` if the lock was lost, a `RefusedError` `TIMEOUT`
+   * after `idleMsMax`, what `work` throws, or the library's error. `outcomeOf(error)` is `notDone`, or
+   * `unknown` if the connection broke during the commit.
    */
   async transaction<T>(
     claim: FencedClaim,
@@ -107,7 +118,8 @@ export class SqlGuard<Transaction> implements FenceStore {
     assertFunction('work', work, '(transaction) => transaction.query(…)')
     await beforeGuard(claim)
     const last = await this.#runWork(claim, rows, work)
-    // A holder that was frozen for longer than idleMsMax finds its connection closed. The lost lock is what it needs to know.
+    // Report a lost lock in preference to other errors, such as the closed connection of a holder that was
+    // frozen.
     if (
       last.outcome === 'notDone' &&
       !(last.error instanceof StaleTokenError) &&
@@ -124,7 +136,8 @@ export class SqlGuard<Transaction> implements FenceStore {
   ): Promise<TransactionAttempt<T>> {
     let runs = 0
     const plan: TransactionPlan<Transaction, T> = {
-      // A pool may lead to several nodes of Galera. One that has the token also has all commits of earlier holders.
+      // A pool may span several Galera nodes. A node that has the token also has all commits of earlier
+      // holders.
       prepare: async (run) => this.#mysql?.isGalera && (await rows.assertVisible(run)),
       work: (transaction) => {
         runs++
@@ -135,7 +148,7 @@ export class SqlGuard<Transaction> implements FenceStore {
     const attempt = async (): Promise<TransactionAttempt<T>> => {
       if (!this.#raised.has(claim)) {
         const raised = await this.#raise(claim, rows)
-        // Whatever became of the token, the work has not begun.
+        // Even if the token may have been stored, the work has not begun.
         if (raised.outcome !== 'done') return { ...raised, outcome: 'notDone' }
       }
       const ended = await new CheckedTransaction(this.#options, plan).run()
@@ -144,7 +157,8 @@ export class SqlGuard<Transaction> implements FenceStore {
     }
     const last = await retry(attempt, (number) => runs <= this.#retries && number - runs < ATTEMPTS_MAX)
     if (runs === 0 || !isRepeatable(last)) return last
-    // Above "read committed", the token of a later holder shows only as a conflict.
+    // Above "read committed", a later holder's token shows up only as a conflict. Raise ours again to see
+    // whether it is stale.
     const raised = await retry(() => this.#raise(claim, rows))
     return raised.outcome === 'notDone' && raised.error instanceof StaleTokenError ? raised : last
   }
@@ -184,12 +198,11 @@ function isRepeatable(attempt: TransactionAttempt<unknown>): boolean {
 function resultOf<T>(attempt: TransactionAttempt<T>): T {
   if (attempt.outcome === 'done') return attempt.result
   const { error, outcome } = attempt
-  // A rollback does not undo what another call in the work has done.
+  // The work may have had an effect outside the transaction, which the rollback did not undo.
   if (mayHaveTakenEffect(error)) throw thrownByWork(error)
   throw outcome === 'notDone' && outcomeOf(error) === outcome ? error : withOutcome(error, outcome)
 }
 
-/** @throws RefusedError `INVALID` */
 export function assertOneOf(option: string, value: string, allowed: readonly string[]): void {
   if (!allowed.includes(value))
     throw new RefusedError('INVALID', `${option} is ${value}; give '${allowed.join("' or '")}'`)

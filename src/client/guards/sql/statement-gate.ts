@@ -5,9 +5,9 @@ import { kindOf, statementsOf } from './statement-kinds.js'
 type TransactionEnding = 'commit' | 'rollback'
 
 /**
- * Decides which statements reach the connection of one transaction. It sits below the library, where query builders, repositories, nested
- * transactions and prepared statements all send theirs, so it does not matter which of them the work keeps. Each transaction has a gate of
- * its own, which never opens again.
+ * Decides which statements reach the connection of one transaction. It sits below the library, so it also
+ * sees the statements of query builders, repositories, nested transactions and prepared statements. Each
+ * transaction has its own gate, which never reopens.
  *
  * | phase     | what passes, besides the statements of the guard    |
  * |-----------|-----------------------------------------------------|
@@ -17,21 +17,28 @@ type TransactionEnding = 'commit' | 'rollback'
  */
 export class StatementGate {
   readonly dialect: DialectName
-  /** Why the transaction must not commit, even if the work has caught this error. */
+  /** The error that forbids the commit, even if the work has caught it. */
   failure: { readonly error: unknown } | undefined
-  /** True if the work may have committed by itself. */
+  /** True if the work ran a statement that may have committed, such as a procedure call. */
   hasPassedOpaque = false
-  /** False until a statement of the guard has passed, which shows that the library sends through this gate. */
+  /**
+   * False until a statement of the guard has passed, which shows that the library sends through this gate.
+   */
   isInUse = false
-  /** The end of the transaction that the library has sent. */
+  /** The commit or rollback that the library has sent. */
   sentEnding: TransactionEnding | undefined
-  /** True if the server has replied to that end. One that has timed out in the queue of the driver was never sent. */
+  /**
+   * True if the server has confirmed `sentEnding`. The statement may instead time out in the driver's queue.
+   */
   hasEnded = false
   /** True if the library has given up before it sent its commit. */
   isCommitUnsent = false
-  /** True if the connection must not be reused: the guard could not restore its settings, or its server is read-only. */
+  /**
+   * True if the connection must not be reused: the guard could not restore its settings, or its server is
+   * read-only.
+   */
   isDirty = false
-  /** True if a statement of the work was refused with the code that a standby has for `serializable`. */
+  /** True if a statement of the work failed as it would on a standby at `serializable`. */
   mayBeOnStandby = false
   /** The longest time between two statements. */
   longestPauseMs = 0
@@ -61,12 +68,13 @@ export class StatementGate {
   noteError(error: unknown): void {
     if (isReadOnly(error)) this.isDirty = true
     if (!isUnsupported(error)) return
-    // A primary supports every statement that begins a transaction, and all those of the guard.
+    // A primary supports `begin` and all of the guard's statements, so a server that refuses them is a
+    // standby.
     if (this.#phase === 'beginning' || this.#own !== undefined) this.isDirty = true
     else this.mayBeOnStandby = true
   }
 
-  /** Call this with the error of the statement that is `sentEnding`, if it has one. */
+  /** Call this when the `sentEnding` statement completes, with its error if it failed. */
   noteEnd(error?: unknown): void {
     this.noteError(error)
     this.hasEnded = !error || isRefusedCommit(DIALECTS[this.dialect], error)
@@ -76,7 +84,10 @@ export class StatementGate {
     return sql !== undefined && sql === this.#own
   }
 
-  /** Makes the gate refuse all further statements of the work with this error. If it has an earlier error, it keeps and returns that one. */
+  /**
+   * Makes the gate refuse all further statements of the work. It keeps and returns the first error that it
+   * was given.
+   */
   fail(error: unknown): unknown {
     this.failure ??= { error }
     return this.failure.error
@@ -102,7 +113,7 @@ export class StatementGate {
     }
   }
 
-  /** Closes the gate, except for this one statement. */
+  /** Closes the gate to everything but `ending`. */
   allow(ending: TransactionEnding | undefined): void {
     this.#phase = 'closed'
     this.#allowedEnding = ending
@@ -127,7 +138,7 @@ export class StatementGate {
         'the transaction has ended; await all of its statements inside guard.transaction()',
       )
     this.sentEnding ??= ending
-    // A library rolls back after a commit that has failed.
+    // Allow the rollback that a library sends after a failed commit.
     this.#allowedEnding = ending === 'commit' ? 'rollback' : undefined
   }
 

@@ -1,10 +1,12 @@
 import type { DialectName } from './dialects.js'
 
-/** What a statement does to the open transaction. `opaque` statements run others that only the server sees, as a call of a procedure does. */
+/**
+ * What a statement does to the open transaction. An `opaque` statement, such as a procedure call, runs others
+ * that the guard cannot see.
+ */
 export type StatementKind = 'inside' | 'ending' | 'opaque'
 
 interface Syntax {
-  /** Comments, strings and quoted names. */
   readonly skipped: RegExp
   kindOf(statement: string): StatementKind
 }
@@ -35,7 +37,7 @@ const SYNTAXES: Readonly<Record<DialectName, Syntax>> = {
     kindOf: standardKindOf,
   },
   mysql: {
-    // The server runs what is in a comment that begins with "!".
+    // MySQL executes the contents of a comment that begins with "!", so only its opening is skipped.
     skipped: anyOf(
       /(?:--(?=\s)|#)[^\n]*|\/\*m?!\d*|\/\*.*?\*\//,
       /'[^'\\]*(?:\\.[^'\\]*)*'|"[^"\\]*(?:\\.[^"\\]*)*"|`[^`]*`/,
@@ -54,10 +56,13 @@ const SYNTAXES: Readonly<Record<DialectName, Syntax>> = {
 /** The body of a trigger or a function, whose semicolons and `end` are part of one statement. */
 const BODY = /\b(begin atomic|create (temp\w* )?trigger\b[^;]*\bbegin)\b.*?; ?end\b/g
 
-/** A quoted name is skipped, except for this one: MySQL commits when the variable is set. */
+/** The one quoted name that is not skipped, because setting this variable makes MySQL commit. */
 const QUOTED_AUTOCOMMIT = /^[`"]autocommit[`"]$/i
 
-/** The statements of a text in lower case, with single spaces, and without comments, strings and leading parentheses. */
+/**
+ * Splits SQL into lower-case statements with single spaces, and without comments, strings or leading
+ * parentheses.
+ */
 export function statementsOf(dialect: DialectName, sql: string): string[] {
   return sql
     .replace(SYNTAXES[dialect].skipped, (text) => (QUOTED_AUTOCOMMIT.test(text) ? ' autocommit ' : ' '))

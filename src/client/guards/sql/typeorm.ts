@@ -5,7 +5,9 @@ import { close, type OrmGuardOptions, ormGuard, type PooledConnection, thenRelea
 import type { IsolationLevel, TransactionWork } from './sql-driver.js'
 import type { SqlGuard } from './sql-guard.js'
 
-/** What the guard uses of a `QueryRunner` of TypeORM, which asks `connect()` for the connection of each statement. */
+/**
+ * The part of a TypeORM `QueryRunner` that the guard uses. The runner calls `connect()` for each statement.
+ */
 interface QueryRunner {
   connect(): Promise<PooledConnection>
   release(): Promise<void>
@@ -16,10 +18,13 @@ interface QueryRunner {
   readonly broadcaster: { broadcast(event: string, ...args: unknown[]): Promise<void> }
 }
 
-/** Has the runner whose subscribers are being notified of the end of its transaction. */
+/** Holds the runner whose subscribers are being notified of its commit or rollback. */
 const notifying = new AsyncLocalStorage<QueryRunner>()
 
-/** The statements of these subscribers are not part of the work. They run after it, as they do without a guard. */
+/**
+ * Lets the subscribers of commit and rollback events bypass the gate. Their statements run after the work, as
+ * without a guard.
+ */
 function exemptSubscribers(runner: QueryRunner): void {
   if (runner.dataSource?.subscribers?.length === 0) return
   const broadcast = runner.broadcaster.broadcast.bind(runner.broadcaster)
@@ -29,13 +34,16 @@ function exemptSubscribers(runner: QueryRunner): void {
       : broadcast(event, ...args)
 }
 
-/** Is true while a guard has called `transaction()`, which the application may have replaced. */
+/**
+ * Holds true while a guard is starting a transaction through `transaction()`, which the application may have
+ * replaced.
+ */
 const starting = new AsyncLocalStorage<boolean>()
 const watchedSources = new WeakSet<object>()
 
 /**
- * After a timeout, TypeORM returns a connection to its pool although its `begin` is still in progress. So the runners that this source
- * makes for a guard close their connection if their transaction fails to start.
+ * Makes the guard's runners close their connection if the transaction fails to start. After a timeout,
+ * TypeORM would return it to the pool with `begin` still in progress.
  */
 function closeAfterFailedStart(source: { createQueryRunner?(...args: unknown[]): QueryRunner }): void {
   const create = source.createQueryRunner
@@ -53,7 +61,7 @@ function closeAfterFailedStart(source: { createQueryRunner?(...args: unknown[]):
         await close(connection)
         throw error
       } finally {
-        // The savepoint of a nested transaction may fail without harm.
+        // Restore the method, because the savepoint of a nested transaction may fail without harm.
         runner.startTransaction = start
       }
     }
@@ -61,7 +69,7 @@ function closeAfterFailedStart(source: { createQueryRunner?(...args: unknown[]):
   }
 }
 
-/** From now on, only the guard releases the runner. */
+/** Takes over the runner, so that only the guard can release it. */
 async function borrow(
   runner: QueryRunner,
 ): Promise<{ connection: PooledConnection; release(isReusable: boolean): Promise<void> }> {
@@ -94,7 +102,7 @@ export function typeormGuard<Manager extends { query(sql: string): Promise<unkno
       let borrowed: Awaited<ReturnType<typeof borrow>> | undefined
       const begun = async (manager: Manager): Promise<unknown> => {
         const runner: QueryRunner = Object(manager).queryRunner
-        // The application's own `transaction()` may try again.
+        // If the application's own `transaction()` is retrying, discard the previous attempt's connection.
         await borrowed?.release(false)
         borrowed = await borrow(runner)
         const { connection } = borrowed

@@ -16,21 +16,27 @@ import { type LeadOptions, lead } from './lead.js'
 import { type Candidate, HeldLeadership, type Leadership } from './leadership.js'
 
 export interface CampaignOptions extends Omit<ClaimOptions, 'data'>, HoldOptions {
-  /** If this leader is lost, nobody leads for this long, in ms: time for its work in progress to end. */
+  /** If this leader is lost, nobody leads for this long, in ms, so that its work in progress can end. */
   readonly lockDelayMs?: number
 }
 
-/** The leader from now on. */
+/** Reports who the leader is from now on. */
 export interface LeaderEvent {
-  /** Undefined while there is none. */
+  /** Undefined while there is no leader. */
   readonly leader: Candidate | undefined
-  /** Leaders between the event before and this one may have been missed: no node was reached for too long. */
+  /**
+   * True if leaders may have been missed since the previous event, because no node was reachable for too
+   * long.
+   */
   readonly gap: boolean
-  /** To continue after this event. */
+  /** Pass this as `afterRevision` to resume after this event. */
   readonly revision: number
 }
 
-/** One candidate leads, the others wait: a lock whose holder has a value that everybody can read. */
+/**
+ * An election is a lock whose holder has a value that everybody can read. One candidate leads, and the others
+ * wait.
+ */
 export class Election {
   readonly name: string
   readonly #context: ClientContext
@@ -40,7 +46,10 @@ export class Election {
     this.name = name
   }
 
-  /** Resolves when this program leads. Rejects as `keeper.lock()` does, and as soon as the keeper begins to close; it is then not a candidate. */
+  /**
+   * Resolves when this program leads. Rejects as `keeper.lock()` does, and also when the keeper begins to
+   * close. A rejection ends the candidacy.
+   */
   campaign(
     value: string,
     options: CampaignOptions & { readonly ifAvailable: true },
@@ -58,38 +67,42 @@ export class Election {
   }
 
   /**
-   * Campaigns, and calls `work` each time this program becomes the leader. It campaigns again after each loss, through outages of any
-   * length, but only when the work has ended.
+   * Campaigns, and calls `work` each time this program becomes the leader. After each loss, it waits for the
+   * work to end and campaigns again, through outages of any length.
    *
-   * The signal of the leadership is aborted when the term ends for any reason: the work must end then. This program keeps leading after
-   * the work has returned, until it resigns. If the work throws, it resigns.
+   * The leadership's signal is aborted when the term ends for any reason, and the work must then end. This
+   * program keeps leading after the work has returned, until it resigns. If the work throws, it resigns.
    *
-   * Resolves when `signal` is aborted or the keeper is closed, and the work has ended. Rejects with a `RefusedError` `INVALID` for invalid
-   * options; without `onError`, also with a refusal of the cluster and with what the work throws while this program leads.
+   * Resolves when `signal` is aborted or the keeper is closed, and the work has ended. Rejects with a
+   * `RefusedError` `INVALID` for invalid options. Without `onError`, it also rejects if the cluster refuses,
+   * or if the work throws while this program leads.
    */
   lead(work: (leadership: Leadership) => unknown, options: LeadOptions = {}): Promise<void> {
     return lead(this.#context, this.name, work, options)
   }
 
-  /** The candidates that wait to lead, the next one first. */
+  /** Resolves with the waiting candidates, in the order in which they will lead. */
   async candidates(): Promise<Candidate[]> {
     const candidates: Candidate[] = []
     for await (const claim of this.#context.claims(this.name, 'waiters')) candidates.push(toCandidate(claim))
     return candidates
   }
 
-  /** The leader now, if there is one. */
+  /** Resolves with the current leader, if any. */
   async leader(): Promise<Candidate | undefined> {
     for await (const claim of this.#context.claims(this.name, 'holders')) return toCandidate(claim)
     return undefined
   }
 
   /**
-   * The leader, and then every other one, in order, until the loop is left; `undefined` while there is none. It continues through outages as
+   * Yields the current leader, and then each change of leader, in order. It continues through outages as
    * `keeper.watch()` does, and sets `gap` if leaders may have been missed.
    */
   async *observe(options: WatchOptions = {}): AsyncGenerator<LeaderEvent, void, undefined> {
-    /** The leader's token is undefined as long as only the caller knows who led at `afterRevision`. */
+    /**
+     * The leader's token, or 0 if there is no leader. Undefined at first if the watch resumes from
+     * `afterRevision`.
+     */
     let token: number | undefined
     for await (const event of this.#context.watch(this.name, options)) {
       const { revision } = event
@@ -107,14 +120,14 @@ export class Election {
     }
   }
 
-  /** The same with a callback. Returns a function that ends it. */
+  /** Like `observe()`, but with callbacks. Returns a function that unsubscribes. */
   onLeader(subscriber: Subscriber<LeaderEvent>, options: Omit<WatchOptions, 'signal'> = {}): () => void {
     const { onOutage = new RepeatedFailure(this.#context, 'failingWatch', this.name).report } = options
     return subscribe((signal) => this.observe({ ...options, signal }), subscriber, onOutage)
   }
 }
 
-/** Whether the claim holds the name. Those that wait, and members, do not lead. */
+/** True if the claim holds the name. Waiters and group members do not lead. */
 function isOfLeader({ claim }: ChangeEvent): boolean {
   return claim.token > 0 && claim.mode !== 'member'
 }

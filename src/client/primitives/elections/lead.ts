@@ -8,15 +8,17 @@ import { holdInTerms } from './terms.js'
 export interface LeadOptions extends Pick<ClaimOptions, 'label' | 'priority'>, HoldOptions {
   /** What others see while this program leads, such as its address. */
   readonly value?: string
-  /** If this leader is lost, nobody leads for this long, in ms: time for its work in progress to end. */
+  /** If this leader is lost, nobody leads for this long, in ms, so that its work in progress can end. */
   readonly lockDelayMs?: number
   /** Ends the campaign, and the term in progress. */
   readonly signal?: AbortSignal
-  /** Gets losses, outages, refusals and what the work throws; the campaign goes on. Without it, the last two end the campaign. */
+  /**
+   * Gets losses, outages, refusals and errors of the work, and the campaign continues. Without it, a refusal
+   * or an error of the work ends the campaign.
+   */
   readonly onError?: (error: unknown) => void
 }
 
-/** See `Election.lead()`. */
 export async function lead(
   context: ClientContext,
   name: string,

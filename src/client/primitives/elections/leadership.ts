@@ -1,29 +1,32 @@
 import type { Held, ReleaseOutcome } from '../../handles/held.js'
 import { HeldClaim } from '../../handles/held-claim.js'
 
-/** A candidate that leads, or waits to. */
+/** A candidate that leads or waits to lead. */
 export interface Candidate {
-  /** To hand over to it. Orders candidates by arrival. */
+  /** Identifies the candidate in `handOver()`. Ids increase in order of arrival. */
   readonly id: number
-  /** The value it campaigned with, or has proclaimed since. */
+  /** The value that the candidate campaigned with, or last proclaimed. */
   readonly value: string
-  /** Its fencing token if it leads; otherwise 0. */
+  /** The fencing token if the candidate leads; otherwise 0. */
   readonly token: number
   readonly session: number
   readonly label: string
 }
 
-/** Held by the leader. `release()` and `resign()` are the same. */
+/** The leader's handle. `release()` and `resign()` are the same. */
 export interface Leadership extends Held {
-  /** By the clock at this moment: false before anyone else can lead, unless leadership was taken by force. Check it before a write that matters. */
+  /**
+   * Checks the clock on each read, and turns false before anyone else can lead, unless the leadership is
+   * taken by force. Check it before an important write.
+   */
   readonly isLeader: boolean
   /** Replaces the value that others can see. */
   proclaim(value: string): Promise<void>
-  /** The first of the other candidates leads next. */
+  /** Steps down, so that the first waiting candidate leads. */
   resign(): Promise<ReleaseOutcome>
   /**
-   * Makes this candidate the next leader, whatever its place. Rejects with a `RefusedError` `INVALID` if it is not a candidate any more;
-   * this program then still leads.
+   * Makes `to` the next leader, whatever its place in the queue. Rejects with a `RefusedError` `INVALID` if
+   * it has stopped being a candidate; this program then still leads.
    */
   handOver(to: Candidate | number): Promise<ReleaseOutcome>
 }

@@ -16,7 +16,7 @@ import { HeldLeadership, type Leadership } from './leadership.js'
 /** Limits work that keeps failing or resigning to one attempt per second. */
 const TERM_MS_MIN = 1_000
 
-/** A leadership whose signal is aborted however it ends, and before this program gives it up. */
+/** A leadership whose signal is aborted whenever the term ends, even by a release. */
 class LeaderTerm extends HeldLeadership {
   readonly #ending = new AbortController()
   readonly #signal = AbortSignal.any([super.signal, this.#ending.signal])
@@ -32,7 +32,10 @@ class LeaderTerm extends HeldLeadership {
   }
 }
 
-/** Acquires the claim again after each loss, and calls `work` for each term. This is the loop of `Election.lead()` and `Group.stay()`. */
+/**
+ * Acquires the claim again after each loss, and calls `work` for each term. This is the loop of
+ * `Election.lead()` and `Group.stay()`.
+ */
 export async function holdInTerms(
   context: ClientContext,
   request: ScopedRequest,
@@ -49,7 +52,7 @@ export async function holdInTerms(
   let failures = 0
   const failing = new RepeatedFailure(context, topic, request.names[0]!)
   const reportFailure = (error: Error): never => {
-    // One failure is the end of a session, which has its own event.
+    // Do not report the first failure: it is the end of a session, which has its own event.
     if (!signal.aborted && ++failures > 1) failing.report(error)
     throw error
   }
@@ -69,7 +72,9 @@ export async function holdInTerms(
   })
 }
 
-/** Resolves when both the term and its work have ended. Rejects if the work fails while this program leads. */
+/**
+ * Resolves when both the term and its work have ended. Rejects if the work fails while this program leads.
+ */
 async function serve(
   term: LeaderTerm,
   work: (leadership: Leadership) => unknown,
@@ -89,7 +94,7 @@ async function serve(
   } catch (error) {
     if (isAbort(error, term.signal)) return
     if (term.state === 'lost') return report(thrownByWork(error))
-    // Stops what the work has started, before another candidate leads.
+    // Stop whatever the work has started, before another candidate leads.
     term.abort(error, 'it has failed')
     throw thrownByWork(error)
   } finally {

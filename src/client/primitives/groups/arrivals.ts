@@ -11,9 +11,8 @@ import { ParticipantCount } from './participants.js'
 export type ArrivalOptions = Pick<WaitOptions, 'waitMs' | 'signal'>
 
 /**
- * Resolves at a moment at which the group has `count` participants. `onWatching` is called, and waited for, once nobody can join or leave
- * unnoticed. Rejects with a `LockTimeoutError` after `waitMs`; with the reason of `signal`; with a `RefusedError` `CONFLICT` if changes
- * were missed, among which that moment may have been; with what `onWatching` rejects with.
+ * Resolves when the group has `count` participants. Calls and awaits `onWatching` once the watch has begun.
+ * Rejects as `CountDown.wait()` does, or with the error of `onWatching`.
  */
 export async function untilArrived(
   context: ClientContext,
@@ -69,7 +68,6 @@ export async function untilArrived(
   }
 }
 
-/** @throws RefusedError `INVALID` unless it is a whole number from 1 on */
 export function assertSize(what: string, size: number): void {
   if (Number.isSafeInteger(size) && size > 0) return
   throw new RefusedError('INVALID', `${what} is ${size}; give a whole number, 1 or more`)

@@ -7,21 +7,21 @@ import { Group, type Membership } from './group.js'
 import { labelOfArrival, type ParticipantOption } from './participants.js'
 
 export interface EnterOptions extends ArrivalOptions, ParticipantOption {
-  /** Shown to operators: which client this is. */
+  /** Identifies this client to operators. */
   readonly label?: string
 }
 
 /**
- * Nobody passes until `size` participants are there. A participant that crashes while it waits counts until its session expires, and
- * the others then wait for another one. A participant that has passed still counts until it leaves or is lost: participants that arrive until
- * then pass at once. So put the round into the name.
+ * Nobody passes until `size` participants have entered. A participant that crashes while waiting counts until
+ * its session expires, and must then be replaced. A participant that has passed counts until it leaves or is
+ * lost, so later arrivals may pass at once. Use a different name for each round.
  */
 export class Barrier {
   readonly name: string
   readonly size: number
   readonly #context: ClientContext
 
-  /** @throws RefusedError `INVALID` unless `size` is a whole number from 1 on */
+  /** @throws RefusedError `INVALID` unless `size` is a positive integer */
   constructor(context: ClientContext, name: string, size: number) {
     assertSize('the size', size)
     this.#context = context
@@ -30,8 +30,9 @@ export class Barrier {
   }
 
   /**
-   * Enters, and resolves when all are there, with the membership to leave afterwards. Rejects as `CountDown.wait()` does, and with a
-   * `LockLostError` if the membership is lost meanwhile. After a rejection this program is not among the participants.
+   * Enters, and resolves when all participants have entered. Leave the returned membership afterwards.
+   * Rejects as `CountDown.wait()` does, or with a `LockLostError` if the membership is lost. After a
+   * rejection, this program is not a participant.
    */
   async enter(data = '', options: EnterOptions = {}): Promise<Membership> {
     assertKnown(options, { label: true, participant: true, waitMs: true, signal: true })

@@ -7,16 +7,16 @@ import { labelOfArrival, type ParticipantOption } from './participants.js'
 export interface ArriveOptions extends JoinOptions, ParticipantOption {}
 
 /**
- * Waits until `count` have arrived. An arrival counts until it is released or its session ends: if a program crashes before the count is
- * complete, another must arrive in its place. Everybody who waits at a moment at which the count is complete continues, whatever happens
- * afterwards. A wait that begins later counts the arrivals that are still there.
+ * Waits until `count` participants have arrived. An arrival counts until it is released or its session ends,
+ * so a program that crashes too early must be replaced. Once the count is reached, all current waiters
+ * continue, whatever happens afterwards. A later wait counts only the arrivals that remain.
  */
 export class CountDown {
   readonly name: string
   readonly count: number
   readonly #context: ClientContext
 
-  /** @throws RefusedError `INVALID` unless `count` is a whole number from 1 on */
+  /** @throws RefusedError `INVALID` unless `count` is a positive integer */
   constructor(context: ClientContext, name: string, count: number) {
     assertSize('the count', count)
     this.#context = context
@@ -24,7 +24,7 @@ export class CountDown {
     this.count = count
   }
 
-  /** Counts from now on, until it is released or lost. */
+  /** Adds an arrival, which counts until it is released or lost. */
   async arrive(data = '', options: ArriveOptions = {}): Promise<Membership> {
     assertKnown(options, { label: true, participant: true, signal: true })
     const { signal } = options
@@ -33,8 +33,9 @@ export class CountDown {
   }
 
   /**
-   * Resolves when all have arrived. Rejects with a `LockTimeoutError` after `waitMs`; with the reason of `signal`; with a
-   * `RefusedError` `CONFLICT` if changes were missed, among which that moment may have been; otherwise as `keeper.watch()` does.
+   * Resolves when all have arrived. Rejects with a `LockTimeoutError` after `waitMs`, with the reason of
+   * `signal`, or with a `RefusedError` `CONFLICT` if the count may have been reached during a gap in the
+   * watch. Otherwise it rejects as `keeper.watch()` does.
    */
   async wait(options: ArrivalOptions = {}): Promise<void> {
     assertKnown(options, { waitMs: true, signal: true })

@@ -18,11 +18,14 @@ export type JoinOptions = Pick<ClaimOptions, 'label' | 'signal'>
 export interface StayOptions extends Pick<ClaimOptions, 'label'> {
   /** Ends the membership. */
   readonly signal?: AbortSignal
-  /** Gets losses, outages and refusals, after which this program joins again. Without it, a refusal ends the call. */
+  /**
+   * Gets losses, outages and refusals, after which this program joins again. Without it, a refusal makes
+   * `stay()` reject.
+   */
   readonly onError?: (error: unknown) => void
 }
 
-/** An option of `stay()` that only the command line gives. It gets each membership. */
+/** An option of `stay()` that only the command line uses: a callback that gets each new membership. */
 export const ON_JOINED: unique symbol = Symbol('onJoined')
 
 export interface FollowedStay extends StayOptions {
@@ -30,23 +33,26 @@ export interface FollowedStay extends StayOptions {
 }
 
 export interface GroupMember {
-  /** Its sequence number, which is also its fencing token: greater than that of every member that joined before it. */
+  /** The member's sequence number and fencing token. It is greater than that of every earlier member. */
   readonly token: number
   readonly data: string
   readonly session: number
   readonly label: string
 }
 
-/** All members at first, then each change. */
+/** An event of `Group.watch()`: first the list of members, and then each change. */
 export type GroupEvent = MembersEvent | MemberEvent
 
 export interface MembersEvent {
   readonly kind: 'members'
-  /** In order of their tokens. */
+  /** All members, sorted by token. */
   readonly members: readonly GroupMember[]
-  /** Changes between the event before and this one may have been missed: no node was reached for too long. */
+  /**
+   * True if changes may have been missed since the previous event, because no node was reachable for too
+   * long.
+   */
   readonly gap: boolean
-  /** To continue after this event. */
+  /** Pass this as `afterRevision` to resume after this event. */
   readonly revision: number
 }
 
@@ -54,9 +60,11 @@ export interface MemberEvent {
   readonly kind: 'joined' | 'updated' | 'left'
   /** The member after the change. */
   readonly member: GroupMember
-  /** Why it left: `released`, `expired`, `closed`, `cancelled` or `forced`; otherwise ''. */
+  /**
+   * Why the member left: `released`, `expired`, `closed`, `cancelled` or `forced`. It is '' for other events.
+   */
   readonly reason: ChangeEvent['reason']
-  /** To continue after this event. */
+  /** Pass this as `afterRevision` to resume after this event. */
   readonly revision: number
 }
 
@@ -67,7 +75,7 @@ export interface Membership extends Held {
   leave(): Promise<ReleaseOutcome>
 }
 
-/** Shows who has joined, in order of arrival. A member whose session ends has left. Joining never waits. */
+/** A list of members, in order of arrival. A member leaves when its session ends. Joining never waits. */
 export class Group {
   readonly name: string
   readonly #context: ClientContext
@@ -77,7 +85,7 @@ export class Group {
     this.name = name
   }
 
-  /** Joins at once, as the last in the order. The membership's `token` is its sequence number. */
+  /** Joins at the end of the order. The membership's `token` is its sequence number. */
   async join(data = '', options: JoinOptions = {}): Promise<Membership> {
     assertKnown(options, { label: true, signal: true })
     const { label = '', signal } = options
@@ -88,8 +96,8 @@ export class Group {
   }
 
   /**
-   * Joins, and joins again after each loss, through outages of any length. Each time it is the last in the order. Leaves and resolves when
-   * `signal` is aborted or the keeper is closed. Rejects as `Election.lead()` does.
+   * Joins, and rejoins at the end of the order after each loss, through outages of any length. Leaves and
+   * resolves when `signal` is aborted or the keeper is closed. Rejects as `Election.lead()` does.
    */
   async stay(data = '', options: StayOptions = {}): Promise<void> {
     assertKnown(options, { label: true, signal: true, onError: true })
@@ -98,14 +106,17 @@ export class Group {
     await holdInTerms(this.#context, request, 'failingMembership', onJoined, options)
   }
 
-  /** All members, in order. Read in pages: members that join or leave meanwhile may be included or not. */
+  /**
+   * Resolves with all members, in order. The list is read in pages, so it may or may not reflect concurrent
+   * changes.
+   */
   async members(): Promise<GroupMember[]> {
     const members: GroupMember[] = []
     for await (const claim of this.#context.claims(this.name, 'members')) members.push(toMember(claim))
     return members
   }
 
-  /** The members that joined before the one with this token and are still there, in order. If there are none, it is the first. */
+  /** Resolves with the current members that joined before the member with this token, in order. */
   async ahead({ token }: { readonly token: number }): Promise<GroupMember[]> {
     const members: GroupMember[] = []
     for await (const claim of this.#context.claims(this.name, 'members')) {
@@ -116,11 +127,11 @@ export class Group {
   }
 
   /**
-   * The members, and then each change, in order, until the loop is left; with `afterRevision` only the changes. It continues
-   * through outages as `keeper.watch()` does.
+   * Yields the members, and then each change, in order. With `afterRevision`, it yields only the changes. It
+   * continues through outages as `keeper.watch()` does.
    */
   async *watch(options: WatchOptions = {}): AsyncGenerator<GroupEvent, void, undefined> {
-    /** Undefined as long as only the caller knows the members at `afterRevision`. */
+    /** The tokens of the known members. Undefined at first if the watch resumes from `afterRevision`. */
     let known: Set<number> | undefined
     for await (const event of this.#context.watch(this.name, options)) {
       if (event.kind === 'state') {
@@ -138,7 +149,7 @@ export class Group {
     }
   }
 
-  /** The same with a callback. Returns a function that ends it. */
+  /** Like `watch()`, but with callbacks. Returns a function that unsubscribes. */
   onChange(subscriber: Subscriber<GroupEvent>, options: Omit<WatchOptions, 'signal'> = {}): () => void {
     return subscribe((signal) => this.watch({ ...options, signal }), subscriber, this.#onOutage(options))
   }
@@ -148,7 +159,6 @@ export class Group {
   }
 }
 
-/** Lists the members for a watch, which an outage in the middle of the list must not end. */
 export async function allMembers(
   group: Group,
   signal: AbortSignal | undefined,
@@ -176,7 +186,9 @@ function toMemberEvent({ kind, claim, reason, revision }: ChangeEvent): MemberEv
   return { kind: kind === 'granted' ? 'joined' : kind, member: toMember(claim), reason, revision }
 }
 
-/** A list that was read in pages may be newer than the changes that follow. */
+/**
+ * Applies a change to `known`. Returns false if a list that was read in pages already reflects the change.
+ */
 function isNews({ kind, member: { token } }: MemberEvent, known: Set<number> | undefined): boolean {
   if (known === undefined) return true
   if (kind === 'left') return known.delete(token)

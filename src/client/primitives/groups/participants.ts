@@ -1,25 +1,24 @@
-/** An arrival names its participant at the beginning of its label, so operators see it too, and the cluster needs no rule for it. */
+/** The participant's name is stored at the start of the arrival's label, where operators can see it. */
 import { RefusedError } from '../../errors.js'
 import { assertText } from '../../handles/claim-options.js'
 import type { GroupMember } from './group.js'
 
 export interface ParticipantOption {
   /**
-   * Arrivals with the same participant count once, so a worker that is restarted does not count twice. Give a name that survives the
-   * restart. It shares the 256 bytes of the label. Without it, each arrival counts.
+   * Arrivals with the same participant count once, so a restarted worker does not count twice. Give a name
+   * that survives the restart. It counts toward the label's 256 bytes. Without it, every arrival counts.
    */
   readonly participant?: string
 }
 
 const PARTICIPANT = /^\[participant "(?:[^"\\]|\\.)+"\]/
 
-/** @throws RefusedError `INVALID` */
 export function labelOfArrival({
   participant,
   label = '',
 }: ParticipantOption & { readonly label?: string }): string {
   assertText('a label', label)
-  // The space keeps a label from being taken for a participant.
+  // A leading space keeps a plain label from being mistaken for a participant.
   if (participant === undefined) return PARTICIPANT.test(label) ? ` ${label}` : label
   assertText('a participant', participant)
   if (participant === '')
@@ -29,13 +28,12 @@ export function labelOfArrival({
 
 type ArrivedMember = Pick<GroupMember, 'token' | 'label'>
 
-/** Counts the participants among the members of a name. */
 export class ParticipantCount {
-  /** Has the tokens of each participant's arrivals. An arrival without a participant is under its token. */
+  /** The tokens of each participant's arrivals. An arrival without a participant is keyed by its token. */
   readonly #tokens = new Map<string | number, Set<number>>()
   #memberCount: number
 
-  /** `members` may be newer than `memberCount` and than the changes that follow. */
+  /** `members` was read in pages, so it may already reflect changes that `memberCount` does not. */
   constructor(members: readonly ArrivedMember[], memberCount: number) {
     for (const member of members) this.add(member)
     this.#memberCount = memberCount

@@ -1,7 +1,8 @@
 /**
- * Passes a lock between processes without ever leaving it free. The exporter passes it to an escrow session, whose key is the
- * secret; the adopter passes it from there to its own session. Each step is a release with a successor. So each holder has an
- * ordinary grant, with a greater token (P2) and its own lease (P6), and only one adopter can succeed (P5).
+ * Passes a lock between processes without ever leaving it free. The exporter passes it to an escrow session,
+ * whose key is the secret; the adopter passes it from there to its own session. Each step is a release with a
+ * successor. So each holder has an ordinary grant, with a greater token (P2) and its own lease (P6), and only
+ * one adopter can succeed (P5).
  */
 
 import { backoffMs } from '../../../platform/backoff.js'
@@ -28,14 +29,14 @@ import { isSessionOver } from '../../refusals.js'
 import { heldOf } from '../acquire.js'
 import type { ClientContext } from '../context.js'
 
-/** The greatest: a successor is then found on the first page of any queue. */
+/** The highest priority, so that the successor is on the first page of any queue. */
 const PRIORITY = 255
 const EXPORT_SLOT = 1
 const ADOPTER_SLOTS = 65_000
 const POLL_FIRST_MS = 2
 const POLL_MS_MAX = 100
 
-/** See `Lock.export()`. `request` is the one that `held` was granted for. */
+/** See `Lock.export()`. `request` is the request for which `held` was granted. */
 export async function exportLock(
   context: ClientContext,
   held: HeldClaim,
@@ -78,7 +79,6 @@ export async function exportLock(
   }
 }
 
-/** See `Keeper.adopt()`. */
 export async function adoptLock<H extends HeldClaim>(
   context: ClientContext,
   Handle: HandleClass<H>,
@@ -100,31 +100,38 @@ export async function adoptLock<H extends HeldClaim>(
     return held!
   } catch (error) {
     giveUp.abort()
-    // It was free, or has become so: that is not an adoption.
+    // If the lock was free, our request was granted without an adoption. Release it.
     await granting?.then(releaseQuietly, () => undefined)
     const isGone = error instanceof RefusedError && (isSessionOver(error) || error.code === 'NOT_HELD')
     throw isGone ? notAdoptable(names) : error
   }
 }
 
-/** Its owner identifies it in the queue. Its wait limit removes it if this process ends halfway. */
+/**
+ * Builds the successor's request. A unique owner identifies it in the queue, and a wait limit removes it if
+ * this process dies.
+ */
 function successorRequest(
   { secret, connectTimeoutMs }: ClientContext,
   { names, label, data, lockDelayMs }: Pick<EscrowedClaim, 'names' | 'label' | 'data' | 'lockDelayMs'>,
 ): AcquireRequest {
   const owner = `handoff ${randomKey(secret)}`
-  // Less than the time of the whole handoff, so that a suspended name is reported as a timeout, not as an outage.
+  // The wait is shorter than the whole handoff, so that a suspended name is reported as a timeout, not as an
+  // outage.
   const waitMs = connectTimeoutMs * 0.8
   return toAcquireRequest(names, { label, data, owner, priority: PRIORITY, waitMs }, { lockDelayMs })
 }
 
-/** Adopters share the session. The ids of their claims give their requests different numbers. */
+/** All adopters share the escrow session, so each derives its slot and seq from the id of its claim. */
 function adoptionOf(token: number, successor: number): NumberedRequest {
   const slot = EXPORT_SLOT + 1 + (successor % ADOPTER_SLOTS)
   return { slot, seq: successor, operation: releaseOf(token, { successor }) }
 }
 
-/** The id of the claim as soon as it waits; undefined if it was granted instead. Rejects as `granting` does. */
+/**
+ * Resolves with the claim's id once it is queued, or with undefined if it was granted instead. Rejects as
+ * `granting` does.
+ */
 async function queuedId(
   context: ClientContext,
   { names, owner }: AcquireRequest,

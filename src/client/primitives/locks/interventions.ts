@@ -5,21 +5,21 @@ import { toKeptMs } from '../../options.js'
 import type { ClientContext } from '../context.js'
 
 export interface InterventionOptions {
-  /** Shown to holders and operators: who does this, and why. */
+  /** Tells holders and operators who intervenes, and why. */
   readonly note?: string
 }
 
 export interface HolderOptions extends InterventionOptions {
-  /** The token of one holder or member; by default all holders. */
+  /** The token of the one holder or member to target. By default, all holders are targeted. */
   readonly token?: number
 }
 
 export interface SuspendOptions extends InterventionOptions {
-  /** For how long, in ms; by default until the name is resumed. */
+  /** How long the suspension lasts, in ms. By default it lasts until the name is resumed. */
   readonly forMs?: number
 }
 
-/** Ends claims that are held. Resolves with their number. */
+/** Resolves with the number of claims that were ended. */
 export async function forceRelease(
   context: ClientContext,
   name: string,
@@ -28,7 +28,6 @@ export async function forceRelease(
   return await context.perform({ $case: 'forceRelease', value: holdersOf(name, options) })
 }
 
-/** Asks holders to release. Resolves with their number. */
 export async function requestRelease(
   context: ClientContext,
   name: string,
@@ -37,7 +36,7 @@ export async function requestRelease(
   return await context.perform({ $case: 'requestRelease', value: holdersOf(name, options) })
 }
 
-/** Grants the name to nobody. Resolves with the number of holders asked to release it. */
+/** Resolves with the number of holders that were asked to release the name. */
 export async function suspend(
   context: ClientContext,
   name: string,

@@ -12,7 +12,10 @@ export interface LockAnyOptions
   readonly count?: number
 }
 
-/** It has all fields of a lock request, which the handles need. @throws RefusedError `INVALID` or `LIMIT` */
+/**
+ * Returns a complete lock request, because the handles need all its fields. @throws RefusedError `INVALID` or
+ * `LIMIT`
+ */
 export function toAnyRequest(
   names: readonly string[],
   options: LockAnyOptions,

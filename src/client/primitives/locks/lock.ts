@@ -18,19 +18,27 @@ import { acquire, heldOf } from '../acquire.js'
 import type { ClientContext } from '../context.js'
 
 export interface LockOptions extends ClaimOptions, ScopeOptions {
-  /** `shared` locks are held together, as readers do. `exclusive` by default. */
+  /** Several clients can hold a `shared` lock at once, like a read lock. `exclusive` by default. */
   readonly mode?: 'exclusive' | 'shared'
-  /** If the owner holds the names already, that claim is held once more, with the same token. Needs an `owner`. */
+  /**
+   * If the owner already holds the names, it acquires the same claim again, with the same token. Needs an
+   * `owner`.
+   */
   readonly reentrant?: boolean
   /** Takes the names from their holders, who get a `LockLostError`, and goes to the front of the queue. */
   readonly steal?: boolean
-  /** If this holder is lost, nobody is granted the names for this long, in ms: time for its work in progress to end. */
+  /**
+   * If this holder is lost, nobody is granted the names for this long, in ms, so that its work in progress
+   * can end.
+   */
   readonly lockDelayMs?: number
-  /** If the lock ends early, nobody is granted its names, this client included, until this long after the grant, in ms. */
+  /**
+   * Keeps the names from being granted again until this long after the grant, in ms, even if the lock ends
+   * earlier. It applies to this client too.
+   */
   readonly minHoldMs?: number
 }
 
-/** These are the options of calls that define for themselves what happens if the lock is taken. */
 export type WaitingLockOptions = Omit<LockOptions, 'ifAvailable'>
 
 export const LOCK_OPTIONS = {
@@ -47,22 +55,26 @@ export const LOCK_OPTIONS = {
 
 /** A lock that was granted to this program. */
 export interface Lock extends Held {
-  /** Makes it shared, with the same token. Rejects with a `RefusedError` unless it is exclusive. */
+  /**
+   * Makes the lock shared, with the same token. Rejects with a `RefusedError` unless the lock is exclusive.
+   */
   downgrade(): Promise<void>
   /**
-   * Waits until nobody else shares the names, before all others in the queue, and resolves with an exclusive lock. This handle then
-   * becomes `released`. If another holder waits to upgrade already, this one is refused with a `DeadlockError`.
+   * Moves to the front of the queue, waits until nobody else shares the names, and resolves with an exclusive
+   * lock. This handle then becomes `released`. Rejects with a `DeadlockError` if another holder is already
+   * waiting to upgrade.
    *
-   * If the upgrade is refused, also with a `LockTimeoutError`, this lock is held as before. If the signal ends it, or no node replies,
-   * this lock is released as well: it may have been replaced already.
+   * If the cluster refuses the upgrade or times it out, this lock is held as before. If the signal is aborted
+   * or no node replies, this lock is released, because the upgrade may already have replaced it.
    */
   upgrade(options?: UpgradeOptions): Promise<Lock>
   /**
-   * Gives the lock up for another process to `adopt()`. Nobody else is granted it meanwhile, even if this process ends. This handle
-   * becomes `released`. Needs the permission to read the name.
+   * Gives the lock up for another process to `adopt()`. Nobody else is granted it meanwhile, even if this
+   * process ends. This handle becomes `released`. Needs the permission to read the name.
    *
-   * Rejects with a `RefusedError` `INVALID` for a lock that is shared, reentrant or has `minHoldMs`; with a `LockLostError`; with a
-   * `ConnectError` after `connectTimeoutMs`; with a `RefusedError` otherwise. `state` then shows whether this program still holds it.
+   * Rejects with a `RefusedError` `INVALID` for a lock that is shared, reentrant or has `minHoldMs`. It may
+   * also reject with another `RefusedError`, a `LockLostError`, or a `ConnectError` after `connectTimeoutMs`.
+   * `state` then shows whether this program still holds the lock.
    */
   export(options?: ExportOptions): Promise<ExportedLock>
 }
@@ -93,7 +105,6 @@ export class HeldLock extends HeldClaim implements Lock {
   }
 }
 
-/** @throws RefusedError `INVALID` for invalid options */
 export function toLockRequest(names: string | readonly string[], options: LockOptions): AcquireRequest {
   assertKnown(options, LOCK_OPTIONS)
   const { mode = 'exclusive', reentrant = false, steal = false, lockDelayMs = 0, minHoldMs = 0 } = options
@@ -108,7 +119,6 @@ export function toLockRequest(names: string | readonly string[], options: LockOp
   })
 }
 
-/** See `Keeper.tryLock()`. */
 export async function tryLock(
   context: ClientContext,
   names: string | readonly string[],
@@ -119,13 +129,13 @@ export async function tryLock(
   try {
     return heldOf(await context.acquire(HeldLock, request, { ...options, ifAvailable: true }))
   } catch (error) {
-    // `waitMs` is over by our own clock.
+    // `waitMs` has passed by our own clock, which also counts as unavailable.
     if (error instanceof LockTimeoutError) return null
     throw error
   }
 }
 
-/** Checks the options of a caller that can report a taken lock only with an error. */
+/** Refuses `ifAvailable` for calls that cannot return null. */
 export function assertWaits({ ifAvailable }: LockOptions): void {
   if (ifAvailable)
     throw new RefusedError('INVALID', 'this call does not take ifAvailable; give waitMs: 0, or use tryLock()')
@@ -147,7 +157,7 @@ export async function runAndRelease<T>(
   work: (lock: Lock) => T | Promise<T>,
   onReleasing?: () => void,
 ): Promise<T> {
-  // The keeper may have been closed between the grant and this moment.
+  // The keeper may have been closed since the grant.
   if (lock instanceof HeldClaim && lock.isAbortedByClose) {
     await releaseQuietly(lock)
     throw new KeeperClosedError()
@@ -159,7 +169,8 @@ export async function runAndRelease<T>(
     await Promise.all([releaseQuietly(lock), onReleasing?.()])
     throw thrownByWork(error)
   }
-  // The work may have released the lock itself. After a close it counts as released too, but its signal is aborted.
+  // The state is `released` both after the work's own release and after the keeper closes. Only closing
+  // aborts the signal.
   const wasAborted = lock.state === 'released' && lock.signal.aborted
   const isQueued = lock instanceof HeldClaim && lock.queueRelease()
   const releasing = lock.release()

@@ -11,10 +11,10 @@ import {
   waitForLock,
 } from './lock.js'
 
-/** Such as the id of an order. */
+/** The key of a `Mutex` lock, such as an order id. */
 export type MutexKey = string | number | bigint
 
-/** One lock for each key, named prefix + key, all with the same options. A key that is not in use costs nothing. */
+/** Provides one lock per key, named prefix + key, all with the same options. An unused key costs nothing. */
 export class Mutex {
   readonly #context: ClientContext
   readonly #prefix: string
@@ -28,18 +28,24 @@ export class Mutex {
     this.#options = options
   }
 
-  /** As `keeper.withLock()`. */
+  /** Runs `work` under the lock for `key`, as `keeper.withLock()` does. */
   async run<T>(key: MutexKey, work: (lock: Lock) => T | Promise<T>): Promise<T> {
     return await runAndRelease(await waitForLock(this.#context, this.#nameOf(key), this.#options), work)
   }
 
-  /** The same, but resolves with `null` and skips the work if the key is taken: now, or still after `waitMs`. */
+  /**
+   * Like `run()`, but skips the work and resolves with `null` if the key is taken. It waits for up to
+   * `waitMs`, if that is set.
+   */
   async tryRun<T>(key: MutexKey, work: (lock: Lock) => T | Promise<T>): Promise<T | null> {
     const lock = await tryLock(this.#context, this.#nameOf(key), this.#options)
     return lock === null ? null : await runAndRelease(lock, work)
   }
 
-  /** Returns `work` as a function that runs under the lock for the key of its arguments. `assertHeld()` gives it the token. */
+  /**
+   * Wraps `work` so that each call runs under the lock for `keyOf(...args)`. The work gets the token from
+   * `assertHeld()`.
+   */
   wrap<Args extends unknown[], T>(
     work: (...args: Args) => T | Promise<T>,
     keyOf: (...args: Args) => MutexKey,
@@ -47,7 +53,7 @@ export class Mutex {
     return async (...args) => await this.run(keyOf(...args), () => work(...args))
   }
 
-  /** A missing id must not become the lock "orders/undefined". */
+  /** Refuses other types, so that a missing id does not become the lock "orders/undefined". */
   #nameOf(key: MutexKey): string {
     if (typeof key === 'string' || typeof key === 'bigint' || Number.isFinite(key)) return this.#prefix + key
     throw new RefusedError('INVALID', `the key is ${String(key)}; give a string or a number`)

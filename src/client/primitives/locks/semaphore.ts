@@ -16,12 +16,15 @@ import { heldOf } from '../acquire.js'
 import type { ClientContext } from '../context.js'
 
 export interface SemaphoreOptions {
-  /** The number of permits, the same for all users of the name. Another number is refused with `CONFLICT`, until `keeper.resize()` overrides all. */
+  /**
+   * The number of permits. All users of the name must give the same number, or are refused with `CONFLICT`.
+   * `keeper.resize()` overrides it for everybody.
+   */
   readonly capacity: number
 }
 
 export interface PermitOptions extends ClaimOptions, ScopeOptions {
-  /** How many to take, all or none; 1 by default. */
+  /** How many permits to take, all or none; 1 by default. */
   readonly permits?: number
 }
 
@@ -36,13 +39,16 @@ const PERMIT_OPTIONS = {
 /** Permits that were granted to this program. */
 export interface Permits extends Held {
   /**
-   * The numbers of these permits: from 0 to capacity - 1, the lowest that were free. No other holder has the same number at the
-   * same time: it can stand for a shard, a port, a licence.
+   * The numbers of these permits: the lowest that were free, from 0 to capacity - 1. No two holders have the
+   * same number at once, so a number can stand for a shard or a port.
    */
   readonly permitNumbers: readonly number[]
 }
 
-/** As many holders at a time as there are permits, in order of arrival: a claim on many permits is not passed by claims on few. */
+/**
+ * Grants a limited number of permits, in order of arrival. Claims for few permits do not pass a claim for
+ * many.
+ */
 export class Semaphore {
   readonly name: string
   readonly capacity: number

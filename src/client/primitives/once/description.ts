@@ -1,6 +1,9 @@
 /** A description tells an operator which work is behind a key whose outcome is unknown. */
 
-/** An option of `once()` that only the idempotency middleware gives. It is registered, because the keeper may be of another copy of the client. */
+/**
+ * An option of `once()` that only the idempotency middleware uses. The symbol is global, because the keeper
+ * may come from another copy of this package.
+ */
 export const DESCRIPTION: unique symbol = Symbol.for('lockkeeper.description')
 
 export interface Described {
@@ -10,7 +13,7 @@ export interface Described {
 const BYTES_MAX = 512
 const ELLIPSIS = '…'
 
-/** Returns the text as the cluster takes it: well-formed, and cut to fit. */
+/** Returns the text in a form that the cluster accepts: well-formed, and cut to fit. */
 export function toDescription(text: string | undefined): string | undefined {
   if (!text) return undefined
   const wellFormed = text.replace(/[\p{Cs}\ufffd]/gu, '?')

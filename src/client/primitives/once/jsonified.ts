@@ -1,7 +1,10 @@
 /** What JSON leaves out of an object, and replaces with null in an array. */
 type NotJson = undefined | symbol | ((...args: never[]) => unknown)
 
-/** The type of `JSON.parse(JSON.stringify(value))`: a `Date` is a string, methods are gone, and a `Map` or `Set` is empty. */
+/**
+ * The type of `JSON.parse(JSON.stringify(value))`: a `Date` is a string, methods are gone, and a `Map` or
+ * `Set` is empty.
+ */
 export type Jsonified<T> = unknown extends T
   ? T
   : T extends { toJSON(): infer Json }
@@ -24,7 +27,10 @@ export type Jsonified<T> = unknown extends T
                 }
               : Exclude<T, bigint>
 
-/** Only tuples are mapped: the compiler expands a mapped array at once, which never ends for a recursive type. */
+/**
+ * Only tuples use a mapped type, because the compiler expands a mapped array eagerly, which never ends for a
+ * recursive type.
+ */
 type JsonifiedArray<T extends readonly unknown[]> = number extends T['length']
   ? JsonifiedElement<T[number]>[]
   : { [K in keyof T]: JsonifiedElement<T[K]> }

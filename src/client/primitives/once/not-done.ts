@@ -1,7 +1,10 @@
 import { shareClass, shareValue } from '../../copies.js'
 import { LockkeeperError } from '../../errors.js'
 
-/** The work of `once()` throws a new one of these to declare that it has done nothing, so that the next caller may run it. */
+/**
+ * Throw a new `NotDoneError` from the work of `once()` to declare that it has done nothing, so that the next
+ * caller may run it.
+ */
 export class NotDoneError extends LockkeeperError {
   override readonly name = 'NotDoneError'
 
@@ -14,7 +17,10 @@ shareClass(NotDoneError, 'NotDoneError')
 
 const accepted = shareValue('acceptedDeclarations', new WeakSet<NotDoneError>())
 
-/** A declaration counts for one call. It says nothing about the work that has made that call. */
+/**
+ * Accepts each `NotDoneError` only once, because an error from an inner call says nothing about the outer
+ * work.
+ */
 export function acceptDeclaration(error: unknown): error is NotDoneError {
   if (!(error instanceof NotDoneError) || accepted.has(error)) return false
   accepted.add(error)

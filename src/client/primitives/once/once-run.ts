@@ -13,12 +13,15 @@ import type { ClientContext } from '../context.js'
 import { hasCode, RETRY_FIRST_MS, RETRY_MAX_MS, recordOutcome } from '../record-outcome.js'
 import { WorkClaim } from './work-claim.js'
 
-/** One call's use of a key: `take` it, and then `finish`. The cluster knows the call by a random number, its run. */
+/**
+ * One call of `once()`: first `take` the key, and then `finish`. The cluster identifies the call by a random
+ * number, its run.
+ */
 export class OnceRun {
   readonly #context: ClientContext
   readonly #request: ScopedRequest
 
-  /** @param request has the mode `WORK`, and all its fields but the run */
+  /** @param request a `WORK` request that lacks only its run */
   constructor(context: ClientContext, request: ScopedRequest) {
     this.#context = context
     this.#request = request
@@ -27,7 +30,10 @@ export class OnceRun {
     request.withdraw = (afterSession, answered) => void this.#record(undefined, afterSession, answered)
   }
 
-  /** Resolves with the claim under which the work may begin at once, or with the stored text. Rejects as `keeper.lock()` does. */
+  /**
+   * Resolves with the claim under which the work may begin at once, or with the stored result. Rejects as
+   * `keeper.lock()` does.
+   */
   async take({ signal }: Pick<WaitOptions, 'signal'>): Promise<WorkClaim | string> {
     const held = await this.#acquire(signal)
     if (typeof held === 'string') return held
@@ -46,8 +52,9 @@ export class OnceRun {
   }
 
   /**
-   * Records the result, or without one that the work has done nothing, and so frees the key. It keeps trying through outages and refusals,
-   * until the keeper is closed or the record would have expired. Resolves with false then, or if the key has another holder or record by now.
+   * Records `result`, and frees the key. Undefined means that the work did nothing. Retries until the keeper
+   * is closed or the record would have expired. Resolves with false if it gives up, or if the key has another
+   * holder or record.
    */
   async finish(held: WorkClaim, result: string | undefined): Promise<boolean> {
     const outcome =
@@ -66,7 +73,8 @@ export class OnceRun {
         if (outcome.kind === 'storedResult') return outcome.result.data
         throw new RefusedError('INTERNAL', 'refused as unavailable, although it was to wait')
       } catch (error) {
-        // There was a stored result, the reply got lost, and the result's TTL passed before the request was repeated.
+        // Retry after STALE_REQUEST: a reply with a stored result was lost, and the result expired before the
+        // request was resent.
         if (!hasCode(error, 'STALE_REQUEST')) throw error
         const pauseMs = backoffMs(failures, RETRY_FIRST_MS, RETRY_MAX_MS, context.random)
         if (failures > 0) await pause(context.clock, pauseMs, signal ?? context.shutdown.closed)

@@ -23,20 +23,20 @@ export interface OnceOptions extends Pick<WaitOptions, 'waitMs' | 'signal'>, Hol
   /** How long the result is stored for later callers; up to 31 days. */
   readonly ttl: Duration
   /**
-   * Identifies the work, in at most 256 bytes: a digest of the request, for example. While the key is in use for other work, the call
-   * is refused with `CONFLICT`. A call or a record without one matches any.
+   * Identifies the work in at most 256 bytes, such as a digest of the request. While the key is in use with
+   * another fingerprint, the call is refused with `CONFLICT`. A missing fingerprint matches any other.
    */
   readonly fingerprint?: string
-  /** Shown to operators: what the key is needed for. */
+  /** Tells operators what the key is for. */
   readonly label?: string
   /**
-   * If the caller that runs the work is lost, others wait for this long, in ms: time for a host that has finished to reconnect and
-   * say so. By default the TTL of the session.
+   * If the caller that runs the work is lost, others wait this long, in ms, so that it can reconnect and
+   * report its result. The default is the session's TTL.
    */
   readonly lockDelayMs?: number
   /**
-   * True by default: work that has begun runs again only if it has thrown a `NotDoneError`. With false, the next caller also repeats work
-   * that has failed or whose caller was lost.
+   * True by default: work that has begun runs again only if it has thrown a `NotDoneError`. With false, the
+   * next caller also repeats work that has failed or whose caller was lost.
    */
   readonly strict?: boolean
 }
@@ -51,24 +51,25 @@ export const ONCE_OPTIONS = {
   maxHoldMs: true,
 } as const
 
-/** A caller waits this long for its result to be stored, and the keeper keeps trying afterwards. */
+/** How long a caller waits for its result to be stored. The keeper keeps trying afterwards. */
 const STORE_WAIT_MS = 60_000
-/** The wait has steps, so that a freeze of the process uses up only one of them. */
+/** The wait is counted in steps, so that a process freeze uses up only one step. */
 const WAIT_STEP_MS = 1_000
 
 /**
- * Idempotent execution: runs `work` unless it has been done. The first caller runs it; callers that come meanwhile wait for the result,
- * and later ones get it until `ttl` has passed. The result is stored as JSON, at most 16 KiB. Every caller gets it as it was stored, the
- * first one too: a `Date` is a string for all of them.
+ * Runs `work` unless it has already been done. The first caller runs it, concurrent callers wait for the
+ * result, and later callers get it until `ttl` has passed. The result is stored as JSON, in at most 16 KiB.
+ * Every caller gets the stored form, even the first: a `Date` becomes a string.
  *
- * Work that returns is done. If its result cannot be stored, a marker is, and later callers get a `NoResultError`. If the work throws
- * anything but a `NotDoneError`, or its caller is lost, others get a `NoResultError` whose outcome is `unknown`, until the key has a result,
- * is settled or expires: see `strict`.
+ * Work that returns is done. If its result cannot be stored, later callers get a `NoResultError`. If the work
+ * throws anything but a `NotDoneError`, or its caller is lost, others get a `NoResultError` with the outcome
+ * `unknown`, until the key has a result, is settled or expires. See `strict`.
  *
  * Rejects with an error whose `outcome` is
- * - `notDone`: as `keeper.lock()` does, and with a `RefusedError` `LIMIT` if the cluster has no room to record the work;
- * - `done`: if the result is not JSON or too large, or with a `LockLostError` if the claim was lost during the work or nothing was stored
- *   in time. These carry the `result`;
+ * - `notDone`: as `keeper.lock()` does, and with a `RefusedError` `LIMIT` if the cluster has no room to
+ *   record the work;
+ * - `done`: if the result is not JSON or too large, or with a `LockLostError` if the claim was lost during
+ *   the work or nothing was stored in time. These errors carry the `result`;
  * - `unknown`: with what `work` throws, unless that is a `NotDoneError`.
  */
 export async function once<T>(
@@ -101,7 +102,7 @@ export async function once<T>(
     if (held.isStrict) context.shutdown.onStrictWorkFailed()
     if (!held.isStrict) await (hasEffect ? store(MARKERS.unknown) : releaseQuietly(held))
     else if (isDeclared) await store(undefined, briefMs)
-    // The cluster makes the key of a lost claim unknown by itself.
+    // A lost claim needs no marker, because the cluster itself marks its outcome as unknown.
     else if (held.state !== 'lost') await store(MARKERS.unknown, briefMs)
     throw isDeclared ? Object.assign(error, { outcome: 'notDone' }) : thrownByWork(error)
   }
@@ -123,7 +124,10 @@ export async function once<T>(
   throw LockLostError.afterWork(held, reason, value)
 }
 
-/** Resolves as `storing` does, or with false when the caller has waited long enough. `signal` ends the wait only once the claim is lost. */
+/**
+ * Resolves as `storing` does, or with false after `waitMs`. `signal` ends the wait only once the claim is
+ * lost.
+ */
 function waitForStore(
   { clock }: ClientContext,
   storing: Promise<boolean>,
@@ -139,7 +143,7 @@ function waitForStore(
       resolve(isStored)
     }
     const check = (): void => {
-      // A closing keeper ends `storing` itself, and may still store the result.
+      // Keep waiting if the keeper is closing: it settles `storing` itself, and may still store the result.
       if (signal?.aborted && held.signal.aborted && !isClosed(held.signal)) finish(false)
     }
     let stepsLeft = Math.ceil(waitMs / WAIT_STEP_MS)

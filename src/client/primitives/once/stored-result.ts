@@ -1,4 +1,7 @@
-/** The text that the cluster stores for work that is done once: its result as JSON, or a marker in place of one. */
+/**
+ * The text that the cluster stores for work that is done once: its result as JSON, or a marker in place of
+ * one.
+ */
 import { MARKERS } from '../../../protocol/schema/work-keys.js'
 import { shareClass } from '../../copies.js'
 import { LockkeeperError, quote, RefusedError } from '../../errors.js'
@@ -12,7 +15,7 @@ export const RESULT_BYTES_MAX = 16 * 1024
 const WAYS_ON =
   'Check whether it took effect, and then run "lockkeeper settle". To avoid this, throw a NotDoneError from work that has failed without an effect, or give strict: false to work that may repeat'
 
-/** An earlier call has run the work for this key, and there is no result to return. `outcome` is `done` or `unknown`. */
+/** An earlier call has run the work for this key, but left no result. `outcome` is `done` or `unknown`. */
 export class NoResultError extends LockkeeperError {
   override readonly name = 'NoResultError'
   override readonly outcome: Outcome
@@ -28,7 +31,7 @@ export class NoResultError extends LockkeeperError {
 }
 shareClass(NoResultError, 'NoResultError')
 
-/** The cluster takes U+FFFD for broken text; JSON has another way to write it. `undefined` is not JSON, and becomes ''. */
+/** Escapes U+FFFD, which the cluster refuses as broken text. `undefined` becomes ''. */
 export function toJson(value: unknown): string {
   return JSON.stringify(value)?.replaceAll('\ufffd', '\\ufffd') ?? ''
 }
@@ -47,8 +50,8 @@ export function encodeResult(result: unknown): string {
 const STRING_OR_NUMBER = /"(?:[^"\\]|\\.)*"|-?\d[\d.eE+-]*/g
 
 /**
- * @throws NoResultError for a marker, and for text of a client in another language that is not JSON or has an integer that a number would
- * round. In the last case, its `result` has those integers as strings.
+ * @throws NoResultError for a marker, for invalid JSON, and for an integer that a number would round. In the
+ * last case, the error's `result` has such integers as strings.
  */
 export function decodeResult<T>(key: string, data: string): Jsonified<T> {
   const exact = data.replace(STRING_OR_NUMBER, (text) => (isRounded(text) ? `"${text}"` : text))
@@ -63,7 +66,7 @@ export function decodeResult<T>(key: string, data: string): Jsonified<T> {
   throw withOutcome(new NoResultError(key, 'done', problem), 'done', result)
 }
 
-/** Whatever JavaScript has written passes. */
+/** True for an integer that a number would round. Numbers that JavaScript wrote never match. */
 function isRounded(literal: string): boolean {
   return /^-?\d{16,}$/.test(literal) && String(Number(literal)) !== literal
 }

@@ -9,12 +9,12 @@ export class WorkClaim extends HeldClaim {
   hasBegun = false
   #endLostWork: (() => void) | undefined
 
-  /** True if the cluster may count its work as begun. */
+  /** True if the work must not be repeated once it has begun. */
   get isStrict(): boolean {
     return !this.request.repeatable
   }
 
-  /** True if its own session can still record the outcome together with the release. */
+  /** True if the claim's own session can still record the outcome together with the release. */
   get canFinish(): boolean {
     return this.handleState === 'kept' || (this.handleState === 'live' && this.state !== 'lost')
   }
@@ -35,7 +35,9 @@ export class WorkClaim extends HeldClaim {
     super.transition(event, error)
   }
 
-  /** The end of its session would make the key unknown, although nothing has run. */
+  /**
+   * Withdraws work that has not begun. Otherwise the end of the session would mark its outcome as unknown.
+   */
   override beforeCutOff(): void {
     if (this.isStrict && !this.hasBegun && !this.isReleasing) this.request.withdraw?.(0)
   }

@@ -20,27 +20,33 @@ import { recordOutcome } from '../record-outcome.js'
 import { RunClaim } from './run-claim.js'
 import type { RunEnd } from './run-end.js'
 
-/** What a host offers to run. Without `cron` and `everyMs`, it has its own scheduler, and does not wait. */
+/**
+ * A host's offer to run a scheduled job. Without `cron` and `everyMs`, the host has its own scheduler, and
+ * the offer does not wait.
+ */
 export interface HostOffer extends Partial<ScheduleOffer> {
   readonly name: string
   readonly label?: string
   readonly data?: string
   readonly repeatable?: boolean
-  /** Gets the reports of the cluster, and the errors that delay the record of a run. It must not throw. */
+  /** Gets the cluster's reports, and errors in recording a run. It must not throw. */
   readonly report?: (error: unknown) => void
 }
 
-/** Names the method of a keeper that makes an `OfferedRun`. It is registered, because the keeper may be of another copy of the client. */
+/**
+ * Names the keeper method that creates an `OfferedRun`. The symbol is global, because the keeper may come
+ * from another copy of this package.
+ */
 export const OFFER_RUN: unique symbol = Symbol.for('lockkeeper.offerRun')
 
-/** The type `Keeper` omits that method, as it omits `SHUTDOWN`. @throws RefusedError `INVALID` */
+/** Calls the keeper's `OFFER_RUN` method, which the type `Keeper` hides. @throws RefusedError `INVALID` */
 export function offerRun(keeper: object, offer: HostOffer): OfferedRun {
   const run = (keeper as { [OFFER_RUN]?(offer: HostOffer): OfferedRun })[OFFER_RUN]?.(offer)
   if (run !== undefined) return run
   throw new RefusedError('INVALID', 'a scheduled run needs a keeper from connect(), or of a test cluster')
 }
 
-/** @throws RefusedError `INVALID` or `LIMIT` for what could not be sent */
+/** @throws RefusedError `INVALID` or `LIMIT` if the offer cannot be sent */
 export function toOfferRequest(offer: HostOffer): ScopedRequest {
   const { name, label = '', data = '', repeatable = false } = offer
   const { cron = '', timeZone = '', everyMs = 0, atLeastMs = 0, queueWhenLate = false } = offer
@@ -53,9 +59,11 @@ export function toOfferRequest(offer: HostOffer): ScopedRequest {
   }
 }
 
-/** One run of a schedule: `begin` it, and then `finish`. The cluster knows it by a random number. */
+/**
+ * One run of a schedule: first `begin` it, and then `finish`. The cluster identifies it by a random number.
+ */
 export class OfferedRun {
-  /** Resolves when `finish` has recorded the outcome, or has given up. It tries until the keeper is closed. Never rejects. */
+  /** Resolves when `finish` has recorded the outcome or given up. Never rejects. */
   recorded: Promise<unknown> | undefined
   readonly #context: ClientContext
   readonly #request: ScopedRequest
@@ -69,14 +77,15 @@ export class OfferedRun {
       run: randomKey(context.secret),
       withdraw: (afterSession, after) =>
         void recordOutcome(context, this.#toFinish('notDone', afterSession), { limitMs: KEPT_MS_MAX, after }),
-      // The program may stop the schedule, which must not happen while the session handles a reply.
+      // Deferred, because the callback may stop the schedule, which must not happen while the session handles
+      // a reply.
       onReport: (report) => queueMicrotask(() => offer.report?.(errorOf(offer.name, report))),
     }
   }
 
   /**
-   * Resolves with the claim under which the work must begin at once. A host with its own scheduler gets null if it is not its turn.
-   * Rejects as `keeper.lock()` does, and the run is then left to another host.
+   * Resolves with the claim under which the work must begin at once. A host with its own scheduler gets null
+   * if it is not its turn. Rejects as `keeper.lock()` does, which leaves the run to another host.
    */
   async begin(signal?: AbortSignal): Promise<RunClaim | null> {
     const waiting = { ifAvailable: this.#request.ifAvailable, ...(signal && { signal }) }
@@ -93,7 +102,10 @@ export class OfferedRun {
     return held
   }
 
-  /** Says how the run has ended, and releases its lock. Resolves when its own session has done that, or is lost. Never rejects. */
+  /**
+   * Reports how the run ended, and releases its lock. Resolves when the run's session has released the lock
+   * or is lost. Never rejects.
+   */
   finish(held: RunClaim, end: RunEnd): Promise<ReleaseOutcome | 'refused'> {
     if (end === 'interrupted') return held.release().catch(() => 'refused')
     const finish = this.#toFinish(end, 0)

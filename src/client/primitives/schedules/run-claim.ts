@@ -7,7 +7,7 @@ import { WorkClaim } from '../once/work-claim.js'
 
 /** The handle of a scheduled run, which holds its name as an exclusive lock. */
 export class RunClaim extends WorkClaim implements Lock {
-  /** The time of `cron` that the run is for, in ms since 1970. */
+  /** The cron time that this run is for, in ms since 1970. */
   readonly dueMs: number | undefined
 
   constructor(session: HandleSession, request: AcquireRequest, response: AcquireResponse) {

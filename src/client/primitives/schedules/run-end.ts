@@ -3,10 +3,12 @@ import { LockLostError } from '../../errors.js'
 import type { Held } from '../../handles/held.js'
 import { hasGivenUp, isClosed } from '../repeat.js'
 
-/** The cluster keeps no more of a message. */
+/** The cluster stores at most this much of a message. */
 const MESSAGE_LENGTH_MAX = 200
 
-/** What a host says about its run. After `notDone` the run is pending again, and after `interrupted` its outcome is unknown. */
+/**
+ * How a run ended. After `notDone` the run is pending again, and after `interrupted` its outcome is unknown.
+ */
 export type RunEnd = 'notDone' | 'interrupted' | ReportedRun
 
 interface ReportedRun {
@@ -19,11 +21,10 @@ export const SUCCESS: ReportedRun = { failed: false, result: '' }
 
 export function failureOf(error: unknown): ReportedRun {
   const message = textOf(error).slice(0, MESSAGE_LENGTH_MAX)
-  // The cluster refuses broken text.
+  // Replace broken characters, which the cluster would refuse.
   return { failed: true, result: message.toWellFormed().replaceAll('\ufffd', '?') }
 }
 
-/** Work may throw a value that cannot be turned into a string. */
 function textOf(error: unknown): string {
   try {
     return String(messageOf(error))
@@ -32,14 +33,13 @@ function textOf(error: unknown): string {
   }
 }
 
-/** How a run has ended whose work has thrown `error`. `signal` is the one that the work was given. */
 export function endAfter(error: unknown, held: Held, signal: AbortSignal, mayRepeat: boolean): RunEnd {
   const hasStopped = hasGivenUp(error, signal) && (isClosed(signal) || hasLostSession(held))
   if (!hasStopped) return failureOf(error)
   return mayRepeat ? 'notDone' : 'interrupted'
 }
 
-/** False if the lock was taken by force: whoever did that does not want the run repeated. */
+/** False if the lock was taken by force, because whoever took it does not want the run repeated. */
 function hasLostSession({ signal: { reason } }: Held): boolean {
   return reason instanceof LockLostError && reason.note === undefined
 }

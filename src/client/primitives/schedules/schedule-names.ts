@@ -1,16 +1,16 @@
-/** Schedules with one name take turns, because each takes the other for the same job on another host. So a keeper has one for each name. */
+/**
+ * A keeper refuses a second schedule with the same name. The two would take turns, like one job on two hosts.
+ */
 import type { CronTimes } from '../../../platform/cron/cron-times.js'
 import { quote, RefusedError } from '../../errors.js'
 
-/** A cron expression with its zone. */
 export interface NamedCron {
   readonly times: CronTimes
-  /** It is the same for expressions that differ only in spaces and case. */
+  /** A normalized form, equal for expressions that differ only in spaces and case. */
   readonly spelling: string
 }
 
 interface NamedSchedule {
-  /** Undefined with `every`. */
   readonly cron: NamedCron | undefined
 }
 
@@ -18,9 +18,10 @@ export class ScheduleNames {
   readonly #byName = new Map<string, readonly NamedSchedule[]>()
 
   /**
-   * Returns the function that frees the name. One job may have several cron expressions.
+   * Reserves the name, and returns a function that frees it. Schedules with different cron expressions may
+   * share a name.
    *
-   * @throws RefusedError `INVALID` if the name is in use otherwise
+   * @throws RefusedError `INVALID` for any other duplicate
    */
   add(name: string, cron: NamedCron | undefined): () => void {
     const others = this.#byName.get(name) ?? []

@@ -13,28 +13,40 @@ import type { NamedCron, ScheduleNames } from './schedule-names.js'
 import { ScheduledJob, type ScheduledRun } from './scheduled-job.js'
 
 export interface ScheduleOptions {
-  /** From the start of one run to the start of the next; up to 31 days. Give this or `cron`. */
+  /** The time from the start of one run to the start of the next; up to 31 days. Give this or `cron`. */
   readonly every?: Duration
-  /** The times of the runs, such as '0 2 * * *'. With six fields, the first is the second. */
+  /** The times of the runs, such as '0 2 * * *'. With six fields, the first field gives the seconds. */
   readonly cron?: string
   /** The time zone of `cron`, such as 'Europe/Berlin'. It is 'UTC' by default, so that all hosts agree. */
   readonly timeZone?: string
-  /** After this time the run's signal is aborted, and another host may run. By default a run may take any time. */
+  /**
+   * After this time the run's signal is aborted, and another host may run. By default a run may take any
+   * time.
+   */
   readonly atMost?: Duration
-  /** For this long after the start of a run nobody starts another one, even if its host is lost; up to 31 days. 0 by default. */
+  /**
+   * No other run starts for this long after the start of a run, even if its host is lost; up to 31 days, and
+   * 0 by default.
+   */
   readonly atLeast?: Duration
-  /** After a run that lasted beyond the time of the next one: `skip`, by default, waits for the time after that; `queue` runs at once. */
+  /**
+   * What happens if a run lasts past the next run's time: `skip` (the default) skips that run, and `queue`
+   * starts it as soon as possible.
+   */
   readonly whenLate?: 'skip' | 'queue'
   /**
-   * True by default: a run that a crash, a lost session or a shutdown interrupts is reported, and is repeated only if it throws a
-   * `NotDoneError`. With false, another host starts it again.
+   * True by default: a run that is interrupted by a crash, a lost session or a shutdown is reported, and is
+   * repeated only if it throws a `NotDoneError`. With false, another host restarts it.
    */
   readonly strict?: boolean
-  /** Shown to operators: which host this is. By default it is the label of the keeper. */
+  /** Identifies this host to operators. The default is the keeper's label. */
   readonly label?: string
-  /** Shown to other clients, with the claim of this host. */
+  /** Text that other clients see with this host's claim. */
   readonly data?: string
-  /** Gets the errors of runs, lost claims, overruns, outages, and the reason for each run that is skipped or held up. The schedule goes on. */
+  /**
+   * Gets the errors of runs, lost claims, overruns, outages, and the reason for each run that is skipped or
+   * held up. The schedule goes on.
+   */
   readonly onError: (error: unknown) => void
 }
 
@@ -51,13 +63,13 @@ const SCHEDULE_OPTIONS = {
   onError: true,
 } as const
 
-/** Runs something on one of all hosts with the same schedule. A run holds the lock on the name. */
+/** Runs a job on one of the hosts that have the same schedule. Each run holds the lock on the name. */
 export class Schedule implements AsyncDisposable {
   readonly name: string
   readonly #stopping = new AbortController()
   readonly #ended: Promise<void>
 
-  /** Starts at once. @throws RefusedError `INVALID` for invalid options */
+  /** Starts the schedule at once. @throws RefusedError `INVALID` for invalid options */
   constructor(
     context: ClientContext,
     names: ScheduleNames,
@@ -88,7 +100,7 @@ export class Schedule implements AsyncDisposable {
       ...when,
       cron: cron?.times.expression ?? '',
     }
-    // What could not be sent is refused at once.
+    // Build a request only to validate the offer now.
     toOfferRequest(offer)
     this.#stopping.signal.addEventListener('abort', names.add(name, cron))
     const over = new AnySignal(this.#stopping.signal, context.shutdown.finishing)
@@ -104,7 +116,10 @@ export class Schedule implements AsyncDisposable {
     )
   }
 
-  /** No further run starts here. Resolves when the run in progress has ended. Repeated calls wait for the same run. Never rejects. */
+  /**
+   * Starts no further runs on this host, and resolves when the run in progress has ended. It is safe to call
+   * repeatedly, and never rejects.
+   */
   stop(): Promise<void> {
     this.#stopping.abort()
     return this.#ended

@@ -15,8 +15,9 @@ import { reportSkippedRuns } from './skipped-runs.js'
 /** One run. `signal` is aborted when the claim is lost, and when the run has taken too long. */
 export type ScheduledRun = CurrentLock & {
   /**
-   * The time of `cron` that this run is for. It is the same if the run starts late or is repeated, on any host, so it can be part of a key of
-   * `once`. A run that makes up for several missed times has the latest. Undefined with `every`.
+   * The cron time that this run is for. It stays the same if the run starts late or is repeated on any host,
+   * so it can be part of a `once` key. A run that makes up for several missed times gets the latest.
+   * Undefined with `every`.
    */
   readonly due?: Date
 }
@@ -25,13 +26,12 @@ interface JobSettings {
   readonly offer: HostOffer
   readonly atMostMs: number | undefined
   readonly work: (run: ScheduledRun) => unknown
-  /** Never throws. */
   readonly report: (error: unknown) => void
   /** Aborted when the schedule is stopped, or the keeper begins to close. */
   readonly over: AbortSignal
 }
 
-/** A host's part in a schedule. The cluster decides when a run is due, and who has it. */
+/** One host's part in a schedule. The cluster decides when a run is due, and which host gets it. */
 export class ScheduledJob {
   readonly #context: ClientContext
   readonly #settings: JobSettings
@@ -41,7 +41,10 @@ export class ScheduledJob {
     this.#settings = settings
   }
 
-  /** Offers, runs and finishes. Resolves only when the work has ended, even if that ignores its signal. */
+  /**
+   * Offers a run, does the work and reports the outcome. Resolves only when the work has ended, even if the
+   * work ignores its signal.
+   */
   async runNext(): Promise<void> {
     const { offer, over, report } = this.#settings
     const run = new OfferedRun(this.#context, offer)
@@ -60,11 +63,12 @@ export class ScheduledJob {
     if (isLost && !isLossReported && !this.#context.shutdown.closed.aborted && end === SUCCESS)
       report(LockLostError.afterWork(held, 'before the end of its run was confirmed', undefined))
     await working
-    // The next offer must not pass the outcome. A stopped schedule leaves that to its keeper.
+    // Record the outcome before the next offer. If the schedule is stopped, the keeper finishes the
+    // recording.
     await untilSettled(run.recorded, over)
   }
 
-  /** The time begins before the work, whose first step may block. */
+  /** Starts the `atMost` timer. Call this before the work, whose first step may block. */
   #limit(held: RunClaim, overrun: AbortController): { reached: Promise<RunEnd>; cancel(): void } {
     const { atMostMs } = this.#settings
     let cancel = (): void => undefined
@@ -81,7 +85,7 @@ export class ScheduledJob {
     return { reached, cancel }
   }
 
-  /** Reports what the work throws, and the loss of its claim. Never rejects. */
+  /** Runs the work, and reports its errors and the loss of its claim. Never rejects. */
   async #work(held: RunClaim, signal: AbortSignal): Promise<RunEnd> {
     const { work, report, offer } = this.#settings
     const next = offer.repeatable
@@ -102,7 +106,7 @@ export class ScheduledJob {
     }
   }
 
-  /** Returns how the run has ended. Never throws. */
+  /** Reports an error of the work, and returns how the run ended. Never throws. */
   #reportError(error: unknown, held: RunClaim, signal: AbortSignal): RunEnd {
     const { report, offer } = this.#settings
     try {
@@ -111,13 +115,16 @@ export class ScheduledJob {
       if (!isAbort(error, signal)) report(isDeclared ? error : thrownByWork(error))
       return end
     } catch {
-      // The error is a proxy or has a getter, and reading its `cause` or its class has failed.
+      // Reading the error's properties has thrown, because it is a proxy or has a getter.
       report(error)
       return failureOf(error)
     }
   }
 
-  /** A skipped run is an error after `atMost`, and otherwise only a report, because a run may then take any time. */
+  /**
+   * Reports the runs that are skipped while this one continues. They go to `onError` only after `atMost` has
+   * passed.
+   */
   async #reportSkippedRuns(
     { name, dueMs }: RunClaim,
     working: Promise<unknown>,
@@ -135,7 +142,7 @@ export class ScheduledJob {
   }
 }
 
-/** Resolves when the promise has, or `signal` is aborted. It leaves no listener on the signal. */
+/** Resolves when `promise` resolves or `signal` is aborted. It leaves no listener on the signal. */
 export async function untilSettled(
   promise: Promise<unknown> | undefined,
   signal: AbortSignal,

@@ -11,13 +11,13 @@ interface RunInProgress {
   readonly dueMs: number | undefined
   /** Nothing is reported before this time has passed. */
   readonly quietMs?: number | undefined
-  /** Returns what the user can do about a run that hangs. */
   remedy(): string
 }
 
 /**
- * A host makes no offer during its run, so the cluster cannot tell it about the runs that are skipped meanwhile. This reports them once
- * the next run is a TTL late, and then at growing intervals, until the result is disposed of.
+ * Reports the runs that are skipped during a long run. The cluster cannot, because a running host has no
+ * offer waiting. Reports begin when the next run is one TTL late, and repeat at growing intervals until the
+ * result is disposed of.
  */
 export function reportSkippedRuns(
   { clock, ttlMs }: { readonly clock: Clock; readonly ttlMs: number },
