@@ -1,4 +1,4 @@
-/** A listener that throws must not stop the others. Its error surfaces as an uncaught exception, as with events. */
+/** Calls a listener. If it throws, the caller continues, and the error becomes an uncaught exception. */
 export function callSafely(action: () => void): void {
   try {
     action()

@@ -12,13 +12,13 @@ import { renewInBackground } from './renewal/background-renewer-thread.js'
 import { processClock, processLabel } from './system.js'
 
 /**
- * Connects to a cluster and opens a session.
+ * Connects to a cluster and opens a session. Rejects with a `ConnectError` if no node could be used within
+ * `connectTimeoutMs`, with a `RefusedError` if the cluster refuses the session, or with the reason of
+ * `signal`.
  *
- * @param addresses `host:port` of some of its nodes, in a list or separated by commas; the others are learned. A name may
- * stand for several nodes or a load balancer, and `srv:_service._tcp.domain` for the nodes in these SRV records
- *
- * Rejects with a `ConnectError` that says what was tried when no node could be used within `connectTimeoutMs`; with a `RefusedError` when
- * the cluster refuses the session; with the reason of `signal`.
+ * @param addresses `host:port` of some nodes, in a list or separated by commas; the others are discovered. A
+ * host may stand for several nodes or a load balancer, and `srv:_service._tcp.domain` for the nodes in these
+ * SRV records
  */
 export async function connect(
   addresses: string | readonly string[],
@@ -30,15 +30,16 @@ export async function connect(
   return keeper
 }
 
-/** The real clocks, network and threads. Throws a `CredentialsError`. */
+/** Creates the ports for the real clock, network and threads. Throws a `CredentialsError`. */
 export function processPorts(options: Pick<ConnectOptions, 'tls' | 'token' | 'protocol'>): Ports {
   const { tls: written = process.env.LOCKKEEPER_TLS ?? '' } = options
-  // The connector refuses any other type.
+  // A value that is not a string is passed on, and `createConnector` refuses it.
   const tls = typeof written === 'string' ? anchored(written) : written
   const protocol = isGrpc(options.protocol) ? 'grpc' : 'auto'
   const token = bearerTokenOf(options.token)
   const tokenFile = options.token === undefined ? tokenFileOfEnvironment() : ''
-  // A process that is blocked can't wait for a function, so it uses the token that this has given last.
+  // The renewer thread cannot call the program's token function, so it starts with the function's latest
+  // result.
   let newestToken = typeof token === 'function' ? '' : token
   const askToken = typeof token === 'function' ? async () => (newestToken = await token()) : undefined
   return {
@@ -60,7 +61,10 @@ export function processPorts(options: Pick<ConnectOptions, 'tls' | 'token' | 'pr
   }
 }
 
-/** The same with other ports, as in a simulation. The connector is closed with the keeper, or when connecting fails. */
+/**
+ * Like `connect()`, but with the given ports, as in a simulation. The connector is closed with the keeper, or
+ * when connecting fails.
+ */
 export async function connectWith(
   ports: Ports,
   addresses: string | readonly string[],

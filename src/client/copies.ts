@@ -1,9 +1,13 @@
 /**
- * A program may load several copies of this client: as CommonJS and as an ES module, in two versions, or in each layer of a bundler such
- * as Next.js. They recognize each other's objects by registered symbols, so the names that are given here must never change.
+ * A program may load several copies of this client: as CommonJS and as an ES module, in two versions, or
+ * through a bundler. The copies recognize each other's objects by registered symbols, so the names passed to
+ * these functions must never change.
  */
 
-/** Makes `instanceof` true for the instances of this class in every copy. Subclasses that don't call this keep the usual rule. */
+/**
+ * Makes `instanceof` accept instances of this class from any copy of the client. Subclasses must opt in
+ * separately.
+ */
 export function shareClass(shared: { readonly prototype: object }, name: string): void {
   const brand = Symbol.for(`lockkeeper.class.${name}`)
   Object.defineProperty(shared.prototype, brand, { value: true })
@@ -16,7 +20,7 @@ export function shareClass(shared: { readonly prototype: object }, name: string)
   })
 }
 
-/** Returns the value that the first copy has given for this name. */
+/** Returns one value per name for all copies of the client. The first copy to call this supplies it. */
 export function shareValue<T>(name: string, value: T): T {
   const values = globalThis as Record<symbol, T | undefined>
   const key = Symbol.for(`lockkeeper.${name}`)

@@ -3,10 +3,10 @@ import { shareClass } from './copies.js'
 import { type Outcome, type OutcomeReport, REPORTS_OUTCOME, withOutcome } from './outcome.js'
 import { durationText } from './time/durations.js'
 
-/** The codes of the contract (`RefusalCode` in lockkeeper.proto). */
+/** The codes with which the cluster refuses (`RefusalCode` in lockkeeper.proto). */
 export type RefusalName = Exclude<keyof typeof RefusalCode, 'UNSPECIFIED'>
 
-/** The codes of the contract, and those of errors that only a client can detect. */
+/** The cluster's refusal codes, and the codes of errors that the client detects itself. */
 export type ErrorCode =
   | RefusalName
   | 'UNREACHABLE'
@@ -17,7 +17,10 @@ export type ErrorCode =
   | 'NO_RESULT'
   | 'NOT_DONE'
 
-/** Every error that this client throws. `code` is for programs, `outcome` says whether the work was done, `message` what to do next. */
+/**
+ * The base class of this client's errors. `code` is for programs, `outcome` says whether the work was done,
+ * and `message` says what to do next.
+ */
 export class LockkeeperError extends Error implements OutcomeReport {
   override readonly name: string = 'LockkeeperError'
   readonly code: ErrorCode
@@ -47,7 +50,7 @@ export class RefusedError extends LockkeeperError {
 }
 shareClass(RefusedError, 'RefusedError')
 
-/** The owner of the claim would wait for itself. The message shows the circle. */
+/** The owner of the claim would wait for itself. The message shows the cycle. */
 export class DeadlockError extends RefusedError {
   override readonly name = 'DeadlockError'
 
@@ -57,10 +60,10 @@ export class DeadlockError extends RefusedError {
 }
 shareClass(DeadlockError, 'DeadlockError')
 
-/** A full node can give no reason to gRPC, or before the TLS handshake, so the client has to name this cause. */
+/** A hint for error messages. A full node cannot give a reason over gRPC or before the TLS handshake. */
 export const MAY_BE_FULL = 'a node also closes new connections when it is full'
 
-/** One node did not reply: no connection, a broken one, or no reply in time. */
+/** One node did not reply: the connection failed or broke, or the reply took too long. */
 export class UnreachableError extends LockkeeperError {
   override readonly name = 'UnreachableError'
 
@@ -82,7 +85,7 @@ export interface Tried {
   readonly code: ErrorCode
 }
 
-/** No node could be used in time. `code` is `BUSY` if those that replied were overloaded. */
+/** No node could be used in time. `code` is `BUSY` if the nodes that replied were overloaded. */
 export class ConnectError extends LockkeeperError {
   override readonly name = 'ConnectError'
   readonly tried: readonly Tried[]
@@ -117,14 +120,14 @@ interface NamesAndToken {
   readonly token: number
 }
 
-/** This handle protects nothing any more: somebody else may hold the lock now. */
+/** The lock was lost, and another client may hold it. */
 export class LockLostError extends LockkeeperError {
   override readonly name = 'LockLostError'
   readonly token: number
   readonly reason: string
-  /** If it was taken by force: the note of who took it. */
+  /** The note of the client that took the lock by force, if one did. */
   readonly note: string | undefined
-  /** If it was lost because of `maxHoldMs`: that limit. */
+  /** The maximum hold, if exceeding it caused the loss. */
   declare readonly maxHoldMs?: number
 
   private constructor(message: string, token: number, reason: string, note?: string) {
@@ -139,13 +142,13 @@ export class LockLostError extends LockkeeperError {
     return new LockLostError(message, claim.token, reason, note)
   }
 
-  /** For a claim that has exceeded its maximum hold. */
+  /** Creates the error for a claim that has exceeded its maximum hold. */
   static overdue(claim: NamesAndToken, maxHoldMs: number): LockLostError {
     const reason = `it was held for longer than its maximum hold of ${durationText(maxHoldMs)}`
     return Object.assign(LockLostError.of(claim, reason), { maxHoldMs })
   }
 
-  /** For a wrapper whose work has returned `result`. */
+  /** Creates the error for work that has returned `result` although its lock was lost. */
   static afterWork(claim: NamesAndToken, reason: string, result: unknown): LockLostError {
     const { maxHoldMs, reason: cause } = Object(Object(claim).signal?.reason) as Partial<LockLostError>
     const text = maxHoldMs === undefined ? reason : cause!
@@ -154,14 +157,14 @@ export class LockLostError extends LockkeeperError {
     return withOutcome(error, 'done', result)
   }
 
-  /** For a wrapper whose work has returned `result` after a closing keeper aborted its signal. */
+  /** Creates the error for work that has returned `result` after a closing keeper aborted its signal. */
   static afterAbort(claim: NamesAndToken, result: unknown): LockLostError {
     const reason = 'its keeper was closed during the work'
     const message = `the work has returned after a shutdown aborted its signal, so it may be half done. It kept ${lockText(claim)} to the end. Check it before you repeat it, and give finishMs to let such work finish`
     return withOutcome(new LockLostError(message, claim.token, reason), 'done', result)
   }
 
-  /** For a handle that is used after its release. */
+  /** Creates the error for a handle that is used after its release. */
   static released(claim: NamesAndToken): LockLostError {
     const message = `this program has released ${lockText(claim)}; acquire it again before you continue`
     return new LockLostError(message, claim.token, 'this program has released it')
@@ -183,10 +186,10 @@ export class ScheduleOverrunError extends LockkeeperError {
 }
 shareClass(ScheduleOverrunError, 'ScheduleOverrunError')
 
-/** A scheduled run was skipped, or is held up for longer than its schedule explains. */
+/** A scheduled run was skipped, or is delayed for longer than its schedule explains. */
 export class ScheduleMissedError extends LockkeeperError {
   override readonly name = 'ScheduleMissedError'
-  /** The time of `cron` that was skipped. Undefined if the run is only held up. */
+  /** The cron time that was skipped; undefined if the run is only delayed. */
   readonly due: Date | undefined
 
   constructor(name: string, due: Date | undefined, reason: string) {
@@ -197,7 +200,10 @@ export class ScheduleMissedError extends LockkeeperError {
 }
 shareClass(ScheduleMissedError, 'ScheduleMissedError')
 
-/** The session is over, and with it everything that it held or waited for. The next `lock()` opens a new session. */
+/**
+ * The session is over, and with it everything that it held or waited for. The next `lock()` opens a new
+ * session.
+ */
 export class SessionLostError extends LockkeeperError {
   override readonly name = 'SessionLostError'
 
@@ -217,7 +223,10 @@ export class KeeperClosedError extends LockkeeperError {
 }
 shareClass(KeeperClosedError, 'KeeperClosedError')
 
-/** '127.0.0.1:7101 (3 times: connection refused), 127.0.0.1:7102 (once: the same), …', for messages. */
+/**
+ * Formats failed attempts, such as '127.0.0.1:7101 (3 times: connection refused), 127.0.0.1:7102 (once: the
+ * same)'.
+ */
 export function describe(tried: readonly Tried[]): string {
   if (tried.length === 0) return 'none'
   return tried
@@ -228,7 +237,10 @@ export function describe(tried: readonly Tried[]): string {
     .join(', ')
 }
 
-/** Without what only the author of a client needs: the states of gRPC, and a node's advice to repeat a request, which was followed. */
+/**
+ * Strips what users do not need from an error message: gRPC's status names, and a node's advice to repeat the
+ * request.
+ */
 export function plainText(problem: string): string {
   return problem
     .replace(/^(UNAVAILABLE|DEADLINE_EXCEEDED): (No connection established\. Last error: (Error: )?)?/, '')

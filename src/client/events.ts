@@ -1,23 +1,23 @@
 import { type LockkeeperError, type LockLostError, plainText } from './errors.js'
 
-/** What has happened to the session of a keeper, and so to everything that it holds. */
+/** An event in the life of a keeper's session. */
 export type KeeperEvent =
   /** A renewal was acknowledged `lateMs` after it was due, which is more than a sixth of the TTL. */
   | { readonly kind: 'lateRenewal'; readonly lateMs: number }
-  /** The session is lost in `remainingMs`, unless a renewal is acknowledged. */
+  /** The session will be lost in `remainingMs`, unless a renewal is acknowledged. */
   | { readonly kind: 'unsure'; readonly remainingMs: number }
-  /** It was unsure, and is held again. */
+  /** A renewal was acknowledged, so the unsure session is held again. */
   | { readonly kind: 'recovered' }
   | { readonly kind: 'lost'; readonly error: LockkeeperError }
   /** One lock was taken by force; the session continues. */
   | { readonly kind: 'forced'; readonly error: LockLostError }
   | { readonly kind: 'disconnected'; readonly address: string; readonly error: LockkeeperError }
-  /** The session continues on a new connection: after a failure, or to be at the leader. */
+  /** The session has moved to a new connection, after a failure or to follow the leader. */
   | { readonly kind: 'moved'; readonly address: string; readonly nodeId: number }
   /** `close()` has finished. */
   | { readonly kind: 'closed' }
 
-/** `console` is one, and so are the loggers of pino and winston. */
+/** A logger such as `console`, pino or winston. */
 export interface KeeperLogger {
   info(message: string): void
   warn(message: string): void

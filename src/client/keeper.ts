@@ -59,7 +59,7 @@ import { type AcquireEvent, AcquireListeners } from './work/acquire-listeners.js
 
 /** The state of a keeper's session at this moment. */
 export interface SessionInfo {
-  /** 0 while it is being opened. */
+  /** The id of the session; 0 until it is open. */
   readonly id: number
   readonly state: 'held' | 'unsure' | 'lost'
   readonly ttlMs: number
@@ -67,7 +67,7 @@ export interface SessionInfo {
   readonly remainingMs: number
   /** Whether a request has yet to be answered, such as one that waits in a queue. */
   readonly isWaiting: boolean
-  /** The node it is attached to, if any. */
+  /** The node that the session is attached to, if any. */
   readonly nodeId: number | undefined
   readonly address: string | undefined
 }
@@ -82,8 +82,9 @@ const NO_SESSION = {
 } as const
 
 /**
- * A program's connection to the cluster. It renews one session; when that is lost, so are its locks, and the next `lock()` opens a new
- * session, which holds nothing. Like a database connection it keeps its process running until `close()`; a lost session does not.
+ * A program's connection to the cluster. It renews one session. If that is lost, so are its locks, and the
+ * next `lock()` opens a new one. While its session is open, a keeper keeps the process running until
+ * `close()`.
  */
 export class Keeper implements AsyncDisposable {
   readonly #ports: Ports
@@ -96,10 +97,9 @@ export class Keeper implements AsyncDisposable {
   readonly #acquireListeners: AcquireListeners
   readonly #shutdown: Shutdown
   #scheduleNames: ScheduleNames | undefined
-  /** With `lazy`, there is none before the first use. */
   #session: ClientSession | undefined
 
-  /** Users call `connect()`. Unless it is `lazy`, it begins to open a session at once: see `opened()`. */
+  /** Use `connect()` instead. Begins to open a session at once, unless `lazy` is set: see `opened()`. */
   constructor(ports: Ports, addresses: readonly string[], settings: ConnectSettings) {
     this.#ports = ports
     this.#settings = settings
@@ -155,8 +155,8 @@ export class Keeper implements AsyncDisposable {
   }
 
   /**
-   * Resolves when the session is open. Rejects with a `ConnectError`, or the cluster's refusal. With `lazy`, it opens a session if there is
-   * none, also after a failure or a loss.
+   * Resolves when the session is open. Rejects with a `ConnectError`, or the cluster's refusal. With `lazy`,
+   * it first opens a session if there is no live one.
    */
   async opened(): Promise<void> {
     const mayOpen = this.#settings.lazy && this.#shutdown.takesCalls
@@ -172,11 +172,14 @@ export class Keeper implements AsyncDisposable {
   }
 
   /**
-   * Waits in the queue of the name, or of all the names at once, and resolves when all are granted.
+   * Acquires one name, or several at once, and waits in their queues if necessary. A rejection leaves no
+   * claim behind. The call rejects with:
    *
-   * Rejects with a `LockTimeoutError` after `waitMs`; with the reason of `signal`; with a `SessionLostError` when the
-   * session is lost meanwhile; with a `ConnectError` when no node could be reached within `waitMs`, or for a new session within
-   * `connectTimeoutMs`; with a `RefusedError` otherwise. In every case no claim is left behind.
+   * - a `LockTimeoutError` after `waitMs`;
+   * - the reason of `signal`;
+   * - a `SessionLostError` if the session is lost meanwhile;
+   * - a `ConnectError` if no node is reached within `waitMs`, or within `connectTimeoutMs` for a new session;
+   * - a `RefusedError` otherwise.
    */
   lock(
     names: string | readonly string[],
@@ -192,7 +195,7 @@ export class Keeper implements AsyncDisposable {
   }
 
   /**
-   * Resolves with `null` if the lock is taken: now, or still after `waitMs`. Otherwise it is like `lock()`; in particular, it rejects
+   * Like `lock()`, but resolves with `null` if the lock is not free now, or after `waitMs`. It still rejects
    * if the cluster does not reply.
    */
   async tryLock(names: string | readonly string[], options: WaitingLockOptions = {}): Promise<Lock | null> {
@@ -200,8 +203,9 @@ export class Keeper implements AsyncDisposable {
   }
 
   /**
-   * Locks the first `count` of up to 128 names that are free now, each with its own handle and token. Resolves with fewer, or none, if
-   * fewer are free. It never waits in a queue, and passes no waiter. Rejects as `tryLock()` does, and then holds none of them.
+   * Locks the first `count` free names out of up to 128, each with its own handle and token. Resolves with
+   * fewer locks, or none, if fewer are free. It never waits in a queue or overtakes a waiter. Rejects as
+   * `tryLock()` does, and then holds nothing.
    */
   async tryLockAny(names: readonly string[], options: LockAnyOptions = {}): Promise<Lock[]> {
     const request = { ...toAnyRequest(names, options), traceParent: this.#settings.traceParent?.() ?? '' }
@@ -214,10 +218,12 @@ export class Keeper implements AsyncDisposable {
   }
 
   /**
-   * Runs `work` while holding the lock, and releases it. Rejects as `lock()` does (`notDone`), or with what `work` throws (`unknown`).
-   * If `work` has returned, but the lock was lost before its release was confirmed, it rejects with a `LockLostError` whose `outcome` is
-   * `done`, with the `result`: part of the work may then have run next to another holder's.
-   * With `waitForRelease: false`, it does not wait for that confirmation.
+   * Runs `work` while holding the lock, and releases it. Rejects as `lock()` does (outcome `notDone`), or
+   * with what `work` throws (`unknown`).
+   *
+   * If `work` returns but the lock was lost before its release was confirmed, the work may have overlapped
+   * with another holder's. The call then rejects with a `LockLostError` that has the outcome `done` and the
+   * `result`. `waitForRelease: false` skips the wait for that confirmation.
    */
   withLock<T>(names: string | readonly string[], work: (lock: Lock) => T | Promise<T>): Promise<T>
   withLock<T>(
@@ -239,55 +245,59 @@ export class Keeper implements AsyncDisposable {
   }
 
   /**
-   * Takes over a lock that another process has exported, ahead of all waiters and with a greater token. Needs the permission to read
-   * the name.
+   * Takes over a lock that another process has exported, ahead of all waiters and with a greater token. Needs
+   * the permission to read the name.
    *
-   * Rejects with a `RefusedError` `NOT_HELD` if it has been adopted, has expired, was taken by force, or was exported by another user;
-   * `INVALID` if `secret` is not the text of `ExportedLock.reveal()`; otherwise as `lock()` does.
+   * Rejects with a `RefusedError` `NOT_HELD` if it has been adopted, has expired, was taken by force, or was
+   * exported by another user; `INVALID` if `secret` is not the text of `ExportedLock.reveal()`; otherwise as
+   * `lock()` does.
    */
   adopt(secret: string): Promise<Lock> {
     return adoptLock(this.#context, HeldLock, secret)
   }
 
-  /** One lock for each key, such as each order: see `Mutex`. */
+  /** Returns a `Mutex`, which has one lock for each key, such as an order id. */
   mutex(prefix: string, options: WaitingLockOptions = {}): Mutex {
     return new Mutex(this.#context, prefix, options)
   }
 
-  /** A limited number of holders at a time, each with permit numbers of its own. */
+  /** Returns a semaphore, which admits a limited number of holders at a time. */
   semaphore(name: string, options: SemaphoreOptions): Semaphore {
     return new Semaphore(this.#context, name, options)
   }
 
   /**
-   * Sets the capacity of a semaphore, which may be in use. From now on it replaces the capacity that programs give. Holders keep their
-   * permits. Needs the permission `force`.
+   * Sets the capacity of a semaphore, even one in use, and overrides the capacity that programs give. Holders
+   * keep their permits. Needs the permission `force`.
    */
   resize(name: string, capacity: number): Promise<void> {
     return resize(this.#context, name, capacity, false)
   }
 
-  /** Undoes `resize()`. Rejects with a `RefusedError` `CONFLICT` while the resized semaphore has holders or waiters. */
+  /**
+   * Undoes `resize()`. Rejects with a `RefusedError` `CONFLICT` while the resized semaphore has holders or
+   * waiters.
+   */
   unsetCapacity(name: string): Promise<void> {
     return resize(this.#context, name, 0, true)
   }
 
-  /** One leader at a time, which everybody can look up. */
+  /** Returns an election, which has one leader at a time that every client can look up. */
   election(name: string): Election {
     return new Election(this.#context, name)
   }
 
-  /** Shows who has joined, in order of arrival. */
+  /** Returns a group, which lists its members in order of arrival. */
   group(name: string): Group {
     return new Group(this.#context, name)
   }
 
-  /** Nobody passes until `size` are there. */
+  /** Returns a barrier, which nobody passes until `size` participants have arrived. */
   barrier(name: string, size: number): Barrier {
     return new Barrier(this.#context, name, size)
   }
 
-  /** Waits until `count` have arrived. */
+  /** Returns a countdown, on which clients can wait for `count` arrivals. */
   countDown(name: string, count: number): CountDown {
     return new CountDown(this.#context, name, count)
   }
@@ -297,16 +307,19 @@ export class Keeper implements AsyncDisposable {
     return once(this.#context, key, work, options)
   }
 
-  /** Runs `work` once per period, or at each time of a cron expression, across all hosts with the same schedule: see `Schedule`. */
+  /**
+   * Runs `work` once per period, or at each time of a cron expression, across all hosts with the same
+   * schedule: see `Schedule`.
+   */
   schedule(name: string, options: ScheduleOptions, work: (run: ScheduledRun) => unknown): Schedule {
     this.#scheduleNames ??= new ScheduleNames()
     return new Schedule(this.#context, this.#scheduleNames, name, options, work)
   }
 
   /**
-   * The state of the name, and then each change of it, in order and without a gap, until the loop is left. It continues through failures of nodes
-   * and outages of any length, and sets `gap` if changes may have been missed. Throws a `ConnectError` only if it cannot begin within
-   * `connectTimeoutMs`.
+   * Yields the state of the name, and then each change in order, until the loop is left. It survives node
+   * failures and outages of any length, and sets `gap` if changes may have been missed. Throws a
+   * `ConnectError` only if it cannot begin within `connectTimeoutMs`.
    */
   watch(name: string, options: WatchOptions = {}): AsyncGenerator<WatchEvent, void, undefined> {
     return this.#context.watch(name, options)
@@ -317,13 +330,16 @@ export class Keeper implements AsyncDisposable {
     return this.#reader.get(name)
   }
 
-  /** The names in use that begin with `prefix`, in order. Each page is linearizable; `pageSize` 0 is the server's. */
+  /**
+   * Yields the names in use that begin with `prefix`, in order. Each page is linearizable. By default the
+   * server chooses the page size.
+   */
   list(prefix = '', options: { readonly pageSize?: number } = {}): AsyncGenerator<NameInfo, void, undefined> {
     assertKnown(options, { pageSize: true })
     return this.#reader.list(prefix, options.pageSize ?? 0)
   }
 
-  /** All claims that hold the name, wait for it, or are members of it, in order. Each page is linearizable. */
+  /** Yields the holders, waiters or members of the name, in order. Each page is linearizable. */
   claims(name: string, list: ClaimList): AsyncGenerator<ClaimInfo, void, undefined> {
     return this.#reader.claims(name, list)
   }
@@ -334,60 +350,77 @@ export class Keeper implements AsyncDisposable {
   }
 
   /**
-   * Takes the name from its holders, who are notified, and grants it to the next in the queue. Resolves with the number of claims that ended.
-   * Rejects with a `RefusedError` `NOT_HELD` if there was none.
+   * Takes the name from its holders, who are notified, and grants it to the next in the queue. Resolves with
+   * the number of claims that ended. Rejects with a `RefusedError` `NOT_HELD` if there was none.
    */
   forceRelease(name: string, options: HolderOptions = {}): Promise<number> {
     return forceRelease(this.#context, name, options)
   }
 
-  /** Asks the holders to release the name. Resolves with the number of holders asked; rejects as `forceRelease()` does. */
+  /**
+   * Asks the holders to release the name. Resolves with the number of holders asked; rejects as
+   * `forceRelease()` does.
+   */
   requestRelease(name: string, options: HolderOptions = {}): Promise<number> {
     return requestRelease(this.#context, name, options)
   }
 
-  /** Grants the name to nobody until it is resumed. Resolves with the number of holders asked to release it. */
+  /**
+   * Grants the name to nobody until it is resumed. Resolves with the number of holders asked to release it.
+   */
   suspend(name: string, options: SuspendOptions = {}): Promise<number> {
     return suspend(this.#context, name, options)
   }
 
-  /** Rejects with a `RefusedError` `NOT_HELD` if the name is not suspended. */
+  /** Ends a suspension. Rejects with a `RefusedError` `NOT_HELD` if the name is not suspended. */
   resume(name: string, options: InterventionOptions = {}): Promise<void> {
     return resume(this.#context, name, options)
   }
 
-  /** Sets how many bytes the stored results of the cluster may take: see `NodeInfo.results`. Needs the permission `admin`. */
+  /**
+   * Sets how many bytes the stored results of the cluster may take: see `NodeInfo.results`. Needs the
+   * permission `admin`.
+   */
   async setResultQuota(quotaBytes: number): Promise<void> {
     if (!Number.isSafeInteger(quotaBytes) || quotaBytes < 1)
       throw new RefusedError('INVALID', `the quota is ${quotaBytes}; give a whole number of bytes, 1 or more`)
     await this.#reader.setResultQuota(quotaBytes)
   }
 
-  /** What a node knows of the cluster: the one at `address`, or any. Works even without a majority. */
+  /** Resolves with the status of the node at `address`, or of any node. Works even without a majority. */
   status(address?: string): Promise<NodeInfo> {
     return this.#reader.status(address)
   }
 
-  /** Calls `listener` for each request for something that is held, when it is decided. Returns a function that removes it. */
+  /**
+   * Calls `listener` whenever an acquire of any kind succeeds or fails. Returns a function that removes it.
+   */
   onAcquire(listener: (event: AcquireEvent) => void): () => void {
     this.#acquireListeners.all.add(listener)
     return () => this.#acquireListeners.all.delete(listener)
   }
 
-  /** Calls `listener` whenever a session is lost (not when it is closed). Returns a function that removes it. */
+  /**
+   * Calls `listener` whenever a session is lost (not when it is closed). Returns a function that removes it.
+   */
   onSessionLost(listener: (error: LockkeeperError) => void): () => void {
     return this.onEvent((event) => {
       if (event.kind === 'lost') listener(event.error)
     })
   }
 
-  /** Calls `listener` with each event of this session and of later ones. Returns a function that removes it. */
+  /**
+   * Calls `listener` with each event of this session and of later ones. Returns a function that removes it.
+   */
   onEvent(listener: (event: KeeperEvent) => void): () => void {
     this.#eventListeners.add(listener)
     return () => this.#eventListeners.delete(listener)
   }
 
-  /** Calls `listener` when something is stuck: a long wait, or work that outlives its lock. Returns a function that removes it. */
+  /**
+   * Calls `listener` when something is stuck: a long wait, or work that outlives its lock. Returns a function
+   * that removes it.
+   */
   onReport(listener: (report: TroubleReport) => void): () => void {
     this.#reportListeners ??= new Set()
     this.#reportListeners.add(listener)
@@ -395,10 +428,15 @@ export class Keeper implements AsyncDisposable {
   }
 
   /**
-   * Aborts the signals of all handles, and ends all waits and memberships. It frees no lock, permit or leadership that the program has not
-   * released. It waits two seconds for those releases, except for the work from which it is called, and two for the cluster. What is still
-   * held then is renewed while its scoped work runs, and otherwise for five minutes, but keeps no process running. It rejects only if an
-   * option is invalid. Only the options of the first call count, which after a signal is that of `releaseOnShutdown`.
+   * Closes the keeper: aborts the signals of all handles, and ends all waits and memberships. By default, it
+   * frees no lock, permit or leadership that the program has not released.
+   *
+   * It waits up to two seconds for other work to release its claims, and two more for the cluster. A claim
+   * that is still held is renewed while its callback or `await using` block runs, or else for five minutes,
+   * but does not keep the process running.
+   *
+   * Rejects only if an option is invalid. Only the options of the first call count; after a signal, those are
+   * the options of `releaseOnShutdown`.
    */
   close(options?: CloseOptions): Promise<void> {
     return this.#shutdown.close(options)
@@ -424,7 +462,8 @@ export class Keeper implements AsyncDisposable {
   #currentSession(): ClientSession {
     if (!this.#shutdown.takesCalls) throw new KeeperClosedError()
     const known = this.#session
-    // The question may end that session, and a withdrawal of its requests then opens the next one.
+    // Reading `isOver` can end the session and open a new one as a side effect, so check that `#session` is
+    // unchanged.
     if (known === undefined || (known.isOver && this.#session === known)) this.#session = this.#openSession()
     return this.#session!
   }
@@ -436,7 +475,7 @@ export class Keeper implements AsyncDisposable {
     return isRecorded(await session.call({ $case: 'finish', value }, after))
   }
 
-  /** Resolves with the trace parent of the holder. Never rejects. */
+  /** Resolves with the trace parent of the name's first holder. Never rejects. */
   async #traceParentOf(name: string): Promise<string | undefined> {
     const state = await this.#reader.get(name).catch(() => undefined)
     return state?.holders[0]?.traceParent || undefined

@@ -1,12 +1,13 @@
 import { RefusedError } from './errors.js'
 
-/** Lists all options of a type: it does not compile if one is missing. */
+/** Lists all options of a type, so that a missing one is a compile error. */
 type KnownOptions<Options> = Readonly<Record<keyof Options, true>>
 
 /**
- * For callers without a compiler: a lock with a misspelled `waitMs` would wait for ever.
+ * Rejects unknown options at run time, because in plain JavaScript a lock with a misspelled `waitMs` would
+ * wait for ever.
  *
- * @throws RefusedError `INVALID` unless `options` is an object with only known keys
+ * @throws RefusedError `INVALID`
  */
 export function assertKnown<Options extends object>(
   options: Options,

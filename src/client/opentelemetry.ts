@@ -12,7 +12,7 @@ import type { LockState } from './handles/held.js'
 import type { Keeper } from './keeper.js'
 import type { AcquireEvent } from './work/acquire-listeners.js'
 
-/** Without these, the global ones. */
+/** By default, the global meter and tracer are used. */
 export interface InstrumentOptions {
   readonly meter?: Meter
   readonly tracer?: Tracer
@@ -20,7 +20,9 @@ export interface InstrumentOptions {
 
 const SCOPE = 'lockkeeper'
 
-/** From a grant without a wait to a job of an hour. The default buckets of the SDK are meant for milliseconds. */
+/**
+ * Histogram buckets from 1 ms to an hour, in seconds. The SDK's default buckets are meant for milliseconds.
+ */
 const SECONDS = {
   unit: 's',
   advice: {
@@ -30,7 +32,10 @@ const SECONDS = {
   },
 }
 
-/** The active span, for the option `traceParent` of `connect()`: then the span of a client that waits is linked to that of the holder. */
+/**
+ * Returns the active span's `traceparent`. Pass this function as the option `traceParent` of `connect()` to
+ * link a waiter's span to the holder's.
+ */
 export function traceParent(): string | undefined {
   const context = trace.getActiveSpan()?.spanContext()
   if (context === undefined || !isSpanContextValid(context)) return undefined
@@ -45,8 +50,9 @@ function linksTo(blockedBy: string | undefined): Link[] {
 }
 
 /**
- * Reports everything that this keeper acquires to OpenTelemetry: a span for the wait and one for the time for which it is
- * held, and the metrics `lockkeeper.lock.wait`, `lockkeeper.lock.hold`, `lockkeeper.lock.lost` and `lockkeeper.session.expires_in`. Returns how to end that.
+ * Reports this keeper's claims to OpenTelemetry, with a span for each wait and each hold, and the metrics
+ * `lockkeeper.lock.wait`, `lockkeeper.lock.hold`, `lockkeeper.lock.lost` and `lockkeeper.session.expires_in`.
+ * Returns a function that stops the reporting.
  */
 export function instrument(
   keeper: Pick<Keeper, 'onAcquire' | 'session'>,
@@ -83,7 +89,6 @@ export function instrument(
       }
       span.end()
     }
-    // It may be lost already.
     if (held.state === 'lost') changed('lost')
     else held.onStateChange(changed)
   }

@@ -6,58 +6,66 @@ import type { KeeperLogger } from './events.js'
 import { assertKnown } from './known-options.js'
 import type { Duration } from './time/durations.js'
 
-/** A token, or a function that is asked for one for each call. */
+/** A token, or a function that supplies one for each call. */
 export type BearerToken = string | (() => string | Promise<string>)
 
 export interface ConnectOptions {
-  /** How long the session and its locks survive without a renewal, in ms. 10,000 by default; the cluster has limits. */
+  /**
+   * How long the session and its locks survive without a renewal, in ms. 10,000 by default; the cluster has
+   * limits.
+   */
   readonly ttlMs?: number
   /**
-   * A directory with `ca.crt`, `tls.crt` and `tls.key`: the authorities of the cluster, and the certificate and key of
-   * this client. They can be replaced at any time. With a token, `ca.crt` is enough. By default the directory in the
-   * environment variable LOCKKEEPER_TLS; '': without TLS.
+   * A directory with the cluster's authorities (`ca.crt`) and this client's certificate and key (`tls.crt`,
+   * `tls.key`). The files can be replaced at any time. With a token, `ca.crt` is enough. The default is
+   * LOCKKEEPER_TLS, and '' turns TLS off.
    */
   readonly tls?: string
   /**
-   * A JSON web token or a static token, which takes precedence over the certificate; or a function that is asked for
-   * one for each connection and each read, so that it can be replaced before it expires. While something is held or
-   * awaited, it is also asked every few seconds, unless its token outlasts `maxStallMs`. By default the environment
-   * names a file (LOCKKEEPER_AUTH_TOKEN_FILE) or a token (LOCKKEEPER_AUTH_TOKEN); '': without a token.
+   * A JSON web token or a static token, which takes precedence over the certificate. To rotate tokens, give a
+   * function. It is called for each connection and each read, and every few seconds while a claim is held or
+   * awaited, unless its token outlasts `maxStallMs`. The default comes from LOCKKEEPER_AUTH_TOKEN_FILE or
+   * LOCKKEEPER_AUTH_TOKEN, and '' means no token.
    */
   readonly token?: BearerToken
   /**
-   * `auto`: the native protocol, or gRPC where an HTTP/2 proxy answers. `grpc`: always gRPC. By default the
-   * environment variable LOCKKEEPER_PROTOCOL, or `auto`.
+   * `auto` uses the native protocol, and falls back to gRPC behind an HTTP/2 proxy. `grpc` always uses gRPC.
+   * The default is LOCKKEEPER_PROTOCOL, or `auto`.
    */
   readonly protocol?: 'auto' | 'grpc'
-  /** Shown to operators: which client this is. By default the name of the program, the host and the process id. */
+  /** Identifies this client to operators. The default has the program's name, the host and the process id. */
   readonly label?: string
   /** How long to look for a node that can be used, in ms; 5,000 by default. Also limits each read. */
   readonly connectTimeoutMs?: number
   /**
-   * How long before the cluster could grant a lock to somebody else its handle becomes `lost`, in ms: time to stop the work. By default 5 % of
-   * the TTL and at least 50 ms. At most a third of the TTL, and at least 1 ms + 0.1 % of the TTL. See `Lease`.
+   * The time that work gets to stop, in ms: a handle becomes `lost` this long before the cluster could grant
+   * its lock to somebody else. The default is 5 % of the TTL, and at least 50 ms. The value is kept between 1
+   * ms + 0.1 % of the TTL and a third of the TTL. See `Lease`.
    */
   readonly lostMarginMs?: number
   /**
-   * How long the event loop may be blocked without the session being lost, in ms. Another thread renews the session meanwhile, but not
-   * beyond a maximum hold. Five minutes by default, and at least the TTL. With the TTL itself there is no such thread.
+   * How long the event loop may be blocked without losing the session, in ms; five minutes by default, and at
+   * least the TTL. Another thread renews the session meanwhile, but not beyond a maximum hold. A value equal
+   * to the TTL disables that thread.
    */
   readonly maxStallMs?: number
   /**
-   * Asked at each request for the span that it belongs to, as `traceparent` of
-   * [W3C Trace Context](https://www.w3.org/TR/trace-context/). Others who wait for it are shown that: see
-   * `AcquireEvent.blockedBy`. With OpenTelemetry, give the `traceParent` of `lockkeeper/opentelemetry`.
+   * Called for each acquire to get its span, as a [W3C `traceparent`](https://www.w3.org/TR/trace-context/).
+   * Clients that wait for the claim see it in `AcquireEvent.blockedBy`. With OpenTelemetry, give the
+   * `traceParent` of `lockkeeper/opentelemetry`.
    */
   readonly traceParent?: () => string | undefined
-  /** Gets a line for each `KeeperEvent` and `TroubleReport`. Without one, only mistakes of the program, such as a wait for oneself, are warnings of the process. */
+  /**
+   * Receives a line for each `KeeperEvent` and `TroubleReport`. Without a logger, only a few reports, such as
+   * a program waiting for itself, become process warnings.
+   */
   readonly logger?: KeeperLogger
   /**
-   * `connect()` resolves at once, and the first call that needs a session opens one, or fails with a `ConnectError`. So a program can start while
-   * the cluster is down.
+   * If true, `connect()` resolves at once, so a program can start while the cluster is down. The first call
+   * that needs a session opens one, or fails with a `ConnectError`.
    */
   readonly lazy?: boolean
-  /** Stops connecting. Has no effect once connected. */
+  /** Cancels `connect()`. Has no effect once connected. */
   readonly signal?: AbortSignal
 }
 
@@ -81,7 +89,6 @@ export interface ConnectSettings {
   readonly label: string
   readonly connectTimeoutMs: number
   readonly lostMarginMs: number | undefined
-  /** Undefined if the program has left it to us. */
   readonly maxStallMs: number | undefined
   readonly traceParent: (() => string | undefined) | undefined
   readonly logger: KeeperLogger | undefined
@@ -118,10 +125,16 @@ export function toSettings(options: ConnectOptions): ConnectSettings {
   }
 }
 
-/** Wider than `parseAddress`: the host is whatever the resolver can find, such as an IPv6 address with a zone. */
+/**
+ * This is more lenient than `parseAddress`, so that any host that resolves is allowed, such as an IPv6
+ * address with a zone.
+ */
 const HOST_PORT = /^[^\s/]+:\d{1,5}$/
 
-/** `host:port` or `srv:_service._tcp.domain` each, in a list or separated by commas. @throws RefusedError `INVALID` if there is none */
+/**
+ * Parses a list or a comma-separated string of `host:port` or `srv:` addresses.
+ * @throws RefusedError `INVALID` if there is none, or one is malformed
+ */
 export function toAddresses(addresses: string | readonly string[]): string[] {
   const parts = typeof addresses === 'string' ? [addresses] : addresses
   if (!Array.isArray(parts) || parts.some((part) => typeof part !== 'string'))
@@ -138,10 +151,16 @@ export function toAddresses(addresses: string | readonly string[]): string[] {
   return plain
 }
 
-/** The longest time that the cluster keeps anything, in seconds. A greater number can only mean milliseconds. */
+/**
+ * The longest time that the cluster keeps anything, in seconds. A greater number can only mean milliseconds.
+ */
 const SECONDS_MAX = 31 * 24 * 60 * 60
 
-/** Rounds up. @throws RefusedError `INVALID` as `durationMs` does, and for a number that could be seconds unless the name of the option says `Ms` */
+/**
+ * Converts a duration to whole milliseconds, rounding up.
+ * @throws RefusedError `INVALID` as `durationMs` does, and for a number that could be seconds, unless the
+ * option's name contains `Ms`
+ */
 export function toWholeMs(option: string, duration: Duration): number {
   const whole = durationMs(option, duration)
   if (typeof duration === 'string' || option.includes('Ms') || whole === 0 || whole > SECONDS_MAX)
@@ -152,7 +171,10 @@ export function toWholeMs(option: string, duration: Duration): number {
   )
 }
 
-/** Rounds up. @throws RefusedError `INVALID` for a negative or an infinite duration */
+/**
+ * Converts a duration to whole milliseconds, rounding up.
+ * @throws RefusedError `INVALID` if it is malformed, negative or infinite
+ */
 export function durationMs(option: string, duration: Duration): number {
   const whole = typeof duration === 'string' ? parseDuration(duration) : Math.ceil(duration)
   if (whole !== undefined && Number.isSafeInteger(whole) && whole >= 0) return whole
@@ -161,27 +183,25 @@ export function durationMs(option: string, duration: Duration): number {
   throw new RefusedError('INVALID', `${option} is ${shown}; ${numbers} '500ms', '5s', '1m30s', '24h'`)
 }
 
-/** How long a name can be in cooldown, be suspended or have a stored result: 31 days. */
+/** The longest time for a cooldown, a suspension or a stored result. */
 export const KEPT_MS_MAX = 31 * 24 * 60 * 60 * 1000
 
-/** Rounds up the time of a cooldown, a suspension or a stored result. @throws RefusedError `INVALID` unless it is from 1 ms to 31 days */
+/** @throws RefusedError `INVALID` unless the duration is from 1 ms to 31 days */
 export function toKeptMs(option: string, duration: Duration): number {
   const whole = toWholeMs(option, duration)
   if (whole > 0 && whole <= KEPT_MS_MAX) return whole
   throw new RefusedError('INVALID', `${option} is ${duration}; give from 1 ms to 31 days`)
 }
 
-/** Timers and databases take 32 bits: about 24 days. */
+/** The longest timeout that timers and databases accept: about 24 days. */
 const TIMER_MS_MAX = 2 ** 31 - 1
 
-/** Rounds up a timeout. @throws RefusedError `INVALID` unless it is from 1 ms to 24 days */
 export function toTimerMs(option: string, duration: Duration): number {
   const whole = toWholeMs(option, duration)
   if (whole > 0 && whole <= TIMER_MS_MAX) return whole
   throw new RefusedError('INVALID', `${option} is ${duration}; give from 1 to ${TIMER_MS_MAX} milliseconds`)
 }
 
-/** Checks a required callback. @throws RefusedError `INVALID` */
 export function assertFunction(option: string, value: unknown, example: string): void {
   if (typeof value !== 'function')
     throw new RefusedError('INVALID', `${option} is not a function; give one such as ${example}`)

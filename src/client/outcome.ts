@@ -3,29 +3,35 @@
  *
  * - `notDone`: it had no effect. It is safe to try again.
  * - `done`: it has succeeded. Do not repeat it.
- * - `unknown`: it may have taken effect, or a part of it. Check before you repeat it.
+ * - `unknown`: some or all of it may have taken effect. Check before you repeat it.
  */
 export type Outcome = 'notDone' | 'done' | 'unknown'
 
 export interface OutcomeReport {
   readonly outcome: Outcome
-  /** If the error came out of your work, `outcome` is `unknown`, and this is the outcome of the call in the work that threw it. */
+  /**
+   * If your work threw this error, `outcome` is `unknown`, and this field has the outcome of the inner call
+   * that failed.
+   */
   readonly innerOutcome?: Outcome
-  /** What the call that is `done` would have resolved with, if that is known. */
+  /** If the outcome is `done`, the value that the call would have resolved with, if known. */
   readonly result?: unknown
 }
 
-/** Marks an `OutcomeReport`. It is registered because a program may load this module twice, as CommonJS and as an ES module. */
+/** Marks an `OutcomeReport`. It is a registered symbol, so that all copies of the client share it. */
 export const REPORTS_OUTCOME: unique symbol = Symbol.for('lockkeeper.reportsOutcome')
 
-/** The outcome of the call that rejected with `error`: `unknown` unless the error says otherwise. It accepts anything that was thrown. */
+/**
+ * The outcome of the call that rejected with `error`: `unknown` unless the error says otherwise. It accepts
+ * anything that was thrown.
+ */
 export function outcomeOf(error: unknown): Outcome {
   return isReport(error) ? error.outcome : 'unknown'
 }
 
 /**
- * Returns the error to throw. One of ours is copied, because several calls may share it; class, code and message stay. An error of a
- * database or of the user keeps its identity, and is left alone if it is frozen or has an `outcome` of its own.
+ * Returns the error with an outcome attached. This client's errors are copied first, because several calls
+ * may share one. Other errors are changed in place, unless they are frozen or have an `outcome` of their own.
  */
 export function withOutcome<E>(error: E, outcome: Outcome, result?: unknown): E {
   if (typeof error !== 'object' || error === null) return error
@@ -39,8 +45,8 @@ export function withOutcome<E>(error: E, outcome: Outcome, result?: unknown): E 
 }
 
 /**
- * Returns the same error, which the work of a wrapper has thrown. Its outcome was about one step of that work. The wrapper does not know
- * what the steps before it did, so it must not pass on `notDone`, nor `done`.
+ * Marks an error that the user's work has thrown as `unknown`. Its original outcome describes only one step
+ * of that work, and moves to `innerOutcome`.
  */
 export function thrownByWork<E>(error: E): E {
   if (!isReport(error)) return error
@@ -50,22 +56,21 @@ export function thrownByWork<E>(error: E): E {
   return error
 }
 
-/**
- * True if a guard or a wrapper reports that the step that threw `error` has taken effect, or cannot rule it out. Applications wrap errors
- * in their own, so the report may be in a `cause`, or in an `AggregateError`.
- */
+/** True if `error`, or any error that it wraps, reports a step that has or may have taken effect. */
 export function mayHaveTakenEffect(error: unknown): boolean {
   return causesOf(error).some((each) => isReport(each) && (each.innerOutcome ?? each.outcome) !== 'notDone')
 }
 
-/** Returns what a wait rejects with: the reason of its signal, unless that reports the effect of another call. */
+/**
+ * Returns the error for an aborted wait. That is the signal's reason, unless the reason reports that another
+ * call may have taken effect.
+ */
 export function abortErrorOf({ reason }: AbortSignal): unknown {
   if (!mayHaveTakenEffect(reason)) return reason
   const error = new Error(`the wait was aborted, after another error (${reason})`)
   return withOutcome(Object.assign(error, { name: 'AbortError' }), 'notDone')
 }
 
-/** Returns the error, and all that it wraps. */
 function causesOf(error: unknown): unknown[] {
   const found = new Set([error])
   for (const each of found) {
@@ -79,7 +84,7 @@ function isReport(error: unknown): error is OutcomeReport {
   return typeof error === 'object' && error !== null && REPORTS_OUTCOME in error
 }
 
-/** False for an error of a database or of the user, even if it has been given an outcome. */
+/** True for this client's own errors. False for any other error, even if it has been given an outcome. */
 function isOurs(error: unknown): boolean {
   return isReport(error) && isReport(Object.getPrototypeOf(error))
 }
@@ -90,7 +95,10 @@ function copyOf<E extends object>(error: E): E {
   return Object.assign(copy, error, { stack })
 }
 
-/** Only the outcomes are enumerable. A logger must not print a result, which may be large, circular or secret. */
+/**
+ * Defines a property. Only the outcomes are enumerable, so that loggers do not print a result, which may be
+ * large, circular or secret.
+ */
 function define(error: object, key: string | symbol, value: unknown): void {
   const enumerable = key === 'outcome' || key === 'innerOutcome'
   Reflect.defineProperty(error, key, { value, enumerable, writable: true, configurable: true })

@@ -38,34 +38,44 @@ import type {
 
 import type { RefusedError, UnreachableError } from './errors.js'
 
-/** What the client needs from its environment. `connect()` gives it the real clock, network and randomness; a simulation its own. */
+/**
+ * What the client needs from its environment. `connect()` supplies the real clock, network and randomness,
+ * and a simulation supplies its own.
+ */
 export interface Ports {
-  /** Its milliseconds are the same in all threads. */
+  /** The clock must show the same time in all threads. */
   readonly clock: Clock
   readonly connector: Connector
-  /** At least 0, less than 1. Without `secret`, it also makes the session's key, so it should not be guessable. */
+  /**
+   * Returns a number in [0, 1). Without `secret`, it also generates session keys, so it should be
+   * unpredictable.
+   */
   readonly random: () => number
-  /** It replaces `random` for keys. Two processes that were restored from one image must not draw the same numbers from it. */
+  /**
+   * Replaces `random` for generating keys. Two processes restored from one image must not get the same
+   * numbers from it.
+   */
   readonly secret?: () => number
-  /** Runs a `BackgroundRenewer` in another thread. `onFailure` gets why there is no such thread, now or later. `isInUse` says whether the session holds or awaits a claim. */
+  /**
+   * Runs a `BackgroundRenewer` in another thread. `onFailure` is called if that thread cannot start, or dies.
+   * `isInUse` says whether the session holds or awaits a claim.
+   */
   renewInBackground?(
     config: RenewalConfig,
     onFailure: (problem: string) => void,
     isInUse: () => boolean,
   ): BackgroundRenewal | undefined
-  /** Is aborted after this time, even if a test has stopped the timers of `clock`. */
+  /** Returns a signal that aborts after this time, even if a test has stopped the timers of `clock`. */
   realTimeout?(delayMs: number): AbortSignal
 }
 
-/** A `BackgroundRenewer` in another thread. */
 export interface BackgroundRenewal {
   learn(route: RouteNews): void
-  /** The session asks for a claim, and its owner may block as soon as that is granted. */
+  /** Called when the session asks for a claim, because the program may block as soon as it is granted. */
   onClaim?(): void
   stop(): void
 }
 
-/** A client needs only these ports to read. */
 export type ReaderPorts = Pick<Ports, 'clock' | 'connector' | 'random'>
 
 /** Why a node could not be used: it refused, or it could not be reached. */
@@ -78,7 +88,7 @@ export interface Connector {
   /**
    * Calls one node, once. Rejects with a `Problem`, after `timeoutMs` at the latest.
    *
-   * @param expected makes the call fail unsent if the address leads to another cluster than this
+   * @param expected if the address leads to a different cluster, the call fails without being sent
    */
   call<M extends ReadMethod>(
     address: string,
@@ -88,7 +98,8 @@ export interface Connector {
     expected?: KnownCluster,
   ): Promise<Reads[M]['response']>
   /**
-   * Watches a name at one node, as fast as responses are asked for. Throws a `Problem` when the node or the signal ends it.
+   * Watches a name at one node, with backpressure. Throws a `Problem` when the node or the signal ends the
+   * watch.
    */
   watch(
     address: string,
@@ -100,30 +111,36 @@ export interface Connector {
   close(): void
 }
 
-/** Never called from within `attach` or `send`. */
+/** These handlers are never called synchronously from `attach` or `send`. */
 export interface LinkHandlers {
   readonly onFrame: (frame: AttachResponse) => void
-  /** Once, unless `close` was called first. No frame follows. */
+  /** Called once when the stream ends, unless `close` was called first. No frame follows. */
   readonly onClosed: (problem: Problem) => void
 }
 
-/** One Attach stream. Delivers in order, or breaks. */
+/** One `Attach` stream. It delivers frames in order until it breaks. */
 export interface Link {
   send(frame: AttachRequest): void
-  /** No handler is called after this. */
+  /** Ends the stream. No handler is called afterwards. */
   close(): void
-  /** Asked after the welcome. Without a channel, the session is renewed on this stream. */
+  /**
+   * Returns a channel for batched renewals, after the welcome. Without one, the session is renewed on this
+   * stream.
+   */
   renewalChannel?(): RenewalChannel | undefined
 }
 
-/** Renews several sessions in one call, at the node of a link and with its credential. It outlasts that link. */
+/**
+ * Renews several sessions in one call, using the node and credential of a link. It still works after that
+ * link is closed.
+ */
 export interface RenewalChannel {
-  /** Links for which both are the same can use each other's channels. */
+  /** Links with the same `connection` and `credential` can use each other's channels. */
   readonly connection: object
   readonly credential: string
   /**
-   * `onDone` is called later, with the TTL of each session: 0 if it was not renewed, and none at all if the call has failed.
-   * Returns how to cancel the call.
+   * Calls `onDone` later with the TTL of each session, or 0 for one that was not renewed. The list is empty
+   * if the call failed. Returns a function that cancels the call.
    */
   renew(sessions: SessionCredentials[], onDone: (ttlsMs: readonly number[]) => void): () => void
 }
@@ -148,26 +165,26 @@ export interface Reads {
 
 export type ReadMethod = keyof Reads
 
-/** Tells clusters apart. Two installations of one chart have the same id, but not the same founding. */
+/** Identifies a cluster. Two installations may have the same `clusterId`, but their `foundingId` differs. */
 export interface KnownCluster {
   readonly clusterId: string
-  /** It is undefined if the node does not know it yet. */
+  /** Undefined if the node does not know it yet. */
   readonly foundingId: number | undefined
 }
 
-/** The session that a background renewer keeps alive, and the lease that it shares with the session's owner. */
+/** The session that a background renewer keeps alive, and the lease that it shares with the main thread. */
 export interface RenewalConfig extends RouteNews {
   readonly session: SessionCredentials
   readonly addresses: readonly string[]
-  /** The thread builds the same `Lease` as its owner from these fields. */
+  /** The renewer thread builds its copy of the `Lease` from these three fields. */
   readonly ttlMs: number
   readonly lostMarginMs: number | undefined
   readonly memory: SharedArrayBuffer
-  /** How long it renews for an owner whose event loop is blocked, in ms. */
+  /** How long to keep renewing while the event loop is blocked, in ms. */
   readonly maxStallMs: number
 }
 
-/** What the owner has learned of its cluster. */
+/** What a session has learned about its cluster, for the background renewer. */
 export interface RouteNews {
   readonly topology: Topology
   readonly cluster?: KnownCluster | undefined

@@ -6,23 +6,22 @@ export function toRefusedError({ code, message }: Refusal): RefusedError {
   return name === 'DEADLOCK' ? new DeadlockError(message) : new RefusedError(name, message)
 }
 
-/** Undefined if this client does not know the code. */
 export function toRefusalName(name: string | undefined): RefusalName | undefined {
   if (name === undefined || name === 'UNSPECIFIED') return undefined
   return name in RefusalCode && Number.isNaN(Number(name)) ? (name as RefusalName) : undefined
 }
 
-/** The session is over: nothing that it held or waited for is left. */
+/** True if the refusal means that the session and all its claims have ended. */
 export function isSessionOver({ code }: RefusedError): boolean {
   return code === 'SESSION_EXPIRED' || code === 'SESSION_UNKNOWN' || code === 'SESSION_FOREIGN'
 }
 
-/** The request is worth repeating with the same numbers, perhaps at another node. */
+/** True if the request is worth repeating with the same slot and seq, perhaps at another node. */
 export function isTransient({ code }: RefusedError): boolean {
   return code === 'NO_LEADER' || code === 'STOPPING' || code === 'BUSY'
 }
 
-/** True if this error of a release means that the session does not hold the claim any more. */
+/** True if a release failed because the session no longer holds the claim. */
 export function isClaimGone({ code }: { readonly code: string }): boolean {
   return code === 'NOT_HELD' || code === 'SESSION_LOST' || code === 'CLOSED'
 }

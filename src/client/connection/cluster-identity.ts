@@ -3,7 +3,6 @@ import { RefusedError, UnreachableError } from '../errors.js'
 import type { KnownCluster } from '../ports.js'
 import { isTransient } from '../refusals.js'
 
-/** @param node its status or its welcome */
 export function identityOf({
   clusterId,
   topology,
@@ -11,7 +10,10 @@ export function identityOf({
   return { clusterId, foundingId: topology?.foundingId }
 }
 
-/** Returns why a learned address must not be used, if it leads to another cluster. What either side does not know proves nothing. */
+/**
+ * Returns an error if a learned address leads to a different cluster than expected. An unknown id counts as a
+ * match.
+ */
 export function otherCluster(
   expected: KnownCluster | undefined,
   found: KnownCluster | undefined,
@@ -28,14 +30,17 @@ export function otherCluster(
   )
 }
 
-/** The node's message alone would blame the addresses that the user gave. */
+/** Rewords a `WRONG_CLUSTER` refusal, whose own message would blame the addresses that the user gave. */
 export function wrongCluster(expected: KnownCluster, refusal: RefusedError): UnreachableError {
   return new UnreachableError(
     `another cluster answers at this address, which was learned from the cluster '${expected.clusterId}': ${refusal.message}`,
   )
 }
 
-/** Resolves with undefined if the node refuses its status for good. Rejects with a problem that another attempt may avoid. */
+/**
+ * Resolves with the cluster in a node's status, or with undefined if the node refuses the call for good.
+ * Rejects after a transient failure.
+ */
 export function identityIn(
   status: Promise<Pick<GetStatusResponse, 'clusterId' | 'topology'>>,
 ): Promise<KnownCluster | undefined> {

@@ -15,13 +15,11 @@ const SYSTEM: ConnectionEnvironment = {
 }
 
 /**
- * The connections of this process. Sessions share them: when a leader is lost, each of its clients tries one node and then another, and new
- * connections each time took 500 clients of one process longer than the election.
+ * The connection pool of this process. Sessions share connections, because reconnecting each of 500 sessions
+ * after the loss of a leader takes longer than the election.
  */
 export class Connections {
-  /** The connections that are not retired. */
   readonly #byAddress = new Map<string, Set<SharedConnection>>()
-  /** By directory. */
   readonly #credentials = new Map<string, ClientCredentials>()
   readonly #environment: ConnectionEnvironment
 
@@ -29,14 +27,17 @@ export class Connections {
     this.#environment = environment
   }
 
-  /** The same object for all clients with this directory, so that they share connections. Throws a `CredentialsError`. */
+  /**
+   * Returns one object per directory, so that clients with the same directory share connections. Throws a
+   * `CredentialsError`.
+   */
   credentialsIn(directory: string): ClientCredentials {
     const known = this.#credentials.get(directory) ?? clientCredentials(directory)
     this.#credentials.set(directory, known)
     return known
   }
 
-  /** One that has room. It must be given a user at once. */
+  /** Returns an existing connection that has room, or a new one. The caller must add a user to it at once. */
   to(destination: Destination): SharedConnection {
     const { address, credentials, isGrpcForced } = destination
     const all = this.#byAddress.get(address) ?? new Set()

@@ -8,7 +8,7 @@ import { processConnections } from './connections.js'
 import { NodeConnector } from './node-connector.js'
 
 /**
- * Connects with these settings, or with those of the environment: see `ConnectOptions`. Throws a `CredentialsError`, or a
+ * The environment supplies the missing settings: see `ConnectOptions`. Throws a `CredentialsError`, or a
  * `RefusedError` for an unknown protocol.
  */
 export function createConnector(
@@ -17,7 +17,7 @@ export function createConnector(
   protocol?: ConnectOptions['protocol'],
   connections = processConnections,
 ): NodeConnector {
-  // The value is not shown, because it may contain a private key.
+  // The error does not quote the value, which may contain a private key.
   if (typeof tls !== 'string')
     throw new CredentialsError(
       "tls is not a string; give the directory with ca.crt, tls.crt and tls.key, or '' for no TLS",
@@ -38,7 +38,10 @@ export function isGrpc(given: string | undefined): boolean {
   throw new RefusedError('INVALID', `${source} is ${JSON.stringify(written)}; give 'auto' or 'grpc'`)
 }
 
-/** A blank token is passed on as it is, and refused: it must not come to mean "without a token". */
+/**
+ * Returns the given token, or the environment's. A blank token is kept, so that it is refused instead of
+ * meaning "no token".
+ */
 export function bearerTokenOf(given: BearerToken | undefined): BearerToken {
   if (typeof given === 'function') return async () => plainToken(await given())
   if (given !== undefined) return plainToken(given) || given
@@ -46,7 +49,6 @@ export function bearerTokenOf(given: BearerToken | undefined): BearerToken {
   return file === '' ? bearerTokenOf(process.env.LOCKKEEPER_AUTH_TOKEN ?? '') : () => readTokenFile(file)
 }
 
-/** Returns '' if there is none. */
 export function tokenFileOfEnvironment(): string {
   const file = process.env.LOCKKEEPER_AUTH_TOKEN_FILE ?? ''
   return unquoted(file) === '' ? '' : anchored(file)

@@ -5,10 +5,9 @@ import { isTransient } from '../refusals.js'
 /** The attempts that have failed since the last success. */
 export class Failures {
   readonly #tried = new Map<string, Tried>()
-  /** When the first of them was made; infinite if there is none. */
+  /** The time of the first failure; infinite if there is none. */
   sinceMs = Number.POSITIVE_INFINITY
   count = 0
-  /** The address that failed last. */
   last: string | undefined
 
   get tried(): readonly Tried[] {
@@ -19,12 +18,12 @@ export class Failures {
     return this.#tried.has(address)
   }
 
-  /** Throws the error again if it is not one that another attempt may avoid. */
+  /** Records a failed attempt. Rethrows the error unless it is transient. */
   add(address: string, error: unknown, nowMs: number): void {
     const before = this.#tried.get(address)
     const attempts = (before?.attempts ?? 0) + 1
     const { message, code } = toTransient(error)
-    // These causes last, so a later timeout must not hide them.
+    // A certificate problem or a full node explains more than a later timeout, so keep the earlier message.
     const hidesCause =
       error instanceof NoReplyError &&
       ['certificate', MAY_BE_FULL].some((cause) => before?.problem.includes(cause))
@@ -35,7 +34,7 @@ export class Failures {
   }
 
   clear(): void {
-    // Each frame of replies calls this, and clearing a Map allocates a new table, even if it is empty.
+    // This runs for every frame of replies, and clearing even an empty Map allocates a new table.
     if (this.count === 0) return
     this.#tried.clear()
     this.sinceMs = Number.POSITIVE_INFINITY

@@ -17,43 +17,46 @@ import {
   type TransportCall,
 } from './transport.js'
 
-/** Streams on one HTTP/2 connection. Proxies often allow a hundred, and a node some hundreds. */
+/** The limit on streams per HTTP/2 connection. Proxies often allow only a hundred. */
 const CHANNEL_CALLS_MAX = 64
-/** gRPC ends its message with this when it has no note. */
+/** Matches the empty suffix that gRPC adds to some error messages. */
 const EMPTY_NOTE = /\.? Resolution note: *$/
 
 const CHANNEL_OPTIONS = {
   'grpc.max_receive_message_length': RESPONSE_BYTES_MAX,
-  // It would count every message, and nobody reads that.
+  // Channelz would count every message, and nobody reads its statistics.
   'grpc.enable_channelz': 0,
-  // The addresses are those of the nodes: no proxy of the environment, no configuration from DNS.
+  // Connect to the nodes directly, ignoring proxy variables and service configs in DNS.
   'grpc.enable_http_proxy': 0,
   'grpc.service_config_disable_resolution': 1,
-  // The session repeats requests, with their numbers; a second mechanism underneath would hide what happens.
+  // The session retries requests itself, and retries in gRPC would hide failures from it.
   'grpc.enable_retries': 0,
   'grpc.keepalive_time_ms': PING_AFTER_MS,
   'grpc.keepalive_timeout_ms': PONG_WITHIN_MS,
-  // Closed with its channel, so that the process can end.
+  // Without the global pool, a connection closes with its channel, so the process can exit.
   'grpc.use_local_subchannel_pool': 1,
 }
 
 const asItIs = (bytes: Uint8Array): Buffer => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
 
-/** gRPC, for HTTP/2 proxies. This file is loaded on demand, and no other file of the client imports gRPC. */
+/**
+ * The gRPC transport, for use behind HTTP/2 proxies. It is loaded on demand, so no other file of the client
+ * may import gRPC.
+ */
 export class GrpcTransport implements CallTransport {
   readonly isDirect = false
   readonly #destination: Destination
   readonly #endpoint: string
-  /** With the number of their calls. */
+  /** The open channels, each with its number of calls. */
   readonly #channels = new Map<Client, number>()
 
-  /** `endpoint`: an IP address of the destination, and its port. */
+  /** @param endpoint the resolved `ip:port` of the destination */
   constructor(destination: Destination, endpoint: string) {
     this.#destination = destination
     this.#endpoint = endpoint
   }
 
-  /** On the wire, every kind of call is a stream in both directions. */
+  /** Opens every call as a bidirectional stream, since all kinds of call look the same on the wire. */
   open({ method, request, authorization, timeoutMs }: CallHeader, receiver: CallReceiver): TransportCall {
     const { path, requestStream, responseStream } = LockkeeperService[method]
     const metadata = new Metadata()
@@ -67,7 +70,8 @@ export class GrpcTransport implements CallTransport {
       if (responseStream && !requestStream) stream.pause()
       receiver.onResponse(response)
     })
-    // The status always comes, and has everything that an error has. Responses may still be buffered then.
+    // Ignore 'error', because 'status' carries the same information. Report the status at 'end', after the
+    // buffered responses.
     stream.on('error', () => undefined)
     stream.once('status', (ended: StatusObject) => {
       this.#unuse(channel)
@@ -85,7 +89,7 @@ export class GrpcTransport implements CallTransport {
     }
   }
 
-  /** A channel without calls lets the process end by itself. */
+  /** Does nothing, because a gRPC channel without calls never keeps the process running. */
   setIdle(): void {}
 
   close(): void {
@@ -117,7 +121,8 @@ export class GrpcTransport implements CallTransport {
       credentials === undefined
         ? grpcCredentials.createInsecure()
         : grpcCredentials.createFromSecureContext(credentials.context, {
-            // If a channel is closed after a failure, grpc-js still connects once more, and keeps that connection.
+            // After a failure, grpc-js reconnects once even if the channel is closed. Reject that connection,
+            // or it would stay open.
             checkServerIdentity: (_, certificate) =>
               this.#channels.has(channel)
                 ? checkServerIdentity(host, certificate)

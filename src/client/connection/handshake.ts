@@ -9,10 +9,10 @@ import { CLOSED_AT_ONCE, wrongPortProblem } from './problems.js'
 import type { CallTransport, Destination } from './transport.js'
 
 /**
- * Connects, and finds out which protocol the other end speaks. No request is sent before that is known, so a fallback to
- * gRPC repeats none, and a token goes to no server that would not understand it.
+ * Connects, and detects the server's protocol. No request is sent before that, so a fallback to gRPC repeats
+ * none, and no token goes to a server of another protocol.
  *
- * Rejects with an error whose message is for `explained`. Once it has resolved, `signal` must not be aborted.
+ * Pass the message of a rejection to `explained`. Do not abort `signal` after this has resolved.
  */
 export async function openTransport(
   destination: Destination,
@@ -34,7 +34,7 @@ export async function openTransport(
         secureContext: credentials.context,
         servername: serverNameOf(address),
         ALPNProtocols: [NATIVE_ALPN, 'h2'],
-        // The default depends on an environment variable.
+        // Set explicitly, because NODE_TLS_REJECT_UNAUTHORIZED can change the default.
         rejectUnauthorized: true,
         checkServerIdentity: (_, certificate) => checkServerIdentity(hostOf(address), certificate),
       })
@@ -61,7 +61,10 @@ async function overGrpc(destination: Destination, endpoint: string): Promise<Cal
   return new GrpcTransport(destination, endpoint)
 }
 
-/** Exchanges the prefaces. Some proxies close the connection without a reply; a server that has chosen this protocol is none. */
+/**
+ * Exchanges the protocol prefaces. A server that closes without a reply is taken for a gRPC proxy, unless it
+ * has chosen the native protocol by ALPN.
+ */
 async function speaksNative(socket: Socket, hasChosenIt: boolean): Promise<boolean> {
   socket.write(PREFACE)
   for (let received = ''; ;) {
@@ -82,12 +85,15 @@ async function speaksNative(socket: Socket, hasChosenIt: boolean): Promise<boole
   }
 }
 
-/** Resolves with the argument of the event, and pauses the socket. Rejects if that fails or closes first. */
+/**
+ * Resolves with the argument of the event, and pauses the socket. Rejects if the socket fails or closes
+ * first.
+ */
 function next(socket: Socket, event: 'secureConnect' | 'data'): Promise<unknown> {
   return new Promise((resolve, reject) => {
     const onClose = (): void => reject(new Error(CLOSED_AT_ONCE))
     if (socket.destroyed) onClose()
-    // The listener for errors stays: one without a listener would end the process.
+    // The error listener is never removed, because an unhandled 'error' event would end the process.
     socket.on('error', reject).once('close', onClose)
     socket.once(event, (value) => {
       socket.pause().off('close', onClose)

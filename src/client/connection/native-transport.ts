@@ -36,11 +36,17 @@ export class NativeTransport implements CallTransport {
   readonly #calls = new Map<number, CallReceiver>()
   readonly #ticker = setInterval(() => this.#tick(), TICK_MS).unref()
   #lastNumber = 0
-  /** Counted in ticks, and not measured: while this process is blocked, the pong may wait in the socket. */
+  /**
+   * The time since data last arrived. It is counted in ticks, so that a blocked event loop does not look like
+   * a silent node.
+   */
   #silentMs = 0
   #isClosed = false
 
-  /** `onBroken` is called at most once, and must end the calls: their receivers get nothing more. */
+  /**
+   * `onBroken` is called at most once. It must fail the open calls, because the transport does not notify
+   * their receivers.
+   */
   constructor(socket: Socket, { credentials }: Destination, onBroken: (problem: UnreachableError) => void) {
     this.#socket = socket
     this.#onBroken = onBroken
@@ -82,7 +88,7 @@ export class NativeTransport implements CallTransport {
     try {
       this.#reader.read(piece)
     } catch (error) {
-      // The rest of the piece is lost, so nothing after it can be read.
+      // The rest of this chunk is lost, so the connection cannot be read any further.
       this.#break(`a response could not be read: ${(error as Error).message}`)
       if (!(error instanceof OversizedFrameError)) throw error
     }

@@ -12,24 +12,29 @@ import type { SharedConnection } from './shared-connection.js'
 import { TokenSource } from './token-source.js'
 import type { CallName } from './transport.js'
 
-/** A frozen node accepts a connection and never replies. A live one makes a checkpoint before the first part. */
+/**
+ * The timeout for each part of a backup. It allows for the checkpoint that a node writes before the first
+ * part.
+ */
 const BACKUP_PART_MS_MAX = 15_000
-/** The call that waits for a check has its own limit. This one only ends a check whose callers are gone. */
+/**
+ * The timeout for asking a node which cluster it belongs to. The calls that wait for the answer have their
+ * own timeouts.
+ */
 const CHECK_MS_MAX = 5_000
 
 export interface ConnectorSettings {
   readonly connections: Connections
-  /** Undefined without TLS. */
   readonly credentials: ClientCredentials | undefined
   readonly token: BearerToken
   readonly isGrpcForced: boolean
 }
 
-/** Calls nodes over the network: in the native protocol, or in gRPC where that is not spoken. */
+/** Calls nodes over the network, in the native protocol or in gRPC. */
 export class NodeConnector implements Connector {
   readonly #settings: ConnectorSettings
   readonly #owner: CallOwner
-  /** What each connection has said when it was asked for its cluster with this connector's credential. */
+  /** The cluster that each connection leads to, according to `GetStatus`. */
   #asked: WeakMap<SharedConnection, Promise<KnownCluster | undefined>> | undefined
 
   constructor(settings: ConnectorSettings) {
@@ -39,7 +44,8 @@ export class NodeConnector implements Connector {
   }
 
   attach(address: string, { onFrame, onClosed }: LinkHandlers): Link {
-    // A session that is attached at this address looks for another node there.
+    // A session that is already attached at this address wants a different node behind it, so force a new
+    // connection.
     for (const { method, connection } of this.#owner.calls)
       if (method === 'attach' && connection.destination.address === address) connection.retire()
     const connection = this.#connectionTo(address)
@@ -62,7 +68,6 @@ export class NodeConnector implements Connector {
     return this.#callOn(() => this.#connectionTo(address), method, request, timeoutMs, expected)
   }
 
-  /** @param connect may throw a `CredentialsError` */
   #callOn<M extends CallName & UnaryMethod>(
     connect: () => SharedConnection,
     method: M,
@@ -94,14 +99,13 @@ export class NodeConnector implements Connector {
     return this.responses(address, 'watch', request, signal, expected)
   }
 
-  /** A backup of one node in parts, as fast as they are asked for. Throws a `Problem`, also if no part comes for too long. */
+  /** Streams a backup from one node. Throws a `Problem` if the call fails or a part takes too long. */
   async *backup(address: string, expected?: KnownCluster): AsyncGenerator<BackupResponse, void, undefined> {
     const silence = new AbortController()
     const awaitPart = (): NodeJS.Timeout => setTimeout(() => silence.abort(), BACKUP_PART_MS_MAX)
     let timeout = awaitPart()
     try {
       for await (const part of this.responses(address, 'backup', {}, silence.signal, expected)) {
-        // The time that a slow reader takes is not the node's.
         clearTimeout(timeout)
         yield part
         timeout = awaitPart()
@@ -121,7 +125,10 @@ export class NodeConnector implements Connector {
     KnownName.cancelUnusedLookups()
   }
 
-  /** The node sends the next response while the reader has the one before it, and no more. Throws a `Problem`. */
+  /**
+   * Yields the responses of a stream. The node sends at most one response ahead of the reader. Throws a
+   * `Problem`.
+   */
   async *responses<M extends 'watch' | 'backup'>(
     address: string,
     method: M,
@@ -162,7 +169,7 @@ export class NodeConnector implements Connector {
     }
   }
 
-  /** The connection has the newest certificates. It must be given a call at once. */
+  /** Returns a connection with the newest certificates. The caller must begin a call on it at once. */
   #connectionTo(address: string): SharedConnection {
     const { connections, credentials, isGrpcForced } = this.#settings
     return connections.to({ address, credentials: credentials?.current(), isGrpcForced })
@@ -180,7 +187,7 @@ export class NodeConnector implements Connector {
     }
   }
 
-  /** Asks each connection once, unless that fails. */
+  /** Asks which cluster the connection leads to. The answer is cached, but a failure is not. */
   #ask(connection: SharedConnection): Promise<KnownCluster | undefined> {
     this.#asked ??= new WeakMap()
     const known = this.#asked.get(connection)

@@ -4,18 +4,18 @@ import { operationTraitsOf, textLengthOf } from '../../protocol/operations.js'
 import { REQUEST_LIMITS } from '../../protocol/request-limits.js'
 import { RefusedError } from '../errors.js'
 
-/** Leaves room for the other fields of a request. The cluster has a lower limit, and refuses with that. */
+/** The most names in one request. The other half of the field limit is left for other fields. */
 const NAMES_MAX = REQUEST_LIMITS.fieldsMax / 2
 /**
- * A frame of this size gets no further request. The sessions of a process share connections, and a node limits the bytes that it
- * buffers for each connection: unfinished frames of all these sessions must fit.
+ * The size at which a batch of requests is split into frames. Frames are small, because sessions share
+ * connections, and a node limits its buffer for each connection.
  */
 const FRAME_BYTES = 128 * 1024
 
-/** One request without the texts in it: of numbers and flags there may be a dozen. */
+/** An upper bound on the encoded size of a request without its strings. */
 const REST_BYTES = 192
 
-/** Gathers the requests of one turn of the event loop: the cost of a frame is shared by all of them. */
+/** Batches the requests of one turn of the event loop into frames. */
 export class Outbox {
   readonly #clock: Clock
   readonly #send: (frame: AttachRequest) => void
@@ -34,7 +34,6 @@ export class Outbox {
     this.#clock.soon(() => this.#flush())
   }
 
-  /** Drops what has not been sent yet. */
   clear(): void {
     this.#requests = []
   }
@@ -47,7 +46,10 @@ export class Outbox {
   }
 }
 
-/** @throws RefusedError `LIMIT` if nodes would not decode this request: they would end the stream, and the session with it. */
+/**
+ * @throws RefusedError `LIMIT` if the request is so large that a node would end the stream instead of
+ * decoding it
+ */
 export function assertFits(operation: NumberedRequest['operation']): void {
   const names = operation ? operationTraitsOf(operation).nameCount(operation.value) : 0
   if (names > NAMES_MAX) throw tooLarge(`${names} names`)
@@ -75,7 +77,7 @@ function split(requests: NumberedRequest[]): NumberedRequest[][] {
   return parts
 }
 
-/** An upper bound: a UTF-16 unit becomes at most 3 bytes, a number with its tag at most 11. */
+/** Returns an upper bound on the encoded size. A UTF-16 unit takes at most 3 bytes. */
 function bytesMax(operation: NumberedRequest['operation']): number {
   return REST_BYTES + (operation ? 3 * textLengthOf(operation) : 0)
 }

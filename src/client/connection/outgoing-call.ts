@@ -17,40 +17,43 @@ import type {
   TransportCall,
 } from './transport.js'
 
-/** Timers and the protocols take 32 bits. */
+/** Timers and both protocols limit a timeout to 32 bits. */
 const TIMEOUT_MS_MAX = 2 ** 31 - 1
-/** In protobuf, the first byte of the field `topology` of an `AttachResponse`. */
+/** The protobuf tag of `AttachResponse.topology`. */
 const TOPOLOGY_TAG = (3 << 3) | 2
 
-/** Never called from within a method of the call, except `onEnd` from within `fail`. */
+/** No handler is called synchronously by a method of the call, except `onEnd` by `fail`. */
 export interface CallHandlers<M extends CallName> {
   onResponse(response: ResponseOf<M>): void
-  /** Once, unless the call was closed first. Without a problem, it has succeeded. */
+  /** Called once, unless the call was closed first. `problem` is undefined on success. */
   onEnd(problem: Problem | undefined): void
-  /** Is called when the connection is ready. The call is sent only if the result resolves, and otherwise fails with its `Problem`. */
+  /**
+   * Called when the connection is ready. If it returns a promise, the call waits for it, and fails unsent if
+   * it rejects.
+   */
   readonly check?: ((connection: SharedConnection) => Promise<void> | undefined) | undefined
 }
 
-/** What the calls of one connector share. */
 export interface CallOwner {
   readonly tokens: TokenSource
   readonly credentials?: ClientCredentials | undefined
-  /** Each call is in here until its end. */
   readonly calls: Set<OutgoingCall<CallName>>
 }
 
-/** One call of any kind, in either protocol. It waits for its connection, its check and its token, and is sent at most once. */
+/**
+ * One call of any kind, in either protocol. It waits for its connection and its token, and is sent at most
+ * once.
+ */
 export class OutgoingCall<M extends CallName> implements ConnectionUser, CallReceiver {
   readonly method: M
   readonly connection: SharedConnection
   readonly #owner: CallOwner
-  /** Undefined when the call is over. */
   #handlers: CallHandlers<M> | undefined
-  /** The requests that wait until it is opened. */
+  /** The requests that are buffered until the call is opened. */
   #early: Uint8Array[] | undefined = []
   #opened: TransportCall | undefined
   #deadline: { readonly atMs: number; readonly timer: Timer } | undefined
-  /** What it was opened with; undefined unless its transport is direct. */
+  /** The call's `authorization` header; undefined unless the call was opened on a direct transport. */
   #directAuthorization: string | undefined
   #isSecondAttempt = false
   #isAnswered = false
@@ -62,7 +65,6 @@ export class OutgoingCall<M extends CallName> implements ConnectionUser, CallRec
     this.#handlers = handlers
   }
 
-  /** Only `attach` may begin without a request. */
   begin(request?: RequestTo<M>, timeoutMs?: number): this {
     if (timeoutMs !== undefined) {
       const ms = Math.min(Math.max(1, Math.ceil(timeoutMs)), TIMEOUT_MS_MAX)
@@ -84,18 +86,16 @@ export class OutgoingCall<M extends CallName> implements ConnectionUser, CallRec
       this.#early?.push(encoded)
       return
     }
-    // Nothing more is sent: the node must not get the requests after a missing one.
+    // Stop sending, because the node must not get the requests that follow a missing one.
     this.#opened?.cancel()
     this.#opened = this.#early = undefined
     queueMicrotask(() => this.fail(encoded))
   }
 
-  /** Asks for the next response of `watch` or `backup`. */
   resume(): void {
     this.#opened?.resume()
   }
 
-  /** No handler is called after this. */
   close(): void {
     this.#opened?.cancel()
     this.#finish()
@@ -151,13 +151,17 @@ export class OutgoingCall<M extends CallName> implements ConnectionUser, CallRec
     if (problem === undefined) return this.#finish()?.onEnd(undefined)
     if (this.#isOfReplacedKey(problem)) return this.onEnd(new UnreachableError(problem.message))
     const isOfNode = problem instanceof UnreachableError || isTransient(problem)
-    // Released clients look for this text in the refusal, so nodes must keep it.
+    // Retire the connection, so that the next one may reach another node. That cannot help if the cluster's
+    // session budget is used up. Released clients match this text, so nodes must keep it.
     if (isOfNode && !problem.message.includes(SESSION_BUDGET_SETTING)) this.connection.retire()
     const isSecondAttempt = this.#isSecondAttempt && !this.#isAnswered
     this.#finish()?.onEnd(this.#owner.tokens.problemFor(problem, isSecondAttempt))
   }
 
-  /** True if the key of this connection is revoked, and a new connection would use other files. The call can then be repeated. */
+  /**
+   * True if this connection's certificate is revoked and the files have been replaced, so that a retry can
+   * succeed.
+   */
   #isOfReplacedKey({ code, message }: Problem): boolean {
     if (code !== 'UNAUTHENTICATED' || !message.includes(CERTIFICATE_REVOKED)) return false
     const newest = this.#owner.credentials?.current(0)
@@ -175,19 +179,22 @@ export class OutgoingCall<M extends CallName> implements ConnectionUser, CallRec
     for (const each of further) this.#opened.send(each)
   }
 
-  /** Returns the handlers, unless the call was over before. */
   #finish(): CallHandlers<M> | undefined {
     const handlers = this.#handlers
     this.#handlers = this.#opened = this.#early = undefined
     this.#deadline?.timer.cancel()
     this.#owner.calls.delete(this)
-    // After any other call, a new connection may lead to another node behind the same address.
+    // Only a session's connection lingers. After other calls, a new connection is better, as it may reach
+    // another node.
     this.connection.remove(this, this.method === 'attach' && this.#isAnswered)
     return handlers
   }
 }
 
-/** The token is that of the streams. When it expires, the node ends them, and they come back with a new one. */
+/**
+ * Returns a channel that renews sessions with the token of their streams. When that token expires, the node
+ * ends the streams, and they reattach with a new one.
+ */
 function renewalChannelOf(connection: SharedConnection, authorization: string): RenewalChannel {
   const certificate = connection.destination.credentials?.chain?.certificates[0]
   return {
@@ -210,10 +217,13 @@ function renewalChannelOf(connection: SharedConnection, authorization: string): 
   }
 }
 
-/** The last frame of `Attach` that began with a topology. */
+/** The most recent `Attach` frame with a topology, encoded and decoded. */
 let lastTopology: { readonly bytes: Buffer; readonly frame: AttachResponse } | undefined
 
-/** A node sends the same topology on all of its streams at once. Their sessions share one copy, which none of them changes. */
+/**
+ * Decodes a response. A node sends the same topology on all its streams, so the sessions share one decoded
+ * copy, which they must not change.
+ */
 function decode<M extends CallName>(
   { methods }: ConnectionEnvironment,
   method: M,
@@ -226,7 +236,10 @@ function decode<M extends CallName>(
   return lastTopology.frame as ResponseOf<M>
 }
 
-/** A node would close the connection, which other sessions share, for a frame that is too large. */
+/**
+ * Encodes a request, or refuses one that is too large, because a node would close the shared connection for
+ * it.
+ */
 function encode<M extends CallName>(
   { methods }: ConnectionEnvironment,
   method: M,

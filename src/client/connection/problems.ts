@@ -10,7 +10,10 @@ const GIVE_TLS = 'give the directory of the certificates (the option tls, --tls 
 
 /** How gRPC reports a node that ends a connection on purpose. */
 const ENDED = /Bandwidth exhausted or memory limit exceeded/
-/** A node refuses a certificate after the client's side of the handshake is done, and without an alert. */
+/**
+ * Matches the symptoms of a refused client certificate: the node closes the connection after the handshake,
+ * without a TLS alert.
+ */
 const CLOSED_EARLY = new RegExp(`${CLOSED_AT_ONCE}|Failed to connect|(read|write) (ECONNRESET|EPIPE)`)
 const CLOSED_BEFORE_TLS = /disconnected before secure TLS connection/
 /** OpenSSL's reasons for not trusting a node. */
@@ -20,7 +23,7 @@ const NOT_TLS = /wrong version number|packet length too long/
 const OTHER_ALPN = /no application protocol/
 const TLS_ALERT = '\x15\x03'
 
-/** Why a connection could not be made, with what the client knows of its own certificates. */
+/** Turns the error text of a failed connection attempt into a message with the likely cause and remedy. */
 export function explained(details: string, credentials: OwnCredentials): string {
   if (UNTRUSTED.test(details))
     return `${details}; the authority of the node's certificate is not in the ca.crt of this client`
@@ -45,20 +48,22 @@ export function explained(details: string, credentials: OwnCredentials): string 
   )
 }
 
-/** Why a connection that has worked is over. */
 export function endedProblem(credentials: OwnCredentials, error?: Error): string {
   return (
     expiryOf(credentials) ?? `the connection was closed${error === undefined ? '' : ` (${textOf(error)})`}`
   )
 }
 
-/** `reply`: the first bytes of a server that does not speak the native protocol. Undefined if it may speak gRPC. */
+/**
+ * Recognizes a wrong port by the first bytes of a server's reply. Returns undefined if the server may speak
+ * gRPC.
+ */
 export function wrongPortProblem(reply: string): string | undefined {
   if (reply.startsWith(TLS_ALERT)) return `that port uses TLS; ${GIVE_TLS}`
   return reply.includes('not the peer protocol') ? NOT_FOR_CLIENTS : undefined
 }
 
-/** OpenSSL adds its own file names to the message. */
+/** Returns the error's message, without the source file names that OpenSSL adds. */
 export function textOf({ library, reason, message }: Error & { library?: string; reason?: string }): string {
   return library === undefined ? message : `TLS: ${reason}`
 }

@@ -3,48 +3,49 @@ import type { Tried } from '../errors.js'
 import type { KnownCluster, Problem } from '../ports.js'
 import { identityOf, otherCluster } from './cluster-identity.js'
 
-/** The members according to the status of a node. */
 interface StatusMembers {
   readonly cluster: KnownCluster
   readonly addresses: readonly string[]
-  /** The address that has answered, until it fails. */
+  /** The address that gave this status, which is used until it fails. */
   via: string | undefined
-  /** After a failure, these addresses take turns with the others. */
+  /** True if the next attempt goes to one of `addresses`. They alternate with the other known addresses. */
   isTheirTurn: boolean
 }
 
 /**
- * Which node to try next: the leader while it is known and has not just failed, otherwise the one that was tried longest ago. The
- * addresses that the user gave stay in use next to those from the cluster: behind address translation they may be the only ones that
- * work. So if the cluster was last reached at an address that no member has, as that of a tunnel or a load balancer, every other
- * attempt goes to such an address.
+ * Chooses the node to try next: the leader, unless it is unknown or has just failed, and otherwise the node
+ * that was tried longest ago.
  *
- * An address that was only learned counts for the cluster that taught it. Another one may answer there, as behind a tunnel.
+ * The user's addresses (the seeds) stay in use, because behind NAT they may be the only ones that work. If
+ * the cluster was last reached through a tunnel or load balancer, every other attempt goes there.
  *
- * Without a session, the members come from the status of a node. They may be out of reach, so they are tried only after a failure.
+ * An address learned from a cluster is valid only for that cluster. Members learned from a node's status may
+ * be unreachable, so they are tried only after a failure.
  */
 export class Route {
   readonly seeds: readonly string[]
   #topology: Topology = { leaderId: 0, members: [] }
-  /** The cluster from which the topology came. */
   #cluster: KnownCluster | undefined
-  /** When each address was last tried, as a count of all attempts. */
+  /** The sequence number of the last attempt at each address. */
   readonly #triedAt = new Map<string, number>()
   #attempts = 0
-  /** The leader has failed since it was named. */
+  /** True if the current leader has failed since it was last reached. */
   #leaderFailed = false
   readonly #tried = new Map<string, Tried>()
   /** The address from which the topology came; '' if it is not known. */
   #via = ''
   #isProxyNext = true
-  /** It is newer than the topology. */
+  /** The members in the latest status, if that is newer than the topology. */
   #listed: StatusMembers | undefined
 
   constructor(seeds: readonly string[]) {
     this.seeds = seeds
   }
 
-  /** A node of this cluster has sent its view of it, from the address `via`. A view without a founding erases none. */
+  /**
+   * Records the topology that the node at `via` has sent. A topology without a founding id keeps the known
+   * one.
+   */
   learn(topology: Topology, via = '', clusterId = this.#cluster?.clusterId): void {
     const known = this.#cluster?.clusterId === clusterId ? this.#cluster : undefined
     const foundingId = topology.foundingId ?? known?.foundingId
@@ -56,7 +57,10 @@ export class Route {
     this.#listed = undefined
   }
 
-  /** The node at `via` has sent its status. Without a leader, it may be behind. Only a session brings its route to another cluster. */
+  /**
+   * Records the members in a node's status. Ignores a status of another cluster, and prefers an earlier
+   * status to one without a leader.
+   */
   learnStatus(status: Pick<GetStatusResponse, 'clusterId' | 'topology'>, via: string): void {
     const { leaderId = 0, members = [] } = status.topology ?? {}
     const cluster = identityOf(status)
@@ -84,7 +88,10 @@ export class Route {
     return this.#cluster
   }
 
-  /** The cluster that must answer at this address. It is undefined for an address that the user gave, where any may. */
+  /**
+   * Returns the cluster that must answer at this address. Returns undefined for the user's own addresses,
+   * where any cluster is accepted.
+   */
   expectedAt(address: string): KnownCluster | undefined {
     return this.seeds.includes(address) ? undefined : (this.#cluster ?? this.#listed?.cluster)
   }
@@ -93,13 +100,15 @@ export class Route {
     return otherCluster(this.#cluster, found) !== undefined
   }
 
-  /** Where clients reach the leader, if it is known. */
   get leaderAddress(): string | undefined {
     const { leaderId, members } = this.#topology
     return members.find(({ id }) => id === leaderId)?.clientAddress || undefined
   }
 
-  /** The address to try next; not `except`, if there is any other, unless it may lead to another node this time. */
+  /**
+   * Returns the address to try next. Avoids `except`, unless it is the only address or may be a load
+   * balancer.
+   */
   next(except?: string): string {
     const listed = this.#listed
     if (listed === undefined) return this.#nextKnown(except)
@@ -120,7 +129,7 @@ export class Route {
     if (members.length > 0 && proxies.includes(this.#via)) {
       const isProxyNext = this.#isProxyNext
       this.#isProxyNext = !isProxyNext
-      // The leader comes last: either it is the node that has just failed, or the session could not move to it.
+      // The leader comes last, because it has just failed, or the session could not move to it.
       return this.#leastRecent(
         isProxyNext ? proxies : members.sort((a, b) => Number(a === leader) - Number(b === leader)),
       )
@@ -130,7 +139,6 @@ export class Route {
     return others.length === 0 ? (except ?? this.seeds[0]!) : this.#leastRecent(others)
   }
 
-  /** An attempt at this address begins. */
   trying(address: string): void {
     this.#triedAt.set(address, ++this.#attempts)
   }
@@ -148,12 +156,12 @@ export class Route {
     this.#tried.set(address, { address, attempts, problem: problem.message, code: problem.code })
   }
 
-  /** The attached node works, so attempts that have failed at others explain no later error. */
+  /** Forgets earlier failures, which no longer explain anything once a renewal has succeeded. */
   onRenewed(): void {
     if (this.#tried.size > 0) this.#tried.clear()
   }
 
-  /** What failed since a node was last reached, or has renewed the session. */
+  /** Returns the failures since the last successful attach or renewal. */
   tried(): Tried[] {
     return [...this.#tried.values()]
   }

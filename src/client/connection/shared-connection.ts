@@ -4,33 +4,35 @@ import type { KnownCluster, Problem } from '../ports.js'
 import { explained, textOf } from './problems.js'
 import type { CallTransport, ConnectionEnvironment, Destination } from './transport.js'
 
-/** Streams and calls on one connection. A node allows four times as many. */
+/** The most streams and calls on one connection. A node allows four times as many. */
 const USERS_MAX = 1_000
-/** Users that come one after the other would otherwise wait for the same lost handshake for ever. */
+/**
+ * The timeout of the handshake. Without it, overlapping calls could keep a stuck handshake alive for ever.
+ */
 const CONNECT_MS_MAX = 15_000
-/** How long the connection of a session that has ended waits for the next one. It does not keep the process running. */
+/**
+ * How long a connection stays open for reuse after its last session. It does not keep the process running
+ * meanwhile.
+ */
 const LINGER_MS = 1_000
 
-/** A call, as its connection sees it. */
 export interface ConnectionUser {
-  /** Called once, and from within `add` if the connection is ready. */
+  /** Called once when the connection is ready, synchronously from `add` if it already is. */
   start(transport: CallTransport): void
-  /** The connection has failed. */
   fail(problem: Problem): void
 }
 
-/** A connection to an address, while anything uses it. It keeps its protocol: the next connection asks again. */
+/** A connection to one address, shared by many calls. It closes when they have all ended. */
 export class SharedConnection {
   readonly environment: ConnectionEnvironment
   readonly destination: Destination
-  /** The cluster from which a welcome has come over this connection. */
+  /** The cluster that has sent a welcome over this connection. */
   welcomedBy: KnownCluster | undefined
   readonly #onRetired: () => void
   readonly #users = new Set<ConnectionUser>()
-  /** Undefined once the handshake is over. */
   #connecting: AbortController | undefined = new AbortController()
   #transport: CallTransport | undefined
-  /** Limits the handshake, and later the time without users. */
+  /** The timeout of the handshake, and later the linger timer. */
   #timer: Timer
   #unusedSinceMs: number | undefined
   #isRetired = false
@@ -49,7 +51,10 @@ export class SharedConnection {
       )
   }
 
-  /** By the clock, because timers stop while a machine is suspended, and its connections don't survive that. */
+  /**
+   * True if the connection can take another user. An unused one is judged by the clock, because its linger
+   * timer stops while the machine is suspended.
+   */
   get hasRoom(): boolean {
     if (this.#unusedSinceMs !== undefined) return this.environment.nowMs() - this.#unusedSinceMs < LINGER_MS
     return this.#users.size < USERS_MAX
@@ -65,7 +70,7 @@ export class SharedConnection {
     if (this.#transport !== undefined) user.start(this.#transport)
   }
 
-  /** The last user closes the connection, unless it allows it to linger. */
+  /** Removes a user. After the last one, the connection closes, or lingers if `mayLinger` is true. */
   remove(user: ConnectionUser, mayLinger: boolean): void {
     if (!this.#users.delete(user) || this.#users.size > 0) return
     if (!mayLinger || this.#isRetired) return this.#close()
@@ -74,7 +79,7 @@ export class SharedConnection {
     this.#timer = this.environment.afterInBackground(LINGER_MS, () => this.#close())
   }
 
-  /** It gets no new users. A new connection may be accepted, or lead to another node behind the same address. */
+  /** Takes the connection out of the pool. Its current users keep it. */
   retire(): void {
     if (!this.#isRetired) this.#onRetired()
     this.#isRetired = true

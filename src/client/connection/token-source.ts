@@ -3,34 +3,34 @@ import { RefusedError, UnreachableError } from '../errors.js'
 import type { BearerToken } from '../options.js'
 import type { Problem } from '../ports.js'
 
-/** As RFC 6750 defines it. gRPC would show an invalid one in its error. */
+/**
+ * The token syntax of RFC 6750. It is checked here, because gRPC would quote an invalid token in its error.
+ */
 const VALID = /^[\w.~+/-]+=*$/
 const TOKEN_BYTES_MAX = 8 * 1024
 
 /**
- * Has the token for each call. If a node refuses it, and there is a function that may give another one, the call fails
- * as if the node could not be reached, so it is repeated. The second refusal in a row is final.
+ * Supplies the token for each call. If a node refuses a token that came from a function, the call fails as
+ * unreachable, so that it is retried with a fresh token. A second refusal in a row is final.
  */
 export class TokenSource {
   readonly #token: BearerToken
-  /** Undefined if it has to be asked for, or is invalid. */
+  /** The header value for a constant token; undefined if the token is a function or invalid. */
   readonly #fixed: string | undefined
-  /** Since a node last accepted one. */
+  /** True if a node has refused a token, and none has accepted one since. */
   #isRefused = false
 
-  /** '': calls have no token. */
   constructor(token: BearerToken) {
     const isValid = typeof token === 'string' && token.length <= TOKEN_BYTES_MAX && VALID.test(token)
     this.#token = token
     this.#fixed = token === '' ? '' : isValid ? `Bearer ${token}` : undefined
   }
 
-  /** Whether a call that begins now is the second attempt. */
   get isRefused(): boolean {
     return this.#isRefused
   }
 
-  /** The value of `authorization` for one call. Rejects with a `Problem`. */
+  /** Returns the `authorization` header for one call. Rejects with a `Problem`. */
   authorization(): string | Promise<string> {
     return this.#fixed ?? this.#ask()
   }
@@ -39,7 +39,10 @@ export class TokenSource {
     this.#isRefused = false
   }
 
-  /** What the caller is to get for the problem with which a node has ended its call. */
+  /**
+   * If a node refuses a token from a function for the first time, returns a retryable error. Otherwise
+   * returns `problem`.
+   */
   problemFor(problem: Problem, isSecondAttempt: boolean): Problem {
     if (problem.code !== 'UNAUTHENTICATED' || isSecondAttempt || typeof this.#token === 'string')
       return problem

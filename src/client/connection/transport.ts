@@ -11,7 +11,7 @@ export const RESPONSE_BYTES_MAX = 32 * 1024 * 1024
 export const PING_AFTER_MS = 5_000
 export const PONG_WITHIN_MS = 2_000
 
-/** Where a connection leads, and how it is made. Calls share a connection only if all three are the same. */
+/** Calls share a connection only if all three fields are the same. */
 export interface Destination {
   readonly address: string
   /** Undefined without TLS. */
@@ -23,9 +23,7 @@ export interface Destination {
 export interface ConnectionEnvironment extends Pick<Clock, 'nowMs' | 'after'> {
   /** As `after`, but the timer does not keep the process running. */
   readonly afterInBackground: Clock['after']
-  /** The codecs of the calls. */
   readonly methods: typeof LockkeeperService
-  /** The contract is that of the function in `handshake.ts`. */
   openTransport(
     destination: Destination,
     signal: AbortSignal,
@@ -35,35 +33,41 @@ export interface ConnectionEnvironment extends Pick<Clock, 'nowMs' | 'after'> {
 
 /** Carries encoded messages to one node, in one protocol. */
 export interface CallTransport {
-  /** Whether all its calls reach the same node, and fail together. A proxy for HTTP/2 may send each one elsewhere. */
+  /**
+   * True if all calls reach the same node and fail together. An HTTP/2 proxy may send each call to a
+   * different node.
+   */
   readonly isDirect: boolean
   open(header: CallHeader, receiver: CallReceiver): TransportCall
-  /** Whether it lets the process end. Only a transport without calls is idle. */
+  /** An idle transport has no calls, and does not keep the process running. */
   setIdle(isIdle: boolean): void
-  /** Only after all calls have ended. */
+  /** Call this only after all calls have ended. */
   close(): void
 }
 
 export interface CallHeader {
   readonly method: CallName
-  /** Only `attach` may begin without one. */
+  /** The first request. Only `attach` may begin without one. */
   readonly request: Uint8Array | undefined
-  /** As in the header of that name; empty without a token. */
+  /** The value of the `authorization` header; empty without a token. */
   readonly authorization: string
-  /** Whole milliseconds; 0 if the client waits as long as it takes. */
+  /** The timeout in whole milliseconds, or 0 for none. */
   readonly timeoutMs: number
 }
 
-/** Never called from within a method of the transport or of its call, or after `cancel`. */
+/**
+ * Receives the responses of a call. It is never called synchronously by the transport's or the call's
+ * methods, nor after `cancel`.
+ */
 export interface CallReceiver {
   onResponse(response: Buffer): void
-  /** Called once. Without a problem, the call has succeeded. */
+  /** Called once. `problem` is undefined on success. */
   onEnd(problem: Problem | undefined): void
 }
 
-/** Not to be used after its end. */
+/** An open call. It must not be used after it has ended. */
 export interface TransportCall {
-  /** Sends a further request of `attach`. */
+  /** Sends another request on an `attach` stream. */
   send(request: Uint8Array): void
   /** Asks for the next response of `watch` or `backup`. */
   resume(): void

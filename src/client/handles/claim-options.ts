@@ -11,24 +11,24 @@ import type { WaitOptions } from './wait-options.js'
 
 /** Options of every claim. */
 export interface ClaimOptions extends WaitOptions {
-  /** Shown to operators: what the names are needed for. */
+  /** A note for operators that says what the names are needed for. */
   readonly label?: string
-  /** Shown to other clients. */
+  /** A string that other clients can read. */
   readonly data?: string
   /**
-   * The task in this session that the claim is for. If its tasks would wait for each other in a circle, the claim is refused with a
-   * `DeadlockError`. Claims without an owner are independent of each other.
+   * Identifies the task that makes the claim. If the session's tasks would wait for each other in a cycle,
+   * the claim is refused with a `DeadlockError`. Claims without an owner are independent of each other.
    */
   readonly owner?: string
-  /** Claims with a greater priority are granted first, 0 to 255. 0 by default. */
+  /** A priority from 0 (the default) to 255. Claims with a greater priority are granted first. */
   readonly priority?: number
 }
 
-/** Options of everything that keeps others out while it is held. */
+/** Options of all claims that keep others out while they are held. */
 export interface HoldOptions {
   /**
-   * The claim is lost when it has been held for this long, in ms, or for this long since the last `reportProgress()`. Its names are free after
-   * `lostMarginMs` and its lock delay. By default there is no limit.
+   * The maximum hold, in ms; unlimited by default. The claim is lost this long after its grant, or after the
+   * last `reportProgress()`. Its names are then free after `lostMarginMs` and its lock delay.
    */
   readonly maxHoldMs?: number
 }
@@ -36,31 +36,31 @@ export interface HoldOptions {
 /** Options of locks and permits. */
 export interface ScopeOptions extends HoldOptions {
   /**
-   * With `false`, `withLock()` and `await using` end when the release is queued, and report only a loss that is known by then. The keeper
-   * repeats the release until it is answered, and `close()` finishes it. `release()` always waits. `true` by default.
+   * If false, `withLock()` and `await using` do not wait for the cluster to confirm the release, and report
+   * only a loss that is already known. The keeper completes the release in the background, or in `close()`.
+   * `release()` always waits. True by default.
    */
   readonly waitForRelease?: boolean
 }
 
-/** A request, with what only this client reads. */
+/** An acquire request, with extra fields that only this client reads. */
 export type ScopedRequest = AcquireRequest & {
   waitForRelease?: boolean
   maxHoldMs?: number
-  /** A candidate waits for as long as another one leads, which is not worth a report. */
+  /** True for a candidate in an election, whose long wait for another leader is normal and not reported. */
   isStandby?: boolean
-  /** By default it follows from the mode: see `purposeOf`. */
   purpose?: ClaimPurpose
   origin?: LockOrigin
   /**
-   * Called if strict work may count as begun although its caller has not got the claim. The request was made in the session `afterSession`,
-   * and `answered` resolves when it is no longer in progress there.
+   * Called if the cluster may count the work as begun although the caller never got the claim. `afterSession`
+   * is the session that made the request, and `answered` resolves when that request has ended.
    */
   withdraw?: (afterSession: number, answered?: Promise<unknown>) => void
-  /** Called with each report that an offer gets. The offer goes on waiting. */
+  /** Called with each report from the cluster while an offer to run a scheduled job waits. */
   onReport?: (report: ScheduleReport) => void
 }
 
-/** The list lacks `data`, which a campaign takes as its value. */
+/** The known options of a claim. `data` is left out, because a campaign uses that field for its value. */
 export const CLAIM_OPTIONS = {
   waitMs: true,
   ifAvailable: true,
@@ -72,7 +72,6 @@ export const CLAIM_OPTIONS = {
   priority: true,
 } as const
 
-/** Fields that only some primitives use. */
 export type ClaimKind = Partial<
   Pick<
     AcquireRequest,
@@ -88,7 +87,7 @@ export type ClaimKind = Partial<
   >
 >
 
-/** Anything else from plain JavaScript, such as a numeric id, is checked as one name. */
+/** Any value that is not an iterable object counts as one name, and is validated later. */
 function isList(names: string | readonly string[]): names is readonly string[] {
   return typeof names === 'object' && names !== null && Symbol.iterator in names
 }
@@ -98,8 +97,8 @@ export function toNames(names: string | readonly string[]): string[] {
 }
 
 /**
- * The request lacks its slot and seq, which the session gives it.
- * @throws RefusedError `INVALID` or `LIMIT` for what could not be sent
+ * Builds an acquire request. The session adds the slot and seq.
+ * @throws RefusedError `INVALID` or `LIMIT` if the request could not be sent
  */
 export function toAcquireRequest(
   names: string | readonly string[],
@@ -130,7 +129,6 @@ export function toAcquireRequest(
     permits: toCount('permits', kind.permits),
     capacity: toCount('capacity', kind.capacity),
     fingerprint: kind.fingerprint ?? '',
-    // The keeper adds it.
     traceParent: '',
   }
   if (!waitForRelease) request.waitForRelease = false
@@ -144,7 +142,6 @@ export function toAcquireRequest(
   return request
 }
 
-/** @throws RefusedError `INVALID`: only text can be sent */
 export function assertText(what: string, text: unknown): void {
   if (typeof text !== 'string') throw new RefusedError('INVALID', `${what} must be a string`)
 }

@@ -1,28 +1,32 @@
 import { ClaimMode } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 
-/** What a claim is for. Permits count as a `lock`. `once` takes a `strictKey`, or a `key` for work that may repeat. A schedule takes a `run`. */
+/**
+ * What a claim is for. Permits count as a `lock`, and a schedule takes a `run`. `once()` takes a `strictKey`,
+ * or a `key` if its work may repeat.
+ */
 export type ClaimPurpose = 'lock' | 'leadership' | 'membership' | 'key' | 'strictKey' | 'run'
 
 /**
- * One run of a function under a lock, as the claims that it asks for see it. It has no reference to that lock, which would keep all earlier locks
- * in memory.
+ * A function that runs under a lock and has asked for another claim. It does not refer to the lock itself,
+ * which would keep a chain of earlier locks in memory.
  */
 interface Taker {
-  /** The token of the lock under which this work runs. */
   readonly token: number
   readonly isRunning: boolean
 }
 
-/** The work from which a call stems. It may have ended since. */
+/** The functions under locks from which a claim was requested. They may have returned since. */
 export type LockOrigin = readonly Taker[] | undefined
 
-/** A claim that is not granted yet. */
 export interface WantedClaim {
   readonly purpose: ClaimPurpose
   readonly origin: LockOrigin
 }
 
-/** True if the grant records that the work has begun, so a request that is given up must be withdrawn. */
+/**
+ * True if the cluster counts the work as begun when it grants the claim. An abandoned request must then be
+ * withdrawn.
+ */
 export function beginsAtGrant(purpose: ClaimPurpose | undefined): boolean {
   return purpose === 'strictKey' || purpose === 'run'
 }

@@ -1,6 +1,6 @@
 /**
- * A cluster refuses a cooldown if it is full, or if the role no longer allows the name. The claim itself then keeps others out until `keep`
- * resolves, and is released without a cooldown, which the cluster always accepts.
+ * Releases a claim with a cooldown. If the cluster refuses the cooldown, this keeps holding the claim until
+ * `keep` resolves, and then releases it without one.
  *
  * @param release rejects only if the claim is still held
  */

@@ -5,7 +5,9 @@ export interface ExportOptions {
   readonly ttlMs?: number
 }
 
-/** What an adopter needs: the escrow session with its key, and the claim that it holds. */
+/**
+ * What an adopter needs: the id and key of the session that holds the exported lock, and the lock's claim.
+ */
 export interface EscrowedClaim {
   readonly clusterId: string
   readonly id: number
@@ -17,7 +19,7 @@ export interface EscrowedClaim {
   readonly lockDelayMs: number
 }
 
-/** Has the version of the format, and lets scanners for leaked secrets find it. */
+/** The prefix gives the version of the format, and lets secret scanners recognize a leak. */
 const PREFIX = 'lockkeeper_lock1_'
 const REDACTED = '[exported lock: call reveal() for its secret]'
 
@@ -43,7 +45,7 @@ export class ExportedLock {
   }
 }
 
-/** @throws RefusedError `INVALID`, which quotes nothing of the secret */
+/** @throws RefusedError `INVALID`, with a message that does not quote the secret */
 export function parseSecret(secret: string): EscrowedClaim {
   try {
     const claim = JSON.parse(
@@ -54,7 +56,7 @@ export function parseSecret(secret: string): EscrowedClaim {
     if (secret.startsWith(PREFIX) && hasNumbers && typeof clusterId === 'string' && Array.isArray(names))
       return claim
   } catch {
-    // The message of the parser would quote its input.
+    // The parser's error is dropped, because it would quote the secret.
   }
   throw new RefusedError(
     'INVALID',

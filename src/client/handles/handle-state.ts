@@ -1,17 +1,22 @@
 /**
+ * The internal state of a handle.
+ *
  * - `live`: its session holds the claim.
- * - `releasing`: a release with effects has no reply yet, and the cluster may refuse them.
- * - `kept`: a shutdown has aborted its signal, but keeps the claim for its work. It can still be released with effects.
- * - `keptReleasing`: it is both aborted and being released.
+ * - `releasing`: a release with effects, which the cluster may refuse, has no reply yet.
+ * - `kept`: a shutdown has aborted its signal, but keeps the claim for its work.
+ * - `keptReleasing`: it is both `kept` and `releasing`.
  * - `cutOff`: its session was closed before the program released it.
- * - `released`, `lost`: as for a program.
+ * - `released`, `lost`: as in `LockState`.
  */
 export type HandleState = 'live' | 'releasing' | 'kept' | 'keptReleasing' | 'cutOff' | 'released' | 'lost'
 
-/** A release without effects cannot be refused, so it counts as confirmed at once. `abort` and `close` are the steps of a shutdown. */
+/**
+ * What can happen to a handle. A release without effects cannot be refused, so it counts as `confirm`.
+ * `abort` and `close` are the steps of a shutdown.
+ */
 export type HandleEvent = 'release' | 'confirm' | 'refuse' | 'lose' | 'abort' | 'close'
 
-/** Other events change nothing. */
+/** An event that is not listed leaves the state unchanged. */
 const TRANSITIONS: Record<HandleState, Partial<Record<HandleEvent, HandleState>>> = {
   live: { release: 'releasing', confirm: 'released', lose: 'lost', abort: 'kept', close: 'cutOff' },
   releasing: {
@@ -32,17 +37,16 @@ export function stateAfter(state: HandleState, event: HandleEvent): HandleState 
   return TRANSITIONS[state][event] ?? state
 }
 
-/** True if the handle protects nothing any more, whatever happens to its session. */
+/** True if the program may no longer rely on the handle, whatever happens to its session. */
 export function hasEnded(state: HandleState): boolean {
   return state !== 'live' && state !== 'releasing'
 }
 
-/** True if the cluster has its claim, as far as this client knows, and no release is on its way. */
+/** True if the claim is held as far as this client knows, and no release is in progress. */
 export function isHolding(state: HandleState): boolean {
   return state === 'live' || state === 'kept'
 }
 
-/** True if no event changes it any more. */
 export function isOver(state: HandleState): boolean {
   return state === 'cutOff' || state === 'released' || state === 'lost'
 }

@@ -32,46 +32,43 @@ import {
 import type { Held, LockState, ReleaseOptions, ReleaseOutcome } from './held.js'
 import { type OnLimit, type ReleaseEffects, UNNUMBERED } from './operations.js'
 
-/** Exactly one of these is called, once. */
+/** Exactly one of these handlers is called, once. */
 export interface AcquireHandlers<H> {
   readonly onGranted: (held: H) => void
-  /** The work has been done before. Only for `WORK`. */
+  /** Called instead of `onGranted` if the work of a `WORK` claim has been done before. */
   readonly onStoredResult: (result: StoredResult) => void
   readonly onFailed: (error: LockkeeperError) => void
 }
 
-/** What a session and its handles need of their keeper. */
 export interface SessionKeeper {
   readonly shutdown: {
     readonly work: RunningWork
     readonly closed: AbortSignal
     admits(claim: WantedClaim): boolean
   }
-  /** The listeners are called later, so they can't interfere with what the session does next. */
+  /** Calls the listeners asynchronously, so that they cannot interfere with what the session does next. */
   emit(event: KeeperEvent): void
   report(report: TroubleReport): void
   get(name: string, sessionId?: number): Promise<NameInfo>
   export(held: HeldClaim, request: AcquireRequest, options: ExportOptions): Promise<ExportedLock>
 }
 
-/** The session that a handle depends on. */
 export interface HandleSession {
   readonly id: number
   readonly ttlMs: number
   readonly clock: Clock
   readonly keeper: SessionKeeper
-  /** Why the cluster does not reply, if there is a sign of an outage. */
+  /** Returns an error that explains why the cluster does not reply, if there is a sign of an outage. */
   outage(waitedMs: number): LockkeeperError | undefined
   leaseState(): LeaseState
   readonly deadlineInMs: number
   readonly limits: HoldLimits
-  /** From now on, a blocked event loop does not cost the session. */
+  /** Starts background renewal, so that the session survives a blocked event loop. */
   coverStalls(): void
-  /** The client looks for a node that takes a request for this many milliseconds. */
   readonly connectTimeoutMs: number
   /**
-   * Waits in the queues. The handle is held at the moment at which `onGranted` gets it. Returns how to cancel: afterwards no
-   * handler is called, and no claim is left.
+   * Requests a claim. The handle is held when `onGranted` gets it. Returns a function that cancels the
+   * request, after which no handler is called and no claim is left.
    *
    * @param limit when to give up by our own clock; `onLimit` is expected to cancel
    */
@@ -83,34 +80,35 @@ export interface HandleSession {
   ): () => void
   /** @param onSlow called if there is no reply within `connectTimeoutMs`; the release continues */
   release(held: HeldClaim, effects?: ReleaseEffects, onSlow?: () => void): Promise<ReleaseOutcome>
-  /** See `HeldClaim.releaseLeaving`. */
   releaseLeaving(held: HeldClaim, cooldownMs: number): Promise<boolean>
-  /** Releases it for a caller that does not wait. Returns false, and does nothing, if the caller has to wait. */
+  /**
+   * Releases the claim without waiting for the reply. Returns false, and does nothing, if the caller has to
+   * wait.
+   */
   queueRelease(held: HeldClaim, claim: AcquireRequest): boolean
-  /** All handles of the same claim, which are several if it is reentrant. */
   handlesOf(held: HeldClaim): readonly HeldClaim[]
-  /** Ends every handle of this claim as lost, and frees its names after the margin and the lock delay. */
+  /** Ends every handle of this claim as lost, and frees its names after `lostMarginMs` and the lock delay. */
   endOverdue(held: HeldClaim, owner: string, maxHoldMs: number): void
-  /** Sends a request when `after` has resolved. Rejects with a `RefusedError`, or when the session is lost. */
+  /**
+   * Sends a request when `after` has resolved. Rejects with a `RefusedError`, or when the session is lost.
+   */
   call(operation: Operation, after?: Promise<unknown>): Promise<OperationResponse>
-  /** Resolves with the number of claims concerned. Rejects as `call` does. */
+  /** Sends a request, and resolves with the number of claims that it affected. Rejects as `call` does. */
   perform(operation: Operation): Promise<number>
 }
 
-/** When to give up by our own clock. */
 export interface Limit {
   readonly atMs: number
   readonly onLimit: OnLimit
 }
 
-/** The class of the handle that a grant becomes. */
 export type HandleClass<H extends HeldClaim> = new (
   session: HandleSession,
   request: AcquireRequest,
   response: AcquireResponse,
 ) => H
 
-/** The place of a handle among those of its session. */
+/** The node of a handle in its session's linked list. */
 export interface HandleEntry extends Linked<HandleEntry> {
   readonly held: HeldClaim
   /** The lock delay of the claim, which a reentrant request does not change. */
@@ -118,7 +116,10 @@ export interface HandleEntry extends Linked<HandleEntry> {
   grantedMs: number
 }
 
-/** Names the method of a handle that restarts its maximum hold. It is registered, because the handle may be of another copy of the client. */
+/**
+ * The key of the method that restarts a handle's maximum hold. It is a registered symbol, so that all copies
+ * of the client share it.
+ */
 export const REPORT_PROGRESS: unique symbol = Symbol.for('lockkeeper.reportProgress')
 
 /** The handle of a claim. Subclasses add what only some claims can do. */
@@ -126,7 +127,7 @@ export class HeldClaim implements Held {
   readonly token: number
   protected readonly session: HandleSession
   protected readonly request: ScopedRequest
-  /** Not a public field, so that logging a lock does not print all the others. */
+  /** This field is private, so that logging a lock does not print all the handles linked to it. */
   readonly #entry: HandleEntry = {
     held: this,
     lockDelayMs: 0,
@@ -135,17 +136,16 @@ export class HeldClaim implements Held {
     next: undefined,
   }
   #handleState: HandleState = 'live'
-  /** Why it has ended, unless the program has released it. */
+  /** Why the handle has ended, unless the program has released it. */
   #error: LockkeeperError | undefined
-  /** The outcome of its release, unless that was refused. */
+  /** The outcome of the release. It is reset if the cluster refuses the release. */
   #release: Promise<ReleaseOutcome> | undefined
   #aborter: AbortController | undefined
   #stateListeners: Set<(state: LockState) => void> | undefined
   #requestListeners: Set<(note: string) => void> | undefined
-  /** The program has asked for the state after the loss, or had a listener for it. */
+  /** True if the program has seen the loss of the claim, or had a listener for it. */
   #isLossKnown = false
   #limit: HoldLimit | undefined
-  /** Reports work that has not ended a TTL after its signal was aborted. */
   #workWatch: Timer | undefined
 
   constructor(session: HandleSession, request: AcquireRequest, { token }: AcquireResponse) {
@@ -170,7 +170,7 @@ export class HeldClaim implements Held {
 
   get #state(): LockState {
     this.checkLimit()
-    // The session may find out only now that it or this claim is lost; it then ends this handle before it returns.
+    // `leaseState()` may detect a loss and end this handle, so `hasEnded` is checked again afterwards.
     const leaseState = hasEnded(this.#handleState) ? undefined : this.session.leaseState()
     if (leaseState === undefined || hasEnded(this.#handleState))
       return this.#handleState === 'lost' ? 'lost' : 'released'
@@ -227,7 +227,7 @@ export class HeldClaim implements Held {
     return await this.releaseWith(cooldownMs === 0 ? undefined : { cooldownMs })
   }
 
-  /** Returns true if it was held until now, and its release is queued because of `waitForRelease: false`. */
+  /** Queues the release if the claim is held and has `waitForRelease: false`. Returns true if it did. */
   queueRelease(): boolean {
     return (
       this.request.waitForRelease === false && this.isHeld && this.session.queueRelease(this, this.request)
@@ -242,18 +242,21 @@ export class HeldClaim implements Held {
       const isLost = this.#state === 'lost'
       const isUnknown = !this.#isLossKnown
       const outcome = await this.endScope()
-      // A session that is lost during the release has outlasted the block.
+      // A session that was lost only during the release still protected the whole block, so it causes no
+      // warning.
       const wasTaken = outcome === 'lost' && this.session.leaseState() !== 'lost'
       if (isUnreleased && isUnknown && (isLost || wasTaken)) this.#warnOfLoss()
     }
   }
 
-  /** A program or a mock can replace it like any method. */
+  /** Lets a program or a mock replace the disposer like an ordinary method. */
   set [Symbol.asyncDispose](value: () => Promise<void>) {
     Object.defineProperty(this, Symbol.asyncDispose, { value, writable: true, configurable: true })
   }
 
-  /** Releases it at the end of a scope. Resolves with undefined if it has not waited for the outcome. */
+  /**
+   * Releases the claim at the end of a scope. Resolves with undefined if it does not wait for the outcome.
+   */
   endScope(): Promise<ReleaseOutcome | undefined> {
     if (this.queueRelease()) return Promise.resolve(undefined)
     return new Promise((resolve, reject) => {
@@ -270,7 +273,10 @@ export class HeldClaim implements Held {
     })
   }
 
-  /** Returns the function that ends the work. A shutdown waits for that, or for the release. */
+  /**
+   * Registers work under this handle, and returns a function that ends it. A shutdown waits for that end, or
+   * for the release.
+   */
   beginWork(kind: WorkKind): () => void {
     const { work } = this.session.keeper.shutdown
     const end = work.begin(this, kind, this.#release === undefined)
@@ -280,7 +286,10 @@ export class HeldClaim implements Held {
     }
   }
 
-  /** The work was asked to end for this reason. It is reported if it still runs after a TTL. */
+  /**
+   * Emits a report if work still runs under this handle one TTL from now. `reason` says why it should have
+   * stopped.
+   */
   protected watchWork(reason: string): void {
     const { clock, ttlMs, keeper } = this.session
     if (this.#workWatch !== undefined || !keeper.shutdown.work.runsUnder(this)) return
@@ -290,25 +299,26 @@ export class HeldClaim implements Held {
       const effect = isHeld ? 'It keeps others out until it ends' : 'Another holder may be at work'
       const message = `the work for ${quote(this.names)} still runs ${roughly(ttlMs)} after ${reason}. ${effect}; stop the work at its signal`
       keeper.report(troubleReport(isHeld ? 'stillStopping' : 'outlivedLock', this.names, message))
-      // It may still lose the claim that it has kept.
+      // The claim may still be lost later, which deserves another report.
       if (isHeld) this.#workWatch = undefined
     }
     this.#workWatch = clock.after(ttlMs, report, true)
   }
 
-  /** See `reportProgress()`. */
   [REPORT_PROGRESS](): void {
     for (const held of this.session.handlesOf(this)) held.#limit?.restart()
   }
 
-  /** The session calls this when the handle becomes held. */
   onHeld(): void {
     const { maxHoldMs } = this.request
     this.session.coverStalls()
     if (maxHoldMs !== undefined) this.#limit = this.startLimit(maxHoldMs, () => this.endOverdue(maxHoldMs))
   }
 
-  /** If the event loop is blocked when this time has passed, the session expires. */
+  /**
+   * Starts a time limit on this hold. If the event loop is blocked past the limit, the session is left to
+   * expire.
+   */
   startLimit(maxMs: number, onReached: () => void): HoldLimit {
     return new HoldLimit(this.session.limits, maxMs, onReached)
   }
@@ -317,10 +327,9 @@ export class HeldClaim implements Held {
     return this.#limit !== undefined
   }
 
-  /** Its own maximum hold has passed, or that of the claim to which it belongs. */
+  /** Gives up the claim, because it has exceeded its maximum hold. */
   endOverdue(maxHoldMs: number): void {
     if (!isHolding(this.#handleState)) return
-    // A closed keeper has nothing left to keep for this work.
     if (this.#handleState === 'kept') this.session.keeper.shutdown.work.release(this)
     this.session.endOverdue(this, this.request.owner, maxHoldMs)
   }
@@ -329,7 +338,6 @@ export class HeldClaim implements Held {
     this.#limit?.check()
   }
 
-  /** True if the program has released it, or has begun to. */
   get isReleasing(): boolean {
     return this.#release !== undefined
   }
@@ -342,12 +350,15 @@ export class HeldClaim implements Held {
     return this.request.mode === ClaimMode.MEMBER
   }
 
-  /** It says more than `state`, but does not look at the clock. */
+  /** The internal state. It is more detailed than `state`, but does not check the clock. */
   get handleState(): HandleState {
     return this.#handleState
   }
 
-  /** True if this is one of these locks, or if their work has taken it and runs no other function under it. */
+  /**
+   * True if this handle belongs to the work under one of `tokens`: it has such a token, or that work has
+   * acquired it and runs no callback under it.
+   */
   belongsTo(tokens: readonly number[]): boolean {
     if (tokens.includes(this.token)) return true
     if (this.session.keeper.shutdown.work.runsUnder(this, 'context')) return false
@@ -358,12 +369,12 @@ export class HeldClaim implements Held {
     return this.#error?.code === 'CLOSED'
   }
 
-  /** The session calls this if it ends although the program has not released this claim. */
+  /** Called just before the session is closed while the program still holds this claim. */
   beforeCutOff(): void {}
 
   /**
-   * Releases it with a cooldown that no close of its keeper can cancel. Resolves with false if the session was left to expire instead.
-   * Never rejects.
+   * Releases the claim with a cooldown that closing the keeper cannot cancel. Resolves with false if the
+   * session was left to expire instead. Never rejects.
    */
   releaseLeaving(cooldownMs: number): Promise<boolean> {
     return this.session.releaseLeaving(this, cooldownMs)
@@ -376,7 +387,7 @@ export class HeldClaim implements Held {
     await this.session.perform({ $case: 'update', value: { ...UNNUMBERED, token: this.token, data } })
   }
 
-  /** The cluster may refuse the effects: the claim is then held as before. */
+  /** Releases the claim. If the cluster refuses the effects, the claim stays held. */
   releaseWith(effects?: ReleaseEffects, onSlow?: () => void): Promise<ReleaseOutcome> {
     this.session.keeper.shutdown.work.release(this)
     if (this.#release !== undefined) return this.#release
@@ -399,29 +410,28 @@ export class HeldClaim implements Held {
     return outcome
   }
 
-  /** Only the session reads this. */
   get entry(): HandleEntry {
     return this.#entry
   }
 
-  /** The session calls this when another claim has replaced this one. */
   replaced(): void {
     this.#release ??= Promise.resolve('released')
     this.session.keeper.shutdown.work.release(this)
     this.transition('confirm')
   }
 
-  /** The session calls this when the state has changed. */
   stateChanged(state: LockState): void {
     for (const listener of this.#stateListeners ?? []) callSafely(() => listener(state))
   }
 
-  /** The session calls this when somebody asks to release this claim. */
   releaseRequested(note: string): void {
     for (const listener of this.#requestListeners ?? []) callSafely(() => listener(note))
   }
 
-  /** Makes a transition. If that ends the handle, its listeners are called, and an error aborts its signal. */
+  /**
+   * Applies an event. If that ends the handle, its listeners are called, and its signal is aborted with
+   * `error`, if given.
+   */
   transition(event: HandleEvent, error?: LockkeeperError): void {
     const before = this.#handleState
     this.#handleState = stateAfter(before, event)
@@ -447,7 +457,10 @@ export class HeldClaim implements Held {
   }
 }
 
-/** After an error, which is the one to report. Never rejects: if the release fails as well, the claim ends with the session. */
+/**
+ * Releases a claim after an error, without hiding that error. Never rejects: if the release fails, the claim
+ * ends with the session.
+ */
 export async function releaseQuietly(held: Held | null | undefined): Promise<void> {
   await (held instanceof HeldClaim ? held.endScope() : held?.[Symbol.asyncDispose]())?.then(
     undefined,

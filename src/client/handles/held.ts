@@ -1,33 +1,46 @@
 import type { LeaseState } from '../renewal/lease.js'
 
 /**
- * `held`: nobody else can hold it, unless it was taken by force and the notice has yet to arrive. `unsure`: the same, but renewals are not
- * acknowledged: it is held again when one is, and will be lost soon if none is. `lost`: somebody else may hold it. `released`: released by this
- * program.
+ * The state of a lock, as this client knows it.
+ *
+ * - `held`: nobody else can hold it, unless it was taken by force and the notice has yet to arrive.
+ * - `unsure`: it is still held, but will be lost soon unless a renewal is acknowledged.
+ * - `lost`: somebody else may hold it.
+ * - `released`: this program has released it.
  */
 export type LockState = LeaseState | 'released'
 
-/** `lost`: this handle no longer held it, or no node could confirm the release. The next holder is not affected. */
+/**
+ * The outcome is `lost` if the handle no longer held the claim, or no node could confirm the release. The
+ * next holder is not affected.
+ */
 export type ReleaseOutcome = 'released' | 'lost'
 
 /**
- * A claim that was granted to this program. It is released at the end of an `await using` block, which only warns of a loss, and
- * waits for the cluster for `connectTimeoutMs` at most. `waitForRelease: false` skips that wait.
+ * A claim that was granted to this program. The end of an `await using` block releases it, and waits up to
+ * `connectTimeoutMs` for the cluster, unless `waitForRelease` is false. A loss during the block causes only a
+ * warning.
  */
 export interface Held extends AsyncDisposable {
   /** The name, or the first of several. */
   readonly name: string
   readonly names: readonly string[]
-  /** The fencing token: greater than every token granted before it in the cluster. Send it along with every write. */
+  /**
+   * The fencing token: greater than every token granted before it in the cluster. Send it along with every
+   * write.
+   */
   readonly token: number
-  /** By the clock at this moment: right even if the event loop was blocked. A lost lock never becomes held again. */
+  /**
+   * The current state. It is read from the clock, so it is right even after a blocked event loop. A lost lock
+   * never becomes held again.
+   */
   readonly state: LockState
-  /** How long it can still be held without another acknowledged renewal, in ms. 0 when it is not held. */
+  /** How long the claim stays held without another acknowledged renewal, in ms; 0 if it is not held. */
   readonly remainingMs: number
   /**
-   * Aborted, with a `LockLostError`, before anyone else can hold it; when it is taken by force, as soon as that is known;
-   * or when the keeper is closed, after its `finishMs`. Not aborted by `release()`. A blocked event loop delays it: before a write that
-   * matters, call `assertHeld()`.
+   * Aborted with a `LockLostError` before anyone else can hold the claim, or as soon as a forced release is
+   * known. Closing the keeper aborts it after `finishMs`, but `release()` does not. A blocked event loop
+   * delays the abort, so call `assertHeld()` before an important write.
    */
   readonly signal: AbortSignal
   /** @throws LockLostError unless the state is `held` or `unsure` */
@@ -35,20 +48,23 @@ export interface Held extends AsyncDisposable {
   /** Calls `listener` with each new state. Returns a function that removes it. */
   onStateChange(listener: (state: LockState) => void): () => void
   /**
-   * Calls `listener` when it is about to expire: each time that it becomes `unsure`, and at once if it is. Returns a function that
-   * removes it.
+   * Calls `listener` each time the claim becomes `unsure`, and at once if it already is. Returns a function
+   * that removes the listener.
    */
   onExpiring(listener: (remainingMs: number) => void): () => void
-  /** Calls `listener` with the note when somebody asks to release it. Returns a function that removes it. */
+  /**
+   * Calls `listener` with the requester's note when somebody asks to release the claim. Returns a function
+   * that removes the listener.
+   */
   onReleaseRequested(listener: (note: string) => void): () => void
   /**
-   * Releases it. Repeated calls have the same outcome. Rejects only if the cluster refuses (`RefusedError`); if it refuses the
-   * options, the claim is still held.
+   * Releases the claim. Repeated calls have the same outcome. Rejects only if the cluster refuses
+   * (`RefusedError`); if it refuses the options, the claim is still held.
    */
   release(options?: ReleaseOptions): Promise<ReleaseOutcome>
 }
 
 export interface ReleaseOptions {
-  /** The names are granted to nobody for this long from now, in ms. */
+  /** How long the names are granted to nobody after the release, in ms. */
   readonly cooldownMs?: number
 }

@@ -2,7 +2,9 @@ import { types } from 'node:util'
 import { RefusedError } from '../errors.js'
 import { withOutcome } from '../outcome.js'
 
-/** An Observable or a generator does its work when it is consumed, which would be after the release. */
+/**
+ * Throws if work has returned an Observable or a generator, which would run only after the lock is released.
+ */
 export function assertNotLazy(result: unknown): void {
   if (typeof result !== 'object' || result === null) return
   if (types.isGeneratorObject(result)) throw lazyError('a generator', 'read it to its end inside the work')

@@ -6,10 +6,10 @@ import type { Held } from './held.js'
 import { HeldClaim, REPORT_PROGRESS } from './held-claim.js'
 import { assertNotLazy } from './lazy-results.js'
 
-/** What work needs of the lock that protects it. Every handle has this. */
+/** The part of a handle that work needs in order to check its lock. */
 export type CurrentLock = Pick<Held, 'name' | 'names' | 'token' | 'signal' | 'assertHeld'>
 
-/** A plain object for the lock, which can be spread and destructured, and cannot release it. */
+/** Returns a plain object that can be spread and destructured, but cannot release the lock. */
 export function toCurrentLock(lock: CurrentLock, signal = lock.signal): CurrentLock {
   const { name, names, token } = lock
   const progress = { [REPORT_PROGRESS]: () => restartLimit(lock) }
@@ -23,23 +23,22 @@ function restartLimit(lock: CurrentLock & { [REPORT_PROGRESS]?(): void }): void 
 interface LockScope {
   readonly lock: CurrentLock
   isOver: boolean
-  /** Is defined once the work has asked for another lock. */
   taker: { readonly token: number; isRunning: boolean } | undefined
 }
 
-/** The innermost scope first. */
+/** The lock scopes around the running code, innermost first. */
 const storage = shareValue('lockContext', new AsyncLocalStorage<readonly LockScope[]>())
 
 /**
- * Runs `work` so that everything it calls finds `lock` with `currentLock()` and `assertHeld()`. It neither acquires nor
- * releases. `withLock()`, `once()` and `schedule()` do this for their work.
+ * Runs `work` so that everything it calls finds `lock` with `currentLock()` and `assertHeld()`. It neither
+ * acquires nor releases the lock. `withLock()`, `once()` and `schedule()` do this themselves.
  */
 export async function runInLockContext<L extends CurrentLock, T>(
   lock: L,
   work: (lock: L) => T | Promise<T>,
 ): Promise<T> {
   const scope: LockScope = { lock, isOver: false, taker: undefined }
-  // Work that starts its next round with a timer would otherwise inherit the locks of all earlier rounds.
+  // Drop the scopes that have ended, or work that reschedules itself with a timer would accumulate them.
   const outer = storage.getStore()?.filter(({ isOver }) => !isOver) ?? []
   const endWork = lock instanceof HeldClaim ? lock.beginWork('context') : undefined
   try {
@@ -53,23 +52,26 @@ export async function runInLockContext<L extends CurrentLock, T>(
   }
 }
 
-/** The locks from whose work the running code stems, the innermost first. That work need not be waiting for it. */
+/** Returns the locks in the current async context, innermost first, even if their work has ended. */
 export function enclosingLocks(): CurrentLock[] {
   return storage.getStore()?.map(({ lock }) => lock) ?? []
 }
 
-/** The tokens of the locks whose work has not ended, and has led to the running code. */
+/** Returns the tokens of the locks in the current async context whose work is still running. */
 export function callerTokens(): number[] {
   return storage.getStore()?.flatMap(({ lock, isOver }) => (isOver ? [] : [lock.token])) ?? []
 }
 
-/** The work that has not ended, and has led to the running code. */
+/** Returns the work in the current async context that is still running. */
 export function currentOrigin(): LockOrigin {
   const scopes = storage.getStore()?.filter(({ isOver }) => !isOver)
   return scopes?.map((scope) => (scope.taker ??= { token: scope.lock.token, isRunning: true }))
 }
 
-/** The innermost lock that the caller runs under, or the innermost with this name. It may have been lost or released. */
+/**
+ * The innermost lock that the caller runs under, or the innermost with this name. It may have been lost or
+ * released.
+ */
 export function currentLock(name?: string): CurrentLock | undefined {
   return storage.getStore()?.find(({ lock }) => name === undefined || lock.names.includes(name))?.lock
 }
@@ -93,8 +95,8 @@ export function assertHeld(name?: string): CurrentLock {
 }
 
 /**
- * Restarts the maximum hold (`maxHoldMs`) of this lock, or of all locks that the caller runs under. So work that makes progress keeps its
- * lock, and work that stalls loses it. Throws as `assertHeld()` does.
+ * Restarts the maximum hold (`maxHoldMs`) of this lock, or of all locks that the caller runs under. So work
+ * that makes progress keeps its lock, and work that stalls loses it. Throws as `assertHeld()` does.
  */
 export function reportProgress(lock?: CurrentLock): void {
   if (lock === undefined) assertHeld()

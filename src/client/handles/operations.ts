@@ -2,12 +2,12 @@ import type { FinishRequest, ReleaseRequest } from '../../protocol/lockkeeper/v1
 import type { Operation, OperationResponse } from '../../protocol/operations.js'
 import type { RefusedError } from '../errors.js'
 
-/** In a stream, the numbers of a request are next to the operation, not in it. */
+/** Placeholders for the session, slot and seq of an operation. A stream sends these outside the operation. */
 export const UNNUMBERED = { session: undefined, slot: 0, seq: 0 } as const
 
 /** What a release does in addition to granting the names to the next in the queue. */
 export interface ReleaseEffects extends Partial<Pick<ReleaseRequest, 'successor' | 'cooldownMs'>> {
-  /** The claim is for work that is done once, and this request ends it. */
+  /** If set, this request is sent instead of a release, and records the outcome of the claim's work. */
   readonly finish?: FinishRequest
 }
 
@@ -22,10 +22,10 @@ export function releaseOf(
   }
 }
 
-/** False also for the reply that a closed session makes up. */
+/** True if the cluster has recorded the outcome of a `finish` request. */
 export function isRecorded(result: OperationResponse): boolean {
   return result.$case === 'finish' && result.value.recorded
 }
 
-/** Gets the refusal if the nodes that were tried last could not serve the request. */
+/** Called when a request times out, with its last transient refusal if that is recent. */
 export type OnLimit = (refusal: RefusedError | undefined) => void

@@ -1,16 +1,25 @@
 /** How long to wait for a claim, and how to stop waiting. */
 export interface WaitOptions {
-  /** How long to wait in the queue, in ms. 0: only if it is free now. By default as long as the session lives. */
+  /**
+   * How long to wait in the queue, in ms; 0 means not at all. By default the wait lasts as long as the
+   * session.
+   */
   readonly waitMs?: number
-  /** Only if it is free now: resolves with `null` if it is not. `waitMs` has no effect then. */
+  /** Takes the claim only if it is free now, and otherwise resolves with `null`. `waitMs` is then ignored. */
   readonly ifAvailable?: boolean
   /**
-   * How often to try again after a timeout, a lost session or an outage, each time at the back of the queue. Then the call rejects with a
-   * `RetriesExhaustedError`, or resolves with `null` where it would have. By default there is one attempt.
+   * How many times to retry after a timeout, a lost session or an outage, each time at the back of the queue;
+   * 0 by default. After the last retry, the call rejects with a `RetriesExhaustedError`, or resolves with
+   * `null` if it is a try-lock.
    */
   readonly retries?: number
-  /** The pause before the first retry, in ms; 200 by default. It doubles up to 5 s, and jitter takes up to half of it off. */
+  /**
+   * The pause before the first retry, in ms; 200 by default. It doubles up to 5 s, and jitter shortens it by
+   * up to half.
+   */
   readonly retryDelayMs?: number
-  /** Leaves the queue; the promise then rejects with the signal's reason. Has no effect once the claim is granted. */
+  /**
+   * Cancels the wait, and the call rejects with the signal's reason. Has no effect once the claim is granted.
+   */
   readonly signal?: AbortSignal
 }

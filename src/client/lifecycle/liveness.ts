@@ -4,15 +4,15 @@ import type { Held } from '../handles/held.js'
 export interface Liveness {
   /** @throws LockLostError if the claim is `lost`; a `LockkeeperError` `NOT_CONNECTED` if it is `unsure` */
   readonly check: () => void
-  /** For node:http and Express: responds with 200, or with 503 and the reason. */
+  /** A request handler for node:http and Express. It responds with 200, or with 503 and the reason. */
   readonly handler: (request: unknown, response: { statusCode: number; end(body: string): unknown }) => void
 }
 
 /**
- * A liveness probe that fails while this program acts on a leadership, or any other claim, that it cannot renew: its supervisor
- * then ends a leader that does not stop by itself. It passes while there is no claim, so an outage restarts no candidate.
+ * Creates a liveness probe that fails while the current claim cannot be renewed, so that a supervisor ends a
+ * leader that does not stop. It passes while there is no claim, so an outage restarts no candidate.
  *
- * @param current the claim that the program acts on now, if any
+ * @param current returns the claim that the program acts on, if any
  */
 export function liveness(current: () => Held | null | undefined): Liveness {
   const check = (): void => {

@@ -13,7 +13,10 @@ import {
 import { processClock } from '../system.js'
 import { THREADS_SHARE_CLOCK } from '../time/boot-time.js'
 
-/** A test runner loads the client anew for each file, and would otherwise keep a thread for each. */
+/**
+ * An idle thread exits after this time. Otherwise a test runner that reloads the client for each file would
+ * accumulate threads.
+ */
 const IDLE_MS_MAX = 5_000
 
 interface CoveredSession {
@@ -23,7 +26,6 @@ interface CoveredSession {
 
 renew(workerData)
 
-/** The thread that `renewInBackground` starts. It ends when it has had no session for a while. */
 function renew({ sessionCount }: RenewerThreadData): void {
   const ownerClock = THREADS_SHARE_CLOCK ? undefined : new OwnerClock()
   const sessions = new Map<number, CoveredSession>()

@@ -2,9 +2,12 @@ import { Socket } from 'node:net'
 import type { Keeper } from '../keeper.js'
 
 const CHECK_MS = 2_000
-/** In a row: Node does not list work in its thread pool. */
+/**
+ * This many checks in a row must find the process idle, because Node.js does not list work in its thread
+ * pool.
+ */
 const IDLE_CHECKS = 3
-/** A program with more keepers has not forgotten one, and to look at all of them would delay their renewals. */
+/** With more keepers than this, the check is skipped, because it would delay their renewals. */
 const KEEPERS_MAX = 100
 const WARNING =
   'only an open keeper keeps this process running, with all locks that it holds; call keeper.close(), or declare it with "await using"'
@@ -12,11 +15,11 @@ const WARNING =
 const keepers = new Set<Keeper>()
 let timer: NodeJS.Timeout | undefined
 
-/** Warns once if the program seems to have finished without closing its keepers. In doubt it is silent. */
+/** Warns once if the program seems to have finished without closing its keepers. */
 export function warnIfNeverClosed(keeper: Keeper): void {
   if (keepers.size === 0) startChecking()
   keepers.add(keeper)
-  // A keeper without a session keeps nothing running, and its program may drop it.
+  // Forget a keeper whose session has ended, so that it can be garbage collected.
   const stopListening = keeper.onEvent(({ kind }) => {
     if (kind !== 'closed' && kind !== 'lost') return
     stopListening()
@@ -37,7 +40,7 @@ function startChecking(): void {
 
 function isIdle(): boolean {
   if (keepers.size > KEEPERS_MAX) return false
-  // Such a program holds its locks until it is asked to end.
+  // A program that handles these signals means to hold its locks until it is asked to end.
   if (process.listenerCount('SIGTERM') + process.listenerCount('SIGINT') > 0) return false
   const sessions = [...keepers].map(({ session }) => session)
   if (sessions.some(({ isWaiting, address }) => isWaiting || address === undefined)) return false

@@ -1,5 +1,5 @@
 /**
- * What the thread of the background renewer runs: a file, or JavaScript source. The packaged client has the source
- * here (see scripts/build/package), because a bundler would leave the file behind.
+ * The script of the renewer thread. The package build (scripts/build/package) replaces the URL with the
+ * source text, because a bundler would not include the file.
  */
 export const RENEWER_SCRIPT: URL | string = new URL('../lifecycle/thread-main.js', import.meta.url)

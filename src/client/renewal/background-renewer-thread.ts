@@ -11,7 +11,10 @@ import type {
 } from './renewer-messages.js'
 import { startWorker } from './start-worker.js'
 
-/** How old a token that may soon expire is in the thread, in ms. Nodes accept a token for ten seconds beyond its expiry. */
+/**
+ * The longest interval between refreshes of the thread's token. Nodes accept a token for ten seconds after it
+ * expires.
+ */
 const TOKEN_AGE_MS_MAX = 5_000
 
 interface RenewerThread extends RenewerThreadData {
@@ -24,14 +27,17 @@ interface ProcessRenewer {
   hasFailed: boolean
 }
 
-/** The name must change with `RenewerMessage` and the memory of a lease, because copies of the client share the thread. */
+/**
+ * All copies of the client share the thread. Change this name whenever `RenewerMessage` or the memory layout
+ * of a lease changes.
+ */
 const shared = shareValue<ProcessRenewer>('backgroundRenewer.2', { lastNumber: 0, hasFailed: false })
 
 /**
- * Has a session renewed by the thread of this process, which starts even if the event loop here is blocked, and keeps no process running.
- * Returns undefined if there can be none. `onFailure` is called once in a process at most.
+ * Hands a session to the renewer thread, which does not keep the process running. Returns undefined if no
+ * thread can be started. `onFailure` is called at most once per process.
  *
- * @param askToken the program's function, if it has one
+ * @param askToken the program's token function, if it has one
  */
 export function renewInBackground(
   config: RenewalConfig,
@@ -75,7 +81,7 @@ function workerForSession(onFailure: (problem: string) => void): Worker | undefi
 function startThread(fail: (error: unknown) => void): RenewerThread {
   const sessionCount = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT)).fill(1)
   const worker = startWorker({ sessionCount } satisfies RenewerThreadData)
-  // Earlier times have waited for the thread to start.
+  // Send the time again once the thread runs, because its start-up has delayed the earlier timestamps.
   worker.once('online', () => tell(worker)).on('error', fail)
   worker.once(
     'exit',
@@ -89,7 +95,10 @@ function tell(worker: Worker, news?: RenewerNews): void {
   worker.postMessage({ sentMs: bootTimeMs(), news } satisfies RenewerMessage)
 }
 
-/** A blocked owner cannot be asked, so the thread gets each token before it needs one. An idle session needs none. */
+/**
+ * Sends fresh tokens to the thread while the session is in use, because the thread cannot ask for one once
+ * the event loop is blocked.
+ */
 function keepFresh(
   first: string,
   { ttlMs, maxStallMs }: RenewalConfig,
@@ -101,14 +110,13 @@ function keepFresh(
   let isStale = false
   const refresh = async (): Promise<void> => {
     isStale = false
-    // The function is the program's, and must not run in the middle of a request.
+    // Yield first, so that the program's token function does not run in the middle of a request.
     await Promise.resolve()
     if (expiryMs > Date.now() + maxStallMs + TOKEN_AGE_MS_MAX) return
     const token = await ask()
     expiryMs = expiryOf(token)
     send(token)
   }
-  // After a failure, the thread keeps the token that it has.
   const refreshIfStale = (): void => void (isStale && refresh().catch(() => undefined))
   const check = (): void => {
     isStale = true
@@ -117,7 +125,7 @@ function keepFresh(
   return { timer: setInterval(check, Math.min(ttlMs / 3, TOKEN_AGE_MS_MAX)).unref(), onClaim: refreshIfStale }
 }
 
-/** Returns 0 unless it is a JSON web token that says when it expires. */
+/** Returns the expiry of a JSON web token in Unix ms, or 0 if it is unknown. */
 function expiryOf(token: string): number {
   try {
     return JSON.parse(Buffer.from(token.split('.')[1]!, 'base64url').toString()).exp * 1_000 || 0

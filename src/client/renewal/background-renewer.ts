@@ -4,14 +4,13 @@ import type { Ports, Problem, RenewalConfig, RouteNews } from '../ports.js'
 import { Lease } from './lease.js'
 import { SharedLosses } from './shared-losses.js'
 
-/** A response is not awaited for longer: other nodes have been tried by then. */
 const CALL_MS_MAX = 5_000
 
 /**
- * Renews a session from another thread while the owner's event loop is blocked, by unary calls to one node after the other until one
- * answers. It sends nothing while the owner's timers fire in time, even if no node answers the owner.
+ * Renews a session from a worker thread while the thread that owns the session is blocked. It tries one node
+ * after another with unary calls, and sends nothing while the owner's timers fire on time.
  *
- * It is for an owner that is busy, not for one that hangs: after `maxStallMs`, or at a maximum hold, it lets the session expire.
+ * After `maxStallMs`, or at a maximum hold, it assumes that the owner hangs, and lets the session expire.
  */
 export class BackgroundRenewer {
   readonly #ports: Pick<Ports, 'clock' | 'connector'>
@@ -20,7 +19,6 @@ export class BackgroundRenewer {
   readonly #lease: Lease
   readonly #route: Route
   #triedMs = Number.NEGATIVE_INFINITY
-  /** The node that was tried last and has not renewed the session. */
   #triedAddress: string | undefined
   #timer: Timer
 
@@ -60,7 +58,10 @@ export class BackgroundRenewer {
     this.#timer = clock.after(pauseMs, () => this.#check())
   }
 
-  /** The first renewal is due after that of the owner would have been answered. Each further one goes to another node, if none has answered. */
+  /**
+   * When to send the next renewal: one renewal timeout after the owner's was due, or after this thread's last
+   * attempt.
+   */
   get #dueMs(): number {
     return Math.max(this.#lease.renewAtMs, this.#triedMs) + this.#lease.renewalTimeoutMs
   }
@@ -81,11 +82,11 @@ export class BackgroundRenewer {
       )
       this.#triedAddress = undefined
       this.#route.onReached(address)
-      // If the owner cannot learn of every loss, its lease runs out.
+      // If the owner might miss a forced release, the lease is not extended, so that it runs out.
       if (new SharedLosses(this.#config.memory).publish(notices))
         this.#lease.onRenewed(nowMs, this.#ports.clock.nowMs())
     } catch (error) {
-      // The lease ends the attempts, also if the cluster has ended the session.
+      // Even if the cluster has ended the session, the attempts go on until the lease runs out.
       this.#route.onFailed(address, error as Problem)
     }
   }

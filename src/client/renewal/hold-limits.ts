@@ -2,7 +2,10 @@ import type { Clock, Timer } from '../../platform/clock.js'
 
 const NEVER = Number.POSITIVE_INFINITY
 
-/** The maximum holds of one session. It knows the earliest at every moment, because the event loop may be blocked at any. */
+/**
+ * The maximum holds of one session. It publishes the earliest limit at every change, because the event loop
+ * may block at any moment.
+ */
 export class HoldLimits {
   readonly clock: Clock
   readonly #onEarliest: (atMs: number) => void
@@ -15,14 +18,12 @@ export class HoldLimits {
     this.#onEarliest = onEarliest
   }
 
-  /** Only the limit itself calls this. */
   add(limit: HoldLimit): void {
     this.#heap.push(limit)
     this.#settle(limit, this.#heap.length - 1)
     this.#announce()
   }
 
-  /** Only the limit itself calls this. Returns false if it has been removed before. */
   remove(limit: HoldLimit): boolean {
     if (limit.place < 0) return false
     const last = this.#heap.pop()!
@@ -32,7 +33,7 @@ export class HoldLimits {
     return true
   }
 
-  /** Moves the limit up or down from this free place, to where it belongs. */
+  /** Sifts the limit up or down the heap, starting at the free index `from`. */
   #settle(limit: HoldLimit, from: number): void {
     const untilMsAt = (place: number): number => this.#heap[place]?.untilMs ?? NEVER
     let place = from
@@ -60,9 +61,8 @@ export class HoldLimits {
   }
 }
 
-/** The maximum hold of one handle, or the `atMost` of a run. The clock decides, so a late timer changes nothing. */
+/** A time limit on one handle: its maximum hold, or the `atMost` of a scheduled run. */
 export class HoldLimit {
-  /** Its index in the heap of its session, or -1. */
   place = -1
   readonly maxMs: number
   untilMs: number
@@ -70,7 +70,7 @@ export class HoldLimit {
   readonly #onReached: () => void
   #timer: Timer
 
-  /** Starts at once. `onReached` may be called until it has called `cancel`. */
+  /** The limit starts at once. `onReached` may be called repeatedly until the limit is cancelled. */
   constructor(limits: HoldLimits, maxMs: number, onReached: () => void) {
     this.#limits = limits
     this.maxMs = maxMs
@@ -88,7 +88,7 @@ export class HoldLimit {
     if (this.remainingMs <= 0) this.#onReached()
   }
 
-  /** The timer stays as it is, so that work can call this for every item. */
+  /** Restarts the limit cheaply, without touching the timer, which rearms itself if it fires early. */
   restart(): void {
     if (!this.#limits.remove(this)) return
     this.untilMs = this.#limits.clock.nowMs() + this.maxMs
@@ -100,7 +100,7 @@ export class HoldLimit {
     this.#limits.remove(this)
   }
 
-  /** The session keeps the process running, for as long as it should. */
+  /** Uses a background timer, because only the session should keep the process running. */
   #arm(): Timer {
     const check = (): void => {
       if (this.remainingMs > 0) this.#timer = this.#arm()

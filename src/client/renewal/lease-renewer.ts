@@ -6,62 +6,67 @@ import { RenewalGroup, type RenewedTogether } from './renewal-group.js'
 import { Silence } from './silence.js'
 import type { WaitingLease } from './waiting-leases.js'
 
-/** A node that leaves a renewal unanswered for this long is not just slow. */
+/** A renewal that is unanswered for this long is a sign of an outage. */
 const UNANSWERED_MS = 1_000
-/** Of the TTL: half of the time from when a renewal is due until the lease is `unsure`. */
+/** A renewal is reported as late if it is acknowledged this fraction of the TTL after it was due. */
 const LATE_SHARE = 1 / 6
-/** A session joins the batch of another one this share of its TTL before it is due. That is half of the time between renewals. */
+/** A session may join another session's batch this fraction of its TTL before its own renewal is due. */
 const EARLY_SHARE = 1 / 6
-/** An idle session waits this share of its TTL for the reply to a batch: thousands must not move whenever their node is slow for a moment. */
+/**
+ * An idle session waits this fraction of its TTL for a batched renewal, so that a brief delay does not send
+ * thousands of sessions to other nodes.
+ */
 const BATCH_TIMEOUT_SHARE = EARLY_SHARE
-/** A session that was taken along is due this share of its TTL later. It is then taken along again before its timer fires. */
+/**
+ * After joining another session's batch, a session delays its next renewal by this fraction of its TTL, so
+ * that it can join the next batch too.
+ */
 const FOLLOW_SHARE = 1 / 20
 /**
- * If a renewal on the stream is unanswered for this share of the TTL, one more follows it. Otherwise the lease would have to last for two
- * slow replies in a row, which a wide margin does not allow.
+ * A second renewal is sent when the first is unanswered for this fraction of the TTL. Otherwise the lease
+ * would have to outlast two slow replies in a row.
  */
 const OVERLAP_SHARE = 1 / 4
-/** A timer that is late by this share of the TTL explains a loss. */
+/** If a timer is late by this fraction of the TTL, a lost lease is blamed on a pause of the process. */
 const PAUSE_SHARE = 1 / 3
 
 export interface LeaseListener {
-  /** Sends a renewal, if a node is attached. */
   sendRenewal(): void
-  /** Sends one more while the first is still awaited. If it is acknowledged, that goes to `onRenewedElsewhere`. */
+  /**
+   * Sends a second renewal while the first is unanswered. Report its acknowledgement to `onRenewedElsewhere`.
+   */
   sendOverlappingRenewal(): void
-  /** The attached node has answered a renewal. */
   onRenewed(): void
-  /** The attached node has not answered a renewal in time; another node may do better. */
+  /** Called when the attached node has not answered a renewal in time. */
   onSilence(): void
-  /** A renewal was acknowledged this long after it was due. */
+  /** Called when a renewal is acknowledged late, `lateMs` after it was due. */
   onLate(lateMs: number): void
-  /** The lease state has changed. `lost` is the last. */
+  /** Called when the lease state changes. `lost` is final. */
   onChange(state: LeaseState): void
 }
 
-/** The renewal that is awaited. */
 type RenewalInFlight =
   | {
       readonly by: 'stream'
       readonly sentMs: number
-      /** Another one has followed it. */
       isOverlapped: boolean
     }
   | {
       readonly by: 'batch'
       readonly sentMs: number
       readonly batch: object
-      /** The batch is that of another session. */
+      /** True if another session started the batch. */
       readonly isTakenAlong: boolean
     }
 
 /**
- * Keeps a lease renewed, with one timer: a renewal each third of the TTL, one awaited at a time. A renewal that was
- * in progress when its stream broke counts for nothing; the hello to the next node is a renewal itself.
+ * Renews a lease every third of its TTL. If the stream breaks, the renewal in flight is dropped, and the
+ * hello to the next node serves as a renewal.
  *
- * Where it can, it shares the regular renewals with other sessions: see `RenewalGroup`. Only the stream says why one has failed.
+ * Regular renewals are batched with those of other sessions where possible: see `RenewalGroup`. One that
+ * fails there is repeated on the stream, which reports the reason.
  *
- * When a request stays unanswered, a renewal also tests the node: see `Silence`.
+ * While a request is unanswered, extra renewals test the node: see `Silence`.
  */
 export class LeaseRenewer implements RenewedTogether, WaitingLease {
   readonly credentials: SessionCredentials
@@ -73,12 +78,11 @@ export class LeaseRenewer implements RenewedTogether, WaitingLease {
   #isAttached = false
   #inFlight: RenewalInFlight | undefined
   #group: RenewalGroup | undefined
-  /** When to send the next renewal, or to report that the one in flight is unanswered. */
   #nextMs = 0
   #timer: Timer | undefined
   #timerAtMs = Number.POSITIVE_INFINITY
   #armedAtMs = 0
-  /** The most that the timer has been late since the last renewal. */
+  /** The timer's longest delay since the last renewal. */
   #timerLateMs = 0
 
   constructor(clock: Clock, credentials: SessionCredentials, lease: Lease, listener: LeaseListener) {
@@ -88,7 +92,7 @@ export class LeaseRenewer implements RenewedTogether, WaitingLease {
     this.#listener = listener
   }
 
-  /** By the clock at this moment. If it has changed, the listener has been notified when this returns. */
+  /** Returns the state by the clock, and first notifies the listener if it has changed. */
   state(nowMs = this.#clock.nowMs()): LeaseState {
     if (this.#state === 'lost') return 'lost'
     this.#timerLateMs = Math.max(this.#timerLateMs, nowMs - Math.max(this.#timerAtMs, this.#armedAtMs))
@@ -97,7 +101,7 @@ export class LeaseRenewer implements RenewedTogether, WaitingLease {
     return state
   }
 
-  /** How long this thread has not run, if that was long enough to explain a loss; otherwise 0. */
+  /** How long this thread was paused, if that was long enough to explain a lost lease; otherwise 0. */
   get pausedMs(): number {
     return this.#timerLateMs >= this.#lease.ttlMs * PAUSE_SHARE ? this.#timerLateMs : 0
   }
@@ -106,7 +110,7 @@ export class LeaseRenewer implements RenewedTogether, WaitingLease {
     return this.#inFlight !== undefined && this.#clock.nowMs() - this.#inFlight.sentMs >= UNANSWERED_MS
   }
 
-  /** A node has sent its welcome to a hello that was sent at `sentMs`. */
+  /** Called at a welcome, which counts as a renewal sent at `sentMs`, the time of the hello. */
   onAttached(sentMs: number, channel: RenewalChannel | undefined): void {
     this.#leaveGroup()
     if (channel !== undefined && this.#state !== 'lost') this.#group = RenewalGroup.join(channel, this)
@@ -122,37 +126,38 @@ export class LeaseRenewer implements RenewedTogether, WaitingLease {
     this.#arm()
   }
 
-  /** The session has left its node on purpose. There is no timer until it is attached again. */
+  /** Detaches, and cancels the timer until the session is attached again. */
   suspend(): void {
     this.onDetached()
     this.#timer?.cancel()
     this.#timerAtMs = Number.POSITIVE_INFINITY
   }
 
-  /** A request has been sent to the attached node. */
   onRequested(): void {
     if (this.#inFlight?.by === 'batch') this.#expectReply(this.#clock.nowMs())
     if (this.#isAttached && !this.#silence.isCounting) this.#silentFrom(this.#clock.nowMs())
   }
 
-  /** Requests have been answered; `isWaiting`: others have not. */
+  /** Called when requests are answered. `isWaiting` is true if others are still unanswered. */
   onReplied(isWaiting: boolean): void {
     this.#silentFrom(isWaiting ? this.#clock.nowMs() : undefined)
   }
 
-  /** The renewal on the stream was acknowledged. */
   onRenewed(): void {
     if (this.#inFlight?.by === 'stream') this.#acknowledged(this.#inFlight.sentMs)
     this.#listener.onRenewed()
   }
 
-  /** After a stall, the lease may have run out unnoticed. A renewal would then keep its locks from others for another TTL. */
+  /**
+   * A lease that has run out during a stall is not ready, because renewing it would block its locks for
+   * another TTL.
+   */
   isReadyForBatch(nowMs: number): boolean {
     if (this.#inFlight !== undefined || nowMs >= this.#lease.deadlineMs) return false
     return nowMs >= this.#nextMs - this.#lease.ttlMs * EARLY_SHARE
   }
 
-  /** An idle session waits at least until it is due, so its timer can stay as it is. */
+  /** Records that this session's renewal is in a batch. An idle session need not rearm its timer for that. */
   onBatched(batch: object, isTakenAlong: boolean, nowMs: number): void {
     this.#inFlight = { by: 'batch', sentMs: nowMs, batch, isTakenAlong }
     this.#nextMs = nowMs + this.#batchTimeoutMs
@@ -185,14 +190,13 @@ export class LeaseRenewer implements RenewedTogether, WaitingLease {
     this.#arm()
   }
 
-  /** The renewal in flight was refused with a transient error, as when there is no leader. */
+  /** Called when the renewal in flight gets a transient refusal, such as `NO_LEADER`. */
   onPostponed(): void {
     this.#inFlight = undefined
     this.#nextMs = this.#clock.nowMs() + this.#lease.renewalTimeoutMs
     this.#arm()
   }
 
-  /** No more renewals; from now on the state is `lost`. */
   stop(): void {
     this.#timer?.cancel()
     this.#leaveGroup()
@@ -205,7 +209,7 @@ export class LeaseRenewer implements RenewedTogether, WaitingLease {
     return Math.max(this.#lease.renewalTimeoutMs, this.#lease.ttlMs * BATCH_TIMEOUT_SHARE)
   }
 
-  /** A request is unanswered, so the batch in flight also tests the node. */
+  /** Shortens the timeout of the batch in flight, because a request is waiting for the same node. */
   #expectReply(nowMs: number): void {
     this.#nextMs = Math.min(this.#nextMs, nowMs + this.#lease.renewalTimeoutMs)
     if (this.#nextMs < this.#timerAtMs) this.#arm()
@@ -218,7 +222,7 @@ export class LeaseRenewer implements RenewedTogether, WaitingLease {
 
   #silentFrom(sinceMs: number | undefined): void {
     this.#silence.restart(sinceMs)
-    // Not each time: a timer that finds nothing due sets itself again.
+    // Rearm only for an earlier time. A timer that fires too early rearms itself.
     if (this.#isAttached && this.#dueMs < this.#timerAtMs) this.#arm()
   }
 
@@ -230,7 +234,8 @@ export class LeaseRenewer implements RenewedTogether, WaitingLease {
     const lateMs = nowMs - this.#lease.renewAtMs
     this.#lease.onRenewed(sentMs, nowMs)
     this.#nextMs = this.#lease.renewAtMs + (isTakenAlong ? this.#lease.ttlMs * FOLLOW_SHARE : 0)
-    // Even if the next renewal is due, it waits for the timer: the rest of its batch is acknowledged by then, and can join it.
+    // Even if the next renewal is already due, leave it to the timer, so that the rest of this batch can join
+    // it.
     if (this.state(nowMs) === 'held') this.#timerLateMs = 0
     this.#arm()
     if (this.#state !== 'lost' && lateMs > this.#lease.ttlMs * LATE_SHARE) this.#listener.onLate(lateMs)
@@ -257,7 +262,9 @@ export class LeaseRenewer implements RenewedTogether, WaitingLease {
     this.#listener.onSilence()
   }
 
-  /** A renewal that tests the node takes the way of the requests. */
+  /**
+   * Only regular renewals are batched. A renewal that tests the node goes on the stream, like the requests.
+   */
   #renew(nowMs: number, isRegular: boolean): void {
     this.#inFlight = { by: 'stream', sentMs: nowMs, isOverlapped: false }
     this.#silence.onRenewalSent()
@@ -281,7 +288,7 @@ export class LeaseRenewer implements RenewedTogether, WaitingLease {
     this.#timer = this.#clock.after(Math.max(0, this.#timerAtMs - this.#armedAtMs), () => this.#check())
   }
 
-  /** When to send a renewal; while one is in flight, when to report that it is unanswered. */
+  /** When to send the next renewal, or to report that the one in flight is unanswered. */
   get #dueMs(): number {
     return this.#inFlight === undefined ? Math.min(this.#nextMs, this.#silence.testAtMs) : this.#nextMs
   }

@@ -3,38 +3,40 @@ import { SHARED_LOSSES_BYTES } from './shared-losses.js'
 /** Whether this client still holds what it was granted: see `LockState`. */
 export type LeaseState = 'held' | 'unsure' | 'lost'
 
-/** The places of the times that threads share. */
+/** The indexes of the times in shared memory. */
 const SENT = 0
 const OWNER_DUE = 1
 const LIMIT = 2
 
 /**
- * What a client knows of its session's TTL by its own monotonic clock (P6). The cluster starts the TTL again when its leader
- * gets a renewal, which cannot be before the renewal was sent: so a deadline counted from the moment of sending is
- * never later than the cluster's, however long the messages took. (Gray & Cheriton 1989, "Leases", §2.)
+ * How long a session is certainly alive, by the client's monotonic clock (P6). The cluster restarts the TTL
+ * when its leader gets a renewal, which cannot be before the renewal was sent. So a deadline counted from the
+ * moment of sending is never later than the cluster's. (Gray & Cheriton 1989, "Leases", §2.)
  *
  *     0               1/3 TTL             2/3 TTL          TTL - margin      TTL    since the last acknowledged renewal was sent
  *     |---- held ------|- held, renewing --|---- unsure -----|---- lost --------|-- earliest expiry in the cluster
  *
- * The margin covers the difference between the rates of the two clocks (0.02 % for real oscillators; the default allows
- * 5 %), timers that are late, and one turn of the event loop.
+ * The margin covers clock drift (0.02 % for real oscillators; the default allows 5 %), late timers, and one
+ * turn of the event loop.
  *
- * Its times can be in memory that threads share: a lease with the same numbers and the same memory in another thread is the
- * same lease, and each thread can renew it.
+ * Threads can share a lease through `memory`, and each of them can renew it.
  */
 export class Lease {
   readonly ttlMs: number
   readonly marginMs: number
-  /** When the newest acknowledged renewal was sent, in whole µs: a number that is read and written in one piece. */
+  /** When the newest acknowledged renewal was sent, in whole µs, so that threads can share it atomically. */
   #sentUs: number
   #ownerDueMs: number
-  /** Replaces those two once another thread needs them. Such memory is slow to allocate, and to collect. */
+  /**
+   * Replaces `#sentUs` and `#ownerDueMs` once another thread needs them. It is allocated lazily, because
+   * shared memory is expensive.
+   */
   #shared: BigInt64Array<SharedArrayBuffer> | undefined
 
   /**
-   * @param marginMs of the user's choice; by default 5 % of the TTL and at least 50 ms. Never above a third of the TTL,
-   * and never below what P6 needs: the cluster counts whole milliseconds, and clocks differ.
-   * @param memory that of the same lease in another thread
+   * @param marginMs the user's choice, if any. It is raised to what P6 needs for clock drift and for the
+   * cluster's rounding to milliseconds.
+   * @param memory the `memory` of the same lease in another thread
    */
   constructor(sentMs: number, ttlMs: number, marginMs: number | undefined, memory?: SharedArrayBuffer) {
     this.ttlMs = ttlMs
@@ -45,7 +47,7 @@ export class Lease {
     if (memory !== undefined) this.#shared = new BigInt64Array(memory)
   }
 
-  /** The same lease in another thread uses this memory, and so do its `SharedLosses`. */
+  /** The memory that this lease shares with the renewer thread. It also holds the `SharedLosses`. */
   get memory(): SharedArrayBuffer {
     if (this.#shared === undefined) {
       this.#shared = new BigInt64Array(
@@ -58,7 +60,10 @@ export class Lease {
     return this.#shared.buffer
   }
 
-  /** When the next timer of the session's own thread is due. A time in the past shows that its event loop is blocked. */
+  /**
+   * When the next timer of the session's own thread is due. A time in the past shows that its event loop is
+   * blocked.
+   */
   get ownerDueMs(): number {
     return this.#loadMs(OWNER_DUE)
   }
@@ -77,22 +82,21 @@ export class Lease {
     this.#storeMs(LIMIT, atMs)
   }
 
-  /** By the clock, not by a timer that may be late. */
   state(nowMs: number): LeaseState {
     if (nowMs < this.unsureAtMs) return 'held'
     return nowMs < this.deadlineMs ? 'unsure' : 'lost'
   }
 
   /**
-   * A renewal sent at `sentMs` was acknowledged. An acknowledgement after the deadline changes nothing: the holder may have been notified
-   * of the loss, and a lost lock never becomes held again.
+   * Extends the lease for a renewal that was sent at `sentMs`. An acknowledgement after the deadline is
+   * ignored, because a lost lock never becomes held again.
    */
   onRenewed(sentMs: number, nowMs: number): void {
     const knownUs = this.#knownUs
     const sentUs = toUs(sentMs)
     if (sentUs <= knownUs || this.state(nowMs) === 'lost') return
     if (this.#shared === undefined) this.#sentUs = sentUs
-    // If another thread was faster, its renewal may be the newer one.
+    // If another thread has updated the time meanwhile, compare again.
     else if (Number(Atomics.compareExchange(this.#shared, SENT, BigInt(knownUs), BigInt(sentUs))) !== knownUs)
       this.onRenewed(sentMs, nowMs)
   }
@@ -110,8 +114,8 @@ export class Lease {
   }
 
   /**
-   * How long a renewal may stay unanswered before another node is tried. A reply takes a disk write and a round trip, and to look for
-   * another node meanwhile interrupts nothing.
+   * How long a renewal may stay unanswered before another node is tried. It can be short, because trying
+   * another node interrupts nothing.
    */
   get renewalTimeoutMs(): number {
     return Math.min(500, Math.max(50, this.ttlMs / 10))
@@ -135,7 +139,7 @@ export class Lease {
   }
 }
 
-/** Rounds down: to have been sent earlier is safe. */
+/** Rounds down, because an earlier send time can only shorten the lease. */
 function toUs(ms: number): number {
   return Math.floor(ms * 1_000)
 }

@@ -1,30 +1,27 @@
 import type { SessionCredentials } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import type { RenewalChannel } from '../ports.js'
 
-/** As many as one call takes. */
+/** The most sessions that one call can renew. */
 export const BATCH_MAX = 1_000
 
-/** A session that can be renewed with others. */
 export interface RenewedTogether {
   readonly credentials: SessionCredentials
-  /** Its renewal is due, or soon will be, and none is in flight. */
+  /** True if the session's renewal is due or nearly due, and none is in flight. */
   isReadyForBatch(nowMs: number): boolean
-  /** Called before the batch is sent. `batch` only identifies it. */
+  /** Called before the batch is sent. `batch` is an opaque identity. */
   onBatched(batch: object, isTakenAlong: boolean, nowMs: number): void
   onBatchEnded(batch: object, isRenewed: boolean): void
 }
 
-/** By connection, and then by credential. */
 const groups = new WeakMap<object, Map<string, RenewalGroup>>()
 
 /**
- * The sessions that are attached over one connection, with one credential. When one of them is due, it takes along all that
- * are ready. From then on these are due at the same time, so a group soon needs one call for each third of the TTL.
+ * The sessions that share a connection and a credential. When one is due for renewal, all that are nearly due
+ * join its batch. They then stay in step, so a group soon needs only one call per third of the TTL.
  */
 export class RenewalGroup {
   readonly #channel: RenewalChannel
   readonly #members = new Set<RenewedTogether>()
-  /** Each cancels a batch in flight. */
   readonly #cancels = new Set<() => void>()
 
   private constructor(channel: RenewalChannel) {
@@ -40,7 +37,7 @@ export class RenewalGroup {
     return group
   }
 
-  /** Nothing is left of a group without members, so it keeps no connection open. */
+  /** Removes a member. The last member cancels the group's calls, so that they keep no connection open. */
   leave(member: RenewedTogether): void {
     this.#members.delete(member)
     if (this.#members.size > 0) return
@@ -48,7 +45,10 @@ export class RenewalGroup {
     for (const cancel of this.#cancels) cancel()
   }
 
-  /** Returns false, and sends nothing, if no other member is ready. */
+  /**
+   * Renews `due` in one batch with all members that are ready. Returns false, and sends nothing, if no other
+   * member is ready.
+   */
   renew(due: RenewedTogether, nowMs: number): boolean {
     const batch = [due]
     for (const member of this.#members)

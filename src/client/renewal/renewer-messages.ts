@@ -5,20 +5,23 @@ import type { RenewalConfig, RouteNews } from '../ports.js'
 export const RETIRED = -(2 ** 30)
 
 export interface RenewerThreadData {
-  /** The owner counts a session before it sends it. So a thread without sessions can end without asking an owner that may be blocked. */
+  /**
+   * The number of sessions. The main thread increments it before it sends a session, so the renewer thread
+   * can safely exit at 0.
+   */
   readonly sessionCount: Int32Array
 }
 
-/** How the thread connects for a session. It depends on nothing in the environment. */
+/** All that the thread needs to connect for a session, since it has no environment variables. */
 export interface RenewerCredentials {
   readonly tls: string
   readonly protocol: NonNullable<ConnectOptions['protocol']>
   readonly token: string
-  /** If it is not empty, the token is in this file. */
+  /** The file to read the token from; empty if there is none. */
   readonly tokenFile: string
 }
 
-/** What the thread learns about a session, which has a number of its own there. */
+/** A message to the renewer thread about the session with this `number`. */
 export type RenewerNews = { readonly number: number } & (
   | { readonly kind: 'start'; readonly config: RenewalConfig; readonly credentials: RenewerCredentials }
   | { readonly kind: 'route'; readonly route: RouteNews }
@@ -26,7 +29,7 @@ export type RenewerNews = { readonly number: number } & (
   | { readonly kind: 'stop' }
 )
 
-/** See `OwnerClock` for the time. */
+/** A message to the renewer thread. `OwnerClock` uses `sentMs` to estimate the sender's clock. */
 export interface RenewerMessage {
   readonly sentMs: number
   readonly news?: RenewerNews | undefined

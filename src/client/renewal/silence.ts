@@ -1,15 +1,15 @@
 /**
- * How long a node may leave requests unanswered before it is sent a renewal, in ms. While a request waits in a queue, silence is
- * right, so each such renewal doubles the time until the next: a long wait costs the log only a few of them.
+ * How long a node may leave requests unanswered before a renewal tests it. The time doubles with each test,
+ * because a request may rightly wait in a queue for long.
  */
 const SILENCE_FIRST_MS = 250
 
 /**
- * Says when a node that leaves requests unanswered should be tested with a renewal. One that serves answers that at once. One that is
- * frozen, cut off, or has no leader with a majority does not.
+ * Decides when to send a renewal to test a node that leaves requests unanswered. A healthy node answers a
+ * renewal at once, but one that is frozen, partitioned or leaderless does not.
  */
 export class Silence {
-  /** Since when the node has left requests unanswered; undefined if none is. */
+  /** When the silence began; undefined if no request is waiting. */
   #sinceMs: number | undefined
   #allowedMs = SILENCE_FIRST_MS
 
@@ -17,17 +17,18 @@ export class Silence {
     return this.#sinceMs !== undefined
   }
 
-  /** When to test the node. */
   get testAtMs(): number {
     return (this.#sinceMs ?? Number.POSITIVE_INFINITY) + this.#allowedMs
   }
 
-  /** True if a new request changes nothing, because the first allowance is already running. */
+  /**
+   * True if a silence is being timed with the shortest interval, so that a new request need not restart it.
+   */
   get isCounting(): boolean {
     return this.#sinceMs !== undefined && this.#allowedMs === SILENCE_FIRST_MS
   }
 
-  /** Counts from the beginning, or with undefined not at all. */
+  /** Times a new silence from `sinceMs`, or stops timing if that is undefined. */
   restart(sinceMs: number | undefined): void {
     this.#sinceMs = sinceMs
     this.#allowedMs = SILENCE_FIRST_MS

@@ -2,21 +2,26 @@ import type { SessionCredentials } from '../../protocol/lockkeeper/v1/lockkeeper
 import type { RenewalChannel } from '../ports.js'
 import { BATCH_MAX } from './renewal-group.js'
 
-/** Thousands of welcomes come in a second, and each would look at all leases. */
+/**
+ * The least time between scans of the leases. Each welcome triggers one, and thousands can arrive per second.
+ */
 const LOOK_EVERY_MS = 100
 
 /** The lease of a session that waits for a welcome. */
 export interface WaitingLease {
   readonly credentials: SessionCredentials
-  /** Whether it needs a renewal, if the last attempt was made at `triedMs`. */
+  /** True if the lease needs a renewal, given that the last attempt was made at `triedMs`. */
   isOverdue(nowMs: number, triedMs: number): boolean
-  /** This says nothing about the node to which the session may still be attached. */
+  /** Extends the lease, but does not count as a reply from the attached node. */
   onRenewedElsewhere(sentMs: number): void
 }
 
-/** The sessions of one cluster and credential in a `HelloQueue`. If a renewal fails, the session's own hello finds out why. */
+/**
+ * Renews the sessions of one cluster and credential while they wait in a `HelloQueue`. Failures are ignored,
+ * because each session's own hello finds out the reason.
+ */
 export class WaitingLeases {
-  /** When each was last sent in a batch. */
+  /** When each lease was last sent in a batch. */
   readonly #triedMs = new Map<WaitingLease, number>()
   readonly #cancels = new Set<() => void>()
   #lookedMs = Number.NEGATIVE_INFINITY
@@ -29,7 +34,7 @@ export class WaitingLeases {
     this.#triedMs.set(lease, Number.NEGATIVE_INFINITY)
   }
 
-  /** The last one cancels the calls in progress, so that they keep no connection open. */
+  /** Removing the last lease cancels the calls in progress, so that they keep no connection open. */
   delete(lease: WaitingLease): void {
     this.#triedMs.delete(lease)
     if (this.isEmpty) for (const cancel of this.#cancels) cancel()

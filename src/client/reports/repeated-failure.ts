@@ -15,7 +15,7 @@ const SUBJECTS = {
   failingWatch: 'the watch of',
 } as const
 
-/** Reports, at growing intervals, that a call which outlasts outages keeps failing. */
+/** Reports, at growing intervals, that a campaign, a membership or a watch keeps failing. */
 export class RepeatedFailure {
   readonly #context: ReportingKeeper
   readonly #topic: keyof typeof SUBJECTS
@@ -35,7 +35,7 @@ export class RepeatedFailure {
     this.#context.report(troubleReport(this.#topic, [this.#name], message))
   }
 
-  /** The call has succeeded, so its next failure is reported at once. */
+  /** Call this after a success, so that the next failure is reported at once. */
   reset(): void {
     this.#cadence = undefined
   }

@@ -1,6 +1,6 @@
 import { durationText } from '../time/durations.js'
 
-/** Something keeps a name from being granted, or work from running or ending (P13). */
+/** A report that something is stuck: a name is not granted, or work does not start or end (P13). */
 export interface TroubleReport {
   /** More topics may be added. */
   readonly topic:
@@ -19,7 +19,7 @@ export interface TroubleReport {
   readonly message: string
 }
 
-/** Without a logger, these topics are warnings of the process, with these codes. */
+/** Without a logger, reports on these topics become process warnings with these codes. */
 export const WARNING_CODES: { readonly [Topic in TroubleReport['topic']]?: string } = {
   selfWait: 'LOCKKEEPER_WAITS_FOR_ITSELF',
   outlivedLock: 'LOCKKEEPER_WORK_OUTLIVES_LOCK',

@@ -30,7 +30,6 @@ export class Acquisitions {
     this.#releases = releases
   }
 
-  /** See `HandleSession.acquire`. */
   acquire<H extends HeldClaim>(
     Handle: HandleClass<H>,
     request: ScopedRequest,
@@ -46,7 +45,10 @@ export class Acquisitions {
     return () => this.#requests.cancel(pending)
   }
 
-  /** The grant records that the work has begun. So a request that ends without its caller getting the claim is withdrawn. */
+  /**
+   * Acquires a claim for work that the cluster counts as begun at the grant. The request is withdrawn if the
+   * caller does not get the claim.
+   */
   #acquireWork<H extends HeldClaim>(
     Handle: HandleClass<H>,
     request: ScopedRequest,
@@ -93,7 +95,10 @@ export class Acquisitions {
     }
   }
 
-  /** Acquires each of the first `count` names that are free. A lock that was lost before the reply is left out. */
+  /**
+   * Acquires each of the first `count` names that are free. A lock that was lost before the reply is left
+   * out.
+   */
   acquireAny<H extends HeldClaim>(
     Handle: HandleClass<H>,
     request: AcquireRequest & { count: number },

@@ -17,13 +17,14 @@ import { SessionStream, type StreamListener } from './stream.js'
 const SILENCE_MS = 1_000
 
 /**
- * A connection to a session that holds one exported lock, or whose process is exiting. No program works under its locks, so there is no lease, and no regular
- * renewal. Several processes may use the session, so the caller numbers the requests. All that it does must end within `timeoutMs`.
+ * A short-lived connection to the session that holds an exported lock. No work runs under that lock, so there
+ * is no lease and no regular renewal. Several processes may use the session, so the caller numbers the
+ * requests. Everything must finish within `timeoutMs`.
  */
 export class Escrow implements StreamListener, Disposable {
-  /** Rejects with a `ConnectError` or the refusal of the session, as `failed` does. */
+  /** Resolves with the first welcome. Rejects as `failed` does. */
   readonly attached: Promise<Welcome>
-  /** Rejects when the time is over, the session has ended, or the keeper is closed. Never resolves. */
+  /** Rejects at the timeout, when the session has ended, or when the keeper is closed. Never resolves. */
   readonly failed: Promise<never>
   readonly isGuest = true
   readonly #stream: SessionStream
@@ -56,7 +57,6 @@ export class Escrow implements StreamListener, Disposable {
     this.#timeout = clock.after(timeoutMs, () => this.#fail(new ConnectError(timeoutMs, route.tried())))
     this.#stream = new SessionStream(ports, route, this, { firstMs: SILENCE_MS, maxMs: timeoutMs })
     const findNode = (): Timer => {
-      // It never calls `stay()`, so each of these attempts runs to its end.
       this.#stream.findNode(this.#stream.address === undefined ? 'unattached' : 'silence')
       return clock.after(SILENCE_MS, () => {
         this.#silence = findNode()
@@ -65,7 +65,10 @@ export class Escrow implements StreamListener, Disposable {
     this.#silence = findNode()
   }
 
-  /** Sends it to one node after the other, with the same numbers (P5). It replaces a request in progress. */
+  /**
+   * Sends the request to one node after another until it is answered, with the same slot and seq (P5). It
+   * replaces any request in progress.
+   */
   perform(request: NumberedRequest): Promise<OperationResponse> {
     return new Promise((resolve, reject) => {
       this.#pending = { request, resolve, reject }
@@ -74,13 +77,12 @@ export class Escrow implements StreamListener, Disposable {
     })
   }
 
-  /** Ends the session. Never rejects: otherwise it expires. */
+  /** Ends the session. Never rejects, because the session expires anyway. */
   async close(): Promise<void> {
     const operation = { $case: 'closeSession', value: { session: undefined } } as const
     await this.perform({ slot: 0, seq: 1, operation }).catch(() => undefined)
   }
 
-  /** Disconnects, and leaves the session as it is. */
   [Symbol.dispose](): void {
     this.#closed[Symbol.dispose]()
     this.#timeout.cancel()

@@ -1,6 +1,5 @@
 import { describe, type Tried } from '../errors.js'
 
-/** Says why a lease has run out: this process did not run for `pausedMs`, or the nodes in `tried` have failed. */
 export function expiryReason(pausedMs: number, tried: readonly Tried[]): string {
   const parts = ['no renewal was acknowledged in time']
   if (pausedMs > 0) {

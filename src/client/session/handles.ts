@@ -5,7 +5,7 @@ import { hasEnded } from '../handles/handle-state.js'
 import type { HandleEntry, HeldClaim } from '../handles/held-claim.js'
 import type { LeaseState } from '../renewal/lease.js'
 
-/** Losses that are remembered: as many as there may be late replies. */
+/** The number of lost tokens to remember, in case their grants arrive late. */
 const LOSSES_MAX = 1_024
 
 interface ClaimLoss {
@@ -17,12 +17,15 @@ interface ClaimLoss {
 /** The handles of everything that one session holds. Several may share a token. */
 export class Handles {
   readonly #live = new LinkedList<HandleEntry>()
-  /** The claims that have an owner, by token. Only they can be entered again, and they keep the lock delay of the first request. */
+  /**
+   * The claims that have an owner, by token. Only these can be reentered, and they keep the lock delay of the
+   * first request.
+   */
   #owned: Map<number, { handleCount: number; readonly lockDelayMs: number }> | undefined
-  /** How each token was lost, other than with the session: a repeated reply may grant what has been lost since. */
+  /** The tokens that were lost while the session lived. A repeated reply may still grant such a token. */
   #losses: Map<number, ClaimLoss> | undefined
 
-  /** Returns undefined if the claim is held, and the error if it was lost before the grant arrived. */
+  /** Registers a new handle. Returns an error instead if its claim was lost before the grant arrived. */
   add(
     held: HeldClaim,
     { upgradeToken: replaces, owner, lockDelayMs }: AcquireRequest,
@@ -38,7 +41,7 @@ export class Handles {
       this.#leave(held.token)
       loss.free?.()
     }
-    // This comes afterwards, because a listener of the replaced handle may end the session, which must then end the new one.
+    // End the replaced handle last: its listener may end the session, which must then find the new handle.
     if (replaces > 0) this.#endToken(replaces, (base) => base.replaced())
     return loss?.errorOf(held)
   }
@@ -64,7 +67,7 @@ export class Handles {
   onNotices(notices: readonly ClaimNotice[], onForced: (error: LockLostError) => void): void {
     for (const { kind, token, note } of notices) {
       if (kind === NoticeKind.RELEASE_REQUESTED) this.#releaseRequested(token, note)
-      // Losses are repeated, and a claim that is known to be lost gets no handle.
+      // Nodes repeat their notices of losses, so skip the known ones.
       if (kind !== NoticeKind.LOST || this.#losses?.has(token)) continue
       const reason = note === '' ? 'it was taken by force' : `it was taken by force: ${note}`
       const errorOf = (held: HeldClaim): LockLostError => LockLostError.of(held, reason, note)
@@ -77,16 +80,15 @@ export class Handles {
     }
   }
 
-  /** All handles of the same claim. */
   of(held: HeldClaim): HeldClaim[] {
     return this.hasSeveralOf(held.token) ? [...this.#stillLive(held.token)] : [held]
   }
 
-  /** This client gives up the claim of this handle. */
+  /** Gives up this handle's claim, and ends all handles of that claim as lost. */
   lose(held: HeldClaim, loss: Required<ClaimLoss>): void {
     const all = this.of(held)
     this.#remember(held.token, loss)
-    // The listeners come last, because they may close the session.
+    // Notify the listeners only after this loop, because they may close the session.
     for (const each of all) {
       this.delete(each)
       if (!each.isReleasing) loss.free()
@@ -102,7 +104,9 @@ export class Handles {
     for (const held of this.#stillLive()) held.checkLimit()
   }
 
-  /** When each of these names was first granted, of those that are held other than as a member. */
+  /**
+   * Returns the earliest grant time of each of these names that the session holds. Memberships do not count.
+   */
   grantTimes(names: Pick<ReadonlySet<string>, 'has'>): Map<string, number> {
     const times = new Map<string, number>()
     for (const held of this.#stillLive())
@@ -111,14 +115,13 @@ export class Handles {
     return times
   }
 
-  /** The session is lost, or is being closed. */
   endAll(event: 'lose' | 'close', error: (held: HeldClaim) => LockkeeperError): void {
     const { all } = this
     for (const held of all) this.delete(held)
     for (const held of all) held.transition(event, error(held))
   }
 
-  /** Returns the lock delay of the claim. */
+  /** Counts one more handle of the claim, and returns the claim's lock delay. */
   #enter(token: number, lockDelayMs: number): number {
     this.#owned ??= new Map()
     const claim = this.#owned.get(token) ?? { handleCount: 0, lockDelayMs }

@@ -12,17 +12,16 @@ import type { QueuedClaim } from './requests.js'
 const UNREADABLE = 'this client may not read the name'
 const NO_REASON = 'the node gives no reason'
 
-/** The reports on one name, for as long as a claim has waited for it for more than a TTL. */
+/** The reporting state of a name for which a claim has waited longer than a TTL. */
 interface ReportedName {
   readonly cadence: Cadence
-  /** True once a wait for oneself has been reported. */
   hasWarned: boolean
   mayRead: boolean
 }
 
 /**
- * Says why the claims of a session have waited for longer than its TTL. The session calls `check` after each renewal, so a wait costs no
- * timer. While renewals fail, the events `unsure` and `lost` report that instead.
+ * Reports why claims have waited for longer than the session's TTL. The session calls `check` after each
+ * renewal, so a wait needs no timer.
  */
 export class LongWaits {
   readonly #session: HandleSession
@@ -31,7 +30,6 @@ export class LongWaits {
   #names = new Map<string, ReportedName>()
   #isReading = false
 
-  /** @param waits lists the claims that still wait, the oldest first */
   constructor(session: HandleSession, handles: Handles, waits: () => Iterable<QueuedClaim>) {
     this.#session = session
     this.#handles = handles
@@ -46,7 +44,7 @@ export class LongWaits {
     const due = new Map<string, QueuedClaim>()
     for (const wait of this.#waits()) {
       if (nowMs - wait.sinceMs < ttlMs) break
-      // An offer waits until its job is due, and the cluster reports what holds it up.
+      // An offer to run a scheduled job is expected to wait, and the cluster reports any delay itself.
       if (wait.claim.mode === ClaimMode.SCHEDULE && wait.refusal === undefined) continue
       for (const name of wait.claim.names) {
         if (names.has(name)) continue
@@ -63,7 +61,7 @@ export class LongWaits {
     if (due.size > 0) void this.#reportAll(due)
   }
 
-  /** Reads one name at a time, so that many waits cause no burst. Each read ends within `connectTimeoutMs`. */
+  /** Reads one name at a time, so that many waits do not cause a burst of reads. */
   async #reportAll(due: ReadonlyMap<string, QueuedClaim>): Promise<void> {
     this.#isReading = true
     const ownHolds = this.#handles.grantTimes(due)
@@ -75,7 +73,7 @@ export class LongWaits {
     this.#isReading = false
   }
 
-  /** Resolves with why the state is not known, if it is not. */
+  /** Resolves with the state of the name, or with a message that says why it cannot be read. */
   async #read(name: string): Promise<NameInfo | string> {
     const reported = this.#names.get(name)!
     try {
@@ -86,7 +84,6 @@ export class LongWaits {
     }
   }
 
-  /** @param ownGrantMs when this session was granted its oldest hold of the name */
   #report(
     name: string,
     wait: QueuedClaim,
@@ -98,11 +95,11 @@ export class LongWaits {
     const reported = this.#names.get(name)!
     const info = typeof state === 'string' ? undefined : state
     const reason = info?.waitReason
-    // The other name of the claim has its own report.
+    // The claim waits for another of its names, which gets its own report.
     if (reason !== undefined && reason.name !== name) return
     const leader = info?.holders[0]?.sessionId ?? id
     if (claim.isStandby && (state === UNREADABLE || (leader !== id && info?.suspension === undefined))) return
-    // Tasks that share a semaphore take turns, and an upgrade does not wait for its own hold.
+    // Waiting for the session's own permits is normal, and an upgrade does not wait for its own hold.
     const mayWaitForOwn = claim.mode !== ClaimMode.PERMITS && claim.upgradeToken === 0
     const isSelfWait = mayWaitForOwn && ownGrantMs <= wait.sinceMs && (reason?.waitsForOwnHold ?? true)
     const nowMs = clock.nowMs()

@@ -6,8 +6,8 @@ import type { OwedCooldowns } from '../shutdown/owed-cooldowns.js'
 import type { SessionRequests } from './requests.js'
 
 /**
- * Frees the claims that have exceeded their maximum hold. A node ignores the cooldown of every release of a reentrant claim but the last.
- * So all of these releases carry the cooldown, and they follow the other requests for the claim.
+ * Frees the claims that have exceeded their maximum hold. Only the last release of a reentrant claim starts a
+ * cooldown. So every release here carries the cooldown, and waits for the claim's other requests.
  */
 export class OverdueClaims {
   readonly #requests: SessionRequests
@@ -19,7 +19,7 @@ export class OverdueClaims {
     this.#cooldowns = cooldowns
   }
 
-  /** True while the cluster may count a hold of which this client has no handle. */
+  /** True while the cluster may count a hold for which this client has no handle. */
   get isUncertain(): boolean {
     return this.#heldBackCount > 0
   }
@@ -33,7 +33,7 @@ export class OverdueClaims {
           value.reentrant &&
           value.owner === owner &&
           value.names.every((name) => names.includes(name))
-    // The holds share one wait, so that an owner who keeps entering the claim does not prolong it.
+    // If the cooldown is refused, all holds share one wait, so that reentering the claim cannot prolong it.
     let kept: Promise<void> | undefined
     return () => {
       const after = owner === '' ? undefined : this.#requests.answered(changesHoldCount)

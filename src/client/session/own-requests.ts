@@ -4,7 +4,7 @@ import type { Operation } from '../../protocol/operations.js'
 const KEEP_ALIVE: Operation = { $case: 'keepAlive', value: { session: undefined } }
 const CLOSE: Operation = { $case: 'closeSession', value: { session: undefined } }
 
-/** Numbers the requests of slot 0, which is the session's own: renewals and its closing. */
+/** Numbers the requests of slot 0, which is reserved for renewing and closing the session. */
 export class OwnRequests {
   #seq = 0
   #awaitedSeq = 0
@@ -14,7 +14,7 @@ export class OwnRequests {
     return this.#awaited(KEEP_ALIVE)
   }
 
-  /** The renewal before it stays the awaited request. */
+  /** Returns an extra renewal. The previous renewal remains the awaited request. */
   overlappingRenewal(sentMs: number): NumberedRequest {
     this.#overlapping = { seq: ++this.#seq, sentMs }
     return { slot: 0, seq: this.#seq, operation: KEEP_ALIVE }
@@ -28,7 +28,7 @@ export class OwnRequests {
     return seq === this.#awaitedSeq
   }
 
-  /** Returns when the overlapping renewal was sent, if this reply acknowledges it. */
+  /** Returns the send time of the overlapping renewal, if this reply acknowledges it. */
   overlapAcknowledgedBy({ seq, result }: NumberedReply): number | undefined {
     return seq === this.#overlapping?.seq && result?.$case === 'keepAlive'
       ? this.#overlapping.sentMs

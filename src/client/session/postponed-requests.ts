@@ -3,7 +3,7 @@ import type { Clock, Timer } from '../../platform/clock.js'
 
 const RETRY_FIRST_MS = 50
 const RETRY_MAX_MS = 500
-/** While the cluster has no room, only this many of the requests that wait for it are repeated at a time. */
+/** While the cluster is full, only this many postponed requests are retried in each round. */
 const PROBES_MAX = 32
 
 interface Resender<Request> {
@@ -12,15 +12,16 @@ interface Resender<Request> {
 }
 
 /**
- * The requests that a node has refused for now, until they are sent again. If the node is the cause, another one is looked for, less and
- * less often. If every node would refuse them, they wait here for room, and cost the other requests of the session nothing.
+ * Holds the requests that got a transient refusal, and resends them with backoff. If the refusal is specific
+ * to the node, it also looks for another node, less and less often. If every node would refuse, the session
+ * stays where it is.
  */
 export class PostponedRequests<Request> {
   readonly #clock: Clock
   readonly #random: () => number
   readonly #resender: Resender<Request>
   readonly #ofNode = new Set<Request>()
-  /** The one that was refused longest ago is first. */
+  /** The requests that every node would refuse, oldest refusal first. */
   readonly #waitingForRoom = new Set<Request>()
   #timer: Timer | undefined
   #rounds = 0
@@ -53,14 +54,14 @@ export class PostponedRequests<Request> {
     this.#schedule()
   }
 
-  /** A request that had been refused was taken, so the others may be taken too. */
+  /** Called when a postponed request succeeds. The next round then retries all the others. */
   onAccepted(): void {
     this.#rounds = 0
     this.#nodeRounds = 0
     this.#probes = Number.POSITIVE_INFINITY
   }
 
-  /** Sends a request now if it waits for room, because it needs none any more. */
+  /** Resends a request at once if it is waiting for room in the cluster. */
   hurry(request: Request): void {
     if (this.#waitingForRoom.delete(request)) this.#resender.send(request)
   }

@@ -1,18 +1,25 @@
 import type { AcquireRequest } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 
-/** Further releases are awaited, so that a loop over many locks can't use up the slots of the session. */
+/**
+ * Beyond this many queued releases, callers wait for the reply, so that releases cannot use up the session's
+ * slots.
+ */
 const QUEUED_MAX = 1_024
 
 interface QueuedRelease {
   readonly claim: AcquireRequest
   readonly answered: Promise<unknown>
-  /** Acquires of these names wait for this release, and later ones must not pass them. */
+  /**
+   * The names of the acquires that wait for this release. Later acquires of these names must not overtake
+   * them.
+   */
   readonly heldBackNames: Set<string>
 }
 
 /**
- * The unanswered releases whose callers have gone on. A later request passes one that has to be repeated, after `BUSY` or a failover. Most
- * acquires then just wait in the queue of the name, so they are sent at once. The others are held back until the release is answered.
+ * Tracks the unanswered releases that no caller waits for. If one has to be retried, a later acquire can
+ * overtake it. That is harmless for most acquires, which just wait in the queue. The others are held back
+ * until the release is answered.
  */
 export class QueuedReleases {
   readonly #all = new Set<QueuedRelease>()
@@ -27,7 +34,10 @@ export class QueuedReleases {
     this.#all.add(release)
   }
 
-  /** Resolves when the releases are answered that `wanted` must not pass, or all without it. Returns undefined if there are none. */
+  /**
+   * Resolves when the releases that `wanted` must follow are answered, or all releases if `wanted` is
+   * omitted. Returns undefined if there are none.
+   */
   aheadOf(wanted?: AcquireRequest): Promise<unknown> | undefined {
     if (this.#all.size === 0) return undefined
     const ahead: Promise<unknown>[] = []
@@ -41,7 +51,9 @@ export class QueuedReleases {
   }
 }
 
-/** True if the released claim could get `wanted` refused, or if `wanted` could reenter or steal it. */
+/**
+ * True if overtaking the release could get `wanted` refused, or let it reenter or steal the released claim.
+ */
 function mustFollow(wanted: AcquireRequest, released: AcquireRequest): boolean {
   const { ifAvailable, steal, owner, mode, capacity, names } = wanted
   if (owner !== '' && owner === released.owner) return true

@@ -14,7 +14,10 @@ import { OverdueClaims } from './overdue-claims.js'
 import { QueuedReleases } from './queued-releases.js'
 import type { SessionRequests } from './requests.js'
 
-/** The three ways in which an open session gives up a claim: its program waits for that, has gone on, or has held it for too long. */
+/**
+ * Releases the claims of an open session. A release is awaited by the program, queued, or forced by a maximum
+ * hold.
+ */
 export class SessionReleases {
   readonly queued = new QueuedReleases()
   readonly cooldowns: OwedCooldowns
@@ -31,7 +34,6 @@ export class SessionReleases {
     this.overdue = new OverdueClaims(requests, this.cooldowns)
   }
 
-  /** See `HandleSession.release`. */
   release(held: HeldClaim, effects?: ReleaseEffects, onSlow?: () => void): Promise<ReleaseOutcome> {
     const { clock, connectTimeoutMs } = this.#session
     if (effects === undefined) this.#handles.delete(held)
@@ -51,14 +53,14 @@ export class SessionReleases {
         over(operation.$case !== 'finish' || isRecorded(result) ? 'released' : 'lost')
       this.#requests.submit(operation, { onResult, onFailed }, limitMs, onSlow)
     })
-    // A caller that does not wait for the release must not be ended by an unhandled rejection.
+    // Avoid an unhandled rejection if the caller does not wait for the release.
     outcome.catch(() => undefined)
     return outcome
   }
 
-  /** See `HandleSession.queueRelease`. */
   queue(held: HeldClaim, claim: AcquireRequest): boolean {
-    // The release of an outer hold must not pass that of an inner one, because it may carry a cooldown.
+    // A reentered claim is not released in the background, because its outer release, which may carry a
+    // cooldown, could overtake this one.
     if (this.queued.isFull || (claim.reentrant && this.#handles.hasSeveralOf(held.token))) return false
     const report = (outcome: ReleaseOutcome): void => {
       if (outcome === 'released' || this.#session.leaseState() === 'lost') return
@@ -71,7 +73,10 @@ export class SessionReleases {
     return true
   }
 
-  /** See `HandleSession.endOverdue`. The cooldown begins after the handles are lost, so their work has the margin to stop (P6). */
+  /**
+   * Gives up a claim that has exceeded its maximum hold. The release's cooldown gives its work `marginMs` to
+   * stop (P6).
+   */
   endOverdue(held: HeldClaim, owner: string, maxHoldMs: number, marginMs: number): void {
     const cooldownMs = Math.min(Math.ceil(marginMs) + held.entry.lockDelayMs, KEPT_MS_MAX)
     if (held.hasLimit)

@@ -13,24 +13,22 @@ import { isSessionOver, isTransient, toRefusedError } from '../refusals.js'
 import { PostponedRequests } from './postponed-requests.js'
 import { RequestSlots } from './slots.js'
 
-/** True for the requests that end a claim. */
 function isRelease({ $case }: Operation): boolean {
   return $case === 'release' || $case === 'finish'
 }
 
-/** Exactly one of the two is called, once. */
+/** Exactly one of `onResult` and `onFailed` is called, once. */
 export interface ReplyHandlers {
   readonly onResult: (result: OperationResponse) => void
   readonly onFailed: (error: LockkeeperError) => void
-  /** Every request of a caller for a claim has this. */
+  /** Set if the request asks for a claim. */
   readonly claim?: WantedClaim
 }
 
-/** An acquire that has no result yet. */
 export interface QueuedClaim {
   readonly claim: AcquireRequest
   readonly sinceMs: number
-  /** Why no node has taken it into a queue, if none has. */
+  /** The transient refusal that keeps the acquire out of the queue, if any. */
   readonly refusal: RefusedError | undefined
   isWaiting(): boolean
 }
@@ -40,18 +38,17 @@ export interface Pending extends Linked<Pending> {
   readonly slot: number
   readonly seq: number
   readonly operation: Operation
-  /** Undefined when nobody waits for the outcome any more. */
+  /** Undefined once nobody waits for the outcome. */
   handlers: ReplyHandlers | undefined
   /** When to give up by our own clock, in case the cluster does not reply. */
   readonly limitMs: number
   readonly onLimit: OnLimit | undefined
-  /** Why a node could not serve it when it was last sent. */
+  /** The last transient refusal of this request. */
   refusal: RefusedError | undefined
-  /** When it was last sent after a refusal. */
+  /** When the request was last resent after a refusal. */
   sentMs: number
-  /** When an acquire was made; otherwise 0. */
+  /** When the request was made, if it is an acquire; otherwise 0. */
   readonly sinceMs: number
-  /** Called when it is no longer in progress. */
   onRemoved: (() => void)[] | undefined
   isHeldBack: boolean
   isSent: boolean
@@ -63,35 +60,38 @@ export interface Sender {
   /** Returns false if no node is attached: the request then waits for `resend`. */
   send(request: NumberedRequest): boolean
   /**
-   * Looks for another node, since this one can't serve now. Called less and less often while none can: to switch nodes writes a renewal to the log,
-   * and all pending requests are sent again.
+   * Looks for another node. It is called less and less often while refusals continue, because each move
+   * writes to the log and resends all requests.
    */
   findNode(): void
 }
 
-/** The cluster gives a session 65,537 slots. Beyond this many requests in progress, the others are left for releases. */
+/**
+ * Acquires are refused at this many requests in progress, so that the rest of the session's 65,537 slots are
+ * left for releases.
+ */
 const ACQUIRES_MAX = 64_512
 const NEVER = Number.POSITIVE_INFINITY
 const CANCEL: Operation = { $case: 'cancel', value: UNNUMBERED }
 const RELEASED: OperationResponse = { $case: 'release', value: {} }
-/**
- * If a request was sent again less than this long ago, its last transient refusal is still reported as the reason when its time
- * is up.
- */
+/** If a request times out this soon after it was resent, its last refusal is still given as the reason. */
 const ROUND_TRIP_MS = 250
-/** The cluster enforces wait limits. Ours are checked no more often than this. */
+/**
+ * The least time between checks of the client's time limits. They can be coarse, because the cluster enforces
+ * wait limits itself.
+ */
 const CHECK_LIMITS_MS = 50
 
 /**
- * The requests of one session, sent again with the same numbers until they are answered (P5). A slot is used again
- * only when its request, and the request's cancellation if there was one, have been answered: so a late copy of either
- * can never affect a later request.
+ * Resends the requests of one session with the same slot and seq until they are answered (P5). A slot is
+ * reused only when its request and any cancellation are answered, so a late copy cannot affect a later
+ * request.
  */
 export class SessionRequests {
   readonly #clock: Clock
   readonly #sender: Sender
   readonly #slots = new RequestSlots()
-  /** In the order of sending, which is the order of arrival in the queues. */
+  /** The requests in the order of sending, so that resending keeps their order in the queues. */
   readonly #pending = new LinkedList<Pending>()
   readonly #bySlot: (Pending | undefined)[] = []
   readonly #postponed: PostponedRequests<Pending>
@@ -111,13 +111,14 @@ export class SessionRequests {
     return this.#pending.size === 0
   }
 
-  /** Whether the node has yet to answer any of them; it has answered those that it refused with a transient error. */
+  /** True if any request awaits a reply. Postponed requests do not count. */
   get isWaiting(): boolean {
     return this.#pending.size > this.#postponed.size
   }
 
   /**
-   * @param onLimit called at `limitMs` if there is no result by then; perhaps repeatedly, unless it cancels the request
+   * @param onLimit called at `limitMs` if there is no result by then; perhaps repeatedly, unless it cancels
+   * the request
    * @param after holds the request back until it resolves
    * @throws RefusedError `LIMIT` for an acquire that would leave too little room for releases
    */
@@ -159,7 +160,10 @@ export class SessionRequests {
     return pending
   }
 
-  /** Cancels an acquire. Its handlers are not called any more, and what it may still be granted is released. */
+  /**
+   * Cancels an acquire. Its handlers are not called, and the cluster releases the claim if it was already
+   * granted.
+   */
   cancel(pending: Pending): void {
     if (pending.handlers === undefined) return
     pending.handlers = undefined
@@ -170,7 +174,7 @@ export class SessionRequests {
     } else this.#forget(pending)
   }
 
-  /** Handles a reply; a repeated one has no effect. Returns the refusal if it says that the session is over. */
+  /** Handles a reply, and ignores duplicates. Returns the refusal if it says that the session is over. */
   onReply({ slot, seq, result }: NumberedReply): RefusedError | undefined {
     const pending = this.#bySlot[slot]
     if (pending === undefined || pending.seq !== seq || result === undefined) return undefined
@@ -188,7 +192,9 @@ export class SessionRequests {
     return undefined
   }
 
-  /** Resolves when none of these requests is in progress any more. Returns undefined if none is now. */
+  /**
+   * Resolves when all current requests that match `isWanted` have ended. Returns undefined if none matches.
+   */
   answered(isWanted: (operation: Operation, isAwaited: boolean) => boolean): Promise<unknown> | undefined {
     const wanted = [...this.#pending].filter(({ operation, handlers }) =>
       isWanted(operation, handlers !== undefined),
@@ -196,7 +202,7 @@ export class SessionRequests {
     return wanted.length === 0 ? undefined : Promise.all(wanted.map((pending) => this.removal(pending)))
   }
 
-  /** Resolves when this request is no longer in progress. Returns undefined if it is not now. */
+  /** Resolves when the request has ended. Returns undefined if it already has. */
   removal(pending: Pending): Promise<void> | undefined {
     if (!this.#pending.has(pending)) return undefined
     return new Promise((resolve) => {
@@ -219,13 +225,13 @@ export class SessionRequests {
     }
   }
 
-  /** Another node is attached, which has received none of these. */
+  /** Sends all requests again, after the session has attached to a node. */
   resend(): void {
     this.#postponed.clear()
     for (const pending of [...this.#pending]) this.#send(pending)
   }
 
-  /** Ends all requests: with the error, or without one as if each had been a release that succeeded. */
+  /** Fails all requests with `error`. Without an error, each succeeds as if it were a release. */
   finish(error: LockkeeperError | undefined): void {
     this.#postponed.stop()
     this.#limitsTimer?.cancel()
@@ -237,7 +243,10 @@ export class SessionRequests {
     }
   }
 
-  /** Fails all acquires, and withdraws them. Only the cancellations are sent from now on, because the requests may be what overloads the nodes. */
+  /**
+   * Fails and cancels all acquires. Only their cancellations are resent, because the acquires may be what
+   * overloads the nodes.
+   */
   withdrawAcquires(error: LockkeeperError): void {
     for (const pending of [...this.#pending]) {
       if (!isAcquire(pending.operation) || !this.#pending.has(pending)) continue
@@ -258,7 +267,7 @@ export class SessionRequests {
     }
   }
 
-  /** Takes the claims that wait out of their queues, and fails each caller with an error of its own. */
+  /** Cancels the waiting claims that are not spared, and fails each caller with a new error. */
   cancelClaims(newError: () => LockkeeperError, isSpared?: (claim: WantedClaim) => boolean): void {
     for (const pending of [...this.#pending]) {
       const { handlers } = pending
@@ -286,7 +295,9 @@ export class SessionRequests {
     this.#forgetIfAnswered(pending)
   }
 
-  /** The first refusal answers the acquire, another one its cancellation: either way no claim is left. */
+  /**
+   * Handles a final refusal. The first one answers the request, and a second one answers its cancellation.
+   */
   #refuse(pending: Pending, refusal: RefusedError): void {
     if (pending.isAnswered) pending.cancel = 'answered'
     pending.isAnswered = true
@@ -309,7 +320,7 @@ export class SessionRequests {
     this.#slots.give(pending.slot)
   }
 
-  /** Does nothing if the request was removed already: a handler can close the session. */
+  /** The request may be gone already, because a handler can close the session. */
   #remove(pending: Pending): void {
     if (!this.#pending.has(pending)) return
     this.#pending.remove(pending)

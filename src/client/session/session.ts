@@ -54,8 +54,8 @@ import { SessionStream } from './stream.js'
 import { UnansweredStreams } from './unanswered-streams.js'
 
 /**
- * One session with the cluster, from its opening to its end: it holds the locks. It is renewed as long as it is open, at any node that can
- * be reached; once lost or closed, it is over. Requests may be made before it is open.
+ * One session with the cluster, from its opening until it is lost or closed. It holds the locks, and is
+ * renewed at any reachable node. Requests may be made before it is open.
  */
 export class ClientSession implements HandleSession {
   readonly #ports: Ports
@@ -74,7 +74,7 @@ export class ClientSession implements HandleSession {
   #id = 0
   #key = 0
   #clusterId = ''
-  /** When the first hello with this key was sent: the session can't have begun earlier. */
+  /** When the first hello with this key was sent. The session cannot have begun earlier. */
   #openSentMs: number | undefined
   #lease: Lease | undefined
   #renewer: LeaseRenewer | undefined
@@ -84,7 +84,7 @@ export class ClientSession implements HandleSession {
   #doze: Doze | undefined
   readonly #own = new OwnRequests()
   #end: LockkeeperError | undefined
-  /** The cluster has confirmed that it was closed. */
+  /** True once the cluster has confirmed the close. */
   #isClosed = false
   #shutdown: SessionShutdown | undefined
 
@@ -118,7 +118,6 @@ export class ClientSession implements HandleSession {
     return this.#ports.clock
   }
 
-  /** Given by the cluster; 0 before the session is open. */
   get id(): number {
     return this.#id
   }
@@ -165,12 +164,11 @@ export class ClientSession implements HandleSession {
   }
 
   get isOver(): boolean {
-    // Checks the lease by the clock: if it has run out, the renewer reports that, which sets `#end`.
+    // `state()` checks the clock, and sets `#end` through its listener if the lease has run out.
     if (this.#end === undefined) this.#renewer?.state()
     return this.#end !== undefined
   }
 
-  /** Reads the clock. Before the session is open, there is nothing to hold, and the state is `unsure`. */
   leaseState(): LeaseState {
     const losses = this.#stallCover?.losses?.take()
     if (losses !== undefined) this.onNotices(losses)
@@ -193,7 +191,7 @@ export class ClientSession implements HandleSession {
     return this.acquisitions.acquire(Handle, request, handlers, limit)
   }
 
-  /** After `close` it waits for the same confirmation: otherwise the cluster may still hold the claim. */
+  /** If the session has ended, the claim counts as released only if the cluster has confirmed the close. */
   release(held: HeldClaim, effects?: ReleaseEffects, onSlow?: () => void): Promise<ReleaseOutcome> {
     if (this.#end !== undefined)
       return Promise.resolve(this.#isClosed && !effects?.finish ? 'released' : 'lost')
@@ -225,7 +223,7 @@ export class ClientSession implements HandleSession {
     return new Promise((onResult, reject) => {
       if (this.#end !== undefined) throw this.#end
       assertFits(operation)
-      // Only a final refusal proves that the cluster has not performed it.
+      // Only a final refusal proves that the cluster has not performed the request.
       const onFailed = (error: LockkeeperError): void =>
         reject(error instanceof RefusedError && !isTransient(error) ? error : withOutcome(error, 'unknown'))
       this.#requests.submit(operation, { onResult, onFailed }, undefined, undefined, after)
@@ -270,7 +268,8 @@ export class ClientSession implements HandleSession {
   hello(): ClientHello {
     const nowMs = this.#ports.clock.nowMs()
     if (this.#id === 0 && nowMs - (this.#openSentMs ?? Number.NEGATIVE_INFINITY) > this.#settings.ttlMs / 2) {
-      // A session that an older hello has opened would expire soon. It holds nothing: open another one.
+      // A session opened by an earlier hello would expire soon and holds nothing, so start over with a new
+      // key.
       this.#key = randomKey(this.#ports.secret ?? this.#ports.random)
       this.#openSentMs = nowMs
     }
@@ -366,7 +365,7 @@ export class ClientSession implements HandleSession {
       onChange: (state) => this.#leaseChanged(state),
     })
     this.#renewer.onAttached(openSentMs, this.#stream.renewalChannel)
-    // A program that expects stalls also keeps its places in the queues through them.
+    // A program that sets `maxStallMs` expects stalls, so protect its waiting claims too, not only held ones.
     if (this.#settings.maxStallMs !== undefined) this.coverStalls()
     this.#openTimeout?.cancel()
     this.#settleOpened?.resolve()
@@ -430,15 +429,22 @@ export class ClientSession implements HandleSession {
     this.#handles.stateChanged(state)
   }
 
-  /** The cluster has ended it, or the deadline has passed. If it was being closed, that is done, too. */
+  /**
+   * Handles the end of the session in the cluster, or of its lease. That counts as a loss, unless the session
+   * was being closed.
+   */
   #ended(reason: string): void {
-    // After a pause, the cluster's message may be read before the timer fires. The lease knows the better reason.
+    // After a pause, the cluster's message may arrive before the timer fires. `isOver` then ends the session
+    // with a better reason.
     if (this.isOver) return
     if (this.#closing !== undefined) this.#finish(this.#closing.error, undefined)
     else this.#lose(reason)
   }
 
-  /** The handles end first, because code that runs meanwhile must not find one that still seems to be held. */
+  /**
+   * Marks the session as lost. The handles end first, so that no callback finds one that still seems to be
+   * held.
+   */
   #lose(reason: string): void {
     const error = new SessionLostError(reason)
     this.#end = error
@@ -447,7 +453,9 @@ export class ClientSession implements HandleSession {
     this.keeper.emit({ kind: 'lost', error })
   }
 
-  /** @param requestError what requests in progress fail with; undefined if the cluster has confirmed the end */
+  /**
+   * @param requestError what requests in progress fail with; undefined if the cluster has confirmed the end
+   */
   #finish(end: LockkeeperError, requestError: LockkeeperError | undefined): void {
     this.#end = end
     this.#isClosed = requestError === undefined

@@ -14,9 +14,9 @@ interface SessionToCover {
   readonly isInUse: () => boolean
 }
 
-/** Keeps an open session through a blocked event loop, by handing it to a background renewer. */
+/** Hands a session to the background renewer, so that it survives a blocked event loop. */
 export class StallCover {
-  /** Is undefined without a thread. */
+  /** Undefined if there is no renewer thread. */
   readonly losses: SharedLosses | undefined
   readonly #route: Route
   readonly #renewal: BackgroundRenewal | undefined
@@ -42,7 +42,7 @@ export class StallCover {
     this.losses = this.#renewal && new SharedLosses(lease.memory)
   }
 
-  /** Passes on what the session has learned of its cluster since the last call. */
+  /** Sends the topology to the renewer thread if it has changed. */
   followRoute(): void {
     const { topology, cluster } = this.#route
     if (topology !== this.#topology) this.#renewal?.learn({ topology, cluster })

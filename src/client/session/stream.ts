@@ -16,21 +16,21 @@ import type { AttemptTimeout } from './dialling/attempt-timeout.js'
 import { Dialer, type DialerListener } from './dialling/dialer.js'
 import type { DialReason } from './dialling/next-dial.js'
 
-/** The session that uses the stream. It may stop the stream from within any of these. */
+/** The session that uses the stream. Any of these callbacks may stop the stream. */
 export interface StreamListener {
   /** Keeps the session alive while it waits for a welcome. */
   readonly renewer?: WaitingLease | undefined
-  /** True if it shares the route of a keeper whose own session may be open. */
+  /** True if this session only borrows a keeper's route, as an escrow does. */
   readonly isGuest?: boolean
-  /** The first frame to a node, made at the moment it is sent. */
+  /** Returns the first frame for a node. It is called just before that frame is sent. */
   hello(): ClientHello
-  /** Attached. Whatever was sent before and not answered must be sent again. */
+  /** Called when a node is attached. The session must resend its unanswered requests. */
   onWelcome(welcome: Welcome, helloSentMs: number): void
-  /** No node is attached now; the stream looks for another. */
+  /** Called when the attached node is lost. The stream then looks for another. */
   onDetached?(address: string, problem: Problem): void
   onReplies(replies: readonly NumberedReply[]): void
   onNotices?(notices: readonly ClaimNotice[]): void
-  /** A node refused the hello, or ended the stream with a refusal. */
+  /** Called when a node refuses the hello, or ends the stream with a refusal. */
   onRefused(refusal: RefusedError): void
   onSessionEnded(reason: SessionEndReason): void
 }
@@ -59,7 +59,10 @@ export class SessionStream implements DialerListener {
     return this.#dialer.link?.renewalChannel?.()
   }
 
-  /** Sends at the end of this turn, if attached. Returns whether it is attached. */
+  /**
+   * Sends the request at the end of this turn of the event loop. Returns false, and drops it, if no node is
+   * attached.
+   */
   send(request: NumberedRequest): boolean {
     if (this.#dialer.nodeId === undefined) return false
     this.#outbox.push(request)
@@ -67,14 +70,13 @@ export class SessionStream implements DialerListener {
     return true
   }
 
-  /** See `Dialer.findNode`. */
   findNode(reason: DialReason): void {
     this.#dialer.findNode(reason)
   }
 
   /**
-   * The attached node has replied after all: an attempt that was made because it had not is given up. A move would send everything in
-   * progress again just before it is answered, and make a slow cluster slower.
+   * Cancels a move away from a silent node that has replied after all. Moving would resend all requests, and
+   * make a slow cluster slower.
    */
   stay(): void {
     this.#dialer.stay()
@@ -85,7 +87,6 @@ export class SessionStream implements DialerListener {
     this.#dialer.drop(problem)
   }
 
-  /** See `Dialer.suspend`. */
   suspend(): void {
     this.#outbox.clear()
     this.#dialer.suspend()

@@ -5,13 +5,13 @@ import type { Problem } from '../ports.js'
 const UNANSWERED_MAX = 10
 
 /**
- * Counts the streams that nodes have ended with BUSY since a request was last answered. To repeat the same requests at one node after the
- * other would never end, and burden all of them.
+ * Counts the streams that nodes have ended with `BUSY` since a request was last answered. Without a limit,
+ * the same requests would overload one node after another for ever.
  */
 export class UnansweredStreams {
   #failures: Failures | undefined
 
-  /** Returns the error for the requests if it is time to give them up. */
+  /** Records an ended stream. At the limit, returns the error with which to fail the requests. */
   add(address: string, problem: Problem, nowMs: number): RefusedError | undefined {
     this.#failures ??= new Failures()
     this.#failures.add(address, problem, nowMs)

@@ -1,9 +1,12 @@
 import type { Shutdown } from './shutdown.js'
 
-/** Names the property of a keeper that has its shutdown. It is registered, because the keeper may be of another copy of the client. */
+/** The key of a keeper's `Shutdown`. It is a registered symbol, so that all copies of the client share it. */
 export const SHUTDOWN: unique symbol = Symbol.for('lockkeeper.shutdown')
 
-/** The type `Keeper` omits that property, because the declarations of a program that stubs a keeper could not name it. A stub has none. */
+/**
+ * Returns the keeper's shutdown, or undefined for a stub. The property is hidden from the type `Keeper`, so
+ * that programs can stub that type.
+ */
 export function shutdownOf(keeper: object): Pick<Shutdown, 'phase' | 'expectFailures' | 'end'> | undefined {
   return (keeper as { [SHUTDOWN]?: Shutdown })[SHUTDOWN]
 }

@@ -1,4 +1,7 @@
-/** An `AbortController` that is made when its signal is first asked for. Most keepers need none, and two are a fifth of the cost of a short session. */
+/**
+ * An `AbortController` that is created when its signal is first read. Most keepers never need one, and
+ * creating it is expensive.
+ */
 export class LazyAborter {
   #controller: AbortController | undefined
   #aborted: { readonly reason: unknown } | undefined

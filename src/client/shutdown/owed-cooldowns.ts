@@ -3,8 +3,9 @@ import { pause } from '../../platform/pause.js'
 import { releaseWithCooldown } from '../handles/cooldown.js'
 
 /**
- * The cooldowns that stand in for lock delays. A node starts a lock delay only when a session expires, and not at a release or a close.
- * So a session is not closed while it owes one of these: if the cluster does not take it in time, the session is left to expire.
+ * Tracks the releases whose cooldown replaces a lock delay. A node starts a lock delay only when a session
+ * expires, not when it is closed. So closing waits for these releases, and lets the session expire if they
+ * take too long.
  */
 export class OwedCooldowns {
   readonly #clock: Clock
@@ -16,12 +17,12 @@ export class OwedCooldowns {
     this.#clock = clock
   }
 
-  /** Resolves when none is owed, or the session is over. Is undefined if none is owed now. */
+  /** Resolves when the owed cooldowns have settled or the session is over. Undefined if none is owed. */
   get settled(): Promise<unknown> | undefined {
     return this.#owed?.size ? Promise.allSettled(this.#owed) : undefined
   }
 
-  /** True while a claim stays held in place of its cooldown. */
+  /** True while a claim stays held because its cooldown was refused. */
   get isKeeping(): boolean {
     return this.#keptCount > 0
   }
@@ -30,7 +31,7 @@ export class OwedCooldowns {
     return this.#ending?.signal.aborted ?? false
   }
 
-  /** Releases a claim as `releaseWithCooldown` does. */
+  /** Calls `releaseWithCooldown`, and counts the cooldown as owed until that has finished. */
   leave<Outcome>(
     cooldownMs: number,
     release: (cooldownMs: number) => Promise<Outcome>,
@@ -51,7 +52,6 @@ export class OwedCooldowns {
     this.#keptCount--
   }
 
-  /** The session is over. */
   stop(): void {
     this.#ending?.abort()
   }

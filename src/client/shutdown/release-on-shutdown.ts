@@ -8,16 +8,18 @@ import { SIGNALS } from './signal-watch.js'
 const keepers = new Map<Keeper, CloseOptions>()
 
 /**
- * Closes the keeper at SIGINT or SIGTERM. Work has `finishMs` to finish, by default 4 s. Then the signal of each lock is aborted, and its
- * holder has `waitMs` to release it, by default 3 s.
+ * Closes the keeper at SIGINT or SIGTERM. Work has `finishMs` to finish, 4 s by default. Then each lock's
+ * signal is aborted, and its holder has `waitMs` to release it, 3 s by default.
  *
- * The process then ends as it would have, unless the program listens to that signal, too. Such a program calls `keeper.close()` when it has
- * answered its last request, so that `finishMs` can end early. What is still held when the process ends expires as after a crash.
+ * The process then exits, unless the program also listens to that signal. Such a program should call
+ * `keeper.close()` after its last request, so that `finishMs` can end early. Whatever is still held at the
+ * exit expires as after a crash.
  */
 export function releaseOnShutdown(keeper: Keeper, options: CloseOptions = {}): void {
   assertKnown(options, { finishMs: true, waitMs: true, waitFor: true })
   const closeOptions = toCloseOptions(options, DEPLOYMENT_TIMES)
-  // Before the program's listeners: one that was added with `once` can't be counted after it has run.
+  // Run before the program's listeners, because `shutDown` counts them, and a `once` listener is gone after
+  // it has run.
   if (keepers.size === 0) for (const signal of SIGNALS) process.prependListener(signal, shutDown)
   keepers.set(keeper, closeOptions)
   keeper.onEvent(({ kind }) => kind === 'closed' && forget(keeper))
@@ -35,9 +37,9 @@ async function shutDown(signal: NodeJS.Signals): Promise<void> {
   const cause: ShutdownOptions = { [CAUSE]: isHandled ? 'handledSignal' : 'signal' }
   await Promise.all(open.map(([keeper, options]) => keeper.close({ ...options, ...cause })))
   if (isHandled) return
-  // The program takes its next step first, such as a line about the work that has ended.
+  // Give the program one turn before the exit, for example to log that its work has ended.
   await new Promise(setImmediate)
   process.kill(process.pid, signal)
-  // The first process of a container ignores signals that it does not handle.
+  // PID 1 in a container ignores signals that it does not handle, so exit explicitly.
   process.exit(128 + constants.signals[signal])
 }

@@ -1,26 +1,31 @@
 /**
- * `context`: a function that finds its lock with `currentLock()`. `block`: code of which only the end is seen, such as an `await using` block.
- * These two are scoped work. `handle`: whatever the program does until it releases the handle.
+ * The kinds of work under a handle. The first two are called scoped work.
+ *
+ * - `context`: a function that finds its lock with `currentLock()`.
+ * - `block`: code of which only the end is seen, such as an `await using` block.
+ * - `handle`: whatever the program does until it releases the handle.
  */
 export type WorkKind = 'context' | 'block' | 'handle'
 
-/** Owns the work of `once` or of a schedule whose claim is lost. Its outcome can still be stored. */
+/**
+ * The stand-in owner of `once()` or scheduled work whose claim is lost. A shutdown waits for that work,
+ * because its outcome can still be stored.
+ */
 export const LOST_KEYS: object = {}
 
 type OwnerState = Record<WorkKind, number> & { isAwaited: boolean }
 
 /**
- * The work that runs under the handles of one keeper, also under those that are lost. A shutdown waits for the work of an owner until that
- * work ends, or the owner is released. An owner that the program drops is forgotten, but stays awaited.
+ * Tracks running work by its owner, which is usually a handle. A shutdown waits for an owner until its work
+ * ends or it is released, even if the owner is lost or garbage collected.
  */
 export class RunningWork {
-  /** It includes the functions whose locks are released or lost. */
+  /** The number of running `context` functions, even if their locks are released or lost. */
   functionCount = 0
   awaitedCount = 0
   #owners: WeakMap<object, OwnerState> | undefined
   #listeners: Set<(owner: object) => void> | undefined
 
-  /** Returns the function that ends this work. */
   begin(owner: object, kind: WorkKind, isAwaited = true): () => void {
     this.#owners ??= new WeakMap()
     const state = this.#owners.get(owner) ?? { context: 0, block: 0, handle: 0, isAwaited: false }
@@ -39,7 +44,7 @@ export class RunningWork {
     }
   }
 
-  /** Its work may go on, but nothing waits for that any more. */
+  /** Stops waiting for this owner, although its work may go on. */
   release(owner: object): void {
     const state = this.#owners?.get(owner)
     if (state?.isAwaited) {
@@ -49,7 +54,7 @@ export class RunningWork {
     this.#notify(owner)
   }
 
-  /** Without a kind, it asks for scoped work. */
+  /** True if work of this kind runs under the owner. By default, `context` and `block` work count. */
   runsUnder(owner: object, kind?: WorkKind): boolean {
     const state = this.#owners?.get(owner)
     return state !== undefined && (kind === undefined ? state.context + state.block : state[kind]) > 0
@@ -59,7 +64,7 @@ export class RunningWork {
     return this.#owners?.get(owner)?.isAwaited ?? false
   }
 
-  /** Resolves when each of these owners has stopped running. Returns undefined if none runs now. */
+  /** Resolves when all these owners have stopped running. Returns undefined if none is running. */
   ended(owners: readonly object[], isRunning = this.isAwaited.bind(this)): Promise<void> | undefined {
     const left = new Set(owners.filter(isRunning))
     return this.until((owner) => {
@@ -68,7 +73,10 @@ export class RunningWork {
     })
   }
 
-  /** Resolves when `isOver` holds, which is asked whenever some work ends. Returns undefined if it holds now. */
+  /**
+   * Resolves when `isOver`, which is checked whenever work ends, returns true. Returns undefined if it
+   * already does.
+   */
   until(isOver: (owner?: object) => boolean): Promise<void> | undefined {
     if (isOver()) return undefined
     return new Promise((resolve) => {

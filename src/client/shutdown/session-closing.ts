@@ -5,13 +5,11 @@ import type { KeeperClosedError } from '../errors.js'
 const CLOSE_TIMEOUT_MS = 2_000
 
 interface ClosingListener {
-  /** Sends the request that closes the session. */
   send(): void
-  /** The cluster has not confirmed it in time, so the session is left to expire. */
+  /** Called if the cluster has not confirmed the close in time. */
   onTimeout(): void
 }
 
-/** The closing of a session, from `close()` until the session is over. */
 export class SessionClosing {
   readonly error: KeeperClosedError
   readonly ended: Promise<void>
@@ -30,7 +28,10 @@ export class SessionClosing {
     this.#timer = clock.after(CLOSE_TIMEOUT_MS, () => listener.onTimeout())
   }
 
-  /** A close frees every name at once, so it must not pass the releases that leave a cooldown or a result. `ahead` resolves when they are answered. */
+  /**
+   * Sends the close once all of `ahead` have resolved. A close frees every name, so it must not overtake a
+   * release with a cooldown or a result.
+   */
   sendAfter(ahead: readonly (Promise<unknown> | undefined)[]): void {
     const send = (): void => {
       this.#isDue = true
@@ -51,7 +52,7 @@ export class SessionClosing {
   }
 }
 
-/** The closing must wait for such a request. */
+/** True if the request stores a result or a cooldown, so that a close must wait for it. */
 export function leavesRecord({ $case, value }: Operation): boolean {
   return $case === 'finish' || ($case === 'release' && value.cooldownMs > 0)
 }

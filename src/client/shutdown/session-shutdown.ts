@@ -7,7 +7,6 @@ import type { SessionReleases } from '../session/releases.js'
 import type { SessionRequests } from '../session/requests.js'
 import { leavesRecord, SessionClosing } from './session-closing.js'
 
-/** What the shutdown of a session needs of it. */
 export interface ClosableSession {
   readonly clock: Clock
   readonly connectTimeoutMs: number
@@ -15,18 +14,20 @@ export interface ClosableSession {
   readonly requests: SessionRequests
   readonly releases: SessionReleases
   state(): 'opening' | 'open' | 'over'
-  /** See `Doze`. */
   doze(): void
   stopRenewing(): void
   sendClose(): void
-  /** Ends the session here without a confirmation. The cluster lets it expire. */
+  /** Ends the session locally, and leaves it to expire in the cluster. */
   giveUp(error: KeeperClosedError): void
 }
 
-/** Callers share no error, because a wrapper changes the outcome of the error that its work throws. */
+/**
+ * Each caller gets its own error, because `withLock()` and similar calls change the outcome of an error that
+ * their work throws.
+ */
 const newError = (): KeeperClosedError => new KeeperClosedError()
 
-/** What the phases of a shutdown do to the keeper's session. */
+/** Carries out the phases of a shutdown on the keeper's session. */
 export class SessionShutdown {
   readonly #session: ClosableSession
   #closing: SessionClosing | undefined
@@ -35,7 +36,6 @@ export class SessionShutdown {
     this.#session = session
   }
 
-  /** Is defined from `close()` on, if the cluster knows the session. */
   get closing(): SessionClosing | undefined {
     return this.#closing
   }
@@ -48,7 +48,7 @@ export class SessionShutdown {
     return this.#session.handles.all
   }
 
-  /** See `SessionRequests.answered`. By default it waits for all requests. */
+  /** Resolves when the matching requests, by default all, have ended. Returns undefined if there are none. */
   answered(isWanted: Parameters<SessionRequests['answered']>[0] = () => true): Promise<unknown> | undefined {
     return this.#session.requests.answered(isWanted)
   }
@@ -73,8 +73,8 @@ export class SessionShutdown {
   }
 
   /**
-   * Ends the session and everything it holds. Resolves when the cluster has confirmed that, or after two seconds: the session then
-   * expires after its TTL. Never rejects.
+   * Closes the session, which frees everything it holds. Resolves when the cluster confirms that, or after
+   * two seconds, in which case the session expires. Never rejects.
    */
   close(error: KeeperClosedError): Promise<void> {
     const session = this.#session
@@ -84,7 +84,8 @@ export class SessionShutdown {
     if (session.state() === 'over') return Promise.resolve()
     handles.endAll('close', () => error)
     const { isUncertain } = releases.overdue
-    // A request for a strict key or a run that is merely dropped could begin its work in the cluster.
+    // Cancel the requests whose grant records that work has begun. If they were only dropped, the cluster
+    // could still grant them.
     requests.cancelClaims(newError, ({ purpose }) => !beginsAtGrant(purpose))
     requests.failAllButReleases(error)
     if (session.state() === 'opening') {
@@ -100,7 +101,10 @@ export class SessionShutdown {
     return this.#closing.ended
   }
 
-  /** Stops renewing, and frees nothing. So the session expires as after a crash, with its lock delays. */
+  /**
+   * Stops renewing without freeing anything, so that the session expires as after a crash, and its lock
+   * delays apply.
+   */
   abandon(): void {
     this.#session.handles.endAll('lose', newError)
     if (this.#session.state() !== 'over') this.#session.giveUp(newError())

@@ -14,14 +14,18 @@ import type { SessionShutdown } from './session-shutdown.js'
 
 /** How long `close()` waits by default for the holders that it has told to stop, and then for the cluster. */
 const WAIT_MS = 2_000
-/** How long a closed keeper renews for a handle without scoped work. Its program may have forgotten it. */
+/**
+ * How long a closed keeper renews a handle that has no callback or `await using` block. The program may have
+ * forgotten to release it.
+ */
 const UNRELEASED_MS = 5 * 60_000
 const NAMES_SHOWN = 10
-/** Owns all functions that run under a lock, with `waitFor: 'work'`. */
+/** With `waitFor: 'work'`, the stand-in owner of all functions that run under a lock. */
 const FUNCTIONS: object = {}
 
 /**
- * A keeper passes through these in order, and skips those that have nothing to wait for. `close()` may resolve during `keeping`.
+ * The phases of a keeper, in order. A phase with nothing to wait for is skipped. `close()` may resolve during
+ * `keeping`.
  *
  * | phase       | claims      | handles           | ends                                       |
  * | ----------- | ----------- | ----------------- | ------------------------------------------ |
@@ -32,35 +36,41 @@ const FUNCTIONS: object = {}
  */
 export type ShutdownPhase = 'open' | 'finishing' | 'keeping' | 'closing'
 
-/** The option of `close()` that says who has called it. It is registered, because the keeper may be of another copy of the client. */
+/**
+ * The key of the internal option that says what has caused a `close()`. It is a registered symbol, so that
+ * all copies of the client share it.
+ */
 export const CAUSE: unique symbol = Symbol.for('lockkeeper.shutdownCause')
 
 export interface ShutdownOptions extends CloseOptions {
   /**
-   * After a `handledSignal`, the program may have accepted requests that hold nothing yet, so `finishMs` ends early only after its own `close()`.
-   * `nestjs` closes the keeper after modules that may have closed their pools, so it admits only the claims that running work needs.
+   * What has caused the close.
+   *
+   * - `handledSignal`: the program may have accepted requests that hold no lock yet, so `finishMs` does not
+   *   end early until it calls `close()` itself.
+   * - `nestjs`: other modules may have closed their pools, so only running work gets new claims.
    */
   readonly [CAUSE]?: 'signal' | 'handledSignal' | 'nestjs'
 }
 
-/** What a shutdown needs of its keeper. */
 export interface ClosableKeeper {
-  /** The newest session, which may be over. */
   session(): SessionShutdown | undefined
   stopReading(): void
   report(report: TroubleReport): void
   onClosed(): void
 }
 
-/** The first call of `close()`. */
 interface CloseCall extends Required<CloseOptions> {
   readonly cause: ShutdownOptions[typeof CAUSE]
-  /** See `callerTokens`. */
+  /** The tokens of the locks whose work has called `close()`. */
   readonly callers: readonly number[]
   readonly ended: Promise<void>
 }
 
-/** Owns the end of one keeper. It frees no lock, permit or leadership that the program has not released. */
+/**
+ * Runs the shutdown of one keeper. By default, it frees no lock, permit or leadership that the program has
+ * not released.
+ */
 export class Shutdown {
   readonly work = new RunningWork()
   readonly #ports: Ports
@@ -69,7 +79,7 @@ export class Shutdown {
   readonly #closed = new LazyAborter()
   #phase: ShutdownPhase = 'open'
   #call: CloseCall | undefined
-  /** Is defined if `close()` has resolved while names were kept. */
+  /** Defined if `close()` has stopped waiting while claims were still held. */
   #kept: { isRunning(): boolean; readonly ended: Promise<void> } | undefined
   #strictWork: 'admitted' | 'untilFailure' | 'refused' = 'admitted'
 
@@ -86,17 +96,19 @@ export class Shutdown {
     return this.#phase === 'open' || this.#phase === 'finishing'
   }
 
-  /** Aborted, with a `KeeperClosedError`, when the keeper begins to close. No term of a leader and no scheduled run may start afterwards. */
+  /**
+   * Aborted, with a `KeeperClosedError`, when the keeper begins to close. No leadership or scheduled run may
+   * start afterwards.
+   */
   get finishing(): AbortSignal {
     return this.#finishing.signal
   }
 
-  /** Aborted in the same way when the keeper takes no more calls. */
+  /** Aborted, with a `KeeperClosedError`, when the keeper takes no more calls. */
   get closed(): AbortSignal {
     return this.#closed.signal
   }
 
-  /** See `Keeper.close()`. */
   close(options: ShutdownOptions | undefined): Promise<void> {
     if (this.#call !== undefined) return this.#closeAgain(this.#call)
     let settings: Required<CloseOptions>
@@ -110,21 +122,23 @@ export class Shutdown {
       settle = resolve
     })
     const cause = options?.[CAUSE]
-    // The listener of a signal has the context in which it was added, but is no part of that work.
+    // A signal listener inherits the async context in which it was added, but is not part of that context's
+    // work.
     const callers = cause === undefined ? callerTokens() : []
-    // It is set first, because the listeners of the aborted signals may use this keeper.
+    // Set `#call` before the shutdown runs, because abort listeners may use this keeper.
     this.#call = { ...settings, cause, callers, ended }
     settle(this.#run(this.#call))
     return ended
   }
 
-  /** Ends the session, and so frees everything. The test kit also calls this at its teardown, after `close()`. */
+  /** Closes the session, which frees everything that it holds. */
   async end(): Promise<void> {
     if (this.#phase === 'closing') return await this.#keeper.session()?.closing?.ended
     this.#phase = 'closing'
     const error = new KeeperClosedError()
     const closing = this.#keeper.session()?.close(error)
-    // This comes afterwards, so that waits end with the session instead of being cancelled one by one.
+    // Abort the signals after the close, so that waits end with the session instead of being cancelled one by
+    // one.
     this.#abortSignals(error)
     await closing
     this.#ports.connector.close()
@@ -134,7 +148,10 @@ export class Shutdown {
     return (this.#phase === 'open' && this.#strictWork !== 'refused') || this.#admission()(claim)
   }
 
-  /** From now on, a failure of strict work refuses all further strict work, because what that needs may have been closed. */
+  /**
+   * After this call, one failure of strict `once()` work makes the keeper refuse further such work, because
+   * the program may have closed its pools.
+   */
   expectFailures(): void {
     if (this.#strictWork === 'admitted') this.#strictWork = 'untilFailure'
   }
@@ -145,7 +162,11 @@ export class Shutdown {
     this.#refuseUnadmitted()
   }
 
-  /** Work must not wait for its own end. After that end, a caller may be about to exit, so it waits for the release. */
+  /**
+   * Handles a repeated `close()`. If called from work that the shutdown waits for, it resolves at once to
+   * avoid a deadlock. If that work has ended, it also waits for the release, because the program may exit
+   * next.
+   */
   #closeAgain(call: CloseCall): Promise<void> {
     this.work.release(call)
     const callers = callerTokens()
@@ -160,7 +181,8 @@ export class Shutdown {
     this.#phase = 'keeping'
     this.#keeper.stopReading()
     this.#awaitReleases()
-    // With `waitFor: 'work'`, a function may use any other handle, also after it has given up its own lock.
+    // With `waitFor: 'work'`, wait for all functions, because any of them may use an unscoped handle, even
+    // after releasing its own lock.
     if (call.waitFor === 'work' && this.#unscoped.length > 0)
       void this.work.until(() => this.work.functionCount === 0)?.then(this.work.begin(FUNCTIONS, 'block'))
     const owners = [...this.#awaited, LOST_KEYS, FUNCTIONS]
@@ -180,7 +202,8 @@ export class Shutdown {
     const limit = this.#within(call.finishMs, untilAborted(over.signal)).then(() => over.abort())
     if (call.cause === 'nestjs') void this.#refuseAfterWork()
     while (!over.signal.aborted) {
-      // Work that takes one lock after another holds nothing in between. NestJS would refuse the next one, and its tests may have faked the timers.
+      // Pause, so that work between two locks can request its next lock. NestJS refuses such requests and its
+      // tests may fake timers, so there wait only for microtasks.
       await (call.cause === 'nestjs' ? afterMicrotasks() : pause(clock, 0))
       this.#awaitReleases()
       const own = this.#awaited.filter((held) => held.belongsTo(call.callers))
@@ -192,7 +215,10 @@ export class Shutdown {
     }
   }
 
-  /** Resolves when `close()` has waited for long enough. The session ends after the releases, however late they are. */
+  /**
+   * Runs the `keeping` phase, and resolves when `close()` may return. The session may outlive that, until the
+   * remaining claims are released.
+   */
   async #keep(call: CloseCall, session: SessionShutdown): Promise<void> {
     const { waitMs, callers } = call
     const handles = this.#awaited
@@ -201,7 +227,8 @@ export class Shutdown {
       callers.length === 0 ? owners : [...handles.filter((held) => !held.belongsTo(callers)), LOST_KEYS]
     session.abort()
     this.#abortSignals(new KeeperClosedError())
-    // The work's last step, such as storing the result of `once`, is sent before the session ends.
+    // Waits for the work to end, and then for the cluster to record its outcome, such as the result of
+    // `once()`.
     const recordedAfter = async (ending: Promise<unknown> | undefined, limitMs: number): Promise<void> => {
       await ending
       await afterMicrotasks()
@@ -219,13 +246,16 @@ export class Shutdown {
     if (!isRunning()) return await this.#within(WAIT_MS, ended)
     this.#kept = { isRunning, ended }
     this.#reportUnreleased()
-    // A warning is printed in the next tick, and the program may exit when this resolves.
+    // Let the warning print on the next tick, because the program may exit as soon as `close()` resolves.
     await afterMicrotasks()
     await this.#within(WAIT_MS, session.answered())
     session.doze()
   }
 
-  /** Scoped work has no limit. */
+  /**
+   * Waits for the owners: without a limit while scoped work runs, and otherwise for `waitMs` plus
+   * `UNRELEASED_MS`.
+   */
   async #untilKeptEnough(owners: readonly object[], waitMs: number): Promise<void> {
     const { work } = this
     await new Promise<void>((resolve) => {
@@ -256,20 +286,21 @@ export class Shutdown {
     return this.#handles.filter((held) => this.work.isAwaited(held))
   }
 
-  /** The handles that only the program can release. */
+  /** The handles without a callback or `await using` block, which the program must release itself. */
   get #unscoped(): HeldClaim[] {
     return this.#handles.filter((held) => needsRelease(held) && !this.work.runsUnder(held))
   }
 
   #awaitReleases(): void {
     if (this.#call!.waitFor === 'work') return
-    // An application leads until it is told to stop, so `finishMs` would only delay it.
+    // A NestJS application leads until its signal is aborted, so waiting for a leadership would only delay
+    // the shutdown.
     const skipsLeaders = this.#phase === 'finishing' && this.#call!.cause === 'nestjs'
     for (const held of this.#handles)
       if (needsRelease(held) && !(skipsLeaders && held.purpose === 'leadership')) held.beginWork('handle')
   }
 
-  /** Resolves when the outcomes of work have their replies. Returns undefined if there are none. */
+  /** Resolves when all `finish` requests are answered. Returns undefined if there are none. */
   #recorded(): Promise<unknown> | undefined {
     return this.#keeper.session()?.answered(({ $case }) => $case === 'finish')
   }
@@ -278,13 +309,13 @@ export class Shutdown {
     if (promise === undefined) return
     const settled = new AbortController()
     void promise.then(() => settled.abort())
-    // A test may have stopped the timers of the clock.
+    // Add a real-time limit, because a test may have stopped the clock's timers.
     const real = limitMs < 2 ** 31 ? this.#ports.realTimeout?.(Math.max(limitMs, WAIT_MS)) : undefined
     using over = new AnySignal(settled.signal, real)
     await pause(this.#ports.clock, limitMs, over.signal)
   }
 
-  /** A claim may have been admitted only for work that then ends. */
+  /** Checks the waiting claims again whenever work ends, because some were admitted only for that work. */
   async #refuseAfterWork(): Promise<void> {
     while (this.#phase === 'finishing') {
       this.#refuseUnadmitted()
@@ -296,10 +327,10 @@ export class Shutdown {
     if (this.takesCalls) this.#keeper.session()?.refuseClaims(this.#admission())
   }
 
-  /** Returns the verdict on claims at this moment. */
   #admission(): (claim: WantedClaim) => boolean {
     const isForRunningWork = this.#phase === 'finishing' && this.#call!.cause === 'nestjs'
-    // The calls of a holder without a context cannot be told from those of others.
+    // If any lock is held outside a lock context, its holder's calls cannot be recognized, so all lock
+    // requests are admitted.
     const hasNoContext = (held: HeldClaim): boolean =>
       held.purpose === 'lock' && !held.isReleasing && !this.work.runsUnder(held, 'context')
     let admitsLocks: boolean | undefined
@@ -317,7 +348,7 @@ export class Shutdown {
   }
 }
 
-/** A close ends a membership, and `once` and schedules end their claims themselves. */
+/** True if the program has yet to release this lock or leadership. Other kinds of claim end by themselves. */
 function needsRelease({ purpose, isReleasing }: HeldClaim): boolean {
   return !isReleasing && (purpose === 'lock' || purpose === 'leadership')
 }

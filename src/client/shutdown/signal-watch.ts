@@ -1,8 +1,8 @@
 export const SIGNALS = ['SIGINT', 'SIGTERM'] as const
 
 /**
- * Calls `onSignal` at a signal that asks the process to end, before the listeners of the program. It listens only next to another listener,
- * so it never changes whether the process ends. Returns a function that stops it.
+ * Calls `onSignal` at SIGINT or SIGTERM, before the program's listeners. It listens only while another
+ * listener exists, so it never changes whether the process ends. Returns a function that stops it.
  */
 export function watchSignals(onSignal: () => void): () => void {
   const notice = (): void => {
@@ -18,7 +18,7 @@ export function watchSignals(onSignal: () => void): () => void {
     }
   }
   let isOver = false
-  // A new listener is announced before it is added.
+  // Node.js emits 'newListener' before it adds the listener, so count a microtask later.
   const followSoon = (): void => queueMicrotask(() => isOver || follow())
   const stop = (): void => {
     isOver = true

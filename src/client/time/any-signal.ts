@@ -1,8 +1,8 @@
 import { onAbort } from '../../platform/on-abort.js'
 
 /**
- * Aborted with the first of several signals, until it is disposed of. Unlike `AbortSignal.any` it leaves no listeners on signals that
- * outlive it, such as a keeper's or a program's own.
+ * A signal that aborts when any of its sources does. Unlike `AbortSignal.any`, it can be disposed of, and
+ * then leaves no listeners on long-lived sources.
  */
 export class AnySignal implements Disposable {
   readonly #controller = new AbortController()

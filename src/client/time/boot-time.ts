@@ -1,10 +1,10 @@
 /**
- * Monotonic time that includes the time for which the machine was suspended: the cluster counts that against the TTL, so
- * the holder must as well (P6).
+ * Monotonic time that includes any suspend of the machine. The cluster counts that time against the TTL, so
+ * the holder must too (P6).
  *
- * On Linux, Node's monotonic clock stops during suspend. The uptime does not, but it is coarse and slow to read. So it is read
- * only when the wall clock has jumped, and shows whether the machine has slept or its clock was set. On macOS and Windows the
- * monotonic clock continues by itself.
+ * On Linux, Node's monotonic clock stops during a suspend. The uptime does not, but it is coarse and slow to
+ * read. So it is read only when the wall clock has jumped, to tell a suspend from a change of the clock. On
+ * macOS and Windows, the monotonic clock keeps running.
  */
 import { uptime } from 'node:os'
 import { getEnvironmentData, setEnvironmentData } from 'node:worker_threads'
@@ -14,7 +14,7 @@ const TICK_MS = 10
 const READINGS_MAX = 10
 const SHARED_KEY = 'lockkeeper.uptimeLeadMs'
 
-/** In Bun and Deno, the monotonic clock of each thread has its own origin. */
+/** False in Bun and Deno, where each thread's monotonic clock has its own origin. */
 export const THREADS_SHARE_CLOCK = !('bun' in process.versions || 'deno' in process.versions)
 
 /** How far the uptime is ahead of the monotonic clock. Threads share it, because they share leases. */
@@ -22,7 +22,7 @@ const sharedLeadMs = (getEnvironmentData(SHARED_KEY) as BigInt64Array | undefine
 let uptimeLeadMs = 0
 let wallLeadMs = Number.NEGATIVE_INFINITY
 
-/** It is the same in all threads if `THREADS_SHARE_CLOCK`. It never goes back, and does not move when the wall clock is set. */
+/** Returns the monotonic time, including suspends. It is the same in all threads if `THREADS_SHARE_CLOCK`. */
 export function bootTimeMs(): number {
   const nowMs = monotonicMs()
   const leadMs = Date.now() - nowMs
@@ -33,7 +33,10 @@ export function bootTimeMs(): number {
   return nowMs + uptimeLeadMs
 }
 
-/** In Node.js, this has one origin for the whole process. That of `performance.now()` is, by its standard, each thread's own. */
+/**
+ * Uses `hrtime`, which has one origin for all threads of Node.js. The standard gives `performance.now()` an
+ * origin per thread.
+ */
 function monotonicMs(): number {
   const time = process.hrtime()
   return time[0] * 1e3 + time[1] / 1e6
@@ -53,7 +56,10 @@ function updateLead(): number {
   return Number(Atomics.load(sharedLeadMs, 0))
 }
 
-/** Never too great. It is too small if the thread was interrupted between the two clocks, so it then reads them again. */
+/**
+ * Measures how far the uptime is ahead of the monotonic clock, and never overestimates it. Retries if the
+ * thread was interrupted between the readings.
+ */
 export function measureLead(platform: NodeJS.Platform = process.platform): bigint {
   if (platform !== 'linux') return 0n
   for (let readings = 1; ; readings++) {

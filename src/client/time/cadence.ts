@@ -2,7 +2,10 @@ import type { Clock, Timer } from '../../platform/clock.js'
 
 const INTERVAL_MS_MAX = 60 * 60_000
 
-/** Spaces the reports of one trouble. The first is due at once, and the intervals double from twice `baseMs` up to an hour. */
+/**
+ * Spaces out repeated reports. The first is due at once, and the intervals double from twice `baseMs` up to
+ * an hour.
+ */
 export class Cadence {
   #intervalMs: number
   #dueMs = Number.NEGATIVE_INFINITY
@@ -11,7 +14,7 @@ export class Cadence {
     this.#intervalMs = baseMs
   }
 
-  /** Begins the next interval if it returns true. */
+  /** Returns true if a report is due, and then starts the next interval. */
   isDue(nowMs: number): boolean {
     if (nowMs < this.#dueMs) return false
     this.#intervalMs = nextIntervalMs(this.#intervalMs)
@@ -36,7 +39,6 @@ export function atGrowingIntervals(
   return { [Symbol.dispose]: () => timer.cancel() }
 }
 
-/** The interval between two reports of the same trouble doubles, up to an hour. */
 function nextIntervalMs(intervalMs: number): number {
   return Math.max(intervalMs, Math.min(2 * intervalMs, INTERVAL_MS_MAX))
 }

@@ -2,19 +2,22 @@ import { type Linked, LinkedList } from '../../collections/linked-list.js'
 import type { Timer } from '../../platform/clock.js'
 import { bootTimeMs } from './boot-time.js'
 
-/** A timer is at most this late after a suspension of the machine. */
+/** How often long timers check whether the machine was suspended. */
 export const SUSPEND_CHECK_MS = 1_000
-/** A smaller difference between the two clocks is the time between reading them. */
+/** A smaller jump of the boot time against Node's timer clock is measurement noise. */
 const SUSPENDED_MS_MIN = 20
-/** Node's timers take 32 bits. */
+/** The longest delay that Node's timers accept. */
 const TIMEOUT_MS_MAX = 2 ** 31 - 1
 
 const pending = new LinkedList<LongTimer>()
 let checker: NodeJS.Timeout | undefined
-/** How far the boot time was ahead of the clock of Node's timers when they were last set again. */
+/** How far the boot time was ahead of Node's timer clock when the timers were last reset. */
 let knownLeadMs = 0
 
-/** Node's timers stop while the machine is suspended. One check for all of these finds that out, and sets them again. */
+/**
+ * A timer that counts the time for which the machine is suspended. Node's timers stop then, so a periodic
+ * check detects a suspend and resets all long timers.
+ */
 export class LongTimer implements Timer, Linked<LongTimer> {
   previous: LongTimer | undefined
   next: LongTimer | undefined
@@ -48,7 +51,7 @@ export class LongTimer implements Timer, Linked<LongTimer> {
   }
 
   #fire(): void {
-    // The fake `clearTimeout` of a test does not cancel a real timer.
+    // A cancelled timer can still fire, because a test's fake `clearTimeout` does not cancel real timers.
     if (!pending.has(this)) return
     pending.remove(this)
     this.#action()

@@ -1,11 +1,12 @@
 import { setImmediate } from '../../platform/clock.js'
 
 /**
- * Resolves when all microtasks have run, also under fake timers. A whole turn of the event loop can be seconds of virtual time in the test kit.
- * It is needed only if `nextTick` is faked, as by Jest.
+ * Resolves when all microtasks have run, even under fake timers. It prefers `nextTick`, because a turn of the
+ * event loop can take seconds of virtual time in the test kit. `setImmediate` is the fallback for Jest, which
+ * fakes `nextTick`.
  */
 export async function afterMicrotasks(): Promise<void> {
-  // Only a tick that a microtask has queued follows all microtasks.
+  // A tick runs after all microtasks only if it is queued from a microtask.
   await Promise.resolve()
   await new Promise<void>((resolve) => {
     process.nextTick(resolve)

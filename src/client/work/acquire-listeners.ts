@@ -3,25 +3,24 @@ import { callSafely } from '../call-safely.js'
 import type { Held } from '../handles/held.js'
 import type { AcquireOutcome } from '../primitives/acquire.js'
 
-/** How one request for a lock, a permit or anything else that is held has ended. */
+/** The outcome of one request for a lock, a permit or any other claim. */
 export interface AcquireEvent {
   readonly names: readonly string[]
   readonly waitedMs: number
-  /** Undefined if nothing was granted: it was not available, was refused, or its work had been done before. */
+  /** The handle; undefined if the claim was unavailable or refused, or its work had been done before. */
   readonly held: Held | undefined
-  /** What the caller gets, if it gets an error. */
+  /** The error that the caller gets, if any. */
   readonly error: unknown
   /**
-   * Of the claim for which it waited, the `traceparent`; undefined if that has none, the wait was short, or this client has no
-   * `traceParent` either.
+   * The `traceparent` of the holder that this request waited for. Undefined if the wait was short, or if
+   * either client has no `traceParent`.
    */
   readonly blockedBy: string | undefined
 }
 
-/** A wait that takes longer, in ms, is worth a read that finds out for whom. */
+/** After a wait this long, the client reads the name to find out who holds it. */
 const LONG_WAIT_MS = 100
 
-/** The listeners of `Keeper.onAcquire()`. */
 export class AcquireListeners {
   readonly all = new Set<(event: AcquireEvent) => void>()
   readonly #clock: Clock
@@ -33,7 +32,10 @@ export class AcquireListeners {
     this.#traceParentOf = traceParentOf
   }
 
-  /** The same promise. The listeners are called before its result is known to the caller. */
+  /**
+   * Reports the outcome of `acquiring` to the listeners before the caller sees it, and returns the same
+   * promise.
+   */
   observe<H extends Held | Held[]>(
     names: readonly string[],
     acquiring: Promise<AcquireOutcome<H>>,

@@ -10,13 +10,17 @@ import { shutdownOf } from '../shutdown/closing-keeper.js'
 import type { Duration } from '../time/durations.js'
 
 export interface CronTaskOptions {
-  /** No other run starts for this long after the start of one. More than the clocks of the hosts differ, and less than the period. */
+  /**
+   * No other run starts for this long after the start of one. Choose more than the hosts' clock skew, and
+   * less than the period.
+   */
   readonly atLeast: Duration
 }
 
 /**
- * Wraps a task for a scheduler that runs on every host, such as node-cron: one host runs it, and on the others it resolves with
- * `null`, as it does during the `finishMs` of its keeper. The cluster records each run. The task rejects as `keeper.withLock()` does.
+ * Wraps a task for a scheduler that runs on every host, such as node-cron, so that only one host runs it. The
+ * task resolves with `null` on the other hosts, and during the keeper's `finishMs`. It rejects as
+ * `keeper.withLock()` does. The cluster records each run.
  *
  * @throws RefusedError `INVALID` for invalid options
  */
@@ -33,7 +37,7 @@ export function cronTask<T>(
     const run = offerRun(keeper, { name, atLeastMs })
     const held = await run.begin()
     if (held === null) return null
-    // `finish` begins the release, and `runAndRelease` waits for it.
+    // Records the outcome with `finish`, which also starts the release that `runAndRelease` waits for.
     const recorded = async (): Promise<T> => {
       try {
         const result = await work(held)

@@ -9,7 +9,10 @@ import {
   type WaitingLockOptions,
 } from '../primitives/locks/lock.js'
 
-/** To skip the wait would save nothing before the session is closed, and would hide a loss. */
+/**
+ * `waitForRelease` is not offered: the session is closed next, so skipping the wait would save nothing and
+ * hide a loss.
+ */
 const { waitForRelease: _, ...KNOWN_OPTIONS } = { ...LOCK_OPTIONS, connect: true } as const
 
 export interface RunLockedOptions extends Omit<WaitingLockOptions, 'waitForRelease'> {
@@ -17,8 +20,9 @@ export interface RunLockedOptions extends Omit<WaitingLockOptions, 'waitForRelea
 }
 
 /**
- * For short processes: connects, runs `work` while holding the lock, releases it and closes the session, in three round trips.
- * Rejects as `connect()` and `keeper.withLock()` do; it waits for the release only as long as `keeper.close()` does.
+ * Connects, runs `work` while holding the lock, releases it and closes the session, in three round trips.
+ * This suits short processes. Rejects as `connect()` and `keeper.withLock()` do. It waits for the release
+ * only as long as `keeper.close()` does.
  */
 export async function runLocked<T>(
   addresses: string | readonly string[],

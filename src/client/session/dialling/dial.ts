@@ -12,15 +12,15 @@ import type { DialReason } from './next-dial.js'
 import { addressesToAsk, findRival, foundingOf } from './rival-check.js'
 
 /**
- * | state      | the dial                                                            | may become                   |
- * | ---------- | ------------------------------------------------------------------- | ---------------------------- |
- * | `queued`   | waits for its turn in the `HelloQueue` of its address               | `greeting`                   |
- * | `greeting` | has sent its hello                                                  | `late`, `checking`, `attached` |
- * | `late`     | has counted as failed, but its welcome is still accepted            | `checking`, `attached`       |
- * | `checking` | has a reply, but asks whose it is, or waits for the attached node   | `attached`                   |
- * | `attached` | carries the session's stream                                        |                              |
+ * The states of a dial. Each may also become `over`.
  *
- * Each may also become `over`.
+ * | state      | the dial                                               | may become                     |
+ * | ---------- | ------------------------------------------------------ | ------------------------------ |
+ * | `queued`   | waits for its turn in the `HelloQueue`                 | `greeting`                     |
+ * | `greeting` | has sent its hello                                     | `late`, `checking`, `attached` |
+ * | `late`     | has timed out, but still accepts a welcome             | `checking`, `attached`         |
+ * | `checking` | verifies the node's cluster, or waits for the old node | `attached`                     |
+ * | `attached` | carries the session's stream                           |                                |
  */
 export type DialState = 'queued' | 'greeting' | 'late' | 'checking' | 'attached' | 'over'
 
@@ -29,33 +29,31 @@ export interface DialOwner {
   readonly route: Route
   readonly attemptTimeout: AttemptTimeout
   hello(): ClientHello
-  /** How long the node at this address may take for its welcome, in ms. */
+  /** Returns the timeout for a welcome from this address, in ms. */
   limitAt(address: string): number
-  /** The limit has passed. The owner keeps the dial as a late one, or lets it fail. */
+  /** Called when no welcome has arrived in time. The owner must call `keepLate` or `fail` on the dial. */
   onTimeout(dial: SessionDial, limitMs: number, problem: Problem): void
-  /** A late dial has its welcome, so it replaces any other attempt. */
+  /** Called when a late dial gets its welcome after all. It then replaces any other attempt. */
   onReturned(dial: SessionDial): void
-  /** It is over, and was neither attached nor late. */
+  /** Called when a dial fails, unless it was attached or late. */
   onFailed(dial: SessionDial, problem: Problem): void
   onWelcome(dial: SessionDial, welcome: Welcome, turn: EndedTurn): void
-  /** The attached dial has received a frame. */
   onFrame(dial: SessionDial, frame: AttachResponse): void
-  /** The attached dial is over. */
   onBroken(dial: SessionDial, problem: Problem): void
 }
 
 export interface EndedTurn {
-  /** Sessions have had to wait in its queue. */
+  /** True if any session has had to wait in the dial's `HelloQueue`. */
   readonly wasCrowded: boolean
   readonly channel: RenewalChannel | undefined
 }
 
-/** A welcome that has taken this long has waited for slow disks. */
+/** A welcome that takes this long suggests slow disks. */
 const SLOW_WELCOME_MS = 1_000
-/** The replies of two nodes to one commit are less than this far apart. */
+/** The replies of two nodes to the same commit arrive within this time of each other. */
 const MOMENT_MS = 50
 
-/** One attempt to attach at one address. It owns its link and its timer, and stays as the connection if it succeeds. */
+/** One attempt to attach at one address. If it succeeds, it goes on to carry the session's stream. */
 export class SessionDial implements HelloTurn {
   previous: HelloTurn | undefined
   next: HelloTurn | undefined
@@ -65,12 +63,11 @@ export class SessionDial implements HelloTurn {
   readonly identity: string
   readonly #owner: DialOwner
   #state: DialState = 'queued'
-  /** Is defined for as long as the dial has its turn. */
+  /** Defined while the dial waits in the queue or occupies one of its slots. */
   #queue: HelloQueue | undefined
   #link: Link | undefined
   #timer: Timer | undefined
   #hello: { readonly sentMs: number; readonly isOpening: boolean } | undefined
-  /** The frames that have come while it is `checking`. */
   #heldBack: AttachResponse[] | undefined
 
   constructor(
@@ -98,7 +95,6 @@ export class SessionDial implements HelloTurn {
     return this.#hello!.sentMs
   }
 
-  /** True if its hello asks for a new session. */
   get isOpening(): boolean {
     return this.#hello!.isOpening
   }
@@ -108,7 +104,7 @@ export class SessionDial implements HelloTurn {
     this.#queue.enter(this)
   }
 
-  /** For the queue: sends the hello. */
+  /** Sends the hello. The queue calls this when it is this dial's turn. */
   start(): void {
     const owner = this.#owner
     const { clock, connector } = owner.ports
@@ -127,14 +123,14 @@ export class SessionDial implements HelloTurn {
     this.#link.send({ hello: { ...hello, clusterId, ...founding }, requests: [] })
   }
 
-  /** Gives up its turn, but keeps its hello open for this long. */
+  /** Leaves the queue, but still accepts a welcome for another `forMs`. */
   keepLate(forMs: number): void {
     this.#state = 'late'
     this.#timer = this.#owner.ports.clock.after(forMs, () => this.close())
     this.#leaveQueue()
   }
 
-  /** Ends it, and tells the owner unless it was late or over. */
+  /** Ends the dial, and notifies the owner unless the dial was late or over. */
   fail(problem: Problem): void {
     const state = this.#state
     this.close()
@@ -142,7 +138,7 @@ export class SessionDial implements HelloTurn {
     else if (state !== 'late' && state !== 'over') this.#owner.onFailed(this, problem)
   }
 
-  /** Ends it without telling the owner. */
+  /** Ends the dial without notifying the owner. */
   close(): void {
     if (this.#state === 'over') return
     this.#state = 'over'
@@ -165,7 +161,10 @@ export class SessionDial implements HelloTurn {
     else if (frame.welcome !== undefined && this.#state !== 'over') this.#onWelcome(frame, frame.welcome)
   }
 
-  /** A learned address must lead to the cluster that taught it, and no session is opened on a rival: see `rival-check.ts`. */
+  /**
+   * Attaches, unless a learned address leads to the wrong cluster, or a new session would be opened on a
+   * rival cluster: see `rival-check.ts`.
+   */
   #onWelcome(frame: AttachResponse, welcome: Welcome): void {
     const { ports, route, attemptTimeout } = this.#owner
     const stranger = otherCluster(route.expectedAt(this.address), identityOf(welcome))
@@ -183,8 +182,8 @@ export class SessionDial implements HelloTurn {
   }
 
   /**
-   * On slow disks, the commit that brings this welcome also brings the replies of the attached node. They get a moment to arrive, and
-   * end this dial, because after a move its requests would wait for two more writes.
+   * Attaches, but after a slow welcome first gives the old node a moment to reply, which cancels this dial.
+   * On slow disks both replies follow the same commit, and a move would cost two more writes.
    */
   #attachUnlessAnswered(frame: AttachResponse, welcome: Welcome): void {
     const { clock } = this.#owner.ports
@@ -193,14 +192,17 @@ export class SessionDial implements HelloTurn {
     this.#timer = clock.after(MOMENT_MS, () => this.#attach(welcome, frames))
   }
 
-  /** Another cluster does not know the session, and has its own limits. So a final refusal at a learned address counts only after a check. */
+  /**
+   * Handles the end of the stream. A final refusal at a learned address may come from another cluster, so it
+   * counts only after a check of the node's status.
+   */
   #onClosed(problem: Problem): void {
     const { ports, route } = this.#owner
     const expected = this.#state === 'greeting' ? route.expectedAt(this.address) : undefined
     if (expected === undefined || !(problem instanceof RefusedError) || isTransient(problem))
       return this.fail(problem)
     if (problem.code === 'WRONG_CLUSTER') return this.fail(wrongCluster(expected, problem))
-    // The node would deny its status too, which proves nothing.
+    // Skip the check, because the node would refuse the status call too.
     if (problem.code === 'UNAUTHENTICATED') return this.fail(problem)
     this.#beginCheck([])
     void identityIn(ports.connector.call(this.address, 'getStatus', {}, this.#owner.limitAt(this.address)))
@@ -234,7 +236,10 @@ export class SessionDial implements HelloTurn {
   }
 }
 
-/** A node that denies its status may be of a cluster in which this client has no role. That does not know the session, and must not end it. */
+/**
+ * Makes a "session is over" refusal retryable if the node also denies its status. Such a node may belong to
+ * another cluster.
+ */
 function unproven(refusal: RefusedError): Problem {
   if (!isSessionOver(refusal)) return refusal
   const who = 'a node of an unknown cluster refuses at this learned address'

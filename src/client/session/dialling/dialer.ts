@@ -13,10 +13,9 @@ import { type AttemptTimeout, limitAfter } from './attempt-timeout.js'
 import { type DialOwner, type EndedTurn, SessionDial } from './dial.js'
 import { type DialReason, nextDial } from './next-dial.js'
 
-/** The stream that a dialer keeps attached. It may stop the dialer from within any of these. */
+/** The stream that a dialer keeps attached. Any of these callbacks may stop the dialer. */
 export interface DialerListener {
   readonly renewer: WaitingLease | undefined
-  /** See `StreamListener`. */
   readonly isGuest: boolean
   hello(): ClientHello
   onAttached(welcome: Welcome, helloSentMs: number): void
@@ -30,16 +29,16 @@ interface AttachedNode {
   readonly clusterId: string
   readonly nodeId: number
   readonly sinceMs: number
-  /** See `DialSituation`. */
   isResting: boolean
 }
 
-/** After a stream that lasted this long, the next attempt need not wait for earlier failures. */
+/** A stream that has lasted this long resets the backoff. */
 const STEADY_MS = 1_000
 
 /**
- * Keeps one session attached to some node, by preference the leader. It stays attached to the old node until the new one has sent its
- * welcome, so a move interrupts nothing. Besides the attached dial, it has at most one in progress and one that is late.
+ * Keeps one session attached to a node, preferably the leader. The old node stays attached until the new one
+ * has sent its welcome, so a move interrupts nothing. At most three dials exist: one attached, one in
+ * progress and one late.
  */
 export class Dialer implements DialOwner {
   readonly ports: ReaderPorts
@@ -48,16 +47,17 @@ export class Dialer implements DialOwner {
   readonly #listener: DialerListener
   #attached: AttachedNode | undefined
   #attempt: SessionDial | undefined
-  /** The oldest hello that has timed out while no node was attached. On slow disks, its welcome comes before that of any later one. */
+  /**
+   * The oldest dial that has timed out while no node was attached. It stays open, because on slow disks its
+   * welcome arrives first.
+   */
   #late: SessionDial | undefined
-  /** Begins what `nextDial` has chosen. */
   #planned: Timer | undefined
   #failures = 0
   #moves = 0
   #triedLeader = 0
-  /** Attempts that took too long, by address, since the last change of the attached node. */
+  /** The number of timeouts at each address since the attached node last changed. */
   #timeouts: Map<string, number> | undefined
-  /** See `HelloTurn`. */
   #identity = ''
   #isStopped = false
 
@@ -84,19 +84,21 @@ export class Dialer implements DialOwner {
     return this.#attached?.nodeId
   }
 
-  /** Looks for another node, and keeps the attached one until then. Has no effect during an attempt, or the pause after a failed one. */
+  /**
+   * Looks for another node, and keeps the attached one meanwhile. Does nothing during an attempt or a
+   * backoff.
+   */
   findNode(reason: DialReason): void {
     const isPausing = this.#attached === undefined && this.#planned !== undefined
     if (!this.#isStopped && this.#attempt === undefined && !isPausing)
       this.#dial(this.route.next(this.address), reason)
   }
 
-  /** See `SessionStream.stay`. */
   stay(): void {
     if (this.#attached !== undefined && this.#attempt?.reason === 'silence') this.#abandonAttempt()
   }
 
-  /** The session has made a request, so it is worth moving to the leader. */
+  /** Called for each request. A session that was idle then considers moving to the leader. */
   onRequest(): void {
     if (!this.#attached?.isResting) return
     this.#attached.isResting = false
@@ -112,7 +114,7 @@ export class Dialer implements DialOwner {
     this.suspend()
   }
 
-  /** Leaves all nodes, until `findNode` is called. */
+  /** Disconnects until `findNode` is called. */
   suspend(): void {
     this.#cancelPlan()
     this.#abandonAttempt()
@@ -165,7 +167,7 @@ export class Dialer implements DialOwner {
     if (topology !== undefined) this.#teach(topology)
     if (nodeId === this.#triedLeader) this.#triedLeader = 0
     this.#listener.onAttached(welcome, dial.helloSentMs)
-    // The requests that it has just sent again don't count.
+    // Set this after `onAttached`, so that the requests resent there do not trigger a move to the leader.
     attached.isResting = wasCrowded
     if (topology !== undefined && dial.state === 'attached') this.#follow(topology)
   }
@@ -203,7 +205,10 @@ export class Dialer implements DialOwner {
     if (!this.#isStopped && this.#attached === undefined && this.#attempt === undefined) this.#plan()
   }
 
-  /** Only the keeper's own session may bring its route to another cluster. */
+  /**
+   * Passes the topology to the route. A session that only borrows the route may not switch it to another
+   * cluster.
+   */
   #teach(topology: Topology): void {
     const { clusterId, dial } = this.#attached!
     if (!this.#listener.isGuest || !this.route.isOther({ clusterId, foundingId: topology.foundingId }))

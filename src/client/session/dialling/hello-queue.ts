@@ -3,35 +3,36 @@ import type { Clock } from '../../../platform/clock.js'
 import type { Problem, RenewalChannel } from '../../ports.js'
 import { type WaitingLease, WaitingLeases } from '../../renewal/waiting-leases.js'
 
-/** Enough hellos to fill an entry of the log, and few enough that a renewal behind them is not late. */
+/**
+ * The most hellos in flight to one address: enough to fill a log entry, but too few to delay a renewal behind
+ * them.
+ */
 export const HELLOS_MAX = 256
 
-/** A session that wants to attach at an address. */
 export interface HelloTurn extends Linked<HelloTurn> {
-  /** Undefined unless the session is open, and this process renews it. */
+  /** The lease to renew while waiting; undefined unless the session is open and this process renews it. */
   readonly lease: WaitingLease | undefined
-  /** The cluster and the credential of its last stream. */
+  /** The cluster and credential of the session's last stream. */
   readonly identity: string
-  /** It may send its hello now. */
   start(): void
-  /** The node has not answered the hellos before this one, so it is not started. */
+  /** Called instead of `start` if an earlier hello to this address has timed out. */
   fail(problem: Problem): void
 }
 
-/** By the clock, which the sessions of a process share, and then by address. */
+/** The queues, by clock and then by address. All sessions of a process share one clock. */
 const queues = new WeakMap<Clock, Map<string, HelloQueue>>()
 
 /**
- * The hellos of one process to one address. When a node fails, all of its sessions look for another at once, and a hello costs
- * both ends far more than a batched renewal. So they take turns, open sessions before new ones, and a session that is
- * welcomed renews those that still wait. However long the queue is, no session expires in it.
+ * Limits the hellos that one process has in flight to one address. When a node fails, all its sessions move
+ * at once, and a hello costs far more than a batched renewal. So they take turns, open sessions before new
+ * ones. Each welcomed session renews those that still wait, so that they do not expire in the queue.
  */
 export class HelloQueue {
   readonly #clock: Clock
   readonly #address: string
   readonly #resuming = new LinkedList<HelloTurn>()
   readonly #opening = new LinkedList<HelloTurn>()
-  /** By identity. */
+  /** The leases of the waiting sessions, by `HelloTurn.identity`. */
   readonly #leases = new Map<string, WaitingLeases>()
   #started = 0
   #isAdmitting = false
@@ -42,7 +43,10 @@ export class HelloQueue {
     this.#address = address
   }
 
-  /** Call `enter` at once: an empty queue is forgotten. */
+  /**
+   * Returns the queue for this address. Call `enter` on it at once, because only `leave` removes an empty
+   * queue.
+   */
   static at(clock: Clock, address: string): HelloQueue {
     const byAddress = queues.get(clock) ?? new Map<string, HelloQueue>()
     const queue = byAddress.get(address) ?? new HelloQueue(clock, address)
@@ -55,7 +59,7 @@ export class HelloQueue {
     return this.#isCrowded
   }
 
-  /** Starts the turn before it returns, if there is room. */
+  /** Queues the turn, and may start it synchronously if there is room. */
   enter(turn: HelloTurn): void {
     this.#listOf(turn).append(turn)
     if (turn.lease !== undefined) {
@@ -66,7 +70,10 @@ export class HelloQueue {
     if (!this.#isAdmitting) this.#admit()
   }
 
-  /** Call it once for each turn: when it has failed or is given up, or with its new channel when it is welcomed. */
+  /**
+   * Call this once for each turn, when it fails, is given up or is welcomed. After a welcome, pass the new
+   * channel.
+   */
   leave(turn: HelloTurn, channel?: RenewalChannel): void {
     if (this.#listOf(turn).has(turn)) this.#listOf(turn).remove(turn)
     else this.#started--
@@ -80,7 +87,10 @@ export class HelloQueue {
     else if (this.#started === 0) queues.get(this.#clock)!.delete(this.#address)
   }
 
-  /** A hello has timed out. Otherwise the others would wait for the same dead node, each in its turn. */
+  /**
+   * Fails all waiting turns after a hello has timed out, so that they do not each wait for the same dead
+   * node.
+   */
   failWaiting(problem: Problem): void {
     for (const turn of [...this.#resuming, ...this.#opening])
       if (this.#listOf(turn).has(turn)) turn.fail(problem)
@@ -94,7 +104,10 @@ export class HelloQueue {
     return lease === undefined ? this.#opening : this.#resuming
   }
 
-  /** The rest of the input comes first: it may have the late reply for which the next sessions want to leave their node. */
+  /**
+   * Admits the next turns after pending input has been read, because a late reply may make their moves
+   * unnecessary.
+   */
   #admitSoon(): void {
     if (this.#isAdmitting) return
     this.#isAdmitting = true

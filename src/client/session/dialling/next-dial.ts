@@ -5,31 +5,29 @@ import { backoffMs } from '../../../platform/backoff.js'
  *
  * - `unattached`: no node is attached.
  * - `silence`: the attached node does not reply.
- * - `refusal`: it cannot serve a request now.
- * - `leaderless`: it has known no leader for too long, so it may be cut off from its cluster.
+ * - `refusal`: the attached node cannot serve a request now.
+ * - `leaderless`: the attached node has known no leader for too long, so it may be partitioned.
  * - `leader`: another node leads.
  */
 export type DialReason = 'unattached' | 'silence' | 'refusal' | 'leaderless' | 'leader'
 
 export interface DialSituation {
-  /** Undefined if no node is attached. */
   readonly attached: { readonly nodeId: number; readonly forMs: number } | undefined
-  /** The leader that the attached node knows, or 0. */
   readonly leaderId: number
-  /** The leader that was tried last, until it sends a welcome. */
+  /** The leader that the session last tried to move to, or 0 once that has sent a welcome. */
   readonly triedLeader: number
-  /** The session was welcomed among many, and has made no request since. Only requests are faster at the leader. */
+  /**
+   * True if the session attached along with many others, and has made no request since. It then gains nothing
+   * by moving to the leader.
+   */
   readonly isResting: boolean
-  /** How many attempts have failed since a stream was steady. */
   readonly failures: number
-  /** How often the session has moved to a leader. */
   readonly moves: number
 }
 
 export interface PlannedDial {
   readonly reason: DialReason
   readonly afterMs: number
-  /** The counts from which the next plan goes on. */
   readonly failures: number
   readonly moves: number
 }
@@ -42,10 +40,10 @@ const MOVE_MAX_MS = 10_000
 const LEADERLESS_MS = 1_000
 
 /**
- * Chooses the next attempt that no caller has asked for, or returns undefined to stay.
+ * Plans the dialer's next attempt, or returns undefined to stay with the attached node.
  *
- * Moves can't go in circles: a leader that could not be reached is not tried again until another one is named, and each move waits longer
- * than the one before it, until the stream has lasted ten seconds.
+ * Two rules prevent endless moves. An unreachable leader is not tried again until the leader changes, and the
+ * delay between moves grows until a stream has lasted ten seconds.
  */
 export function nextDial(situation: DialSituation, random: () => number): PlannedDial | undefined {
   const { attached, leaderId, triedLeader, isResting, failures, moves } = situation

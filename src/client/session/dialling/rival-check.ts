@@ -5,8 +5,9 @@ import type { Connector } from '../../ports.js'
 import { areRivals, isAlone, type NodeSelf } from '../../reading/rivals.js'
 
 /**
- * The addresses to ask before a session is opened at `address`. A node that has lost its disk may have founded a cluster of its
- * own, and a client that knows further nodes can notice that. There are none unless the node is alone.
+ * Returns the addresses to ask about a rival cluster before a session is opened at `node`. There are none
+ * unless `node` is its cluster's only member, in which case it may have lost its disk and founded a new
+ * cluster.
  */
 export function addressesToAsk(node: NodeSelf, address: string, { seeds, topology }: Route): string[] {
   if (!isAlone(node)) return []
@@ -15,7 +16,10 @@ export function addressesToAsk(node: NodeSelf, address: string, { seeds, topolog
   return [...known].filter((each) => !own.includes(each))
 }
 
-/** Resolves with why `node` must not be used; undefined if no reply within `timeoutMs` speaks against it. Never rejects. */
+/**
+ * Asks the addresses for their status, and resolves with an error if one of them is in a rival cluster of
+ * `node`. Resolves with undefined otherwise, and never rejects.
+ */
 export function findRival(
   connector: Pick<Connector, 'call'>,
   node: NodeSelf,
@@ -32,7 +36,10 @@ export function findRival(
   })
 }
 
-/** For the hello of an open session, which such a node must not end: see `ClientHello.foundingId`. */
+/**
+ * Returns the founding id for the hello of an open session, so that a rival cluster cannot end the session:
+ * see `ClientHello.foundingId`.
+ */
 export function foundingOf({ topology, cluster }: Route): Pick<ClientHello, 'foundingId'> {
   const foundingId = cluster?.foundingId
   return topology.members.length > 1 && foundingId !== undefined ? { foundingId } : {}
