@@ -1,6 +1,4 @@
-/**
- * A restored cluster, or a new one with `tokensFromClock`, takes its first fencing token from the clock. If that is too early, it would issue tokens twice.
- */
+/** The clock is too far behind to supply a cluster's first fencing token, so tokens could be issued twice. */
 export class ClockBehindError extends Error {
   override readonly name = 'ClockBehindError'
 

@@ -4,8 +4,8 @@ import timers from 'node:timers'
 const setImmediateAtLoad = timers.setImmediate
 
 /**
- * Runs `action` once, in the check phase. Under a fake that nobody advances, a client would send nothing. A test may have faked the timers
- * while this module was loaded, or may fake them now, so this asks both functions.
+ * Runs `action` once, even if a test fakes the timers. The fake may have been installed before or after this
+ * module was loaded, so the action is scheduled with both the original and the current function.
  */
 export function setImmediate(action: () => void): void {
   if (timers.setImmediate === setImmediateAtLoad) return void setImmediateAtLoad(action)
@@ -19,17 +19,20 @@ export function setImmediate(action: () => void): void {
   timers.setImmediate(runOnce)
 }
 
-/** Monotonic milliseconds and deferred work. */
+/** A monotonic clock with timers. */
 export interface Clock {
-  /** From an arbitrary origin, never going back; changes of the wall clock do not affect it. May be fractional. */
+  /** Returns monotonic milliseconds since an arbitrary origin, possibly fractional. */
   nowMs(): number
-  /** That origin as a time of `hostMs`; 0 by default. */
+  /** The origin of `nowMs` on the scale of `hostMs`; 0 by default. */
   readonly originMs?: number
-  /** Runs `action` once, not before `delayMs` have passed. A timer in the background does not keep the process running. */
+  /**
+   * Runs `action` once, no earlier than `delayMs` from now. A background timer does not keep the process
+   * alive.
+   */
   after(delayMs: number, action: () => void, isInBackground?: boolean): Timer
   /**
-   * Runs `action` at the end of this turn of the event loop, after the input that is already there has been read.
-   * It does not yield: no socket is read between an action and one that it adds. To divide long work, use `after`.
+   * Runs `action` at the end of this turn of the event loop, after pending input has been read. Actions that
+   * it adds run without any I/O in between, so use `after` to split up long work.
    */
   soon(action: () => void): void
 }
@@ -43,22 +46,20 @@ export function hostMs(clock: Clock): number {
   return (clock.originMs ?? 0) + clock.nowMs()
 }
 
-/** The system's monotonic clock and event loop. */
 export const systemClock: Clock = {
   nowMs: () => performance.now(),
   originMs: -performance.now() + Number(process.hrtime.bigint()) / 1e6,
 
   after(delayMs, action, isInBackground) {
-    // Newer versions of Node.js print a warning for a negative delay.
+    // The delay is clamped because Node.js warns about negative delays.
     const timeout = setTimeout(action, Math.max(0, delayMs))
     if (isInBackground) timeout.unref()
     return { cancel: () => clearTimeout(timeout) }
   },
 
   /**
-   * Runs `action` in the check phase of this turn of the event loop. That comes after the poll phase, so the data that
-   * was waiting in the sockets has been read by then. Actions that are added meanwhile run in the same phase: a request
-   * gets from the socket of its client to the sockets of the peers in one turn.
+   * Runs `action` in the check phase, after the sockets have been polled. Actions added meanwhile run in the
+   * same phase, so a request gets from its client's socket to the peers' sockets in one turn.
    */
   soon(action) {
     if (due.length === 0) setImmediate(runDue)

@@ -6,8 +6,8 @@ import { otherNodeProblem } from './tls/certificate-names.js'
 import { CredentialFiles } from './tls/credential-files.js'
 
 /**
- * What a node shows to its peers or to clients, and as a client of other nodes; undefined if it is configured without
- * TLS. Throws a `CredentialsError`.
+ * Loads the certificates of this node's peer port or client port. Returns undefined without TLS. Throws a
+ * `CredentialsError`.
  */
 export function credentialsOf(
   { tls, clusterId, id }: Pick<NodeConfig, 'tls' | 'clusterId' | 'id'>,

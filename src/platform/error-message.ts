@@ -1,4 +1,3 @@
-/** JavaScript can throw any value. */
 export function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error)
 }

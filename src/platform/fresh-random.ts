@@ -3,12 +3,15 @@ import { closeSync, openSync, readSync } from 'node:fs'
 
 const BYTES = 16
 
-/** What is left of the last digest. It is dropped before the event loop goes on, so an image of an idle process has none. */
+/**
+ * The unused numbers from the last digest. They are dropped on the next tick, so that a memory image of an
+ * idle process contains none.
+ */
 let unused: number[] = []
 
 /**
- * Uniform in [0, 1), and different in two processes that were restored from one memory image. The generator of the runtime is a part
- * of that image, and the kernel's is seeded again at a restore. Where the kernel's can't be read, the clocks tell the copies apart.
+ * Returns a uniform number in [0, 1) that differs between processes restored from the same memory image. The
+ * runtime's generator is part of that image, so the kernel's generator and the clocks are mixed in.
  */
 export function freshRandom(): number {
   if (unused.length === 0) {
@@ -29,10 +32,10 @@ function draw(): number[] {
   return Array.from({ length: 8 }, (_, k) => Number(digest.readBigUInt64BE(8 * k) >> 11n) / 2 ** 53)
 }
 
-/** Returns zeros on Windows, in a sandbox, or if no descriptor is free. */
+/** Reads /dev/urandom. Returns zeros if that is unavailable. */
 function fromKernel(): Uint8Array {
   const bytes = new Uint8Array(BYTES)
-  // Deno would ask its user for the permission, and on Windows the path could name an ordinary file.
+  // Deno would prompt for permission, and on Windows the path could be an ordinary file.
   if ('deno' in process.versions || process.platform === 'win32') return bytes
   try {
     const device = openSync('/dev/urandom', 'r')
@@ -42,7 +45,7 @@ function fromKernel(): Uint8Array {
       closeSync(device)
     }
   } catch {
-    // The other sources remain.
+    // `draw` has other sources of entropy.
   }
   return bytes
 }

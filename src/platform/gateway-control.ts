@@ -1,44 +1,49 @@
-/** The control messages between the core of a node and its gateway. They travel as JSON, outside of the credit window. */
+/**
+ * The control messages between the core of a node and its gateway. They travel as JSON, outside of the credit
+ * window.
+ */
 import type { NodeConfig } from './config/config.js'
 import type { ConnectionFigures } from './net/listener.js'
 
 /** The gateway reports this often, and the core replies to each report. */
 export const REPORT_MS = 500
-/** Each process takes the other for hung after this many intervals. They are counted, because both may have been frozen. */
+/**
+ * Each process considers the other hung after this many silent intervals. Counting intervals instead of time
+ * avoids a false alarm after both were frozen.
+ */
 export const SILENT_REPORTS_MAX = 6
 
-/** What a gateway needs to start. */
 export interface GatewaySetup {
   readonly config: NodeConfig
-  /** The version of the core. A gateway that is restarted after the files were replaced has another. */
+  /** The core's version. A gateway that restarts after the files were upgraded may have a different one. */
   readonly version: string
   /** The core restarts a gateway whose resident memory exceeds this. */
   readonly memoryBytesMax: number
-  /** A gateway in a process of its own closes the files of this directory, which it has inherited from the core. */
+  /** The data directory. A gateway process closes the descriptors in it that it inherited from the core. */
   readonly inheritedDirectory?: string
 }
 
-/** The state that the core wants of the gateway. A gateway that was restarted needs only the newest one. */
+/** The state that the core wants the gateway to be in. A restarted gateway needs only the latest message. */
 export interface WantedState {
-  /** Rises with each change that the core waits for. */
+  /** This number increases with each change that the core waits for. */
   readonly sequence: number
-  /** Only in the first message. */
+  /** The setup is sent only in the first message. */
   readonly setup?: GatewaySetup
   /** The selectors of revoked certificates, if this gateway does not have them yet. */
   readonly revoked?: readonly string[]
-  /** Whether the ports for clients are open. The admin port always is. */
+  /** Whether the client ports are open. The admin port is always open. */
   readonly isListening: boolean
   /** Whether the node knows a leader. */
   readonly isServing: boolean
 }
 
-/** The use of the port for clients, as `status` shows it. */
+/** The usage of the client port, as `status` shows it. */
 export interface PortFigures extends ConnectionFigures {
   readonly calls: number
   readonly callsMax: number
   readonly callsPerConnectionMax: number
   readonly callsRefused: number
-  /** A part of `connectionsRefused` on the port for clients. Only the metrics show it. */
+  /** How many of `connectionsRefused` were refused for lack of memory. */
   readonly connectionsRefusedForMemory?: number
 }
 
@@ -47,16 +52,19 @@ export type GatewayMessage =
       readonly kind: 'report'
       readonly residentBytes: number
       readonly figures: PortFigures | undefined
-      /** The gateway is loading code, which may keep it from reporting for long if the machine is busy. */
+      /** True while the gateway loads code, which can delay its reports on a busy machine. */
       readonly isLoading: boolean
     }
-  /** The state with this number is reached, or can't be. */
+  /** The gateway has applied the `WantedState` with this sequence number, or has failed to. */
   | {
       readonly kind: 'applied'
       readonly sequence: number
       readonly failure?: { readonly name: string; readonly message: string }
     }
-  /** The core writes the log of both, so that it has one level, and lines are never mixed. */
+  /**
+   * A log line. The core writes the log for both processes, so that one level applies and lines never
+   * interleave.
+   */
   | {
       readonly kind: 'log'
       readonly level: 'info' | 'warn' | 'error'

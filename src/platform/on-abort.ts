@@ -6,8 +6,8 @@ interface AbortListeners {
 const bySignal = new WeakMap<AbortSignal, AbortListeners>()
 
 /**
- * Calls `listener`, which must not throw, when the signal is aborted. Returns a function that removes it. A signal searches all its listeners at
- * each addition and removal, so those that are added here share one.
+ * Calls `listener`, which must not throw, when the signal is aborted. Returns a function that unregisters it.
+ * All listeners share one event listener, because `AbortSignal` takes linear time to add or remove one.
  */
 export function onAbort(signal: AbortSignal, listener: () => void): () => void {
   const listeners = bySignal.get(signal) ?? listenTo(signal)

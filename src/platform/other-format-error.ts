@@ -1,11 +1,11 @@
 import { DataError } from './data-error.js'
 
-/** Data is intact as far as is known, but of a format that this version can't use as it is. It must not be repaired. */
+/** The data appears intact, but has a format that this version cannot use. It must not be repaired. */
 export class OtherFormatError extends DataError {
   override readonly name = 'OtherFormatError'
 }
 
-/** `found`: what shows that the data is of a later version. */
+/** `found` describes the evidence that a later version wrote the data. */
 export function laterFormat(found: string, options?: ErrorOptions): OtherFormatError {
   return new OtherFormatError(
     `the data was written by a later version of Lockkeeper, and is not damaged (${found}): use that version or a newer one`,

@@ -1,8 +1,11 @@
-/** Another process runs as this node. This one must not take its place when that one stops for a moment. */
+/**
+ * Another process was found running as this node. This process must not take over, even if the other stops
+ * briefly.
+ */
 export class RunsElsewhereError extends Error {
   override readonly name = 'RunsElsewhereError'
 
-  /** `record`: the path of the file that keeps this process from starting. */
+  /** `record` is the path of the marker file that blocks startup. */
   constructor(node: number, record: string) {
     super(
       `node ${node} was found running elsewhere, so this directory is taken for a copy, and the node does not start on it. If it is a copy, delete it. If it is to replace the other process, stop that one for good, delete ${record}, and start again`,

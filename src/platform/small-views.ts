@@ -1,7 +1,10 @@
-/** What a buffer of its own costs in addition to its bytes. */
+/** The memory overhead of a separate buffer. */
 const BUFFER_BYTES = 128
 
-/** A view keeps its whole buffer in memory: a read of a socket, or a pool of Node.js. So a small part of one is copied. */
+/**
+ * Copies a view that is much smaller than its underlying buffer, so that it does not keep the whole buffer
+ * alive.
+ */
 export function copyIfSmallView<View extends Uint8Array>(view: View): View | Buffer {
   if (view.buffer.byteLength <= 2 * view.length + BUFFER_BYTES) return view
   const copy = Buffer.allocUnsafeSlow(view.length)

@@ -2,5 +2,4 @@ import { readFileSync } from 'node:fs'
 
 const PACKAGE = new URL('../../../package.json', import.meta.url)
 
-/** The version in package.json. */
 export const version = (JSON.parse(readFileSync(PACKAGE, 'utf8')) as { version: string }).version

@@ -1,24 +1,26 @@
 import { FairScheduler, type Scheduled } from '../collections/fair-scheduler.js'
 import { type Linked, LinkedList } from '../collections/linked-list.js'
 
-/** What the queue needs of a `Clock`. */
 interface TurnClock {
   nowMs(): number
   after(delayMs: number, action: () => void): unknown
   soon(action: () => void): void
 }
 
-/** Does a small part of some work: well below a millisecond, unless it can't be divided. Returns whether more is left. */
+/** Does one small piece of work, ideally well under a millisecond. Returns true if more remains. */
 export type WorkStep = () => boolean
 
 export interface QueuedWork {
-  /** Its step is not called again, and the queue no longer refers to it. Has no effect when the work is done. */
+  /** Removes the work from the queue. Has no effect if the work is done. */
   cancel(): void
 }
 
-/** An owner of work that shares its time with the other connections of its user. All other owners count as one further user. */
+/**
+ * An owner of work that shares a time slice with its user's other connections. All other kinds of owner
+ * together count as one user.
+ */
 export class UserConnection {
-  /** Equal for the connections of one user. It may change. */
+  /** Identifies the user. It may change while the connection is open. */
   user: string
 
   constructor(user: string) {
@@ -34,22 +36,22 @@ interface StepEntry extends QueuedWork, Linked<StepEntry> {
 interface OwnerWork {
   readonly owner: unknown
   readonly steps: LinkedList<StepEntry>
-  /** Undefined while its step is running. */
+  /** The owner's place in the scheduler, or undefined while one of its steps runs. */
   scheduled: Scheduled<OwnerWork> | undefined
 }
 
 export const TURN_BUDGET_MS = 4
 /**
- * A step that settles a promise causes work which runs later in the same turn and is not measured: some 40 µs for a
- * reply.
+ * Steps are also limited by count, because the time budget does not cover the promise callbacks that steps
+ * trigger (about 40 µs per reply).
  */
 const STEPS_PER_TURN_MAX = 256
 const MS_PER_STEP = TURN_BUDGET_MS / STEPS_PER_TURN_MAX
 
 /**
- * Runs work without blocking the event loop for long, however much there is. Each turn does a few milliseconds of it, one step
- * of an owner at a time, in the order of a `FairScheduler`. So an owner or a user with much work does not delay one with little.
- * Between two turns the event loop reads its sockets, so Raft messages and renewals wait for at most one budget of each queue.
+ * Runs work in slices of a few milliseconds per turn of the event loop. A `FairScheduler` picks the owner of
+ * each step, so a busy owner or user does not delay the others. Sockets are read between turns, so Raft
+ * messages and renewals wait for at most one slice per queue.
  */
 export class WorkQueue {
   readonly #clock: TurnClock
@@ -66,8 +68,7 @@ export class WorkQueue {
   }
 
   /**
-   * Calls `step` repeatedly until it returns false, beginning in this turn or a later one. Work that the same owner
-   * added before comes first.
+   * Calls `step` repeatedly until it returns false. An owner's work runs in the order in which it was added.
    */
   add(owner: unknown, step: WorkStep): QueuedWork {
     const work = this.#byOwner.get(owner) ?? this.#addOwner(owner)
@@ -82,7 +83,6 @@ export class WorkQueue {
     return entry
   }
 
-  /** Calls `action` for each item in order, one item per step. */
   addEach<Item>(owner: unknown, items: Iterable<Item>, action: (item: Item) => void): void {
     const iterator = items[Symbol.iterator]()
     this.add(owner, () => {
@@ -93,7 +93,7 @@ export class WorkQueue {
     })
   }
 
-  /** A paused queue takes work, but does none. */
+  /** A paused queue accepts work, but does not run it. */
   setPaused(isPaused: boolean): void {
     this.#isPaused = isPaused
     this.#schedule()

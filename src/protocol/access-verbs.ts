@@ -1,4 +1,4 @@
-/** The verbs of an access policy as people write them, and as the contract does. */
+/** Maps the verbs in a policy file to their protobuf values. */
 import { AccessVerb } from './lockkeeper/v1/lockkeeper.js'
 
 export const ACCESS_VERBS = {
@@ -15,7 +15,6 @@ export const ACCESS_VERBS = {
 export type VerbName = keyof typeof ACCESS_VERBS
 export const VERB_NAMES = Object.keys(ACCESS_VERBS) as VerbName[]
 
-/** Undefined if this version does not know the verb. */
 export function nameOfVerb(verb: AccessVerb): VerbName | undefined {
   return VERB_NAMES.find((name) => ACCESS_VERBS[name] === verb)
 }

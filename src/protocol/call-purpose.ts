@@ -2,7 +2,7 @@ import { ABSENT, type ReadKeysRequest, type SwapRequest } from './key-calls.js'
 import type { LinkedMethod } from './link.js'
 import { type CallPurpose, OPERATIONS } from './operations.js'
 
-/** A row that is a function returns whether its request keeps: see `CallPurpose`. */
+/** If `purpose` is a function, it returns true for a request whose `CallPurpose` is 'keeps'. */
 type PurposeRow = { readonly purpose: CallPurpose | ((request: never) => boolean) }
 
 const KEEPS: PurposeRow = { purpose: 'keeps' }
@@ -13,7 +13,7 @@ const CALLS: Readonly<Record<LinkedMethod, PurposeRow>> = {
   keepAliveSessions: KEEPS,
   renewLease: KEEPS,
   revokeLease: KEEPS,
-  // A full node must not be taken for a dead one.
+  // Health checks and metrics pass under overload, so that a busy node is not mistaken for a dead one.
   readiness: KEEPS,
   metrics: KEEPS,
   swap: { purpose: writesOnlyExistingKeys },
@@ -63,12 +63,15 @@ const SESSION_CALLS: ReadonlySet<string> = new Set([
   ] satisfies LinkedMethod[]),
 ])
 
-/** The leases of etcd clients and the keys of Redis clients count as sessions. */
+/** True if the call uses a session. etcd leases and Redis keys count as sessions. */
 export function usesSession(method: LinkedMethod): boolean {
   return SESSION_CALLS.has(method)
 }
 
-/** @param request the decoded request. Only `swap` and `readKeys` need it, and the gateway makes those itself. */
+/**
+ * Classifies a call for load shedding.
+ * @param request the decoded request, needed only for `swap` and `readKeys`
+ */
 export function purposeOf(method: LinkedMethod, request?: object): CallPurpose {
   const { purpose } = CALLS[method]
   if (typeof purpose === 'string') return purpose
@@ -81,6 +84,7 @@ function writesOnlyExistingKeys({ keys }: SwapRequest): boolean {
 }
 
 function isReadOfHolder({ keys, queues, isConfirmed, isOfHolder = false }: ReadKeysRequest): boolean {
-  // A read of nothing checks the credential of a new connection, which may have come to release a key.
+  // An empty read checks a new connection's credential. It is spared because the client may have connected to
+  // release a key.
   return !isConfirmed || isOfHolder || keys.length + queues.length === 0
 }

@@ -1,2 +1,2 @@
-/** A google.protobuf.FileDescriptorSet that `npm run generate` makes of the contract. */
+/** The `FileDescriptorSet` that `npm run generate` builds from lockkeeper.proto. */
 export const DESCRIPTORS = new URL('../../../src/protocol/lockkeeper.binpb', import.meta.url)

@@ -1,7 +1,7 @@
 /**
  * The framing of the native protocol, and of the link between the gateway and the core: see
- * docs/internals/writing-a-client.md. A frame is the length of its payload (4 bytes), its type (1 byte), the number of its
- * call (4 bytes), and the payload. Numbers are big-endian.
+ * docs/internals/writing-a-client.md. A frame is the length of its payload (4 bytes), its type (1 byte), the
+ * number of its call (4 bytes), and the payload. Numbers are big-endian.
  */
 import { readUnsigned, writeUnsigned } from './schema/big-endian.js'
 
@@ -12,16 +12,15 @@ export const FRAME = {
   resume: 4,
   ping: 5,
   pong: 6,
-  // These four are used only between the gateway and the core.
+  // The remaining types are used only between the gateway and the core.
   pause: 7,
   credit: 8,
   control: 9,
   charge: 10,
 } as const
 
-/** Each end sends this before its first frame. Servers for HTTP/1 and HTTP/2 refuse it at once. */
+/** Each end sends this before its first frame. HTTP/1 and HTTP/2 servers reject it immediately. */
 export const PREFACE = 'LOCKKEEPER/1\r\n\r\n'
-/** The name of the protocol in TLS (ALPN). */
 export const NATIVE_ALPN = 'lockkeeper/1'
 export const NO_PAYLOAD: Uint8Array = new Uint8Array(0)
 
@@ -33,11 +32,11 @@ export class OversizedFrameError extends Error {
 
 export type FrameListener = (type: number, call: number, payload: Buffer) => void
 
-/** Finds the frames in a stream of bytes. It copies only those that arrive in several pieces. */
+/** Splits a byte stream into frames. Only frames that arrive in several pieces are copied. */
 export class CallFrameReader {
   readonly #payloadBytesMax: number
   readonly #onFrame: FrameListener
-  /** The beginning of a frame. Its length is that of the frame, or of a header while the frame's is unknown. */
+  /** The buffer for an incomplete frame. It has the size of a header until the frame's length is known. */
   #partial: Buffer | undefined
   #partialBytes = 0
 
@@ -46,12 +45,14 @@ export class CallFrameReader {
     this.#onFrame = onFrame
   }
 
-  /** The received part of an incomplete frame. */
   get bufferedBytes(): number {
     return this.#partialBytes
   }
 
-  /** Throws an `OversizedFrameError` as soon as it has read such a header. Nothing can be read after that. */
+  /**
+   * Throws an `OversizedFrameError` as soon as a header announces too large a payload. The reader is unusable
+   * after that.
+   */
   read(piece: Buffer): void {
     let at = 0
     while (at < piece.length) {
@@ -64,7 +65,7 @@ export class CallFrameReader {
     }
   }
 
-  /** Returns how many bytes it has taken. */
+  /** Appends to the incomplete frame, and returns the number of bytes consumed. */
   #keep(piece: Buffer, at: number): number {
     const partial = this.#partial ?? Buffer.allocUnsafe(HEADER_BYTES)
     const taken = piece.copy(partial, this.#partialBytes, at)
@@ -98,7 +99,7 @@ export class CallFrameReader {
 export class CallFrameWriter {
   readonly #clock: { soon(action: () => void): void }
   readonly #write: (bytes: Buffer) => void
-  /** The type and the call of each frame. */
+  /** The type and call number of each frame, interleaved. */
   #numbers: number[] = []
   #payloads: Uint8Array[] = []
   #bytes = 0
@@ -120,7 +121,6 @@ export class CallFrameWriter {
     this.#bytes += HEADER_BYTES + payload.length
   }
 
-  /** Writes now what would be written at the end of this turn. */
   readonly flush = (): void => {
     if (this.#bytes === 0) return
     const bytes = Buffer.allocUnsafe(this.#bytes)

@@ -1,29 +1,37 @@
-/** At which use of its heap a node refuses what. Nodes act on these figures, and `status` warns by them. See docs/reference/limits.md. */
+/**
+ * The heap thresholds at which a node refuses each kind of request, and at which `status` warns. See
+ * docs/reference/limits.md.
+ */
 
 const BYTES_PER_MIB = 1024 * 1024
 
-/** What a node without state takes of the heap: 32 MiB on Node.js 26. */
+/** The heap usage of an empty node, measured on Node.js 26. */
 export const IDLE_HEAP_BYTES = 32 * BYTES_PER_MIB
-/** While a node installs a peer's snapshot, it has two state machines of about the same size. */
+/** Half of the heap is reserved, because a node holds two state machines while it installs a snapshot. */
 export const MEMORY_RESERVE_SHARE = 1 / 2
-/** The last memory above the reserve is kept for sessions with few claims: this part of the reserve, within a limit. */
+/** The margin above the reserve, as a fraction of the reserve. It is kept for sessions with few claims. */
 const MARGIN_SHARE = 1 / 8
 export const MARGIN_BYTES_MAX = 32 * BYTES_PER_MIB
-/** Results that take less of the heap than this are not the cause of a shortage. */
+/** Stored results are not blamed for a shortage if they use less than this share of the heap. */
 const RESULTS_SHARE_MIN = 1 / 16
-/** A stored result takes this much besides its text, if its key, fingerprint and user have 40 characters together. */
+/**
+ * The heap overhead of a stored result, assuming 40 characters in total for its key, fingerprint and user.
+ */
 const RESULT_BYTES = 400
-/** A schedule takes this much once it has all the runs that it keeps, if their texts are short. */
+/** The heap size of a schedule with a full history of runs and short messages. */
 const SCHEDULE_BYTES = 6_000
-/** This many schedules have room however much results take. */
+/** This many schedules are always allowed, however much memory results use. */
 const SCHEDULES_MIN = 1_000
 
-/** With less free memory, large sessions may not grow. */
+/** Returns the free memory below which large sessions may not grow. */
 export function largeSessionThreshold(reserveBytes: number): number {
   return reserveBytes + marginOf(reserveBytes)
 }
 
-/** With less free memory, there is no room for new results if `areResultsSubstantial`. A second margin is left to locks. */
+/**
+ * Returns the free memory below which new results are refused, if `areResultsSubstantial`. The second margin
+ * is left for locks.
+ */
 export function resultThreshold(reserveBytes: number): number {
   return reserveBytes + 2 * marginOf(reserveBytes)
 }
@@ -36,12 +44,15 @@ export function heapOf(reserveBytes: number): number {
   return reserveBytes / MEMORY_RESERVE_SHARE
 }
 
-/** How much of the heap results can take in a node that holds nothing else. */
+/** Returns the heap available for results on a node that holds nothing else. */
 export function roomForResults(reserveBytes: number): number {
   return Math.max(0, heapOf(reserveBytes) - IDLE_HEAP_BYTES - resultThreshold(reserveBytes))
 }
 
-/** How many schedules fit into the room that results leave. A record grows without a request, so each counts with its full size. */
+/**
+ * Returns how many schedules fit next to the results. Each counts at full size, because its history grows
+ * without any request.
+ */
 export function roomForSchedules(reserveBytes: number, resultHeapBytes: number): number {
   return Math.max(
     SCHEDULES_MIN,

@@ -1,5 +1,6 @@
 /**
- * What the gateway and the core of one node send each other, in the frames of `frames.ts`. Both are of the same build.
+ * What the gateway and the core of one node send each other, in the frames of `frames.ts`. Both are of the
+ * same build.
  *
  * | frame   | from the gateway                         | from the core                                           |
  * | ------- | ---------------------------------------- | ------------------------------------------------------- |
@@ -19,11 +20,14 @@ import type { CallPurpose } from './operations.js'
 import type { CodeName } from './refusal.js'
 import { readUnsigned, writeUnsigned } from './schema/big-endian.js'
 
-/** The largest response is a few MiB. */
+/** This is far above the largest response, which is a few MiB. */
 export const LINK_FRAME_BYTES_MAX = 64 * 1024 * 1024
 const WEIGHT_BYTES = 4
 
-/** Each connection has two accounts of credit. In `charge` and `credit`, their number stands in place of a call. */
+/**
+ * Returns the number of a connection's credit account for one purpose. `charge` and `credit` frames carry it
+ * instead of a call number.
+ */
 export function accountOf(connection: number, purpose: CallPurpose): number {
   return 2 * connection + Number(purpose === 'keeps')
 }
@@ -46,29 +50,34 @@ export function decodeWeight(payload: Uint8Array): number {
   return readUnsigned(payload, 0, WEIGHT_BYTES)
 }
 
-/** What the gateway has found out about a client. The core decides whether that is enough. */
 export type ShownCredential =
   | readonly [kind: 'none']
   | readonly [kind: 'certificate', name: string, roles: readonly string[]]
-  /** `expiresMs` is a time of the wall clock, and `signer` is the fingerprint of the key that has signed the token. */
+  /** `expiresMs` is wall-clock time, and `signer` is the fingerprint of the signing key. */
   | readonly [kind: 'jwt', name: string, roles: readonly string[], expiresMs: number, signer: string]
   /** The SHA-256 of the token, as hex. */
   | readonly [kind: 'static', tokenHash: string]
   | readonly [kind: 'invalid', code: CodeName, message: string]
 
-/** `metrics` responds with their text, and `readiness` with a list of `Check` as JSON. */
+/**
+ * The methods that the gateway can call. `metrics` responds with text, and `readiness` with a JSON list of
+ * `Check`.
+ */
 export type LinkedMethod = keyof typeof METHODS | 'metrics' | 'readiness'
 
 export type LinkedStart = readonly [
-  /** The address of the client, with its port. */
+  /** The client's address and port. */
   address: string,
   credential: ShownCredential,
   method: LinkedMethod,
-  /** 0 if the client waits as long as it takes. */
+  /** The client's timeout, or 0 for none. */
   timeoutMs: number,
-  /** `Attach` has none. */
+  /** The encoded request, or undefined for `Attach`. */
   request: Uint8Array | undefined,
-  /** The selectors that match the certificate of its connection, even if a token says who the client is. */
+  /**
+   * The revocation selectors of the connection's certificate. They are sent even if the client authenticates
+   * with a token.
+   */
   selectors?: readonly string[] | undefined,
 ]
 

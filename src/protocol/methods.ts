@@ -16,7 +16,7 @@ export type StreamingMethod = MethodsThat<true>
 /** The calls that a node forwards to the leader. */
 export type LeaderMethod =
   `${'add' | 'update' | 'promote' | 'remove'}Member` | 'listMembers' | 'transferLeadership'
-/** All but Attach. */
+/** Any method except `Attach`. */
 export type AnyMethod = UnaryMethod | StreamingMethod
 export type RequestTo<M extends keyof ServiceMethods> = Parameters<ServiceMethods[M]['requestSerialize']>[0]
 export type ResponseOf<M extends keyof ServiceMethods> = ReturnType<ServiceMethods[M]['responseDeserialize']>
@@ -28,7 +28,7 @@ const CONTRACT_METHODS: ReadonlyMap<string, string> = new Map(
   ]),
 )
 
-/** The public call with this name in the contract, such as `Acquire`; undefined if there is none. */
+/** Looks up a public method by its name in the .proto, such as `Acquire`. */
 export function contractMethod(name: string): keyof typeof LockkeeperService | undefined {
   return CONTRACT_METHODS.get(name) as keyof typeof LockkeeperService | undefined
 }

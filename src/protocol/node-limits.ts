@@ -1,6 +1,6 @@
 /**
- * What clients may cost one node, in its gateway and its core: see docs/reference/limits.md. The limits that all nodes
- * apply alike are in `src/machine/commands/limits.ts`. Those with a `totalBytes` are shared as `BytePool` describes.
+ * The limits on what clients may cost one node: see docs/reference/limits.md. Cluster-wide limits are in
+ * `src/machine/commands/limits.ts`. A limit with `totalBytes` is shared among connections by a `BytePool`.
  */
 import assert from 'node:assert/strict'
 import { MESSAGE_BYTES_MAX } from './request-limits.js'
@@ -9,77 +9,91 @@ const KIB = 1024
 const MIB = 1024 * KIB
 
 export const NODE_LIMITS = {
-  /** A request weighs its encoded length and this much more. An acquire of 40 bytes weighs 552. */
+  /** A request's weight is its encoded length plus this overhead. */
   requestOverheadBytes: 512,
   /**
-   * The weight of the requests that the core has neither answered nor queued. One connection alone can have 3,800 small
-   * acquires in progress, which keeps the log busy, and each of 2,000 connections can have four. `keeps` is the reserve.
+   * Limits the weight of requests that the core has neither answered nor queued. That allows one connection
+   * 3,800 small acquires, or 2,000 connections four each. `keeps` is reserved for renewals and releases.
    */
   credit: {
     takes: { totalBytes: 4 * MIB, shareBytesMin: 2 * KIB, shareBytesMax: 2 * MIB },
     keeps: { totalBytes: 2 * MIB, shareBytesMin: 2 * KIB, shareBytesMax: 1 * MIB },
   },
-  /** A connection whose backlog is full is read until it has added this much that can't be refused: 500 small frames. */
+  /**
+   * A connection with a full backlog is paused once it has sent this much more that cannot be refused (about
+   * 500 small frames).
+   */
   unrefusedBytesMax: 256 * KIB,
 
-  /** Calls and streams of one connection. A TypeScript client puts at most 1,000 sessions on a native one. */
+  /**
+   * The most calls and streams per connection. A TypeScript client puts at most 1,000 sessions on a native
+   * connection.
+   */
   grpcCallsMax: 512,
   nativeCallsMax: 4_096,
-  /** Calls that keep may exceed those: a gRPC connection with 512 waiting acquires can still make 32 renewals. */
+  /** Renewals and releases may exceed the per-connection limit by this many calls. */
   spareCalls: 32,
   /**
-   * The calls that fill one turn of the gateway's event loop. Before V8 has optimised it, a call of gRPC or etcd costs
-   * up to 1 ms, and the others a fraction of that.
+   * How many calls of each protocol fill one turn of the gateway's event loop. gRPC and etcd calls are the
+   * slowest, at up to 1 ms before V8 has optimized the code.
    */
   callsPerTurn: { grpc: 16, json: 64, native: 64, redis: 64 },
   /**
-   * The parts of the gateway's `callsMax` at which a call is refused. If that is 2,000, a connection with 16 calls or more
-   * gets `BUSY` from 1,500 on, and any other from 2,000 on. Renewals pass until 2,250 and 2,500.
+   * The fractions of the gateway's `callsMax` at which calls get `BUSY`. `many` applies to connections with
+   * at least `fewCalls` calls, and `few` to the rest.
    */
   callParts: { fewCalls: 16, takes: { many: 3 / 4, few: 1 }, keeps: { many: 9 / 8, few: 5 / 4 } },
-  /** A gateway that is full at 2,000 calls accepts 250 further streams that renew etcd's leases. */
+  /** A full gateway still accepts this fraction of `callsMax` as extra streams for renewing etcd leases. */
   spareStreamsPart: 1 / 8,
-  /** With 256 connections on the admin port, 224 calls may wait. The others are for renewals, health checks and metrics. */
+  /**
+   * The fraction of the admin port's connections that may have a waiting call. The rest is kept for renewals,
+   * health checks and metrics.
+   */
   adminWaitingPart: 7 / 8,
-  /** A node with room for 20,000 streams opens no session beyond 15,000. The rest is for sessions that move here. */
+  /**
+   * New sessions may use only this share of a node's streams. The rest is kept for sessions that move from
+   * other nodes.
+   */
   openingStreamsShare: 3 / 4,
 
-  /** Replies and notices that wait in the core for the streams of a connection. 8 MiB are 65,536 small replies. */
+  /** Limits the replies and notices that the core buffers for clients. 8 MiB holds 65,536 small replies. */
   unread: { totalBytes: 32 * MIB, shareBytesMin: 16 * KIB, shareBytesMax: 8 * MIB },
-  /** A stream ends if its client takes no frame for this long, while another one waits. */
+  /** A stream is ended if its client reads nothing for this long while frames are waiting. */
   unreadMsMax: 10_000,
-  /** While the gateway has this much to read, which is four pages, the core makes no further pages or frames of streams. */
+  /** The core stops producing pages and stream frames while this much is waiting for the gateway to read. */
   linkUnreadBytesMax: 1 * MIB,
 
-  /** Calls of `SetAccessPolicy` in progress. A decoded request takes fifty times its size, so two may take 38 MiB. */
+  /** The most concurrent `SetAccessPolicy` calls. Each may take 19 MiB once decoded. */
   policyCallsMax: 2,
-  /** Backups in progress. Each keeps on disk what is replaced meanwhile. */
+  /** The most concurrent backups. Each pins old data on disk while it runs. */
   backupsMax: 4,
-  /** The time between the starts of two backups. Each forces a checkpoint. */
+  /** The minimum time between the starts of two backups, because each forces a checkpoint. */
   backupIntervalMsMin: 100,
-  /** How fast a client must read a backup, and how far it may fall behind: 15 MiB may take 90 s. */
+  /** The minimum rate at which a client must read a backup, and how far it may fall behind that rate. */
   backupBytesPerSecondMin: 256 * KIB,
   backupLagMsMax: 30_000,
-  /** One page of a listing, encoded. To convert it to JSON takes up to some 15 ms. */
+  /** The maximum encoded size of one page of a listing. Converting it to JSON takes up to about 15 ms. */
   pageBytesMax: 256 * KIB,
   /** A stopping node keeps a connection for this long, to complete its requests and deliver their replies. */
   drainMs: 2_000,
 } as const
 
-/** The core restarts a gateway whose resident memory exceeds its ceiling, which stays within these bounds. */
+/**
+ * The bounds of a gateway's memory ceiling. The core restarts a gateway whose resident memory exceeds the
+ * ceiling.
+ */
 export const CEILING_BYTES = { min: 192 * MIB, max: 1024 * MIB } as const
-/** The resident memory of a gateway without calls, and what a call of gRPC adds, with its garbage. */
+/** The resident memory of an idle gateway, and the extra memory per gRPC call, including garbage. */
 const IDLE_BYTES = 80 * MIB
 const CALL_BYTES = 36 * KIB
 const CALLS_MAX = 16_384
 
 /**
- * Divides the memory of a gateway. Of a ceiling of 256 MiB, 80 are for the process itself, 32 for the buffers of clients,
- * 16 for those of the admin port, and 128 for 2,647 calls and their reserve.
+ * Divides a gateway's memory ceiling. For example, 256 MiB gives 80 to the process itself, 32 to client
+ * buffers, 16 to admin buffers, and 128 to calls.
  */
 export function gatewayLimitsOf(ceilingBytes: number) {
   const { callParts, spareStreamsPart, credit, unrefusedBytesMax } = NODE_LIMITS
-  // Buffers hold incomplete messages, the backlog, and responses that are not written.
   const connection = { bufferedBytesPerConnectionMax: 16 * MIB, writeMsMax: 30_000 }
   const bufferedBytesMax = Math.min(64 * MIB, Math.floor(ceilingBytes / 8))
   const clients = { ...connection, bufferedBytesMax, silentMsMax: 20_000, idleMsMax: 5 * 60_000 }
@@ -89,7 +103,8 @@ export function gatewayLimitsOf(ceilingBytes: number) {
     silentMsMax: 10_000,
     idleMsMax: 30_000,
   }
-  // The backlog is the requests that wait for credit or use it. 7 MiB hold the 65,536 acquires of a session in large frames.
+  // The backlog consists of the requests that wait for credit or are using it. 7 MiB holds one session's
+  // maximum of 65,536 acquires.
   const backlog = { totalBytes: (bufferedBytesMax * 2) / 3, shareBytesMin: 4 * KIB, shareBytesMax: 7 * MIB }
   const bytesForCalls = ceilingBytes - IDLE_BYTES - clients.bufferedBytesMax - admin.bufferedBytesMax
   const bytesPerCall = CALL_BYTES * (callParts.keeps.few + spareStreamsPart)
@@ -112,36 +127,53 @@ export function gatewayLimitsOf(ceilingBytes: number) {
   return { clients, admin, backlog, callsMax }
 }
 
-/** This average over all protocols sets the default number of connections. `CONNECTION_MEMORY` weighs the open ones by their protocol. */
+/** The average memory per connection over all protocols. It determines the default connection limit. */
 const CONNECTION_BYTES = { plain: 48 * KIB, tls: 88 * KIB } as const
 const CONNECTIONS = { min: 2_048, max: 16_384 } as const
 
-/** The connections that a gateway accepts by default. A hundred instances of Redisson open from 2,500 to 6,500. */
+/**
+ * Returns the default connection limit. For scale, 100 Redisson instances open 2,500 to 6,500 connections.
+ */
 export function connectionsMaxOf(ceilingBytes: number, hasTls: boolean): number {
   const fitting = Math.floor((ceilingBytes - CEILING_BYTES.min) / CONNECTION_BYTES[hasTls ? 'tls' : 'plain'])
   return Math.max(CONNECTIONS.min, Math.min(CONNECTIONS.max, fitting))
 }
 
-/** When connections fill the memory of a gateway: see `ConnectionMemory`. */
+/** The settings with which `ConnectionMemory` keeps connections from exhausting a gateway's memory. */
 export const CONNECTION_MEMORY = {
-  /** The weight of a connection is about the resident memory that it takes with one session. */
+  /** A connection's weight, which is roughly its resident memory with one session. */
   protocolBytes: { native: 16 * KIB, redis: 16 * KIB, grpc: 72 * KIB },
   tlsBytes: 48 * KIB,
-  /** Above this part of the ceiling, the memory is full. The rest is for the open connections, which grow for a minute, and for their work. */
+  /**
+   * Memory counts as full above this fraction of the ceiling. The rest is headroom for the open connections
+   * and their work.
+   */
   fullPart: 29 / 32,
-  /** On a full gateway, one address may keep this part of the weight of all connections. It exceeds a half, so that two addresses never evict each other in turn. */
+  /**
+   * On a full gateway, one address may keep this fraction of the total connection weight. It exceeds one
+   * half, so that two addresses never keep evicting each other.
+   */
   addressPart: 0.55,
-  /** Other addresses may exceed the limit by this weight before a connection is closed. That is eight of the heaviest kind. */
+  /**
+   * On a full gateway, other addresses may add this weight (eight gRPC connections with TLS) before the
+   * dominant address loses a connection.
+   */
   excessBytesMax: 960 * KIB,
-  /** TLS handshakes at a time that a full gateway completes only to give its reason. */
+  /**
+   * A full gateway still completes this many TLS handshakes at a time, so that it can tell those clients why
+   * they are refused.
+   */
   spareHandshakes: 16,
-  /** The next ones come this much later. Otherwise the garbage of refused clients that keep trying would reach the ceiling. */
+  /**
+   * A refused handshake counts toward `spareHandshakes` for this long. Otherwise garbage from retrying
+   * clients would reach the ceiling.
+   */
   spareMs: 10_000,
 } as const
 
 /**
- * Connections that weigh less than `min` together are not what fills a gateway. More than `max` fit only if they are lighter than their
- * weights, so the resident memory must show that each time.
+ * Returns the bounds of the total connection weight that is admitted without checking resident memory. Below
+ * `min`, connections cannot be what fills the gateway. Above `max`, every new connection is checked.
  */
 export function grantedBytesOf(ceilingBytes: number): { readonly min: number; readonly max: number } {
   return { min: (ceilingBytes - IDLE_BYTES) / 2, max: ceilingBytes * CONNECTION_MEMORY.fullPart - IDLE_BYTES }
@@ -149,7 +181,7 @@ export function grantedBytesOf(ceilingBytes: number): { readonly min: number; re
 
 export type GatewayLimits = ReturnType<typeof gatewayLimitsOf>
 
-/** The heap that a stream takes, and the part of the heap that all of them may take. */
+/** The heap used per stream, and the share of the heap that all streams may use. */
 const STREAM_BYTES = 3 * KIB
 const STREAMS_SHARE = 1 / 4
 const STREAMS_MIN = 4_096

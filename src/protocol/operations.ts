@@ -1,10 +1,9 @@
-/** The requests that change something, as an Attach stream carries them, and what is replied. */
+/** The requests that change state and their replies, as an `Attach` stream carries them. */
 
 import type { NumberedReply, NumberedRequest } from './lockkeeper/v1/lockkeeper.js'
 
 export type Operation = NonNullable<NumberedRequest['operation']>
 export type OperationResult = NonNullable<NumberedReply['result']>
-/** The reply to an operation that is not refused. */
 export type OperationResponse = Exclude<OperationResult, { $case: 'refusal' }>
 
 export type OperationName = Operation['$case']
@@ -12,25 +11,29 @@ export type OperationRequests = { readonly [O in Operation as O['$case']]: O['va
 export type OperationResponses = { readonly [R in OperationResponse as R['$case']]: R['value'] }
 
 /**
- * A call *keeps* if it renews, extends, releases or cancels, or is a read that a holder needs for that. Every other call
- * *takes*. A lock expires without renewals, and a release makes room, so limits on calls spare those that keep.
+ * A call *keeps* if it renews, extends, releases or cancels, or is a read that a holder needs for that. Every
+ * other call *takes*. Load shedding spares calls that keep, because locks expire without renewals, and
+ * releases free resources.
  */
 export type CallPurpose = 'keeps' | 'takes'
 
 interface OperationTraits<Request, Response> {
-  /** Its field number in `NumberedRequest`. */
+  /** The operation's field number in `NumberedRequest`. */
   readonly field: number
   readonly purpose: CallPurpose
-  /** The number of names that it claims. */
+  /** Counts the names that the request claims. */
   readonly nameCount: (request: Request) => number
-  /** About how many bytes the lists and texts of its response have. */
+  /** Estimates the size of the response's lists and strings. */
   readonly responseBytes: (response: Response) => number
 }
 
 /** An operation that claims no names, and whose response is small. */
 const SMALL = { nameCount: () => 0, responseBytes: () => 0 } as const
 
-/** What clients and the gateway know about each operation. A new one does not compile without its row. */
+/**
+ * The traits of each operation, for clients and the gateway. The type forces every new operation to have a
+ * row.
+ */
 export const OPERATIONS: {
   readonly [N in OperationName]: OperationTraits<OperationRequests[N], OperationResponses[N]>
 } = {
@@ -64,14 +67,20 @@ export const OPERATIONS: {
   forgetSchedule: { field: 19, purpose: 'takes', ...SMALL },
 }
 
-/** The functions of the result take only the value of this request or response. */
+/**
+ * Returns the operation's traits. Call their functions only with this operation's own value, which the cast
+ * cannot enforce.
+ */
 export function operationTraitsOf({
   $case,
 }: Operation | OperationResponse): OperationTraits<Operation['value'], OperationResponse['value']> {
   return OPERATIONS[$case] as OperationTraits<Operation['value'], OperationResponse['value']>
 }
 
-/** The UTF-16 units of all texts of a request, and some for the tag and the length of each text in a list. */
+/**
+ * Returns the total length of a request's strings in UTF-16 units, plus an allowance for the framing of each
+ * list element.
+ */
 export function textLengthOf({ value }: Operation): number {
   let length = 0
   for (const key in value) {

@@ -1,8 +1,8 @@
 /** One line of `/readyz`. */
 export interface Check {
   readonly name: string
-  /** What is wrong, and what to do; undefined if nothing is. */
+  /** What is wrong and what to do, or undefined if the check passes. */
   readonly problem: string | undefined
-  /** Shown if nothing is wrong. */
+  /** Shown if the check passes. */
   readonly note?: string
 }

@@ -1,20 +1,19 @@
 import { type Refusal, RefusalCode } from './lockkeeper/v1/lockkeeper.js'
 
-/** The codes of the contract, by name. */
 export type CodeName = Exclude<keyof typeof RefusalCode, 'UNSPECIFIED'>
 
-/** A request is refused. `message` says what to do next. */
+/** A request was refused. `message` says what to do next. */
 export class RefusalError extends Error {
   override readonly name = 'RefusalError'
 
   constructor(
     readonly code: CodeName,
     message: string,
-    /** With `NOT_LEADER`: where clients reach the leader, if that is known. */
+    /** With `NOT_LEADER`: the leader's client address, if known. */
     readonly leaderAddress = '',
-    /** With `LIMIT`: the limit that was reached, if the machine has it. */
+    /** With `LIMIT`: the limit that was reached, if known. */
     readonly limit = 0,
-    /** With `BUSY`: another node would not help. */
+    /** With `BUSY`: true if retrying on another node would not help. */
     readonly onEveryNode = false,
   ) {
     super(message)
@@ -35,7 +34,7 @@ export class RefusalError extends Error {
     return new RefusalError('BUSY', message, '', 0, true)
   }
 
-  /** Of the machine. */
+  /** Converts a refusal from the state machine. */
   static of({
     code,
     message,
@@ -51,7 +50,6 @@ export class RefusalError extends Error {
   }
 }
 
-/** The statuses of gRPC that refusals have. */
 export const STATUS = {
   CANCELLED: 1,
   INVALID_ARGUMENT: 3,
@@ -67,9 +65,9 @@ export const STATUS = {
 } as const
 
 /**
- * How gRPC names each code. Retry policies repeat what is `UNAVAILABLE`: it can be sent again with the same numbers,
- * whether it has had an effect or not, and may succeed at another node. `OpenSession` without a key has no numbers: a
- * retry may open another session, and the first one then expires.
+ * The gRPC status for each refusal code. gRPC retry policies repeat `UNAVAILABLE`, which is safe because
+ * numbered requests take effect only once. Retrying `OpenSession` without a key may open a second session,
+ * and the first then expires.
  */
 const GRPC_STATUS: Readonly<Record<CodeName, number>> = {
   TIMEOUT: STATUS.FAILED_PRECONDITION,
@@ -95,7 +93,10 @@ const GRPC_STATUS: Readonly<Record<CodeName, number>> = {
   PERMISSION_DENIED: STATUS.PERMISSION_DENIED,
 }
 
-/** How long to wait before a retry. STOPPING and NOT_LEADER are not here: retry those at once, at another node. */
+/**
+ * How long to wait before a retry. STOPPING and NOT_LEADER are not here: retry those at once, at another
+ * node.
+ */
 const RETRY_AFTER_MS: Readonly<Partial<Record<CodeName, number>>> = {
   NO_LEADER: 100,
   BUSY: 500,
@@ -135,10 +136,10 @@ export function noLeader(waitedMs: number): RefusalError {
   )
 }
 
-/** For a caller that has left: nobody receives it. */
+/** The refusal for a call whose client has disconnected. It is never delivered. */
 export const CALLER_LEFT = new RefusalError('CANCELLED', 'the caller has left')
 
-/** The log has the reason. */
+/** Logs an unexpected error, and returns a refusal that hides its details. */
 export function internalRefusal(
   logger: { error(fields: object, text: string): void },
   error: unknown,
@@ -147,6 +148,9 @@ export function internalRefusal(
   return new RefusalError('INTERNAL', 'internal error in this node; see its log, and try another node')
 }
 
-/** The message with which a node refuses a client, as `UNAUTHENTICATED`. It must never change: released nodes recognize an existing cluster by it. */
+/**
+ * The `UNAUTHENTICATED` message for a revoked certificate. It must never change, because released nodes
+ * recognize an existing cluster by it.
+ */
 export const CERTIFICATE_REVOKED =
   'this certificate has been revoked, or its node was removed; ask an administrator for a new one'

@@ -1,26 +1,28 @@
 /**
- * A node does not decode a request beyond these limits, and ends the `Attach` stream that carries it. No valid request
- * comes near them.
+ * A node does not decode a request beyond these limits, and ends the `Attach` stream that carries it. No
+ * valid request comes near them.
  */
 export const REQUEST_LIMITS = {
-  /** Encoded: room for the names and the data of the largest claim. */
+  /** The maximum encoded size. It leaves room for the names and data of the largest claim. */
   bytesMax: 64 * 1024,
-  /** Each element of a list counts. A field takes two bytes to send, and an object to decode. */
+  /**
+   * The maximum number of fields, counting each list element. A two-byte field can cost a whole object to
+   * decode.
+   */
   fieldsMax: 512,
 } as const
 
-/** The size of one encoded request. */
+/** The maximum size of one encoded message. */
 export const MESSAGE_BYTES_MAX = {
-  /** A frame of an `Attach` stream. */
+  /** The limit for one frame of an `Attach` stream. */
   attach: 4 * 1024 * 1024,
-  /** Twice as much as the machine accepts. */
+  /** This is twice what the state machine accepts. */
   setAccessPolicy: 384 * 1024,
-  /** More than any request that makes sense, so that a refusal can say what does not. */
+  /** This exceeds any valid request, so that a slightly oversized one gets a specific refusal. */
   other: 96 * 1024,
 } as const
 
-/** The value of `authorization`. */
 export const AUTHORIZATION_LENGTH_MAX = 8 * 1024 + 'Bearer '.length
 
-/** A refusal that names this setting concerns the whole cluster, so a client gains nothing by a new connection. */
+/** Clients look for this text in a refusal. It marks a cluster-wide limit, so reconnecting would not help. */
 export const SESSION_BUDGET_SETTING = 'clients.renewalsPerSecondMax'

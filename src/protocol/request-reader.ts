@@ -1,13 +1,16 @@
 import { BinaryReader, WireType } from '@bufbuild/protobuf/wire'
 
-/** `uint32` reads the tag of a field, and its length or value. */
+/** Decoding a field calls `uint32` twice: for its tag, and for its length or value. */
 const READS_PER_FIELD = 2
-/** The library sets it on each instance, so a method can't override it. */
+/** The library's `uint32`. It is an instance property, so `super` cannot reach it. */
 const readUint32 = new BinaryReader(new Uint8Array(0)).uint32
 
-/** Reads what a client has sent, in bounded time. Throws a `RangeError` for what would take longer. */
+/**
+ * A protobuf reader for untrusted requests. It throws a `RangeError` on input that would take too long to
+ * decode.
+ */
 export class RequestReader extends BinaryReader {
-  /** Where reading must end. */
+  /** The offset at which reading must stop. */
   declare len: number
   #readsLeft = Number.POSITIVE_INFINITY
 
@@ -21,7 +24,10 @@ export class RequestReader extends BinaryReader {
     return message
   }
 
-  /** Runs `decode`, which must read exactly the next `bytes`. Without this bound, a field could claim to be longer than its message, and be decoded. */
+  /**
+   * Runs `decode`, which must read exactly the next `bytes` bytes. This stops a field from extending beyond
+   * its message.
+   */
   within<Message>(bytes: number, decode: () => Message): Message {
     const { len } = this
     const end = this.pos + bytes
@@ -35,14 +41,17 @@ export class RequestReader extends BinaryReader {
     }
   }
 
-  /** Refuses groups, which may have millions of fields, and numbers of more than 10 bytes. The contract has neither. */
+  /**
+   * Refuses protobuf groups, which may have millions of fields, and varints over 10 bytes. Valid requests
+   * contain neither.
+   */
   override skip(wireType: WireType): Uint8Array {
     if (wireType === WireType.StartGroup) throw new RangeError('a group')
     if (wireType === WireType.Varint) this.#checkNumber()
     return super.skip(wireType)
   }
 
-  /** As `skip`, but returns nothing: to make the view of the skipped bytes takes most of its time. */
+  /** Like `skip`, but faster, because it creates no view of the skipped bytes. */
   skipField(wireType: WireType): void {
     if (wireType !== WireType.LengthDelimited) return void this.skip(wireType)
     const bytes = this.uint32()

@@ -1,14 +1,13 @@
-/** An error in a configuration file. */
 export interface ConfigProblem {
-  /** From 1; undefined if the problem concerns the whole file. */
+  /** The line number, from 1, or undefined if the problem concerns the whole file. */
   readonly line: number | undefined
-  /** As shown in messages: `nodes[1].peer`. Empty if the problem concerns the whole file. */
+  /** The path of the key, such as `nodes[1].peer`, or '' for the whole file. */
   readonly key: string
   /** What is wrong and how to fix it: "is missing; write …". */
   readonly text: string
 }
 
-/** The configuration is invalid. The message has a line for each problem: file, line, key, problem and remedy. */
+/** The configuration is invalid. The message has one line per problem. */
 export class ConfigError extends Error {
   override readonly name = 'ConfigError'
 

@@ -4,13 +4,13 @@ import { addressProblem } from '../input/addresses.js'
 import { NUMBERS } from '../member-id.js'
 import { isLoopback, isWildcard, parseAddress } from '../net/address.js'
 
-/** Every message ends with the remedy. `ConfigError` puts file, line and key in front. */
+/** Builds the zod error option for a value that must have the given form. */
 const expect = (form: string) => ({
   error: ({ input }: { input?: unknown }) =>
     `is ${input === undefined ? 'missing' : input === null ? 'empty' : JSON.stringify(input)}; write ${form}`,
 })
 
-/** An object with these keys and no others. */
+/** A schema for an object that rejects unknown keys. */
 const section = <Shape extends z.ZodRawShape>(shape: Shape, form: string) =>
   z.strictObject(shape, {
     error: (issue) =>
@@ -22,7 +22,7 @@ const section = <Shape extends z.ZodRawShape>(shape: Shape, form: string) =>
 const between = (min: number, max: number, form: ReturnType<typeof expect>) =>
   z.int(form).min(min, form).max(max, form)
 
-/** The `kind` of a key says which other forms its value may have: see config-values.ts. */
+/** A schema for an address. Its `kind` tells config-values.ts which other spellings to accept. */
 const hostAndPort = (form: string) =>
   z
     .string(expect(form))
@@ -38,13 +38,16 @@ const address = (example: string) =>
       `is "${input}", to which other machines can't connect; write the name or address at which they reach this machine`,
   })
 
-/** Also true for an invalid address, which the check before this one reports. */
+/** False for a wildcard address. Invalid addresses pass, because `hostAndPort` reports them. */
 const isReachable = (text: string): boolean => {
   const parsed = parseAddress(text)
   return parsed === undefined || !isWildcard(parsed)
 }
 
-/** Whether the address is that of another socket on each machine. If the nodes are all on this one, it is not. */
+/**
+ * True if different machines can each use this address: it is a wildcard or loopback address, and the node's
+ * host (`machine`) is not loopback.
+ */
 const isOfMachine = (address: string, machine = ''): boolean => {
   const parsed = parseAddress(address)
   return (
@@ -118,7 +121,7 @@ const node = section(
   'id, peer, client and data of a node, and admin, redis, tls, listen and leaderPriority if it has them',
 )
 
-/** The ticks are those of `RAFT_DEFAULTS` (raft/config.ts). A test checks that they are equal. */
+/** The tick counts must equal `RAFT_DEFAULTS` in raft/config.ts, which a test checks. */
 export const DEFAULT_TIMING = {
   tickMs: 10,
   heartbeatTicks: 10,
@@ -149,7 +152,7 @@ const timing = section(
   'any of tickMs, heartbeatTicks, electionTicks, or leave it out',
 )
 
-/** With 20,000 acquires and releases a second, there is about one checkpoint a second. */
+/** This default gives about one checkpoint per second at 20,000 acquires and releases per second. */
 export const DEFAULT_STORAGE = { checkpointMiB: 2 } as const
 
 const storage = section(
@@ -197,7 +200,7 @@ const text = (form: string) => z.string(expect(form)).min(1, expect(form))
 
 const KEYS_URL = expect('the https URL of the keys of the issuer, which its metadata has as "jwks_uri"')
 
-/** Without TLS, anybody on the way could add a key. */
+/** Requires https, except on loopback, because an attacker on the network could otherwise inject a key. */
 function isKeysUrl(text: string): boolean {
   if (!URL.canParse(text)) return false
   const { protocol, hostname: host, username, password } = new URL(text)
@@ -314,7 +317,6 @@ const file = section(
   'the sections cluster and nodes, as in cluster-configs/three.yaml',
 )
 
-/** Adds a problem with the value at `path`. */
 type AddProblem = (path: PropertyKey[], text: string) => void
 
 export const clusterSchema = file.superRefine((config, context) => {
@@ -328,24 +330,19 @@ export const clusterSchema = file.superRefine((config, context) => {
 export type ConfiguredNode = Readonly<z.infer<typeof node>>
 export type Timing = Readonly<Record<keyof File['timing'], number>>
 
-/** A short election timeout needs more frequent heartbeats than the usual one. */
+/** Fills in the default `heartbeatTicks`, which is lower if the election timeout is short. */
 export function timingOf({ tickMs, heartbeatTicks, electionTicks }: File['timing']): Timing {
   const usualTicks = Math.min(DEFAULT_TIMING.heartbeatTicks, Math.max(6, Math.floor(electionTicks / 6)))
   return { tickMs, heartbeatTicks: heartbeatTicks ?? usualTicks, electionTicks }
 }
 export type Storage = Readonly<z.infer<typeof storage>>
 export type Clients = Readonly<z.infer<typeof clients>>
-/** These are the settings of an audit log that is turned on. */
 export type AuditConfig = Readonly<z.infer<typeof audit> & { directory: string }>
-/** Which JSON web tokens clients may show. */
 export type JwtConfig = Readonly<z.infer<typeof jwt>>
 
 const SIZES = [1, 3, 5, 7]
 
-/**
- * Why a new cluster should not have this many nodes; undefined if it may. An even number survives no more failures than
- * one node fewer, and an even split stops the whole cluster.
- */
+/** Returns why a new cluster should not have this many nodes, or undefined if the size is fine. */
 export function sizeProblem(count: number): string | undefined {
   if (SIZES.includes(count)) return undefined
   const why =
@@ -372,7 +369,7 @@ function checkDistinct({ nodes }: File, addProblem: AddProblem): void {
     checkUnique(`address ${peer}`, index, 'peer', 'give each address its own port')
     checkUnique(`address ${client}`, index, 'client', 'give each address its own port')
     if (redis !== undefined) checkUnique(`address ${redis}`, index, 'redis', 'give each address its own port')
-    // On different machines, and in different containers, these may be the same.
+    // Admin addresses and data directories may repeat on different machines or in different containers.
     const machine = listen === undefined ? parseAddress(peer)?.host : `the container of node ${id}`
     if (admin !== undefined)
       checkUnique(
@@ -390,7 +387,7 @@ function checkDistinct({ nodes }: File, addProblem: AddProblem): void {
   })
 }
 
-/** A node with TLS and one without can't connect. */
+/** Requires TLS on all nodes or none, because mixed nodes cannot connect. */
 function checkTls({ nodes }: File, addProblem: AddProblem): void {
   const without = nodes.findIndex(({ tls }) => tls === undefined)
   if (without < 0 || nodes.every(({ tls }) => tls === undefined)) return
@@ -408,7 +405,10 @@ function checkKeys({ auth: { jwt } }: File, addProblem: AddProblem): void {
   )
 }
 
-/** Otherwise one late heartbeat could start an election. `checkConfig` of Raft (raft/config.ts) has the same rule. */
+/**
+ * Rejects an election timeout so short that one late heartbeat could start an election. raft/config.ts has
+ * the same rule.
+ */
 function checkTiming(file: File, addProblem: AddProblem): void {
   const { heartbeatTicks, electionTicks } = timingOf(file.timing)
   if (electionTicks > 2 * heartbeatTicks) return

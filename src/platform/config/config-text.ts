@@ -4,8 +4,8 @@ import { escapeVariables } from '../input/variables.js'
 import type { ClusterFile } from './config.js'
 
 /**
- * Writes a configuration as a file that means the same: what a reader would expand or refuse is escaped again. With `id`, the
- * paths of the other nodes have not been expanded, and stay as they were written.
+ * Serializes a configuration, with escapes so that it reads back unchanged. If `id` is given, the other
+ * nodes' paths were never expanded, so they are not escaped.
  */
 export function configText(
   { yaml: _, ...config }: ClusterFile,

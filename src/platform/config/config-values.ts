@@ -19,7 +19,10 @@ const PREFIX_MISTAKES: Readonly<Record<PrefixMistake, string>> = {
   space: 'it begins or ends with white space: remove that, or put a backslash before a space in a name',
 }
 
-/** By the `kind` in the metadata of a key, or else by its type. Each returns undefined for a text that it can't read. */
+/**
+ * Parsers, selected by a key's `kind` metadata or else by its type. Each returns undefined or NaN for
+ * unreadable text.
+ */
 const READERS: Readonly<Record<string, ValueReader>> = {
   address: plainAddress,
   milliseconds: (text) => parseWholeNumber(text) ?? parseDuration(text),
@@ -29,10 +32,16 @@ const READERS: Readonly<Record<string, ValueReader>> = {
   integer: parseWholeNumber,
   boolean: parseBoolean,
 }
-/** Names of locks may contain anything. A path is expanded only by the node that uses it. */
+/**
+ * Variables are not expanded in these kinds: a lock name may contain `$`, and each node expands its own paths
+ * later.
+ */
 const UNEXPANDED: readonly unknown[] = ['prefix', 'path']
 
-/** A value that can't be converted is left as it is, for the schema to report. */
+/**
+ * Converts the document's values to the schema's types. Unconvertible values are left for the schema to
+ * report.
+ */
 export function convertValues(
   yaml: LocatedYaml,
   root: ValueSchema,
@@ -64,7 +73,10 @@ export function convertValues(
   return convert(yaml.value, root, []) ?? undefined
 }
 
-/** An empty `tls:` is refused, because a template that failed to fill it in would turn TLS off. */
+/**
+ * True if an empty value may be treated as omitted. An empty `tls:` is an error instead, because a broken
+ * template could otherwise turn TLS off.
+ */
 function mayBeEmpty(schema: ValueSchema | undefined): boolean {
   return schema?.type === 'object' || schema?.default !== undefined
 }

@@ -26,47 +26,56 @@ export { type ConfiguredNode, DEFAULT_CLIENTS, DEFAULT_STORAGE, DEFAULT_TIMING }
 export interface NodeConfig {
   readonly id: number
   readonly clusterId: string
-  /** If this node is the first leader of a new cluster, the first token comes from its clock, and is not 1. */
+  /**
+   * If true, a new cluster that this node founds takes its first token from the clock instead of starting
+   * at 1.
+   */
   readonly tokensFromClock?: boolean
-  /** 'host:port' at which clients reach this node. */
+  /** The host:port at which clients reach this node. */
   readonly client: string
-  /** 'host:port' at which the other nodes reach it. */
+  /** The host:port at which peers reach this node. */
   readonly peer: string
-  /** 'host:port' where it listens for nodes and clients, if these are other addresses: see `listenAddresses`. */
+  /** The addresses to bind, if they differ from the advertised ones. */
   readonly listen?: ConfiguredNode['listen']
-  /** 'host:port' where it listens for HTTP requests of operators: health and metrics. Undefined: nowhere. */
+  /** The host:port of the HTTP port for operators, if there is one. */
   readonly admin?: string | undefined
-  /** 'host:port' at which Redis clients reach this node. Undefined: it has no port for them. */
+  /** The host:port at which Redis clients reach this node, if it serves them. */
   readonly redis?: string | undefined
-  /** Absolute path of its data directory. */
+  /** The absolute path of the data directory. */
   readonly data: string
-  /** Absolute path of the directory with its certificates; undefined: no TLS. */
+  /** The absolute path of the certificate directory, or undefined without TLS. */
   readonly tls?: string | undefined
   readonly leaderPriority?: number | undefined
-  /** All nodes of the file, including this one: the first voters of a new cluster. */
+  /** All nodes in the file, including this one. They are the first voters of a new cluster. */
   readonly nodes: readonly ConfiguredNode[]
-  /** With an empty log, the node waits for a cluster unless `lockkeeper init` has run. Only `lockkeeper dev` needs no such step. */
+  /**
+   * If true, a node with an empty log waits to join a cluster, unless `lockkeeper init` has run. It is false
+   * for `lockkeeper dev`.
+   */
   readonly joins: boolean
   readonly timing: Timing
   readonly storage: Storage
   readonly clients: Clients
-  /** Undefined: clients have no such tokens. `keys` is an absolute path. */
+  /** Undefined if JSON web tokens are not accepted. Its paths are absolute. */
   readonly jwt?: JwtConfig | undefined
-  /** Undefined: the node writes no audit log. `directory` is the absolute path of its own directory. */
+  /** Undefined without an audit log. `directory` is this node's own subdirectory, as an absolute path. */
   readonly audit?: AuditConfig | undefined
   /** Prefixes of names that have metrics of their own. */
   readonly metricsPrefixes: readonly string[]
 }
 
 /**
- * Reads a configuration file and returns the configuration of node `id`. A relative data directory is resolved against the
- * current one. Throws a `ConfigError` that lists all problems.
+ * Reads the configuration of node `id`. Relative paths are resolved against the working directory. Throws a
+ * `ConfigError` that lists all problems.
  */
 export function loadNodeConfig(file: string, id: number): NodeConfig {
   return nodeConfigOf(file, loadCluster(file), id)
 }
 
-/** As `loadNodeConfig`, for a node of a new cluster: only its file must list all members. */
+/**
+ * Like `loadNodeConfig`, but also checks the number of nodes, because a new cluster's file must list all
+ * members.
+ */
 export function loadFounderConfig(file: string, id: number): NodeConfig {
   const loaded = loadCluster(file)
   const config = nodeConfigOf(file, loaded, id)
@@ -95,7 +104,7 @@ function nodeConfigOf(file: string, loaded: ClusterFile, id: number): NodeConfig
   }
 }
 
-/** Nodes on the same machine have the same file, and each needs its own directory. */
+/** Gives each node its own audit subdirectory, because nodes on one machine share the configuration file. */
 function auditOf(
   { directory, ...audit }: z.infer<typeof clusterSchema>['audit'],
   id: number,
@@ -103,7 +112,6 @@ function auditOf(
   return directory === undefined ? {} : { audit: { ...audit, directory: resolve(directory, `${id}`) } }
 }
 
-/** Where a node listens: by default at the addresses at which others reach it. */
 export function listenAddresses({ peer, client, listen }: Pick<NodeConfig, 'peer' | 'client' | 'listen'>): {
   readonly peer: string
   readonly client: string
@@ -111,10 +119,13 @@ export function listenAddresses({ peer, client, listen }: Pick<NodeConfig, 'peer
   return { peer: listen?.peer ?? peer, client: listen?.client ?? client }
 }
 
-/** A configuration file with its defaults. */
+/** A parsed configuration file, with defaults filled in. */
 export type ClusterFile = z.infer<typeof clusterSchema> & { readonly yaml: LocatedYaml }
 
-/** Reads a configuration file, and leaves its paths as they are written. Throws a `ConfigError` that lists all problems. */
+/**
+ * Reads a configuration file, and leaves its paths as they are written. Throws a `ConfigError` that lists all
+ * problems.
+ */
 export function loadCluster(file: string): ClusterFile {
   const yaml = parseYaml(file, readText(file))
   if (yaml.value === null)
@@ -137,8 +148,8 @@ export function loadCluster(file: string): ClusterFile {
 }
 
 /**
- * Expands the paths that node `id` uses, or all paths, and makes them absolute. The variables in the paths of another node
- * may be set only on its machine. Throws a `ConfigError`.
+ * Expands the paths of node `id` (by default, of all nodes) and makes them absolute. Other nodes' paths are
+ * left alone, because their variables may be unset on this machine. Throws a `ConfigError`.
  */
 export function withPaths(file: string, loaded: ClusterFile, id?: number): ClusterFile {
   const { nodes, auth, audit, yaml } = loaded
@@ -174,7 +185,6 @@ export function withPaths(file: string, loaded: ClusterFile, id?: number): Clust
   return { ...loaded, ...changed }
 }
 
-/** Throws a `ConfigError` if the file has no such node. */
 export function nodeOf(file: string, nodes: readonly ConfiguredNode[], id: number): ConfiguredNode {
   const found = nodes.find((node) => node.id === id)
   if (found !== undefined) return found

@@ -3,19 +3,19 @@ import { ConfigError, type ConfigProblem } from './config-error.js'
 
 export type KeyPath = readonly PropertyKey[]
 
-/** The value of a YAML document, and the line of each part. */
+/** A parsed YAML document that knows the line of each value. */
 export interface LocatedYaml {
   readonly value: unknown
-  /** The line, from 1, of the value at `path`, or of the innermost value around it that exists. */
+  /** Returns the line (from 1) of the value at `path`, or of its nearest existing ancestor. */
   lineOf(path: KeyPath): number | undefined
-  /** The scalar at `path` as it is written: '007' where the value is 7. */
+  /** Returns the source text of the scalar at `path`, such as '007' for the value 7. */
   textOf(path: KeyPath): string | undefined
 }
 
 const TAB = /^[ -]*\t/
 const OPTIONS = { prettyErrors: false, merge: true, logLevel: 'error' } as const
 
-/** A remedy for a line with a syntax error. The first pattern that matches the line is used. */
+/** Remedies for syntax errors. The first pattern that matches the faulty line is used. */
 const REMEDIES: readonly (readonly [line: RegExp, remedy: string])[] = [
   [/(?<!["'])\[[\dA-Fa-f:.]+\]:\S/, 'put an IPv6 address in quotes, as in "[::1]:7201"'],
   [/\{\{/, 'this is a template: render it first'],
@@ -27,7 +27,7 @@ const REMEDIES: readonly (readonly [line: RegExp, remedy: string])[] = [
   [/^---/, 'the file must have one document: remove this line'],
   [/^/, 'check the indentation, and compare the file with cluster-configs/three.yaml'],
 ]
-/** Text that is copied from a web page has these. YAML would take them for a part of the key. */
+/** Text copied from a web page often contains no-break spaces, which YAML would treat as part of the key. */
 const NO_BREAK_SPACE = /^[ -]*((\w+:)? *\u00a0|\w+\u00a0+:\s)/
 
 /** Throws a `ConfigError` with the line of each syntax error. */
@@ -51,7 +51,10 @@ export function parseYaml(file: string, text: string): LocatedYaml {
   return { value: toValue(file, document), lineOf, textOf }
 }
 
-/** Reports only the first error of each line, and only wrong spaces if there are any: the other errors follow from these. */
+/**
+ * Reports one error per line. If any line has a tab or a no-break space, only such lines are reported,
+ * because they cause the other errors.
+ */
 function syntaxProblems(
   lines: readonly string[],
   errors: readonly { readonly line: number; readonly message: string }[],
@@ -71,7 +74,7 @@ function syntaxProblems(
   return spaces.length > 0 ? spaces : problems
 }
 
-/** Aliases and merge keys are resolved, and found to be wrong, only here. */
+/** Throws a `ConfigError` for bad aliases and merge keys, which the parser does not detect earlier. */
 function toValue(file: string, document: Document): unknown {
   try {
     return document.toJS()
@@ -81,7 +84,6 @@ function toValue(file: string, document: Document): unknown {
   }
 }
 
-/** `['nodes', 1, 'peer']` becomes `nodes[1].peer`. */
 export function keyText(path: KeyPath): string {
   const text = path.map((key) => (typeof key === 'number' ? `[${key}]` : `.${String(key)}`)).join('')
   return text.replace(/^\./, '')

@@ -1,11 +1,14 @@
-/** Reads the fields of a cron expression. The cluster stores expressions, so this grammar may grow, and must never shrink. */
+/**
+ * Reads the fields of a cron expression. The cluster stores expressions, so this grammar may grow, and must
+ * never shrink.
+ */
 import { InputError } from '../input/input-error.js'
 
 interface CronField {
   readonly title: string
   readonly min: number
   readonly max: number
-  /** The first name stands for `min`. */
+  /** Names for the values, in order from `min`. */
   readonly names?: readonly string[]
 }
 
@@ -20,13 +23,13 @@ export const MONTH: CronField = { title: 'month', min: 1, max: 12, names: MONTH_
 /** Sunday is both 0 and 7. */
 const WEEKDAY: CronField = { title: 'weekday', min: 0, max: 7, names: WEEKDAY_NAMES }
 
-/** In a set of days or of weeks, this stands for the last one of the month. */
+/** Stands for the last day or the last week of the month. */
 export const LAST = 0
 const EVERY_WEEK = [1, 2, 3, 4, 5]
 
 export interface DaysOfMonth {
   readonly days: ReadonlySet<number>
-  /** `15W` names the day from Monday to Friday that is nearest to the 15th, within the month. */
+  /** The days written with `W`: `15W` is the weekday nearest to the 15th, within the same month. */
   readonly nearestWeekdays: ReadonlySet<number>
 }
 
@@ -51,7 +54,10 @@ export function readDaysOfMonth(text: string): DaysOfMonth {
   return { days, nearestWeekdays }
 }
 
-/** Returns the weeks of the month in which each weekday matches, with Sunday first. `FRI#2` is the second Friday, and `FRIL` the last. */
+/**
+ * Returns the weeks of the month in which each weekday matches, with Sunday first. `FRI#2` is the second
+ * Friday, and `FRIL` the last.
+ */
 export function readWeekdays(text: string): ReadonlySet<number>[] {
   const weeksByDay = WEEKDAY_NAMES.map(() => new Set<number>())
   for (const item of text.split(',')) {
@@ -67,7 +73,7 @@ function readWeek(text: string): number {
   throw new InputError(`has the week #${text}; give #1 to #5, or L for the last one`)
 }
 
-/** An item is a value, `*` or a range. The last two may have a step. */
+/** Expands one list item: a value, `*` or a range. `*` and ranges may have a step. */
 function readItem(field: CronField, item: string): number[] {
   if (/^\w+$/.test(item)) return [readValue(field, item)]
   const parts = /^(?:\*|(\w+)-(\w+))(?:\/(\d+))?$/.exec(item)
@@ -96,7 +102,7 @@ function readRange(field: CronField, from: string, to: string): [first: number, 
   return [readValue(field, from), endsOnSunday ? 7 : readValue(field, to)]
 }
 
-/** Spells a range that passes the end of its field, such as `22-2`. */
+/** Rewrites a wrapping range as two ranges: `22-2` becomes `22-23,0-2`. */
 function splitRange(field: CronField, from: string, to: string): string {
   if (field === WEEKDAY && from === '7') return `SUN-${to}`
   const [lowest, highest] = field.names ? [field.names[0], field.names.at(-1)] : [field.min, field.max]

@@ -18,9 +18,12 @@ export function isRestricted(dayField: string): boolean {
   return !/^\+?[*?](,|$)/.test(dayField)
 }
 
-/** The local times that an expression names. A local time is written as the ms since 1970 that it would be in UTC. */
+/**
+ * The local times that a cron expression matches. A local time is represented in ms since 1970, as if it were
+ * UTC.
+ */
 export class CronPattern {
-  /** True if it names times of day, such as `30 2,14 * * *`, and not an interval. */
+  /** True if the expression names times of day, such as `30 2,14 * * *`, rather than an interval. */
   readonly hasFixedTimes: boolean
   readonly #seconds: readonly number[]
   readonly #minutes: readonly number[]
@@ -30,7 +33,7 @@ export class CronPattern {
   readonly #weeksByWeekday: readonly ReadonlySet<number>[]
   readonly #needsBothDayFields: boolean
 
-  /** @throws InputError with a message that continues "cron '…'" */
+  /** @throws InputError. The caller puts "cron '…'" in front of its message. */
   constructor(fiveOrSixFields: readonly string[]) {
     const fields = fiveOrSixFields.map((field) => field.toUpperCase().replaceAll('?', '*'))
     const [second, minute, hour, day, month, weekday] = (
@@ -46,7 +49,10 @@ export class CronPattern {
     this.#needsBothDayFields = weekday.startsWith('+') || !isRestricted(day) || !isRestricted(weekday)
   }
 
-  /** The first time from `fromMs` on, which must be a whole second. It is infinite if no day before `untilMs` has one. */
+  /**
+   * Returns the first match at or after `fromMs`, which must be a whole second. Returns Infinity if no day
+   * before `untilMs` matches.
+   */
   firstFrom(fromMs: number, untilMs: number): number {
     for (let dayMs = Math.floor(fromMs / DAY_MS) * DAY_MS; dayMs < untilMs;) {
       const date = new Date(dayMs)
@@ -73,7 +79,10 @@ export class CronPattern {
     return this.#needsBothDayFields ? isDay && isWeekday : isDay || isWeekday
   }
 
-  /** A Friday stands in for its Saturday, and a Monday for its Sunday. At the ends of a month, they stand in for the whole weekend. */
+  /**
+   * True if a `W` item resolves to this day. Saturday moves to Friday and Sunday to Monday, but never into
+   * another month.
+   */
   #isNearestWeekday(day: number, weekday: number, length: number): boolean {
     const { nearestWeekdays } = this.#daysOfMonth
     if (nearestWeekdays.size === 0 || weekday < MONDAY || weekday > FRIDAY) return false
@@ -83,7 +92,7 @@ export class CronPattern {
     return last === length && nearestWeekdays.has(LAST)
   }
 
-  /** Both the argument and the result count seconds from midnight. */
+  /** Returns the first matching time of day at or after `from`. Both are in seconds since midnight. */
   #firstSecondFrom(from: number): number | undefined {
     for (const hour of this.#hours) {
       if (3_600 * (hour + 1) <= from) continue

@@ -1,6 +1,6 @@
 /**
- * The spellings of other schedulers. One that has a single meaning is rewritten. One that we would read differently than its author is refused,
- * so that no job runs at the wrong time.
+ * Handles the cron dialects of other schedulers. Unambiguous spellings are rewritten. Ambiguous ones are
+ * refused, so that no job runs at the wrong time.
  */
 import { InputError } from '../input/input-error.js'
 import { WEEKDAY_NAMES } from './cron-fields.js'
@@ -16,13 +16,13 @@ const NICKNAMES: ReadonlyMap<string, string> = new Map([
   ['@midnight', '0 0 * * *'],
   ['@hourly', '0 * * * *'],
 ])
-/** A number that is not a step or a count, as the 2 of `FRI#2` is. */
+/** Matches a numeric weekday, but not a step or the 2 in `FRI#2`. */
 const WEEKDAY_NUMBER = /(?<![#/\d])\d+/g
 /** A step after a single value, as in `0/5`. */
 const OPEN_STEP = /(?<=^|,)(\d+|[a-z]{3})\/(0*[1-9]\d*)(?=,|$)/gi
-/** These look like abbreviations, but are zones of the IANA database that have one meaning, and follow the summer time of their region. */
+/** These look like ambiguous abbreviations, but are proper IANA zones. */
 const PLAIN_ZONES = /^(UTC|UCT|GMT|[CEMW]ET|HST|PRC|RO[CK])$/i
-/** A place that people often mean by each abbreviation. */
+/** The place to suggest for each ambiguous abbreviation. */
 const PLACES: readonly (readonly [RegExp, string])[] = [
   [/^E[SD]T$/i, 'America/New_York'],
   [/^C[SD]T$/i, 'America/Chicago'],
@@ -35,15 +35,15 @@ const PLACES: readonly (readonly [RegExp, string])[] = [
   [/^AE[SD]?T$/i, 'Australia/Sydney'],
 ]
 
-/** Splits an expression, or the one that a nickname such as `@daily` stands for. */
+/** Splits an expression into fields, after expanding nicknames such as `@daily`. */
 export function fieldsOf(expression: string): string[] {
   return (NICKNAMES.get(expression.trim().toLowerCase()) ?? expression).trim().split(/\s+/)
 }
 
 /**
- * Returns the expression in the grammar of `CronPattern`, which nodes of every release can read. One that has that grammar stays as it is,
- * except for its spaces.
- * @throws InputError with the spelling to use, in a message that continues "cron '…'"
+ * Rewrites an expression in the grammar of `CronPattern`, which nodes of every release can read. If it
+ * already conforms, only its spaces change.
+ * @throws InputError that suggests a spelling. The caller puts "cron '…'" in front of its message.
  */
 export function ownSpellingOf(written: string): string {
   if (NICKNAMES.has(written.trim().toLowerCase())) return written.trim()
@@ -54,8 +54,8 @@ export function ownSpellingOf(written: string): string {
 }
 
 /**
- * Says how to spell an expression whose two day fields its own scheduler may combine differently; undefined for any other. We need either
- * field. Spring needs both, and so does Vixie cron if one of them begins with `*`.
+ * Returns a problem if schedulers disagree on how this expression's two day fields combine. Lockkeeper runs
+ * when either field matches. Spring requires both, and so does Vixie cron if one begins with `*`.
  */
 export function problemOfDayFields(expression: string): string | undefined {
   const fields = fieldsOf(expression)
@@ -67,7 +67,6 @@ export function problemOfDayFields(expression: string): string | undefined {
   return `restricts both day fields, which schedulers combine differently; give ${spelled(day, month, `+${weekday}`)} for the days that match both, or the two expressions ${either} for the days that match either`
 }
 
-/** @throws InputError with the spelling to use */
 export function assertTimeZone(timeZone: string): void {
   const problem = problemOfZone(timeZone)
   if (problem !== undefined) throw new InputError(`the time zone '${timeZone}' ${problem}`)
@@ -95,7 +94,7 @@ function problemOfForm([first = '', ...rest]: readonly string[]): string | undef
   if (first === '@every') return `is a period; give every '${rest.join('')}' in place of cron`
   if (first.startsWith('@'))
     return `names no time of day; give five fields, or one of ${[...NICKNAMES.keys()].join(', ')}`
-  // A word in the seventh place is not a year, but the command of a crontab's line.
+  // A seventh field with letters is the command of a crontab line, not a year.
   if (rest.length >= 4 && rest.length <= 6 && !/[a-z]/i.test(rest[5] ?? '')) return undefined
   return "does not have five fields, or six with the second first; give for example '0 2 * * *'"
 }
@@ -104,7 +103,7 @@ function problemOfQuestionMark(fields: readonly string[]): string | undefined {
   if (fields.length > 6 || !fields.some((field) => field.includes('?'))) return undefined
   const [day, weekday] = [fields.length - 3, fields.length - 1]
   if (fields.some((field, k) => field.includes('?') && k !== day && k !== weekday)) {
-    // EventBridge has no seconds, and ends with the year.
+    // This may be an EventBridge expression, which has no seconds and ends with a year. If so, drop the year.
     const meant = fields.length === 6 && fields[weekday] === '*' ? fields.slice(0, 5) : fields
     const spelling = withNames(meant, 1).replaceAll('?', '*')
     return `has a ? outside the fields of the day. Six fields begin with the second, and there is no year; give '${spelling}'`
@@ -126,17 +125,23 @@ function problemOfWeekdayNumber(fields: readonly string[], sign: string): string
   return `has ${sign} a numeric weekday, which schedulers number differently; give '${withNames(fields, 1)}' if it is from Quartz, or '${withNames(fields, 0)}' if it is from Spring`
 }
 
-/** @param sunday the number that Sunday has in the last field */
+/**
+ * Replaces numeric weekdays by names.
+ * @param sunday the number that stands for Sunday
+ */
 function withNames(fields: readonly string[], sunday: number): string {
   const weekday = fields
     .at(-1)!
-    // Both ends of 0-7 would get the name SUN.
+    // Write 0-6 instead, because 0-7 would become SUN-SUN.
     .replace(/\b0-7\b/, '0-6')
     .replace(WEEKDAY_NUMBER, (number) => WEEKDAY_NAMES[(Number(number) + 7 - sunday) % 7]!)
   return [...fields.slice(0, -1), weekday].join(' ')
 }
 
-/** Spring and Quartz write `5/15` for `5-59/15`. In a day field, a range would change how the two day fields combine. */
+/**
+ * Rewrites open steps: `5/15` (Spring, Quartz) becomes `5-59/15`. They are refused in day fields, where a
+ * range would change how the two fields combine.
+ */
 function withClosedSteps(fields: readonly string[]): string[] {
   const closed = (text: string, last: number | string): string => text.replace(OPEN_STEP, `$1-${last}/$2`)
   const [day, month, weekday] = fields
@@ -145,13 +150,13 @@ function withClosedSteps(fields: readonly string[]): string[] {
   const time = fields.slice(0, -3).map((text, k) => closed(text, k === fields.length - 4 ? 23 : 59))
   const days = [closed(day, 31), closed(month, 12), closed(weekday, 'SAT')]
   if (days[0] === day && days[2] === weekday) return [...time, ...days]
-  // Spring, which has six fields, needs both day fields. Kubernetes, which has five, needs either.
+  // Six fields suggest Spring, which requires both day fields to match, so the suggestion gets a `+`.
   if (fields.length === 6 && isRestricted(day) && isRestricted(weekday))
     days[2] = days[2]!.replace(/^\+?/, '+')
   throw new InputError(`has a step without a range in a day field; give '${[...time, ...days].join(' ')}'`)
 }
 
-/** Generators for Quartz write `1/1` for every day. */
+/** True for `1/1` and `0/1`, which Quartz generators write for "every day". */
 function isEveryDay(dayField: string): boolean {
   return /^[01]\/1$/.test(dayField)
 }

@@ -1,20 +1,24 @@
 /**
- * When a cron expression is due. Clients choose the expressions, and the core of a node computes their times, so the search has a bound:
- * it walks the days of at most 40 years, and asks for the zone's offset only around a day that matches.
+ * Computes when a cron expression is due. The search is bounded, because clients choose the expressions and
+ * the core evaluates them. It scans at most 40 years, and looks up the zone's offset only around matching
+ * days.
  */
 import { InputError } from '../input/input-error.js'
 import { CronPattern, DAY_MS } from './cron-pattern.js'
 import { assertTimeZone, fieldsOf, ownSpellingOf } from './cron-spelling.js'
 import { changeBetween, type OffsetChange } from './time-zones.js'
 
-/** The rarest date is February 29 on a given weekday. It comes every 28 years, and after 40 around the year 2100. */
+/** The search covers 40 years, the longest gap between two February 29s on the same weekday (around 2100). */
 const SEARCHED_MS = 40 * 366 * DAY_MS
-/** No zone changes its offset by more than this, or twice within three times as long. */
+/** No zone shifts its offset by more than a day, or twice within three days. */
 const CHANGE_MS_MAX = DAY_MS
-/** An expression has no year, so if it has a time after this one, it always has a next one. */
+/**
+ * An arbitrary starting point for checking that an expression ever matches. Any will do, because expressions
+ * have no year.
+ */
 const ANY_TIME_MS = 1_800_000_000_000
 const NEVER = Number.POSITIVE_INFINITY
-/** Many schedules share an expression. The cache is emptied when it has this many. */
+/** The cache of parsed expressions is cleared when it reaches this size. */
 const KNOWN_MAX = 2_000
 const known = new Map<string, CronTimes>()
 
@@ -47,12 +51,15 @@ export class CronTimes {
     }
   }
 
-  /** The first time after `wallMs`; infinite if there is none. */
+  /** Returns the first match after `wallMs`, or Infinity. */
   after(wallMs: number): number {
     return this.#firstBetween(wallMs, wallMs + SEARCHED_MS)
   }
 
-  /** The last time after `fromMs` and up to `wallMs`, if there is one. It bisects with the search of `after`, so that both agree on every time. */
+  /**
+   * Returns the last match in (`fromMs`, `wallMs`], if any. It bisects with the forward search, so it always
+   * agrees with `after`.
+   */
   latest(fromMs: number, wallMs: number): number | undefined {
     let timeMs = this.#firstBetween(Math.max(fromMs, wallMs - SEARCHED_MS), wallMs)
     if (timeMs === NEVER) return undefined
@@ -65,22 +72,23 @@ export class CronTimes {
     return timeMs
   }
 
-  /** The first time after `afterMs` and up to `lastMs`; infinite if there is none. */
+  /** Returns the first match in (`afterMs`, `lastMs`], or Infinity. */
   #firstBetween(afterMs: number, lastMs: number): number {
     for (let fromMs = 1_000 * (Math.floor(afterMs / 1_000) + 1); fromMs <= lastMs;) {
       const trustedUntilMs = fromMs + 2 * CHANGE_MS_MAX
       const change = changeBetween(this.#timeZone, fromMs - CHANGE_MS_MAX, trustedUntilMs)
       const timeMs = this.#firstAround(change, fromMs, lastMs)
       if (timeMs < trustedUntilMs) return timeMs <= lastMs ? timeMs : NEVER
-      // The offset may be another one by then, so the search goes on shortly before that time.
+      // The offset may have changed by `timeMs`, so search again from shortly before it.
       fromMs = Math.max(trustedUntilMs, timeMs - CHANGE_MS_MAX)
     }
     return NEVER
   }
 
   /**
-   * The first time from `fromMs` on, if this were the only change of the offset. An interval follows the clock through a missing and a
-   * repeated hour. As in Vixie cron, a fixed time runs once: at the end of a missing hour, and in the first pass of a repeated one.
+   * Returns the first match from `fromMs` on, assuming that the offset changes only at `atMs`. Intervals
+   * follow the local clock. As in Vixie cron, a fixed time runs once: at the end of a skipped hour, or in the
+   * first pass of a repeated hour.
    */
   #firstAround({ atMs, beforeMs, afterMs }: OffsetChange, fromMs: number, lastMs: number): number {
     const pattern = this.#pattern
@@ -95,7 +103,7 @@ export class CronTimes {
     )
   }
 
-  /** True if the local times that are missing include one of this expression. A time is not made up for on the next day. */
+  /** True if the expression matches a local time that the clock skips, on the day on which the gap ends. */
   #isMadeUp(gapStartMs: number, gapEndMs: number): boolean {
     const midnightMs = Math.floor(gapEndMs / DAY_MS) * DAY_MS
     return this.#pattern.firstFrom(Math.max(gapStartMs, midnightMs), gapEndMs) < gapEndMs

@@ -1,12 +1,15 @@
-/** The offsets of time zones. They come from `Intl`, because the client also runs where there is no `Temporal`. */
+/**
+ * The offsets of time zones. They come from `Intl`, because the client also runs where there is no
+ * `Temporal`.
+ */
 
-/** A formatter takes memory outside the heap, so the cache is emptied when it has this many. */
+/** The cache is cleared at this size, because each formatter holds memory outside the heap. */
 const FORMATS_MAX = 1_000
 const formats = new Map<string, Intl.DateTimeFormat>()
 
 /** A change of a zone's offset. Without a change, both offsets are equal. */
 export interface OffsetChange {
-  /** The first moment that has the new offset. */
+  /** The first instant with the new offset. */
   readonly atMs: number
   readonly beforeMs: number
   readonly afterMs: number
@@ -22,7 +25,10 @@ export function isTimeZone(name: string): boolean {
   }
 }
 
-/** Finds the change between two whole seconds, which must be only days apart. Without one, `atMs` is `fromMs`. */
+/**
+ * Finds the offset change between `fromMs` and `toMs`, which must be whole seconds and at most a few days
+ * apart. If there is none, `atMs` is `fromMs`.
+ */
 export function changeBetween(timeZone: string, fromMs: number, toMs: number): OffsetChange {
   const [beforeMs, afterMs] = [offsetAt(timeZone, fromMs), offsetAt(timeZone, toMs)]
   if (beforeMs === afterMs) return { atMs: fromMs, beforeMs, afterMs }
@@ -35,7 +41,7 @@ export function changeBetween(timeZone: string, fromMs: number, toMs: number): O
   return { atMs, beforeMs, afterMs }
 }
 
-/** The local time less UTC, in ms. */
+/** Returns local time minus UTC, in ms. */
 function offsetAt(timeZone: string, wallMs: number): number {
   const [, sign, hours = 0, minutes = 0, seconds = 0] = /GMT(?:([+-])(\d\d):(\d\d)(?::(\d\d))?)?/.exec(
     formatOf(timeZone).format(wallMs),

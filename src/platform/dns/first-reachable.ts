@@ -3,12 +3,12 @@ import { KnownName } from './known-names.js'
 import type { IpEndpoint } from './lookup.js'
 import { hostOf, portOf } from './names.js'
 
-/** An endpoint gets this long before the next one is tried as well (RFC 8305). */
+/** Each connection attempt gets this head start before the next endpoint is tried in parallel (RFC 8305). */
 const HEAD_START_MS = 250
 
 /**
- * Connects to the first endpoint of `host:port`, or of an SRV address, that accepts. Rejects with the error of the last one.
- * `signal` has no effect on the socket that it resolves with.
+ * Connects to the first endpoint of `host:port` or of an SRV address that accepts. Rejects with the last
+ * error if all fail. `signal` does not affect the returned socket.
  */
 export async function connectToFirst(address: string, signal: AbortSignal): Promise<Socket> {
   const untried = await endpointsOf(address, signal)

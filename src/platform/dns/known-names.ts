@@ -2,16 +2,16 @@ import { NOTFOUND } from 'node:dns/promises'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type IpEndpoint, Lookup } from './lookup.js'
 
-/** A name that was found is looked up again after this long, if a connection needs it. */
+/** A successful lookup is reused for this long. */
 export const FRESH_MS = 1_000
-/** A connection waits this long for a lookup if there is an earlier result. */
+/** A connection waits this long for a new lookup before it falls back to the previous result. */
 const STALE_AFTER_MS = 100
 const NAMES_MAX = 1_024
 
-/** An address with a name in it, and what it last resolved to. All connections of the process share one lookup at a time. */
+/** Caches the DNS result for one address. All connections in the process share one lookup at a time. */
 export class KnownName {
   static readonly #all = new Map<string, KnownName>()
-  /** Whatever connects to it now. */
+  /** The sockets and connection attempts that currently use this name. */
   readonly users = new Set<object>()
   readonly #address: string
   #endpoints: readonly IpEndpoint[] = []
@@ -32,14 +32,18 @@ export class KnownName {
     return name
   }
 
-  /** Lets the process end. Until then, a slow lookup outlasts the attempt to connect that began it, and serves the next one. */
+  /**
+   * Cancels the lookups that no connection waits for, so that the process can exit. A lookup normally
+   * outlives its connection attempt, to serve the next one.
+   */
   static cancelUnusedLookups(): void {
     for (const name of KnownName.#all.values()) if (name.users.size === 0) name.#pending?.lookup.cancel()
   }
 
   /**
-   * Each call begins with another one, so that a node that can't serve does not get every attempt. While DNS is slow or fails, they are
-   * those of the last lookup that succeeded (RFC 8767). Rejects as `Lookup` does if there are none.
+   * Resolves with the endpoints, rotated on each call so that one bad node does not get every attempt. While
+   * DNS is slow or failing, the last good result is used (RFC 8767). Without one, it rejects with the
+   * lookup's error.
    */
   async endpoints(): Promise<IpEndpoint[]> {
     if (performance.now() - this.#foundMs >= FRESH_MS) {
@@ -53,7 +57,6 @@ export class KnownName {
     return [...this.#endpoints.slice(first), ...this.#endpoints.slice(0, first)]
   }
 
-  /** For what `endpoints` has rejected with. */
   describeFailure({ message }: Error): string {
     return `can't resolve ${this.#address} (${message}); check the name and the DNS server`
   }
@@ -69,7 +72,7 @@ export class KnownName {
   async #find(lookup: Lookup): Promise<void> {
     try {
       const found = await lookup.find(this.#address)
-      // A server that rotates its records could undo the rotation above.
+      // Sort the records, because a DNS server's own rotation could cancel out the rotation in `endpoints`.
       this.#endpoints = found.sort((a, b) => a.host.localeCompare(b.host) || a.port - b.port)
       this.#foundMs = performance.now()
     } catch (error) {

@@ -4,23 +4,25 @@ import { hostOf, portOf, srvNameOf } from './names.js'
 import { listedAddresses, searchNames } from './system-files.js'
 
 export interface IpEndpoint {
-  /** An IP address. */
   readonly host: string
   readonly port: number
 }
 
 /** The timeout, in ms, doubles with each try. */
 const QUERY = { timeout: 1_000, tries: 3 }
-/** When one query has found addresses, the others get this long: some servers never reply to those for IPv6 (RFC 8305). */
+/**
+ * Once one query has succeeded, the remaining queries get this long, because some servers never answer for
+ * IPv6 (RFC 8305).
+ */
 const OTHER_QUERIES_MS = 50
 const SRV_TARGETS_MAX = 32
 
 /**
- * Finds the IP addresses of `host:port` or of an SRV address, once.
+ * Resolves `host:port` or an SRV address to IP addresses, once.
  *
- * `dns.lookup()` waits for libuv's thread pool, which the application may keep busy for longer than a session lasts. It also can't be
- * cancelled, and delays even `process.exit()`. So on Linux this reads /etc/hosts and asks DNS itself, as Go does, and leaves only the
- * names that neither knows to the system. Other systems do not keep their rules in files.
+ * `dns.lookup()` waits for libuv's thread pool, which the application may keep busy until the session
+ * expires. It also cannot be cancelled, and delays `process.exit()`. So on Linux this class reads /etc/hosts
+ * and queries DNS itself, as Go does. It falls back to `dns.lookup()` for unknown names and on other systems.
  */
 export class Lookup {
   readonly #resolver = new Resolver(QUERY)
@@ -30,7 +32,7 @@ export class Lookup {
     this.#platform = platform
   }
 
-  /** Resolves with at least one. Rejects with an error of `node:dns`. */
+  /** Resolves with at least one endpoint, or rejects with an error from `node:dns`. */
   async find(address: string): Promise<IpEndpoint[]> {
     const service = srvNameOf(address)
     try {
@@ -69,7 +71,7 @@ export class Lookup {
   }
 }
 
-/** Tries the search domains until one has the name, or the server is silent. */
+/** Tries each search domain until the name is found or the server does not answer. */
 async function search<T>(name: string, query: (name: string) => Promise<T[]>): Promise<T[]> {
   let failure: NodeJS.ErrnoException | undefined
   for (const candidate of searchNames(name)) {
@@ -77,14 +79,14 @@ async function search<T>(name: string, query: (name: string) => Promise<T[]>): P
       return await query(candidate)
     } catch (error) {
       if (isUnanswered(error)) throw error
-      // The name is missing only if it is missing in every domain.
+      // Report NOTFOUND only if every domain returned it.
       if (failure === undefined || failure.code === NOTFOUND) failure = error as NodeJS.ErrnoException
     }
   }
   throw failure
 }
 
-/** What queries in parallel have found. Rejects if all of them fail. */
+/** Merges the results of parallel queries. Rejects only if all fail. */
 async function gather<T>(queries: readonly Promise<T[]>[]): Promise<T[]> {
   const found: T[] = []
   const pending = queries.map(async (query) => found.push(...(await query)))

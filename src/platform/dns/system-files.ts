@@ -1,13 +1,13 @@
 import { readFileSync } from 'node:fs'
 import { isIP } from 'node:net'
 
-/** The IP addresses of a host in the text of hosts(5). */
+/** Returns the IP addresses that hosts(5) lists for a host. */
 export function listedAddresses(host: string, hosts = read('/etc/hosts')): string[] {
   const name = host.toLowerCase().replace(/\.$/, '')
   return rowsOf(hosts).flatMap(([ip = '', ...names]) => (names.includes(name) && isIP(ip) !== 0 ? [ip] : []))
 }
 
-/** The names to ask DNS for, in order, by the search domains and `ndots` in the text of resolv.conf(5). */
+/** Returns the names to query, in order, according to the search domains and `ndots` of resolv.conf(5). */
 export function searchNames(name: string, resolvConf = read('/etc/resolv.conf')): string[] {
   if (name.endsWith('.')) return [name]
   let domains: string[] = []
@@ -30,7 +30,9 @@ function rowsOf(text: string): string[][] {
   )
 }
 
-/** Synchronous, because an asynchronous read would wait for the thread pool. As for libc, an unreadable file is empty. */
+/**
+ * Reads synchronously, to avoid waiting for the thread pool. As in libc, an unreadable file counts as empty.
+ */
 function read(file: string): string {
   try {
     return readFileSync(file, 'utf8')

@@ -1,14 +1,14 @@
-/** Addresses as people write them. Nodes exchange only the plain form, which `parseAddress` reads. */
+/** Parses addresses as people write them. Nodes exchange only plain host:port. */
 import { parseAddress } from '../net/address.js'
 import { unquoted } from './text.js'
 
 const PLAIN_SCHEME = /^(?:(?:grpc|http|tcp|redis|lockkeeper):\/\/|dns:\/\/\/)/i
-/** A list as JSON or YAML has it. An IPv6 address also begins with a bracket. */
+/** Matches a JSON or YAML list, but not a bracketed IPv6 address. */
 const BRACKETED_LIST = /^\[(\s*["'].*|[^[\]]*,[^[\]]*)\]$/s
 
-/** The first cause that matches is shown. */
+/** Explanations of why an address is invalid. The first match is shown. */
 const CAUSES: readonly (readonly [pattern: RegExp, cause: string])[] = [
-  // To drop such a scheme would send in the clear what the user expects to be encrypted.
+  // A TLS scheme is refused, because ignoring it would send plaintext where the user expects encryption.
   [/^(https|grpcs|rediss|tls|ssl):\/\//i, 'has a scheme (leave it out: the setting "tls" turns TLS on)'],
   [/:\/\//, 'has an unknown scheme'],
   [/\//, 'has a path'],
@@ -21,7 +21,9 @@ const CAUSES: readonly (readonly [pattern: RegExp, cause: string])[] = [
   [/./, 'has an invalid host'],
 ]
 
-/** Removes quotes, white space, a scheme such as `grpc://`, and a trailing slash. The result may be invalid. */
+/**
+ * Removes quotes, white space, a scheme such as `grpc://`, and a trailing slash. The result may be invalid.
+ */
 export function plainAddress(text: string): string {
   return unquoted(text)
     .replace(PLAIN_SCHEME, '')

@@ -1,6 +1,6 @@
 import { unquoted } from './text.js'
 
-/** From the largest to the smallest. Months and years have no fixed length. */
+/** The units, largest first. Months and years are omitted because their length varies. */
 const UNITS: readonly (readonly [names: RegExp, ms: number])[] = [
   [/^(w|weeks?)$/, 604_800_000],
   [/^(d|days?)$/, 86_400_000],
@@ -10,14 +10,14 @@ const UNITS: readonly (readonly [names: RegExp, ms: number])[] = [
   [/^(ms|msecs?|millis|milliseconds?)$/, 1],
 ]
 const PART = /(\d+(?:\.\d+)?|\.\d+)\s*([a-z]+)(?:,?\s+)?/gy
-/** In ISO 8601, an M before the T means months. */
+/** An ISO 8601 duration, without years and months. */
 const ISO = /^p((?:[\d.]+[wd])*)(?:t((?:[\d.]+[hms])+))?$/
-/** Some tools read this as months, others as minutes. */
+/** A capital M is refused, because tools disagree on whether it means months or minutes. */
 const CAPITAL_M = /^[\d.]+\s*M$/
 
 /**
- * Reads '500ms', '1.5s', '30 seconds', '1m30s', '2h 5m', 'PT30S' and plain '0', in whole milliseconds. Returns undefined
- * for anything else.
+ * Reads '500ms', '1.5s', '30 seconds', '1m30s', '2h 5m', 'PT30S' and plain '0', in whole milliseconds.
+ * Returns undefined for anything else.
  */
 export function parseDuration(written: string): number | undefined {
   const text = unquoted(written)
@@ -27,7 +27,7 @@ export function parseDuration(written: string): number | undefined {
   return sumOfParts(ISO.exec(lower)?.slice(1).join('') ?? lower)
 }
 
-/** Each unit must be smaller than the one before it: '1m30m' is a slip of the finger. */
+/** Adds up the parts of a duration. Units must decrease, because '1m30m' is probably a typo. */
 function sumOfParts(text: string): number | undefined {
   let [sum, length, previousMs] = [0, 0, Number.POSITIVE_INFINITY]
   for (const [part, amount, name] of text.matchAll(PART)) {

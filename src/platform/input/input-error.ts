@@ -1,4 +1,6 @@
-/** What a person wrote can't be read. The message gives the cause and the remedy; the caller adds the file or the option. */
+/**
+ * User input is invalid. The message gives the cause and the remedy, and the caller adds the file or option.
+ */
 export class InputError extends Error {
   override readonly name = 'InputError'
 }

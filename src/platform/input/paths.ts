@@ -6,8 +6,8 @@ import { unquoted } from './text.js'
 import { expandVariables } from './variables.js'
 
 /**
- * Does for a path what a shell would have done: removes quotes, and replaces `~` and variables. A path that exists as it
- * is written stays as it is, because a node may have its data in a directory named `~`. Throws an `InputError`.
+ * Expands a path as a shell would: removes quotes, and replaces `~` and variables. A path that exists as
+ * written is left alone, because a node's data may be in a directory named `~`. Throws an `InputError`.
  */
 export function expandPath(written: string): string {
   if (exists(written)) return written
@@ -23,12 +23,15 @@ export function isTakenLiterally(written: string): boolean {
   return /^~|\$[{(A-Z_]/.test(written) && exists(written)
 }
 
-/** Returns a path that leads to the same file after the program has changed its directory. One that leads nowhere stays as it is. */
+/**
+ * Makes an existing path absolute, so that it survives a change of working directory. Other paths are
+ * returned unchanged.
+ */
 export function anchored(written: string): string {
   return exists(written) ? resolve(written) : written
 }
 
-/** The permissions of Node.js and Deno make the question throw, and Deno may ask its user first. */
+/** `existsSync` can throw under the permission models of Node.js and Deno, which counts as false here. */
 function exists(path: string): boolean {
   try {
     return path !== '' && existsSync(path)

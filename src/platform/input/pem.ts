@@ -1,9 +1,9 @@
-/** Certificates and keys as tools export them, and as they arrive after a copy and paste. */
+/** Reads certificates and keys as tools export them, or as copy and paste has mangled them. */
 import { createPrivateKey, createPublicKey, type KeyObject, X509Certificate } from 'node:crypto'
 import { InputError } from './input-error.js'
 import { decodeText } from './text.js'
 
-/** Its lines may be indented, joined, or separated by the two characters `\n`, as in JSON. */
+/** Matches a PEM block whose lines may be indented, joined, or separated by JSON-style escaped newlines. */
 const BLOCK = /-----BEGIN ([A-Z\d ]+)-----([\w+/=\s\\]+)-----END \1-----/g
 const BEGIN = '-----BEGIN '
 const BEGIN_IN_BASE64 = 'LS0tLS1CRUdJTi'
@@ -21,8 +21,8 @@ const DER_READERS: readonly ((key: Buffer) => string | Buffer)[] = [
 ]
 
 /**
- * Returns the content of a file in PEM as OpenSSL reads it. The file may also be DER, or PEM in base64 as a Kubernetes
- * secret has it. Throws an `InputError` for other binary formats, and for text that is not UTF-8.
+ * Normalizes a file to PEM that OpenSSL can read. The input may be PEM, DER, or base64-encoded PEM as in a
+ * Kubernetes secret. Throws an `InputError` for other binary formats, and for text that is not UTF-8.
  */
 export function toPem(bytes: Buffer): string {
   if (bytes[0] === DER_SEQUENCE && !bytes.includes(BEGIN)) return pemOfDer(bytes)
@@ -39,21 +39,23 @@ function pemOfDer(der: Buffer): string {
     try {
       return read(der).toString()
     } catch {
-      // It may be of the next kind.
+      // Try the next format.
     }
   throw new InputError(
     'it is binary, and not a certificate or an unencrypted key in DER; convert PKCS #12 with "openssl pkcs12 -nodes", and an encrypted key with "openssl pkey"',
   )
 }
 
-/** The constructor reads only the first, and would drop the others of a chain in silence. */
+/** Converts a whole DER chain to PEM. `X509Certificate` alone would read only the first certificate. */
 function certificatesOfDer(der: Buffer): string {
   const first = new X509Certificate(der)
   const others = der.subarray(first.raw.length)
   return first.toString() + (others[0] === DER_SEQUENCE ? certificatesOfDer(others) : '')
 }
 
-/** Names the first block of a text, for a message about a file that has the wrong kind: `, but "BEGIN PRIVATE KEY"`. */
+/**
+ * Returns the end of an error message that names the first PEM block, such as `, but "BEGIN PRIVATE KEY"`.
+ */
 export function foundInstead(pem: string): string {
   const label = /-----BEGIN ([A-Z\d ]+)-----/.exec(pem)?.[1]
   return label === undefined ? '' : `, but "BEGIN ${label}"`
@@ -62,7 +64,7 @@ export function foundInstead(pem: string): string {
 /** Throws an `InputError` whose message names `file`. */
 export function privateKeyIn(pem: string, file: string): KeyObject {
   try {
-    // Deno refuses whatever surrounds the block, even an empty line.
+    // Pass only the key's block, because Deno rejects any surrounding text.
     return createPrivateKey(PRIVATE_KEY.exec(pem)?.[0] ?? pem)
   } catch (cause) {
     throw new InputError(`${file} ${keyProblem(pem)}`, { cause })

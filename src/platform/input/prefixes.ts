@@ -1,12 +1,12 @@
-/** Prefixes of names as people type them. A backslash makes an asterisk or a separator literal. */
+/** Matches a backslash escape in a typed prefix, which makes an asterisk or a separator literal. */
 
 export const ESCAPED: RegExp = /\\([,;|* ])/g
-/** A comma, or another separator after what looks like a whole prefix. */
+/** Detects several prefixes typed as one: any comma, or another separator after a slash. */
 const LIST = /,|\/\s*[;|]|\/\s+\S/
 
 export type PrefixMistake = 'list' | 'pattern' | 'space'
 
-/** Throws what `refusal` returns if the prefix would not match the names that its author meant. */
+/** Unescapes a typed prefix. Throws the result of `refusal` for a likely mistake. */
 export function parsePrefix(typed: string, refusal: (mistake: PrefixMistake) => Error): string {
   const unescaped = typed.replace(ESCAPED, '_')
   if (LIST.test(unescaped)) throw refusal('list')
@@ -15,7 +15,7 @@ export function parsePrefix(typed: string, refusal: (mistake: PrefixMistake) => 
   return typed.replace(ESCAPED, '$1')
 }
 
-/** Returns what has to be typed to get this prefix. */
+/** The inverse of `parsePrefix`. */
 export function escapePrefix(prefix: string): string {
   return prefix.replace(/[,*]|(?<=\\|\/\s*)[;| ]|^ | $/g, '\\$&')
 }

@@ -1,4 +1,3 @@
-/** Text as editors and shells leave it. */
 import { isUtf8 } from 'node:buffer'
 import { InputError } from './input-error.js'
 
@@ -9,13 +8,13 @@ const QUOTED = /^(?:"(.*)"|'(.*)'|[“„](.*)[”“]|‘(.*)’)$/s
  * @param subject names the file in the `InputError` for any other encoding
  */
 export function decodeText(bytes: Buffer, subject = 'it'): string {
-  // UTF-16 without a mark is valid UTF-8, but has zeros.
+  // UTF-16 without a byte order mark can pass as UTF-8, so zero bytes are rejected too.
   if (!isUtf8(bytes) || bytes.includes(0))
     throw new InputError(`${subject} is not text in UTF-8; save it as UTF-8`)
   return new TextDecoder().decode(bytes).replace(/\r\n?/g, '\n')
 }
 
-/** Removes the white space and the quotes around a value. `docker --env-file` and cmd.exe pass both on. */
+/** Strips surrounding white space and quotes, which `docker --env-file` and cmd.exe leave in place. */
 export function unquoted(text: string): string {
   const trimmed = text.trim()
   const inner = QUOTED.exec(trimmed)?.slice(1).join('')

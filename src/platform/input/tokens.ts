@@ -3,12 +3,12 @@ import { InputError } from './input-error.js'
 import { expandPath } from './paths.js'
 import { decodeText, unquoted } from './text.js'
 
-/** Removes what is often copied with a token: white space, quotes, and the beginning of the header. */
+/** Strips what is often copied along with a token: white space, quotes and "Authorization: Bearer". */
 export function plainToken(text: string): string {
   return unquoted(unquoted(text).replace(/^(authorization:\s*)?bearer\s+/i, ''))
 }
 
-/** Rejects with an error that names the file, and shows nothing of its content. */
+/** Reads a token from a file. Errors name the file, but never show its content. */
 export async function readTokenFile(file: string): Promise<string> {
   const bytes = await readFile(expandPath(file)).catch((cause: Error) => {
     throw new InputError(`can't read ${file}: ${cause.message}`, { cause })

@@ -1,12 +1,16 @@
 import { InputError } from './input-error.js'
 
-/** A name without braces must be in capitals, so that most dollar signs in ordinary text stay as they are. */
+/**
+ * Matches a variable reference. Without braces the name must be uppercase, so most dollar signs in ordinary
+ * text are left alone.
+ */
 const VARIABLE = /\$(\$?)(\{[^}]*\}?|\([A-Z_][A-Z\d_]*\)|[A-Z_][A-Z\d_]*(?![a-z\w]))/g
 const BRACED = /^\{([A-Za-z_]\w*)(?::-([^$]*))?\}$/
 
 /**
- * Replaces `${NAME}`, `${NAME:-default}`, `$NAME` and `$(NAME)` by environment variables. A second `$` in front keeps the
- * text as it is. Throws an `InputError` if a variable is not set or is empty: `${DATA}/1` must not become `/1`.
+ * Expands `${NAME}`, `${NAME:-default}`, `$NAME` and `$(NAME)` from the environment. A doubled `$` escapes a
+ * reference. Throws an `InputError` if a variable is unset or empty, because `${DATA}/1` must not become
+ * `/1`.
  */
 export function expandVariables(text: string): string {
   return text.replace(VARIABLE, (_, escaped: string, reference: string) => {
@@ -23,7 +27,7 @@ export function expandVariables(text: string): string {
   })
 }
 
-/** Returns what `expandVariables` turns into this text. */
+/** The inverse of `expandVariables`. */
 export function escapeVariables(text: string): string {
   return text.replace(VARIABLE, (reference) => `$${reference}`)
 }

@@ -1,9 +1,9 @@
-/** Claims whose one string is a list with spaces: RFC 8693, section 4.2, and its spelling at Microsoft. */
+/** Claims whose value is a space-separated list (RFC 8693, section 4.2). `scp` is Microsoft's spelling. */
 const LISTS_WITH_SPACES = ['scope', 'scp']
 
 /**
- * The claim with this name, or else at this path, as in `realm_access.roles`. The names on a path may have dots of their
- * own, as in `kubernetes.io.namespace`. Undefined if there is none.
+ * Looks up a claim by name or by dotted path, such as `realm_access.roles`. A path segment may itself contain
+ * dots, as in `kubernetes.io.namespace`.
  */
 export function claimAt(claims: unknown, path: string): unknown {
   if (!isObject(claims)) return undefined
@@ -16,7 +16,7 @@ export function claimAt(claims: unknown, path: string): unknown {
   return undefined
 }
 
-/** The strings in the value of a claim, each once. */
+/** Returns the distinct strings in a claim's value. */
 export function rolesIn(value: unknown, claim: string): string[] {
   const isList = typeof value === 'string' && LISTS_WITH_SPACES.includes(claim)
   const all = isList ? value.split(' ').filter((role) => role !== '') : [value].flat()

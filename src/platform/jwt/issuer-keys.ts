@@ -3,7 +3,10 @@ import { createLocalJWKSet, type JWK, type LocalJWKSet } from 'jose'
 import type { LineLogger } from '../log/logger.js'
 import { fingerprintOf } from '../tls/fingerprint.js'
 
-/** The algorithms for each curve or type of key. All are asymmetric: with others, everyone who can verify a token could make one. */
+/**
+ * The algorithms for each curve or key type. Symmetric ones are excluded, because anyone who can verify such
+ * a token can forge one.
+ */
 const ALGORITHMS_OF = new Map([
   ['RSA', ['RS256', 'RS384', 'RS512', 'PS256', 'PS384', 'PS512']],
   ['P-256', ['ES256']],
@@ -15,22 +18,20 @@ export const ALGORITHMS: string[] = [...ALGORITHMS_OF.values()].flat()
 const RSA_BITS_MIN = 2_048
 const NOT_FOR_SIGNATURES = 'it is not meant for verifying signatures'
 
-/** The public keys of an issuer of tokens. */
 export interface IssuerKeys {
-  /** The content of the file or of the response. */
+  /** The raw key file or response, kept to detect changes. */
   readonly text: string
-  /** Finds the usable keys that a token may be signed with, by its header. */
+  /** Finds the usable keys that match a token's header. */
   readonly find: LocalJWKSet
   /** The fingerprints of the usable keys. */
   readonly signers: readonly string[]
-  /** In a JWKS. Keys in PEM have no names, and a single JWK may have none, so each may be that of a token. */
+  /** True if keys are matched by `kid`. Otherwise, as with PEM keys, the token's `kid` is ignored. */
   readonly haveIds: boolean
   readonly unusable: readonly { readonly kid: string | undefined; readonly problem: string }[]
-  /** What an operator should know about them. */
   readonly warnings: readonly string[]
 }
 
-/** A key that can't be used is left out, so that the others keep working. */
+/** Builds the key set. Unusable keys are left out, so that the others keep working. */
 export function issuerKeys(text: string, keys: readonly JWK[], haveIds: boolean): IssuerKeys {
   const problems = keys.map(problemOf)
   const usable = keys.filter((_, k) => problems[k] === undefined)
@@ -39,7 +40,8 @@ export function issuerKeys(text: string, keys: readonly JWK[], haveIds: boolean)
     return problems[k] === undefined ? [] : { kid, problem: `the key ${name} can't be used: ${problems[k]}` }
   })
   const all = unusable.map(({ problem }) => problem)
-  // Many issuers publish their keys for encryption in the same set.
+  // Keys that are not for signatures normally cause no warning, because many issuers publish encryption keys
+  // in the same set.
   const warnings =
     usable.length === 0
       ? [...all, 'there is no usable key']
@@ -50,7 +52,6 @@ export function issuerKeys(text: string, keys: readonly JWK[], haveIds: boolean)
   return { text, find: createLocalJWKSet({ keys: usable }), signers, haveIds, unusable, warnings }
 }
 
-/** `source` is the file or the URL. */
 export function logUnusable({ warnings }: IssuerKeys, source: string, logger: LineLogger): void {
   for (const reason of warnings)
     logger.warn(

@@ -9,7 +9,10 @@ import { type IssuerKeys, issuerKeys } from './issuer-keys.js'
 const PEM = /-----BEGIN ((?:RSA )?PUBLIC KEY|CERTIFICATE)-----[^-]+-----END \1-----/g
 const JSON_START = /^\s*(\[\s*)?\{/
 
-/** Reads a JWKS, one JWK or a list of them, or public keys in PEM. Returns `before` if the file is the same. Throws a `CredentialsError`. */
+/**
+ * Reads a JWKS, one JWK or a list of them, or public keys in PEM. Returns `before` if the file is unchanged.
+ * Throws a `CredentialsError`.
+ */
 export function readKeys(path: string, before?: IssuerKeys): IssuerKeys {
   try {
     const bytes = readFileSync(path)

@@ -5,15 +5,15 @@ import { type IssuerKeys, issuerKeys, logUnusable } from './issuer-keys.js'
 
 /** A key that the issuer has withdrawn is accepted for at most this long, unless the issuer is down. */
 const MAX_AGE_MS = 5 * 60_000
-/** A timer fetches keys of this age, so that no call waits for a slow issuer, not even the first one after a failover. */
+/** Keys are refetched in the background at this age, so that no call has to wait for a slow issuer. */
 const DUE_AGE_MS = 4 * 60_000
 const RETRY_MS = 30_000
-/** Anybody can send tokens with unknown keys, and must not be able to flood the issuer that way. */
+/** The minimum time between fetches, so that tokens with unknown keys cannot be used to flood the issuer. */
 const COOLDOWN_MS = 5_000
 
 /**
- * The keys that an issuer publishes at its JWKS URL. While it is down, the last keys stay in use: otherwise every client would
- * lose its locks with it. jose's own cache would drop them, so it only fetches them.
+ * Caches the keys at an issuer's JWKS URL. While the issuer is down, the last keys stay in use, so that
+ * clients keep their locks. jose's own cache would drop them, so jose is used only for fetching.
  */
 export class KeyUrl {
   readonly #url: string
@@ -21,29 +21,32 @@ export class KeyUrl {
   readonly #logger: LineLogger
   #keys: IssuerKeys | undefined
   #attemptedMs = Number.NEGATIVE_INFINITY
-  /** When the last attempt began that has ended. */
+  /** The start time of the last completed fetch, successful or not. */
   #checkedMs = Number.NEGATIVE_INFINITY
   #attempt: Promise<boolean> | undefined
   #timer: NodeJS.Timeout | undefined
 
-  /** `tokenFile` has a bearer token for the request, and is read for each. */
+  /** `tokenFile` contains a bearer token, and is reread for each request. */
   constructor(url: string, tokenFile: string | undefined, logger: LineLogger) {
     this.#url = url
     this.#tokenFile = tokenFile
     this.#logger = logger
   }
 
-  /** The same object until the keys change. Undefined until they have been fetched. */
+  /** Returns the same object until the keys change, and undefined before the first successful fetch. */
   get keys(): IssuerKeys | undefined {
     return this.#keys
   }
 
-  /** Also while they are being fetched: no call may pass with the old keys meanwhile. */
+  /**
+   * True if the keys are too old to trust. It stays true during a fetch, so that no call passes with the old
+   * keys.
+   */
   get isOutdated(): boolean {
     return performance.now() - this.#checkedMs > MAX_AGE_MS
   }
 
-  /** Resolves with false if the request has failed, or if it is too early for another. Never rejects. */
+  /** Fetches the keys. Resolves with false if the fetch fails or the cooldown forbids one. Never rejects. */
   async refresh(): Promise<boolean> {
     if (this.#attempt === undefined && performance.now() - this.#attemptedMs >= COOLDOWN_MS) {
       this.#attemptedMs = performance.now()
@@ -84,13 +87,13 @@ export class KeyUrl {
   async #headers(): Promise<Record<string, string>> {
     if (this.#tokenFile === undefined) return {}
     const token = (await readFile(this.#tokenFile, 'utf8')).trim()
-    // The error of an invalid header would show the token in the log.
+    // Check the token here, because the error for an invalid header would leak it into the log.
     if (!/^[!-~]+$/.test(token)) throw new Error(`${this.#tokenFile} must have one token, and nothing else`)
     return { authorization: `Bearer ${token}` }
   }
 }
 
-/** The error of jose does not name the status. */
+/** Wraps `fetch` to report the HTTP status, which jose's error omits. */
 async function fetchKeys(url: string, options: RequestInit): Promise<Response> {
   const response = await fetch(url, options)
   if (response.status === 200) return response

@@ -12,30 +12,32 @@ import { KeyUrl } from './key-url.js'
 /** How far the clocks of the issuer and of this node may differ. */
 const TOLERANCE_S = 10
 /**
- * The header is parsed before the signature is checked. V8 makes a hidden class for each new order of keys, and keeps keys and short
- * values in one table, which it rebuilds in one pause.
+ * Limits the token header, which is parsed before the signature is checked. Many distinct keys and values
+ * would bloat V8's hidden classes and string table, and cause long pauses.
  */
 const HEADER_VALUES_MAX = 32
-/** jose ignores spaces, so that one token would have any number of spellings, each of which would be verified and remembered. */
+/**
+ * A token must match this. jose ignores spaces, so one token could otherwise be sent in endless variants,
+ * each verified and cached.
+ */
 const BASE64URL_PARTS = /^[\w.-]*$/
 const DEFAULT_ROLES_CLAIM = 'roles'
 const UNKNOWN_KEY = 'the token is not signed with a key that this cluster accepts'
 const NO_KEYS =
   'the token is not signed with a key that this node knows; if the key is new, try again in a few seconds, and otherwise check the token and the log of the node'
 const NOT_A_JWT = 'the token is not a valid JWT'
-/** Memory of the verified tokens that are remembered: enough for some 15,000 with a short name and a few roles. */
+/** The size of the cache of verified tokens, enough for about 15,000 typical ones. */
 const REMEMBERED_BYTES_MAX = 8 * 1024 * 1024
 const TOKEN_OVERHEAD_BYTES = 320
 const STRING_OVERHEAD_BYTES = 32
 
-/** The claims of a valid token. */
 export interface VerifiedToken {
   readonly name: string
-  /** Each once. */
+  /** The roles, without duplicates. */
   readonly roles: readonly string[]
-  /** As a time of the wall clock. */
+  /** The expiry as wall-clock time, including the tolerance. */
   readonly expiresMs: number
-  /** The fingerprint of the key that has signed it. */
+  /** The fingerprint of the signing key. */
   readonly signer: string
 }
 
@@ -44,32 +46,37 @@ interface SignedPayload {
   readonly key: object
 }
 
-/** A token is not accepted. The message says why, and never contains the token. */
+/** A token was rejected. The message says why, and never contains the token. */
 class InvalidTokenError extends Error {
   override readonly name = 'InvalidTokenError'
 }
 
-/** The token may be valid, but its key is unknown, and the keys were fetched too recently or can't be fetched. The client may try again. */
+/** The token's key is unknown, and the keys cannot be refetched right now. The client may retry. */
 class KeysUnavailableError extends Error {
   override readonly name = 'KeysUnavailableError'
 }
 
-/** Verifies the JSON web tokens (JWT) of one issuer with its public keys from a file or a URL, which can change at any time. */
+/**
+ * Verifies the JSON web tokens (JWT) of one issuer with its public keys from a file or a URL, which can
+ * change at any time.
+ */
 export class JwtVerifier {
   readonly #config: JwtConfig
   readonly #logger: LineLogger
   readonly #keyFile: Reloaded<IssuerKeys> | undefined
   readonly #keyUrl: KeyUrl | undefined
   readonly #options: JWTVerifyOptions
-  /** By hash, the oldest first. */
+  /** Verified tokens by hash, oldest first. */
   readonly #remembered = new Map<string, VerifiedToken>()
   readonly #signerByKey = new WeakMap<object, string>()
   #rememberedBytes = 0
   #hasWarnedOfRoles = false
-  /** The remembered tokens were verified with these. */
+  /** The keys with which the remembered tokens were verified. */
   #keys: readonly IssuerKeys[] = []
 
-  /** Throws a `CredentialsError` if the file can't be used. An issuer that is down does not keep a node from starting. */
+  /**
+   * Throws a `CredentialsError` if the key file is unusable. An unreachable issuer does not prevent startup.
+   */
   constructor(config: JwtConfig, logger: LineLogger) {
     this.#config = config
     this.#logger = logger
@@ -96,12 +103,11 @@ export class JwtVerifier {
     }
   }
 
-  /** The fingerprints of the keys that are accepted now. */
   signers(): ReadonlySet<string> {
     return new Set(this.#currentKeys().flatMap(({ signers }) => signers))
   }
 
-  /** `hash`: of the token. Undefined if it has to be verified. */
+  /** Returns the cached result for the token with this hash, or undefined if the token must be verified. */
   remembered(hash: string): VerifiedToken | undefined {
     if (this.#keyUrl?.isOutdated) return undefined
     this.#currentKeys()
@@ -118,14 +124,13 @@ export class JwtVerifier {
     if (verified !== undefined) return verified
     if (this.#keyUrl === undefined || isFresh)
       throw this.#unusableKey(token) ?? new InvalidTokenError(UNKNOWN_KEY)
-    // The issuer may have begun to use a new key.
     if (!(await this.#keyUrl.refresh())) throw this.#unusableKey(token) ?? new KeysUnavailableError(NO_KEYS)
     const again = await this.#verifyWithKnownKeys(token, hash)
     if (again === undefined) throw this.#unusableKey(token) ?? new InvalidTokenError(UNKNOWN_KEY)
     return again
   }
 
-  /** The error for a token that names a key which was left out. */
+  /** Returns an error if the token's `kid` names a key that was left out as unusable. */
   #unusableKey(token: string): InvalidTokenError | undefined {
     const key = this.#keys
       .flatMap(({ unusable }) => unusable)
@@ -133,9 +138,9 @@ export class JwtVerifier {
     return key && new InvalidTokenError(`${UNKNOWN_KEY}; ${key.problem}`)
   }
 
-  /** Undefined if none of them has signed the token. */
+  /** Resolves with undefined if no known key has signed the token. */
   async #verifyWithKnownKeys(token: string, hash: string): Promise<VerifiedToken | undefined> {
-    // Several calls may have brought it before the first was answered.
+    // A concurrent call may have verified the same token meanwhile.
     const known = this.remembered(hash)
     if (known !== undefined) return known
     const keys = this.#currentKeys()
@@ -146,7 +151,7 @@ export class JwtVerifier {
     return verified
   }
 
-  /** The same array until keys change. Then all tokens are forgotten. */
+  /** Returns the current keys, as the same array until they change. A change clears the remembered tokens. */
   #currentKeys(): readonly IssuerKeys[] {
     const keys = [this.#keyFile?.current(), this.#keyUrl?.keys].filter((each) => each !== undefined)
     if (keys.some((each, k) => each !== this.#keys[k])) {
@@ -205,7 +210,10 @@ export class JwtVerifier {
     }
   }
 
-  /** A role may also deny something, so a claim that the operator has chosen is not ignored in silence. */
+  /**
+   * Returns the token's roles. A missing or malformed custom roles claim is reported rather than ignored,
+   * because roles can also deny access.
+   */
   #rolesOf(payload: JWTPayload, user: string): string[] {
     const { rolesClaim } = this.#config
     const value = claimAt(payload, rolesClaim)

@@ -3,25 +3,25 @@ import { createInterface } from 'node:readline'
 import type { Readable } from 'node:stream'
 import { setTimeout as sleep } from 'node:timers/promises'
 
-/** If the reader is stuck, this many characters wait for it. Newer lines are dropped. */
+/** The most characters that are buffered for a stuck reader. Further lines are dropped. */
 const WAITING_LENGTH_MAX = 1024 * 1024
 const RETRY_MS = 20
-/** A process that ends waits this long for the reader. */
+/** How long an exiting process waits for its log to be read. */
 const FLUSH_MS = 1_000
 const NEWLINE = 0x0a
 
 /**
- * Writes lines to a descriptor, and drops those that can't be written. It never blocks and never throws, whereas `process.stderr` can
- * block, and pino's destination retries a failed write for ever when the process exits.
+ * Writes lines to a descriptor, and drops those that cannot be written. It never blocks or throws. In
+ * contrast, `process.stderr` can block, and pino's destination retries a failed write forever at exit.
  */
 export class LogOutput {
   droppedLines = 0
-  /** Called with the number of lines that were dropped, when the output works again. */
+  /** Called with the number of dropped lines once the output works again. */
   onRecovered: (dropped: number) => void = () => undefined
   readonly #descriptor: number
   #waiting = ''
   #writing: Promise<void> | undefined
-  /** When the system call in progress began. */
+  /** The start time of the write in progress. */
   #calledAtMs: number | undefined
   #reportedLines = 0
   #isInsideLine = false
@@ -30,7 +30,7 @@ export class LogOutput {
     this.#descriptor = descriptor
   }
 
-  /** `line` ends with a newline. */
+  /** `line` must end with a newline. */
   write(line: string): void {
     if (this.#waiting.length + line.length > WAITING_LENGTH_MAX) {
       this.droppedLines++
@@ -40,20 +40,26 @@ export class LogOutput {
     this.#writing ??= this.#writeWaiting()
   }
 
-  /** Passes on the lines of a child process. A child must not inherit the descriptor, because that makes writes to a pipe block. */
+  /**
+   * Forwards a child process's output. The child must not inherit the descriptor, because that would make
+   * writes to a pipe block.
+   */
   forward(input: Readable): void {
     createInterface(input)
       .on('line', (line) => this.write(`${line}\n`))
       .on('error', () => undefined)
   }
 
-  /** To be called before the process ends. Resolves when all lines are written, or after a second. Exits if a write is blocked. */
+  /**
+   * Call this before exiting. Resolves when all lines are written, or after a second. Exits the process if a
+   * write is blocked.
+   */
   async finish(): Promise<void> {
     await Promise.race([this.#writing, sleep(FLUSH_MS, undefined, { ref: false })])
     if (this.#isBlocked) process.exit()
   }
 
-  /** A write to a file ends by itself, however slow the disk is. */
+  /** True if a write to a pipe or terminal is stuck. Writes to a file always finish eventually. */
   get #isBlocked(): boolean {
     const isSlow = this.#calledAtMs !== undefined && performance.now() - this.#calledAtMs > FLUSH_MS / 2
     return isSlow && !fstatSync(this.#descriptor).isFile()
@@ -64,7 +70,7 @@ export class LogOutput {
     while (this.#waiting !== '') {
       const bytes = Buffer.from(this.#waiting)
       this.#waiting = ''
-      // A full disk may have taken only the beginning of the last line.
+      // Terminate a line that was cut off, for example by a full disk.
       if (this.#isInsideLine) await this.#writeAll(Buffer.of(NEWLINE))
       const rest = await this.#writeAll(bytes)
       if (rest.length > 0) this.droppedLines += rest.filter((byte) => byte === NEWLINE).length
@@ -105,12 +111,13 @@ export class LogOutput {
   }
 
   readonly #onExit = (): void => {
-    // Node.js waits for its threads when it exits, and nothing else interrupts a write to a stopped terminal or a blocking pipe.
+    // Only SIGKILL can end the process now, because Node.js would wait for the thread that is stuck in the
+    // write.
     if (this.#isBlocked) process.kill(process.pid, 'SIGKILL')
     try {
       writeSync(this.#descriptor, this.#waiting)
     } catch {
-      // There is nowhere to report it.
+      // There is nowhere to report the error.
     }
   }
 }

@@ -1,14 +1,16 @@
 const LINES_MAX = 2_000
 const LINE_LENGTH_MAX = 4_096
-/** Of all lines, which are encoded in one step. Clients choose the names that many of them contain. */
+/**
+ * The total length is limited because the tail is encoded in one step, and lines contain names that clients
+ * choose.
+ */
 const LENGTH_MAX = 512 * 1024
 
-/** The newest lines of a log. */
 export class LogTail {
   readonly #lines: string[] = []
   #length = 0
 
-  /** `line` ends with a newline. */
+  /** `line` must end with a newline. */
   add(line: string): void {
     const kept = line.length > LINE_LENGTH_MAX ? `${line.slice(0, LINE_LENGTH_MAX)}…\n` : line
     this.#lines.push(kept)

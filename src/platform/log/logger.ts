@@ -14,16 +14,15 @@ import { RepeatedWarnings } from './repeated-warnings.js'
 export type { Logger } from 'pino'
 export type { LogLevel }
 
-/** What code needs of a logger if it also runs in the gateway, whose lines the core writes. */
+/** The subset of a logger that also works in the gateway, which forwards its lines to the core. */
 export type LineLogger = Readonly<Record<'info' | 'warn' | 'error', (fields: object, text: string) => void>>
 
 const { warn: WARN = 0, error: ERROR = 0 } = pino.levels.values
 const tails = new WeakMap<Logger, LogTail>()
 
 /**
- * Writes JSON lines to stderr, as `LogOutput` does. Each line includes `context`.
- * Warnings and errors that have a `reason` or an `err` are limited to one a minute for each reason and peer, or for
- * each `kind` if they have one.
+ * Creates a logger that writes JSON lines, each including `context`. Warnings and errors with a `reason` or
+ * an `err` are limited to one per minute for each peer and `kind` (by default, the reason).
  */
 export function createLogger(
   level: LogLevel,
@@ -46,7 +45,7 @@ export function createLogger(
   return logger
 }
 
-/** The newest lines of a logger that `createLogger` has made, and of its children. */
+/** Returns the newest lines of a logger from `createLogger`, including its children's. */
 export function tailOf(logger: Logger): string {
   return tails.get(logger)?.text ?? ''
 }

@@ -1,8 +1,8 @@
-/** Between two lines of the same kind. */
+/** The minimum time between two warnings of the same kind. */
 const INTERVAL_MS = 60_000
 /**
- * Kinds that are tracked separately. All further ones share one kind, so a peer that varies its reasons can't flood the
- * log.
+ * At most this many kinds are tracked. The rest share one limit, so that a peer cannot flood the log by
+ * varying its reasons.
  */
 const KINDS_MAX = 64
 const OTHERS = ''
@@ -13,8 +13,8 @@ interface LoggedKind {
 }
 
 /**
- * Limits warnings that others can cause as often as they like to one a minute for each kind, with the number of
- * repetitions. For example, a removed node that still runs tries to connect to every member every second.
+ * Limits each kind of warning to one per minute, and counts the suppressed ones. Without this, a removed node
+ * that keeps reconnecting would flood the log.
  */
 export class RepeatedWarnings {
   readonly #nowMs: () => number
@@ -25,8 +25,8 @@ export class RepeatedWarnings {
   }
 
   /**
-   * Whether to log a warning of this kind now: the number suppressed since the last one, or undefined to suppress it
-   * too.
+   * Returns undefined if this warning should be suppressed. Otherwise returns how many were suppressed since
+   * the last one logged.
    */
   next(kind: string): number | undefined {
     const nowMs = this.#nowMs()

@@ -4,46 +4,50 @@ import type { TLSSocket } from 'node:tls'
 import type { Clock } from '../clock.js'
 import { type CertificateOwner, certificateIn, ownerOf, selectorsOf } from '../tls/certificate-names.js'
 
-/** All the limits of a port. What they don't stop is the job of a firewall. */
+/** The limits of a port. Any further protection is left to a firewall. */
 export interface ConnectionLimits {
   readonly connectionsMax: number
-  /** From one IP address. */
   readonly connectionsPerAddressMax: number
-  /** Incomplete messages, requests that wait, and responses that are not written. */
+  /** Buffered bytes include incomplete messages, waiting requests and unwritten responses. */
   readonly bufferedBytesMax: number
   readonly bufferedBytesPerConnectionMax: number
-  /** From the beginning of a connection until it is first used. */
+  /** How long a new connection may stay unused. */
   readonly silentMsMax: number
-  /** From the end of one use to the next. */
+  /** How long a connection may be idle between uses. */
   readonly idleMsMax: number
-  /** For a slow consumer: how long a write may stay unfinished. */
+  /** How long a write to a slow consumer may make no progress. */
   readonly writeMsMax: number
 }
 
-/** One connection of a `Listener`. */
 export class AcceptedConnection {
-  /** The IP address of the other end. */
+  /** The remote IP address. */
   readonly address: string
-  /** The address and the port. */
+  /** The remote address and port. */
   readonly key: string
-  /** With TLS, this is the socket that decrypts. */
+  /** This is replaced by the TLS socket after the handshake. */
   socket: Socket
   isEncrypted = false
-  /** To close such a connection may cost its client a lock. */
+  /** True once the client has used a session, so closing the connection may cost it a lock. */
   hasUsedSession = false
-  /** A trusted authority has signed it. Undefined if the other end has shown none. */
+  /** The verified client certificate, or undefined if none was presented. */
   certificate: X509Certificate | undefined
-  /** The selectors with which that certificate can be revoked. */
+  /** The selectors by which the client certificate can be revoked. */
   selectors?: readonly string[]
-  /** Infinite while it is in use. */
+  /** When the connection became unused, or Infinity while it is in use. */
   unusedSinceMs: number
-  /** Called when the port stops. A protocol replaces it with a way to end that loses no response. */
+  /** Called when the port stops. Protocols replace it with a graceful shutdown. */
   onDrain: () => void = () => void this.socket.destroy()
-  /** Closes the connection, counts that, and logs the reason. */
+  /** Closes the connection, counts it as closed, and logs the reason. */
   readonly cut: (reason: string) => void
-  /** Like `cut`, for a connection that is not served yet. The other end gets a moment to read `lastBytes`. */
+  /**
+   * Like `cut`, but for a connection that has not been served yet. The remote end gets a moment to read
+   * `lastBytes`.
+   */
   readonly refuse: (reason: string, lastBytes?: Uint8Array) => void
-  /** To be called after a write that may be large. Then the limits on buffers are checked in time, however fast they grow. */
+  /**
+   * Call this after a potentially large write, so that fast-growing buffers are checked against their limits
+   * in time.
+   */
   readonly onBuffered: (moreBytes: number) => void
   readonly #clock: Pick<Clock, 'nowMs'>
   #heldBytes = 0
@@ -51,7 +55,7 @@ export class AcceptedConnection {
   #expiresMs = Number.POSITIVE_INFINITY
   #uses = 0
   #wasUsed = false
-  /** How much had been written when a write was first seen unfinished. */
+  /** The byte count at which writing stopped making progress, and when that was first seen. */
   #stall: { readonly writtenBytes: number; readonly sinceMs: number } | undefined
 
   constructor(
@@ -69,12 +73,14 @@ export class AcceptedConnection {
     this.unusedSinceMs = clock.nowMs()
   }
 
-  /** The other end, as its certificate says. Undefined if it has none, or that has expired since the handshake. */
+  /** The identity in the client certificate, or undefined if there is none or it has expired. */
   get owner(): CertificateOwner | undefined {
     return this.#owner !== undefined && this.#expiresMs >= Date.now() ? this.#owner : undefined
   }
 
-  /** Bytes that are kept for this connection outside of its socket. Whatever keeps them adds and subtracts them here. */
+  /**
+   * The bytes buffered for this connection outside its socket. The code that buffers them updates this count.
+   */
   get heldBytes(): number {
     return this.#heldBytes
   }
@@ -88,7 +94,7 @@ export class AcceptedConnection {
     return this.#heldBytes + this.socket.writableLength
   }
 
-  /** Until as many calls of `release`, the connection is not closed for being idle, or to make room. */
+  /** Protects the connection from being closed as idle or to make room, until the matching `release`. */
   retain(): void {
     this.#uses++
     this.#wasUsed = true
@@ -99,7 +105,7 @@ export class AcceptedConnection {
     if (--this.#uses === 0) this.unusedSinceMs = this.#clock.nowMs()
   }
 
-  /** The handshake is done. Returns why the connection must be closed, or undefined. */
+  /** Records a completed TLS handshake. Returns a reason if the connection must be closed. */
   secure(socket: TLSSocket): string | undefined {
     this.socket = socket
     this.isEncrypted = true
@@ -110,11 +116,11 @@ export class AcceptedConnection {
     this.#owner = ownerOf(this.certificate)
     this.selectors = selectorsOf(this.certificate, this.#owner)
     this.#expiresMs = Date.parse(this.certificate.validTo)
-    // A resumed TLS session does not check this.
+    // Check the expiry here, because a resumed TLS session skips that check.
     return this.#expiresMs < Date.now() ? 'CERT_HAS_EXPIRED' : undefined
   }
 
-  /** The limit that the connection has exceeded, in words; undefined if there is none. To be called regularly. */
+  /** Describes the limit that the connection has exceeded, if any. Must be called periodically. */
   breachOf(limits: ConnectionLimits): string | undefined {
     const { silentMsMax, idleMsMax, writeMsMax, bufferedBytesPerConnectionMax } = limits
     const nowMs = this.#clock.nowMs()

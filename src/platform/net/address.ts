@@ -13,21 +13,20 @@ export function parseAddress(text: string): Address | undefined {
 }
 
 /**
- * Whether it stands for all interfaces of this machine: a server can listen on it, but other machines can't connect to
+ * True if the address means all interfaces. A server can listen on it, but other machines cannot connect to
  * it.
  */
 export function isWildcard({ host }: Address): boolean {
   return host === '0.0.0.0' || host === '[::]'
 }
 
-/** Whether only this machine can connect to it. */
 export function isLoopback({ host }: Address): boolean {
   return host === 'localhost' || host === '[::1]' || /^127(\.\d+){3}$/.test(host)
 }
 
 /**
- * Where other nodes reach the port for clients of this one. If a container publishes that port on the loopback address of its host, they
- * can't use that address, and use the host at which they reach its port for peers.
+ * Returns the address at which other nodes reach this node's client port. If a container publishes that port
+ * only on its host's loopback address, the host of the peer address is used instead.
  */
 export function clientAddressForNodes(node: {
   readonly peer: string

@@ -1,14 +1,17 @@
 import type { Socket } from 'node:net'
 
 /**
- * Begins one TLS handshake in each turn of the event loop. A handshake computes for several milliseconds, so the hundreds
- * of a pool that connects at once would keep the open connections from renewing for seconds.
+ * Starts at most one TLS handshake per turn of the event loop. Each takes several milliseconds of CPU, so
+ * hundreds at once would delay renewals on open connections for seconds.
  */
 export class HandshakeQueue {
   readonly #waiting = new Map<Socket, () => void>()
   #isTurnUsed = false
 
-  /** A socket joins the queue with its first bytes: many that were accepted one by one can send those at the same time. */
+  /**
+   * Queues the socket once its first bytes arrive. Pacing at accept time would not help, because many sockets
+   * can send their first bytes at once.
+   */
   add(socket: Socket, begin: () => void): void {
     socket.once('close', () => this.#waiting.delete(socket))
     socket.once('readable', () => {

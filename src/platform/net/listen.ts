@@ -3,17 +3,16 @@ import { once } from 'node:events'
 import { createServer, isIP, type Server, type Socket } from 'node:net'
 import { hostOf, portOf } from '../dns/names.js'
 
-/** The node can't listen at an address. */
 export class ListenError extends Error {
   override readonly name = 'ListenError'
 }
 
-/** TCP detects a peer that vanished silently after this time and about 10 probes. */
+/** TCP keepalive starts after this idle time, and gives up after about 10 probes. */
 const TCP_KEEPALIVE_MS = 30_000
 
 /**
- * Listens at 'host:port', on all IP addresses of the host that are available, and at least on one. `listensFor` names
- * those who connect, for messages: "clients". Rejects with a `ListenError`; then nothing listens.
+ * Listens on every available IP address of 'host:port'. Rejects with a `ListenError`, and leaves nothing
+ * listening, if none is available or one is in use. `listensFor` appears in messages, as in "clients".
  */
 export async function listenAt(
   address: string,
@@ -27,7 +26,7 @@ export async function listenAt(
     const server = createServer({ noDelay: true, keepAlive: true, keepAliveInitialDelay: TCP_KEEPALIVE_MS })
     server.on('connection', onConnection)
     try {
-      // Without a host, Node.js listens on `::`, or on 0.0.0.0 if the kernel has no IPv6.
+      // For `::`, omit the host, so that Node.js falls back to 0.0.0.0 on a kernel without IPv6.
       await once(server.listen(ip === '::' ? { port } : { host: ip, port }), 'listening')
       servers.push(server)
     } catch (error) {
@@ -41,7 +40,7 @@ export async function listenAt(
   throw listenError(address, listensFor, failure)
 }
 
-/** Rejects with a `ListenError` if the address is not available now. Nothing listens afterwards. */
+/** Checks that the address is available by listening briefly. Rejects with a `ListenError`. */
 export async function tryListening(address: string, listensFor: string): Promise<void> {
   const servers = await listenAt(address, listensFor, (socket) => socket.destroy())
   await Promise.all(servers.map((server) => once(server.close(), 'close')))

@@ -8,7 +8,6 @@ import { AcceptedConnection, type ConnectionLimits } from './accepted-connection
 import { HandshakeQueue } from './handshake-queue.js'
 import { listenAt } from './listen.js'
 
-/** The current use of a port, as `status` shows it. */
 export interface ConnectionFigures {
   readonly connections: number
   readonly connectionsMax: number
@@ -16,56 +15,70 @@ export interface ConnectionFigures {
   readonly bufferedBytes: number
   readonly bufferedBytesMax: number
   readonly bufferedBytesPerConnectionMax: number
-  /** Since the start: connections that were not accepted, and those that were closed because they exceeded a limit. */
+  /**
+   * Totals since startup: connections that were not accepted, and connections closed for exceeding a limit.
+   */
   readonly connectionsRefused: number
   readonly connectionsClosed: number
 }
 
 export interface ListenerTls {
-  /** The certificates of this node. Each handshake uses the newest. */
+  /** This node's certificates, which are reloaded when they change. */
   readonly files: CredentialFiles
-  /** For ALPN, the preferred one first. */
+  /** The ALPN protocols, in order of preference. */
   readonly protocols?: readonly string[]
   readonly isCertificateOptional: boolean
-  /** Called just before a handshake. If it returns false, it must have refused the connection. */
+  /** Called just before a handshake. To refuse the connection, it must call `refuse` and return false. */
   readonly admitsHandshake?: (connection: AcceptedConnection) => boolean
 }
 
 export interface ListenerOptions {
-  /** Names those who connect, for messages: "clients". */
+  /** Who connects to this port, such as "clients". It appears in messages. */
   readonly listensFor: string
   readonly limits: ConnectionLimits
   readonly tls: ListenerTls | undefined
   readonly clock: Pick<Clock, 'nowMs' | 'after'>
   readonly logger: LineLogger
-  /** With TLS, it is called after the handshake. Errors of the socket are handled, and followed by 'close'. */
+  /**
+   * Called for each new connection, after the TLS handshake if any. The listener handles socket errors, and
+   * 'close' follows them.
+   */
   readonly onConnection: (connection: AcceptedConnection) => void
 }
 
 const SWEEP_MS = 1_000
-/** Buffers can fill the memory between two sweeps. So the next one comes at once when this part of their limit was added. */
+/**
+ * A sweep runs early once this fraction of the buffer limit has been added, because buffers can fill the
+ * memory between regular sweeps.
+ */
 const SWEEP_PART = 1 / 16
 const HANDSHAKE_MS = 10_000
-/** For the other end to read why it is refused. */
+/** How long a refused connection stays open, so that the client can read the reason. */
 const LINGER_MS = 1_000
 
-/** A TCP or TLS port with limits. When it is full, a new connection replaces the one that has been unused for longest. */
+/**
+ * A TCP or TLS port with limits. When it is full, a new connection replaces the one that has been unused for
+ * longest.
+ */
 export class Listener {
   readonly #options: ListenerOptions
   readonly #byKey = new Map<string, AcceptedConnection>()
-  /** This port, and those whose connections count in the same limits. */
+  /** The listeners that share limits, including this one. */
   #group: Listener[] = [this]
   /** Counts the connections from each address, over all ports of the group. */
   #countByAddress = new Map<string, number>()
   /** Why connections were refused or closed since the last sweep, with the address of the last one. */
   readonly #reasons = new Map<string, { count: number; address: string | undefined }>()
-  /** A TLS socket no longer has its address when it reports a refused certificate. Its connection has closed just before that. */
+  /**
+   * The address to log for a rejected certificate. When that error fires, the socket has just closed and lost
+   * its address.
+   */
   #lastClosedAddress: string | undefined
   readonly #handshakes = new HandshakeQueue()
   #tls: { readonly server: TlsServer; credentials: Credentials } | undefined
   #servers: readonly Server[] = []
   #sweep: Timer | undefined
-  /** Since the last sweep. */
+  /** The bytes added to buffers since the last sweep. */
   #addedBytes = 0
   #refused = 0
   #closed = 0
@@ -78,7 +91,7 @@ export class Listener {
     return this.#byKey.values()
   }
 
-  /** From now on, the limits and the figures of each port are those of both together. To be called before `listen`. */
+  /** Makes both ports count toward the same limits and figures. Call this before `listen`. */
   shareLimitsWith(other: Listener): void {
     this.#group = other.#group
     this.#group.push(this)
@@ -103,11 +116,13 @@ export class Listener {
   /** Rejects with a `ListenError`. */
   async listen(address: string): Promise<void> {
     this.#servers = await listenAt(address, this.#options.listensFor, (socket) => this.#accept(socket))
-    // The system could not accept a connection, for example for lack of memory. The server goes on listening.
+    // An error here means that an accept failed, for example for lack of memory. The server keeps listening.
     for (const server of this.#servers) server.on('error', ({ message }) => this.#count(message, undefined))
   }
 
-  /** Accepts no more connections, and asks the open ones to end. Resolves when they have, or closes them after this time. */
+  /**
+   * Stops accepting connections, and asks the open ones to end. Any that remain after `withinMs` are closed.
+   */
   async drain(withinMs: number): Promise<void> {
     this.#stopListening()
     const closed = [...this.connections].map(
@@ -144,7 +159,7 @@ export class Listener {
     })
     const { key, address } = connection
     this.#sweep ??= this.#sweepAfter(SWEEP_MS)
-    // A host name may have several addresses of this machine, to which a client can connect from the same port.
+    // The key can already exist if a client connects from one source port to two addresses of this machine.
     if (this.#byKey.has(key) || !this.#makeRoom(address)) {
       this.#refused++
       return void socket.destroy()
@@ -172,7 +187,10 @@ export class Listener {
     })
   }
 
-  /** It never listens: connections are passed to it. */
+  /**
+   * Returns the TLS server, with the current certificates. It never listens, and is handed accepted sockets
+   * instead.
+   */
   #tlsServer({ files, protocols, isCertificateOptional }: ListenerTls): TlsServer {
     const credentials = files.current()
     if (this.#tls === undefined) {
@@ -188,7 +206,7 @@ export class Listener {
         const address = socket.remoteAddress ?? this.#lastClosedAddress
         socket.destroy()
         const problem = String(socket.authorizationError ?? error.reason ?? error.code ?? error.message)
-        // The other end has left, as a client does that exits while it moves to the leader. This node has refused nothing.
+        // A reset is not logged as a refusal, because it only means that the client went away.
         if (problem !== 'ECONNRESET') this.#count(`TLS: ${problem}`, address)
       })
       this.#tls = { server, credentials }
@@ -254,7 +272,7 @@ export class Listener {
     this.#refused++
     this.#count(reason, address)
     if (lastBytes === undefined) return void socket.destroy()
-    // It goes on reading: unread data would make the close a reset, which loses the last bytes.
+    // Keep reading, because closing with unread data sends a reset, which can discard `lastBytes`.
     socket.end(lastBytes).resume()
     const timer = this.#options.clock.after(LINGER_MS, () => socket.destroy())
     socket.once('close', () => timer.cancel())
@@ -295,7 +313,7 @@ export class Listener {
     })
   }
 
-  /** Closes the connections with the largest buffers, until all together are within the limit. */
+  /** Closes the connections with the largest buffers until the total is within the limit. */
   #trim(): void {
     const { bufferedBytesMax } = this.#options.limits
     let bytes = this.#bufferedBytes()

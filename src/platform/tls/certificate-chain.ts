@@ -1,19 +1,25 @@
-/** The chain of a process's own certificate, checked when it is loaded: a handshake that fails does not say why. */
+/**
+ * Checks a process's own certificate chain at load time, because a failed handshake would not explain the
+ * problem.
+ */
 import type { X509Certificate } from 'node:crypto'
 
-/** Object identifiers of the extended key usages. */
+/** The object identifiers of the extended key usages. */
 const USAGES = { server: '1.3.6.1.5.5.7.3.1', client: '1.3.6.1.5.5.7.3.2' } as const
 
 export interface CertificateChain {
-  /** The own certificate, and then each issuer, as far as they are known. */
+  /** The leaf certificate, followed by its known issuers. */
   readonly certificates: readonly X509Certificate[]
-  /** Whether it ends with a root in `ca.crt`. */
+  /** True if the chain ends at a root in `ca.crt`. */
   readonly isComplete: boolean
-  /** When the first of them expires, as a time of the wall clock. */
+  /** The earliest expiry in the chain, as wall-clock time. */
   readonly expiresMs: number
 }
 
-/** `sent`: those in `tls.crt`. Of several chains, as with a renewed or cross-signed authority, the one that lasts longest. */
+/**
+ * Builds the chain for `sent`, the certificates in `tls.crt`. If several chains exist, as with a cross-signed
+ * authority, it prefers a complete, valid and long-lived one.
+ */
 export function chainOf(
   sent: readonly X509Certificate[],
   authorities: readonly X509Certificate[],
@@ -38,8 +44,8 @@ function isIssuer(issuer: X509Certificate, certificate: X509Certificate): boolea
 }
 
 /**
- * Why the other side would refuse the chain, and what to do. Only the own certificate counts if the chain is incomplete:
- * the other side may know other authorities.
+ * Returns why the other side would refuse the chain, with a remedy. In an incomplete chain only the leaf is
+ * checked, because the other side may know other authorities.
  */
 export function chainProblem(
   { certificates, isComplete }: CertificateChain,
@@ -62,25 +68,30 @@ export function chainProblem(
   return undefined
 }
 
-/** OpenSSL takes the first valid authority whose name and key identifier fit, and tries no other if the signature does not. */
+/**
+ * True if OpenSSL would pick the wrong issuer. It takes the first valid authority whose name and key
+ * identifier match, even if the signature does not.
+ */
 function isShadowed(certificate: X509Certificate, authorities: readonly X509Certificate[]): boolean {
   const first = authorities.find((each) => certificate.checkIssued(each) && dateProblem(each) === undefined)
   return first !== undefined && !certificate.verify(first.publicKey)
 }
 
-/** Why those with the same `ca.crt` would refuse it. */
+/** Returns why a peer with the same `ca.crt` would not trust the chain. */
 export function trustProblem({ certificates, isComplete }: CertificateChain): string | undefined {
   if (isComplete) return undefined
   const issuer = oneLine(certificates.at(-1)!.issuer)
   return `tls.crt does not lead to a root in ca.crt: its authority "${issuer}" is not there, or has another key; add the root to ca.crt, and intermediate authorities to tls.crt`
 }
 
-/** A certificate without extended key usages may be used for everything. */
+/**
+ * Returns a problem if the extended key usages forbid `usage`. A certificate without any allows everything.
+ */
 export function usageProblem(
   { certificates }: CertificateChain,
   usage: keyof typeof USAGES,
 ): string | undefined {
-  // In Deno, `keyUsage` has the plain key usages instead.
+  // The legacy object is used because Deno's `keyUsage` lists the plain key usages, not the extended ones.
   const limited = certificates.find(
     (each) => each.toLegacyObject().ext_key_usage?.includes(USAGES[usage]) === false,
   )
@@ -93,7 +104,7 @@ function dateProblem({ validFrom, validTo }: X509Certificate): string | undefine
   return Date.parse(validTo) < Date.now() ? `expired on ${validTo}` : undefined
 }
 
-/** Returns a subject or an issuer as one line. Node.js has undefined for an empty one. */
+/** Formats a subject or issuer as one line. Node.js reports an empty name as undefined. */
 export function oneLine(name = ''): string {
   return name.replaceAll('\n', ', ')
 }

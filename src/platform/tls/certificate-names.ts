@@ -3,33 +3,33 @@ import { fingerprintOf } from './fingerprint.js'
 
 const URI = 'URI:'
 const NODE_NAME = /^lockkeeper:\/\/([^/]+)\/node\/(\d+)$/
-/** Characters: RFC 5280, appendix A.1. */
+/** The maximum length in characters (RFC 5280, appendix A.1). */
 export const COMMON_NAME_MAX = 64
 
-/** Of a node on the port for peers: a URI among the subject's alternative names. */
+/** Returns the URI that identifies a node among its certificate's subject alternative names. */
 export function nodeName(clusterId: string, node: number): string {
   return `lockkeeper://${clusterId}/node/${node}`
 }
 
 export function certificateIn(der: Buffer): X509Certificate {
-  // Given DER, Node.js would prefer any PEM that it finds within it.
+  // Convert to PEM first. Given raw DER, Node.js would prefer any PEM text that is embedded in it.
   const pem = `-----BEGIN CERTIFICATE-----\n${der.toString('base64')}\n-----END CERTIFICATE-----\n`
   return new X509Certificate(pem)
 }
 
-/** The identity of a client, as its certificate says. */
 export interface CertificateOwner {
   readonly name: string
-  /** Each once. */
+  /** The roles, without duplicates. */
   readonly roles: readonly string[]
 }
 
 /**
- * As in Kubernetes and etcd, the name is the common name (CN) of the subject, and the roles are its organisations (O).
- * Without a common name, it is the first of the alternative names.
+ * As in Kubernetes and etcd, the name is the subject's common name (CN), and the roles are its organizations
+ * (O). Without a CN, the first alternative name is used.
  */
 export function ownerOf(certificate: X509Certificate): CertificateOwner {
-  // Unlike the text of the subject, this has the values as they are. An attribute that occurs repeatedly is an array.
+  // The legacy object has the unescaped values, unlike `certificate.subject`. A repeated attribute is an
+  // array.
   const subject = certificate.toLegacyObject().subject as { CN?: string | string[]; O?: string | string[] }
   const [commonName] = [subject.CN ?? []].flat()
   return {
@@ -38,17 +38,23 @@ export function ownerOf(certificate: X509Certificate): CertificateOwner {
   }
 }
 
-/** A revocation names certificates by a selector: see `Revocation` in the contract. */
+/** Returns the selector that revokes a node's certificates: see `Revocation` in lockkeeper.proto. */
 export function nodeSelector(number: number, clusterId?: string): string {
   return clusterId === undefined ? `node:${number}` : `node:${number}@${clusterId}`
 }
 
-/** The fingerprint of a whole certificate would not do: its holder can change an ECDSA signature, and keep it valid. */
+/**
+ * Returns the selector for the certificate's public key. A certificate fingerprint would not be safe, because
+ * the holder can alter an ECDSA signature without invalidating it.
+ */
 export function keySelectorOf({ publicKey }: X509Certificate): string {
   return `key:${fingerprintOf(publicKey)}`
 }
 
-/** The selectors that revoke this certificate of a client. One that several nodes share outlasts the removal of each. */
+/**
+ * Returns the selectors that revoke this certificate. A certificate that names several nodes gets no node
+ * selector, so removing one node does not revoke it.
+ */
 export function selectorsOf(certificate: X509Certificate, { name }: CertificateOwner): string[] {
   const nodes = nodesIn(certificate.subjectAltName)
   const ofNode =
@@ -58,10 +64,7 @@ export function selectorsOf(certificate: X509Certificate, { name }: CertificateO
   return [keySelectorOf(certificate), `name:${name}`, ...ofNode]
 }
 
-/**
- * Why a certificate is not that of this node; undefined if it is. `names`: its subject's alternative names, as Node.js
- * writes them.
- */
+/** Returns a problem unless the certificate belongs to this node. `names` is its `subjectAltName`. */
 export function otherNodeProblem(
   names: string | undefined,
   clusterId: string,
@@ -73,7 +76,6 @@ export function otherNodeProblem(
   return `its certificate is for ${uris.join(' and ') || 'no node'}, and not for ${expected}`
 }
 
-/** The nodes among the alternative names of a subject. */
 export function nodesIn(names: string | undefined): { readonly clusterId: string; readonly node: number }[] {
   return urisIn(names).flatMap((uri) => {
     const [, clusterId, node] = NODE_NAME.exec(uri) ?? []

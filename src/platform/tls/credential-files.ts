@@ -8,48 +8,46 @@ import { foundInstead, privateKeyIn, toPem } from '../input/pem.js'
 import { type CertificateChain, chainOf, chainProblem, usageProblem } from './certificate-chain.js'
 import { Reloaded } from './reloaded.js'
 
-/** As cert-manager and Kubernetes name them. `ca.crt` may have several certificates, such as an old and a new one. */
+/** The file names that cert-manager and Kubernetes use. `ca.crt` may contain several certificates. */
 export const CREDENTIAL_FILES = { ca: 'ca.crt', cert: 'tls.crt', key: 'tls.key' } as const
 
-/** With TLS 1.3, all clients of the last ten years can connect; 1.2 is for older ones. */
+/** TLS 1.2 is allowed for older clients. */
 export const MIN_VERSION = 'TLSv1.2'
-/** Between the replacements of `tls.key` and `tls.crt`, by a process that is not interrupted. */
+/** The time allowed for another process to replace both `tls.key` and `tls.crt`. */
 const REPLACEMENT_MS = 200
 const PEM_BEGIN = '-----BEGIN CERTIFICATE-----'
 const PEM_CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g
 
-/** One side of a TLS connection: its certificate and key, and the authorities whose certificates it accepts. All in PEM. */
+/** One side's TLS certificate, key and trusted authorities. The strings are PEM. */
 export interface Credentials {
   readonly ca: string
   readonly cert: string
   readonly key: string
   readonly certificate: X509Certificate
   readonly chain: CertificateChain
-  /** Those in `ca`. */
+  /** The parsed certificates of `ca`. */
   readonly authorities: readonly X509Certificate[]
-  /** Made of the three. */
   readonly context: SecureContext
-  /** The files as they were read. */
+  /** The raw files, kept to detect changes. */
   readonly texts: string
 }
 
-/** Returns why the certificate is not the one that belongs here, or undefined. */
+/** Returns why the certificate is unsuitable, or undefined. */
 type CertificateCheck = (certificate: X509Certificate, chain: CertificateChain) => string | undefined
 
 export interface CredentialOptions {
   readonly check?: CertificateCheck
-  /** Called once for each reason why newer files are not used, if it lasts for a second. */
+  /** Called once per distinct problem if changed files stay invalid for a second. */
   readonly onInvalid?: (error: Error) => void
 }
 
-/** The files of a directory can't be used for TLS. The message says which, why, and what to do. */
+/** The TLS files in a directory are unusable. The message says why, and what to do. */
 export class CredentialsError extends Error {
   override readonly name = 'CredentialsError'
 }
 
 /**
- * The credentials in a directory. They can be replaced at any time: each new connection uses the newest files, so a
- * rotation needs no restart.
+ * The TLS credentials in a directory. They are reloaded when the files change, so rotation needs no restart.
  */
 export class CredentialFiles {
   readonly directory: string
@@ -65,19 +63,21 @@ export class CredentialFiles {
     )
   }
 
-  /** The same object until the files change. */
+  /** Returns the same object until the files change. */
   current(ageMsMax?: number): Credentials {
     return this.#files.current(ageMsMax)
   }
 }
 
-/** What a client needs to connect. */
 export interface ClientCredentials {
-  /** The same object until the files change. */
+  /** Returns the same object until the files change. */
   current(ageMsMax?: number): Pick<Credentials, 'context'> & Partial<Pick<Credentials, 'chain'>>
 }
 
-/** If the directory has no certificate, the client shows none: it has a token. Throws a `CredentialsError`. */
+/**
+ * Loads a client's TLS files. The certificate is optional, because a client may use a token instead. Throws a
+ * `CredentialsError`.
+ */
 export function clientCredentials(written: string): ClientCredentials {
   const directory = attempt(written, () => expandPath(written))
   if (existsSync(join(directory, CREDENTIAL_FILES.cert)))
@@ -99,7 +99,10 @@ export function clientCredentials(written: string): ClientCredentials {
   )
 }
 
-/** There are no earlier files to go on with if these are being replaced, so a key that does not fit gets a second look. */
+/**
+ * Reads the files at startup. If the key does not match, it retries once, because the files may be in the
+ * middle of a rotation.
+ */
 function readFirst(directory: string, check: CertificateCheck | undefined): Credentials {
   try {
     return read(directory, check)
@@ -112,7 +115,7 @@ function readFirst(directory: string, check: CertificateCheck | undefined): Cred
 
 class OtherKeyError extends Error {}
 
-/** Returns `before` if the files are the same. */
+/** Returns `before` if the files are unchanged. */
 function read(directory: string, check: CertificateCheck | undefined, before?: Credentials): Credentials {
   const [caText, certText, key] = [CREDENTIAL_FILES.ca, CREDENTIAL_FILES.cert, CREDENTIAL_FILES.key].map(
     (name) => readText(join(directory, name)),
@@ -138,11 +141,11 @@ function read(directory: string, check: CertificateCheck | undefined, before?: C
 }
 
 /**
- * At least one. They may follow each other without a newline, as `cat` leaves them; OpenSSL would silently read none of
- * those, so it is given `pemOf` them. `file`: for messages.
+ * Parses the certificates in a PEM text, and throws if there are none. OpenSSL silently ignores blocks that
+ * have no newline between them, so pass it the result through `pemOf`, not the original text.
  */
 export function certificatesIn(text: string, file: string): X509Certificate[] {
-  // The pattern below would skip it in silence.
+  // Reject this format explicitly, because the pattern below would silently skip it.
   if (text.includes('-----BEGIN TRUSTED CERTIFICATE-----'))
     throw new Error(`${file} has a TRUSTED CERTIFICATE; convert it with "openssl x509"`)
   const found = text.match(PEM_CERTIFICATE) ?? []
@@ -152,7 +155,6 @@ export function certificatesIn(text: string, file: string): X509Certificate[] {
   return found.map((pem) => new X509Certificate(pem))
 }
 
-/** Each ends with a newline. */
 export function pemOf(certificates: readonly X509Certificate[]): string {
   return certificates.join('')
 }

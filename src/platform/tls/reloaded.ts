@@ -2,8 +2,8 @@
 export const FRESH_MS = 1_000
 
 /**
- * A value that is made of files, which can be replaced at any time. Files that are invalid are not used, and the value
- * before them stays in use.
+ * A value that is reloaded when its files change. While the files are invalid, the previous value stays in
+ * use.
  */
 export class Reloaded<T> {
   readonly #read: (before: T | undefined) => T
@@ -15,10 +15,8 @@ export class Reloaded<T> {
   #secondLook: NodeJS.Timeout | undefined
 
   /**
-   * `read` returns `before` if the files are the same, and throws if they are invalid. `onInvalid` is called once for
-   * each reason why newer files are not used, if it lasts for a second.
-   *
-   * Throws as `read` does.
+   * `read` returns `before` if the files are unchanged, and throws if they are invalid. The constructor
+   * passes that error on. Later, `onInvalid` is called once per distinct error that persists for a second.
    */
   constructor(read: (before: T | undefined) => T, onInvalid: (error: Error) => void) {
     this.#read = read
@@ -26,7 +24,10 @@ export class Reloaded<T> {
     this.#value = read(undefined)
   }
 
-  /** The same object until the files change. They are read again if that was last done more than `ageMsMax` ago. */
+  /**
+   * Returns the same object until the files change. They are reread if the last read is older than
+   * `ageMsMax`.
+   */
   current(ageMsMax = FRESH_MS): T {
     if (performance.now() - this.#readMs > ageMsMax) this.#refresh()
     return this.#value
@@ -44,7 +45,10 @@ export class Reloaded<T> {
     }
   }
 
-  /** Files are written one after the other, so every replacement makes them invalid for a moment. */
+  /**
+   * Reports an error only when it is seen twice, because replacing several files always leaves them briefly
+   * invalid.
+   */
   #reportIfLasting(error: Error): void {
     if (error.message !== this.#problem?.message) {
       this.#problem = { message: error.message, isReported: false }

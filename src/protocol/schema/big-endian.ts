@@ -1,9 +1,9 @@
 /**
- * Unsigned big-endian numbers of up to six bytes. A method of `Buffer` makes up to eight calls to check its arguments, and each commit
- * reads and writes dozens of numbers.
+ * Reads and writes unsigned big-endian numbers of up to six bytes. `Buffer`'s methods spend too much time
+ * checking their arguments for this hot path.
  */
 
-/** Returns the offset after the number. Throws a `RangeError` if it does not fit. */
+/** Returns the offset after the number. Throws a `RangeError` if the number does not fit. */
 export function writeUnsigned(bytes: Uint8Array, value: number, at: number, length: number): number {
   let rest = value
   for (let k = at + length - 1; k >= at; k--) {

@@ -1,14 +1,13 @@
 /**
- * What the definitions of commands, records and peer messages are made of. `npm run generate` reads them and writes the
- * types, the encoding, the decoding and the validation, field by field.
+ * The building blocks for defining commands, records and peer messages. From those definitions,
+ * `npm run generate` writes the types, codecs and validation.
  *
- * An object is written as a tuple of its fields, in order. `common` fields are always there; `rare` ones only if one of
- * them does not have its default, which is 0, '', false, undefined, an empty list, or the first of a choice or union.
- * The same is true of what a later feature level adds: those fields come last, in `later`, by level. So a version that
- * does not know them can tell.
+ * An object is encoded as a tuple of its fields, in order. `common` fields are always written. `rare` fields
+ * are written only if one of them differs from its default: 0, '', false, undefined, an empty list, or the
+ * first option of a choice or union. Fields from later feature levels (`later`) follow the same rule and come
+ * last, so an older version can tell when they are in use.
  */
 
-/** What a field can be. */
 export type Kind =
   Integer | Text | Flag | Bytes | Choice | Optional | OptionalProperty | List | Inline | Struct | Union
 
@@ -22,7 +21,7 @@ export interface Text {
   readonly kind: 'text'
   readonly bytesMin: number
   readonly bytesMax: number
-  /** Only programs read it: it may have line ends and other control characters. */
+  /** True if the string is meant for programs, and may therefore contain control characters. */
   readonly isData: boolean
 }
 
@@ -30,12 +29,12 @@ export interface Flag {
   readonly kind: 'flag'
 }
 
-/** Readers copy them: a view would keep all that was received with them in memory. */
+/** A byte array. Decoders copy it, because a view would keep the whole received buffer alive. */
 export interface Bytes {
   readonly kind: 'bytes'
 }
 
-/** One of these texts. */
+/** One of a fixed set of strings. */
 export interface Choice {
   readonly kind: 'choice'
   readonly values: readonly string[]
@@ -46,13 +45,16 @@ export interface Optional {
   readonly of: Kind
 }
 
-/** While it is undefined, the object does not have the property. It is the only rare field of its object. */
+/**
+ * A field whose property is absent, not undefined, when it has no value. It must be its object's only rare
+ * field.
+ */
 export interface OptionalProperty {
   readonly kind: 'optionalProperty'
   readonly of: Kind
 }
 
-/** The texts of a list are distinct. */
+/** A list. If its elements are strings, they must be distinct. */
 export interface List {
   readonly kind: 'list'
   readonly of: Kind
@@ -61,8 +63,8 @@ export interface List {
 }
 
 /**
- * An object whose fields are in the tuple of the object that has it. It is rare, and one shared constant while all of
- * them are defaults.
+ * A nested object whose fields are flattened into its parent's tuple. It is a rare field, and decodes to a
+ * shared constant if all its fields have their defaults.
  */
 export interface Inline {
   readonly kind: 'inline'
@@ -74,36 +76,35 @@ export interface Struct extends Shape {
   readonly name: string
 }
 
-/** One of several kinds of objects, which differ in their property `tag`. */
+/** A discriminated union. `tag` names the discriminating property. */
 export interface Union {
   readonly kind: 'union'
   readonly name: string
   readonly doc: string
   readonly tag: string
-  /** The names of its objects' types end in this, so `permits` of the modes is a `PermitsMode`. */
+  /** The suffix of the variants' type names: with 'Mode', the variant `permits` becomes `PermitsMode`. */
   readonly suffix: string
   readonly variants: Readonly<Record<string, Variant>>
 }
 
 export interface Variant extends Shape {
-  /** The first element of the tuple. Never give it to another variant. */
+  /** Identifies the variant, as the first element of its tuple. Never reuse a number. */
   readonly number: number
-  /** The feature level that introduced it, if that is not 1. */
+  /** The feature level that introduced the variant; 1 by default. */
   readonly since?: number
 }
 
 export interface Shape {
   readonly doc?: string
-  /** Its fields are the first ones. */
+  /** A struct whose fields come first. */
   readonly base?: Struct
   readonly common?: Fields
   readonly rare?: Fields
   readonly later?: Readonly<Record<number, Fields>>
-  /** Further elements of its tuple are ignored: another version may write them. */
+  /** If true, extra tuple elements are ignored, so that another version can add some. */
   readonly isOpen?: boolean
 }
 
-/** By name. */
 export type Fields = Readonly<Record<string, Field>>
 
 type Field = readonly [kind: Kind, doc?: string]

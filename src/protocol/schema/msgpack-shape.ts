@@ -1,26 +1,28 @@
 import { readUnsigned } from './big-endian.js'
 
-/**
- * The largest frames between nodes are appends, with 4 values in 24 bytes: some 240,000. Decoding this many takes 24 ms. A batch of
- * commands has less than half of them.
- */
+/** The most values in one input. The largest appends have about 240,000, which take 24 ms to decode. */
 const VALUES_MAX = 256 * 1024
-/** The deepest value is a rule of the access policy, in a batch of commands: 7 arrays. The rest is for later versions. */
+/** The deepest nesting of arrays. Access policy rules need 7, and the rest is headroom for later versions. */
 const DEPTH_MAX = 16
 const CUT_OFF = 'it ends within a value'
-/** The first byte of an extension with one byte of data. msgpackr writes the value that it wraps after it. */
+/**
+ * The msgpack marker of an extension with one data byte. msgpackr writes the wrapped value right after the
+ * extension.
+ */
 const FIXEXT_1 = 0xd4
-/** In UTF-8. */
+/** The byte order mark in UTF-8. */
 const BOM = 0xefbbbf
 
 /**
- * Why the bytes are not one msgpack value of the kinds that nodes write: arrays, numbers, texts, bytes, booleans and nil. Undefined if they
- * are. It only reads the head of each value, so it protects the decoder from the bytes of a peer. Other values may take many times their size in
- * memory, and the result of decoding them may depend on the free stack or on earlier input. The limits are part of the log's format.
- * `bomTextType`: if given, this extension may wrap a value, and no text may begin with a byte order mark, which some decoders drop.
+ * Checks a peer's bytes before they are decoded, by reading only the value headers. Returns a problem unless
+ * they are one msgpack value made of arrays, numbers, strings, bytes, booleans and nil. Other types can
+ * expand hugely in memory, or decode nondeterministically. The limits are part of the log format.
+ *
+ * If `bomTextType` is given, that extension may wrap a value, and no string may begin with a byte order mark,
+ * which some decoders drop.
  */
 export function shapeProblem(bytes: Uint8Array, bomTextType?: number): string | undefined {
-  /** The number of values missing from the innermost open array; at first, the one value of the input. */
+  /** How many values the innermost open array still lacks. It starts at 1, for the top-level value. */
   let missing = 1
   /** What `missing` was when each open array began, the outermost first. */
   const missingOutside: number[] = []
@@ -62,15 +64,15 @@ export function shapeProblem(bytes: Uint8Array, bomTextType?: number): string | 
   return at < bytes.length ? `${bytes.length - at} extra bytes` : undefined
 }
 
-/** What follows the first byte of a value: a number of bytes, or of values. */
+/** The kinds of content that can follow a value's first byte. */
 const BYTES = 1
 const TEXT = 2
 const ARRAY = 3
 
-/** By the first byte of a value, according to msgpack's specification: what follows, and how much of it. */
+/** Lookup tables from a value's first byte to the kind and size of its content. */
 const KIND = new Uint8Array(256)
 const SIZE = new Uint8Array(256)
-/** If this is more than 0, the size is in this many next bytes, and not in `SIZE`. */
+/** The length of the size field that follows the first byte. If it is 0, `SIZE` applies. */
 const SIZE_BYTES = new Uint8Array(256)
 
 function describe(from: number, to: number, kind: number, sizeOf: (first: number) => number): void {

@@ -1,4 +1,4 @@
-/** What generated readers have in common. They return undefined, or false, if a value is not as it was written. */
+/** Helpers for the generated decoders. They return undefined or false for a malformed value. */
 
 export function isInteger(value: unknown, min: number, max: number): value is number {
   return typeof value === 'number' && Number.isSafeInteger(value) && value >= min && value <= max

@@ -1,26 +1,42 @@
-/** What nodes, clients and operators agree on about the keys of work that is done once. */
+/** Conventions for the keys of work that is done once, shared by nodes and clients. */
 
-/** Markers are not JSON, so that no client mistakes one for a result. The cluster stores `done` itself if a result exceeds its quota. */
+/**
+ * Special results. They are not JSON, so that clients cannot mistake them for real ones. The cluster stores
+ * `done` if a result exceeds the quota.
+ */
 export const MARKERS = { done: '(done)', unknown: '(unknown)' } as const
 
-/** What a language prints for a missing value. `null` is also a word, so it counts only as the whole last part. */
+/**
+ * Matches what languages print for a missing value. `null` is also an ordinary word, so it counts only as the
+ * whole last segment.
+ */
 const MISSING_ID =
   /(?:^|[/:_.#@=| -])(?:undefined|None|NaN|<nil>|%!\w\(<nil>\)|Optional\.empty)$|(?:^|[/:])(?:null$|undefined[/:])/
-/** An object in place of its id, as after a forgotten `await`. It is a mistake anywhere in a key. */
+/** Matches a stringified object anywhere in a key, as after a forgotten `await`. */
 const OBJECT = /\[object \w+\]|<coroutine object /
-/** A random id may end in `-` or `_` too, so only plain words count, as in `invoice-`. */
+/**
+ * Matches a prefix with nothing after it, such as `invoice-`. Only plain words count, because a random id may
+ * also end in `-` or `_`.
+ */
 const BARE_PREFIX = /(?:^|[/:])(?:[a-z]+[-_])+$/
-/** An id in base64, a URL or an address may end in `/` or `:`, so only a key of plain words counts, as in `orders/charge/`. */
+/**
+ * Matches plain words with a trailing separator, such as `orders/charge/`. Other keys are exempt, because
+ * base64 ids and URLs may end that way.
+ */
 const ONLY_WORDS = /^(?:[/:]?[a-z]+(?:[-_ /:][a-z]+)*)?[/:]+$/
 
-/** True if the key certainly has no id. The result of applying a log depends on it. */
+/**
+ * True if the key certainly lacks an id. The state machine uses this, so changing it changes how logs are
+ * applied.
+ */
 export function lacksId(key: string): boolean {
   return MISSING_ID.test(key) || BARE_PREFIX.test(key) || ONLY_WORDS.test(key) || OBJECT.test(key)
 }
 
 /**
- * Up to release 0.9.0, clients kept the record of a key in names with these suffixes: see `src/machine/once/released-keys.ts`. A token
- * follows `notDone`. A token, a dash and a description follow `about`.
+ * The suffixes under which clients up to 0.9.0 recorded a key's state: see
+ * `src/machine/once/released-keys.ts`. `notDone` is followed by a token, and `about` by a token, a dash and a
+ * description.
  */
 export const KEY_SUFFIXES = {
   running: '#running',
