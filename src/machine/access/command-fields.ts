@@ -6,8 +6,8 @@ const LABEL = text(LIMITS.labelBytesMax)
 const ROLES = list(LABEL, 0, LIMITS.rolesPerUserMax)
 
 export const PRINCIPAL = struct('Principal', {
-  doc: 'The identity of a client, as its credential says.',
-  common: { name: [LABEL, "'' for a client without a credential."], roles: [ROLES] },
+  doc: "A client's identity, taken from its credential.",
+  common: { name: [LABEL, "The user's name, or '' without a credential."], roles: [ROLES] },
 })
 
 const RULE = struct('PolicyRule', {
@@ -15,22 +15,22 @@ const RULE = struct('PolicyRule', {
   common: {
     effect: [choice('allow', 'deny')],
     verb: [choice(...POLICY_VERBS)],
-    prefix: [text(LIMITS.nameBytesMax), "'' for all names, and for what concerns no name."],
+    prefix: [text(LIMITS.nameBytesMax), 'An empty prefix covers all names, and actions without a name.'],
   },
 })
 
 const NO_LIMIT_OR = integer(0, Number.MAX_SAFE_INTEGER)
 const QUOTA = struct('UserQuota', {
-  doc: 'How much one user may use. 0: as much as the cluster allows.',
+  doc: "The limits for one user. A field that is 0 leaves only the cluster's limit.",
   common: {
     sessions: [NO_LIMIT_OR],
     names: [
       NO_LIMIT_OR,
-      'Of its claims, held and waiting, each counted once for each claim; and the cooldowns and stored results that they have left.',
+      "The names across the user's held and waiting claims, plus the cooldowns and results they left.",
     ],
-    waiters: [NO_LIMIT_OR, 'Claims that wait.'],
-    watches: [NO_LIMIT_OR, 'On one node.'],
-    requestsPerSecond: [NO_LIMIT_OR, 'On one node. Renewals and releases are not counted.'],
+    waiters: [NO_LIMIT_OR, 'The number of waiting claims.'],
+    watches: [NO_LIMIT_OR, 'The number of watches on each node.'],
+    requestsPerSecond: [NO_LIMIT_OR, 'The rate on each node. Renewals and releases are not counted.'],
   },
 })
 
@@ -45,9 +45,9 @@ const USER = struct('PolicyUser', {
 })
 
 const POLICY_TOKEN = struct('PolicyToken', {
-  doc: 'A static token, with which a client is this user.',
+  doc: 'A static token that authenticates its bearer as this user.',
   common: {
-    hash: [text(64, 1), 'SHA-256, as hex: the cluster does not know the token itself.'],
+    hash: [text(64, 1), "The token's SHA-256, as hex. The token itself is not stored."],
     user: [text(LIMITS.labelBytesMax, 1)],
   },
 })
@@ -55,7 +55,7 @@ const POLICY_TOKEN = struct('PolicyToken', {
 export const POLICY = struct('Policy', {
   doc: 'What each client may do.',
   common: {
-    isEnabled: [flag, 'Otherwise everybody may do everything.'],
+    isEnabled: [flag, 'If false, everybody may do everything.'],
     roles: [list(ROLE, 0, LIMITS.rolesMax)],
     users: [list(USER, 0, LIMITS.usersMax)],
     tokens: [list(POLICY_TOKEN, 0, LIMITS.accessTokensMax)],

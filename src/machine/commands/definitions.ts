@@ -33,29 +33,29 @@ const ADDRESS = text(LIMITS.addressBytesMax, 1)
 const SELECTOR = text('name:'.length + LIMITS.labelBytesMax, 1)
 
 const SESSION = struct('SessionAndKey', {
-  doc: 'Names a session, and proves that the client has opened it.',
+  doc: 'Identifies a session, and proves that the client opened it.',
   common: { session: [ID], key: [ID_OR_0, 'Chosen at random by the client that opened the session.'] },
 })
 
 const REQUEST = struct('RequestId', {
-  doc: `A request is known by (session, slot, seq). A session has many slots. In each, requests are numbered upwards, and one is in progress at a time. The newest reply of a slot is remembered until the next request uses the slot, which says that the reply has arrived: exactly once, with memory bounded by the number of slots (NFSv4.1 sessions, RFC 8881 §2.10.6). An acquire is in progress until it is decided: a higher seq in a slot whose acquire waits is INVALID, has no effect, and stays so when it is repeated. So is another request with the numbers of the newest.`,
+  doc: `A request is identified by (session, slot, seq). Each slot has one request in progress at a time, with increasing seqs. A slot stores its last reply until its next request acknowledges that reply. This gives exactly-once execution with memory bounded by the number of slots, as in NFSv4.1 (RFC 8881 §2.10.6). While an acquire waits, a higher seq in its slot is refused with INVALID, and stays refused if it is repeated. A different request that reuses the last seq of a slot is INVALID too.`,
   base: SESSION,
   common: { slot: [integer(0, LIMITS.slotsPerSessionMax - 1)], seq: [ID] },
 })
 
-const INTERVENTION = { name: [NAME], note: [LABEL, 'For people: who does this, and why.'] } as const
+const INTERVENTION = { name: [NAME], note: [LABEL, 'Tells people who does this, and why.'] } as const
 const NOT_AFTER = [
   optional(ID_OR_0),
-  'An entry with a later `at` refuses it with TIMEOUT, because its client may have moved on.',
+  'After this cluster time, the command is refused with TIMEOUT, because its client may have moved on.',
 ] as const
-const TOKEN_OR_0 = [ID_OR_0, 'Of one holder or member; 0: all holders.'] as const
+const TOKEN_OR_0 = [ID_OR_0, 'The token of one holder or member, or 0 for all holders.'] as const
 
 export const MODE = union('Mode', 'Mode', 'kind', 'How a claim shares its names with others.', {
-  exclusive: { number: 1, doc: 'One holder: a lock, a leader, a writer.' },
-  shared: { number: 2, doc: 'Any number of shared holders: readers.' },
+  exclusive: { number: 1, doc: 'A claim with a single holder, such as a lock, a leader or a writer.' },
+  shared: { number: 2, doc: 'A claim that any number of readers can hold together.' },
   permits: {
     number: 3,
-    doc: 'As many holders as the semaphore has permits, which are numbered from 0 to `capacity` - 1. One name.',
+    doc: 'A claim on permits of one semaphore. The permits are numbered from 0 to `capacity` - 1.',
     common: {
       permits: [integer(1, LIMITS.permitsPerClaimMax)],
       capacity: [integer(1, LIMITS.capacityMax)],
@@ -63,40 +63,37 @@ export const MODE = union('Mode', 'Mode', 'kind', 'How a claim shares its names 
   },
   member: {
     number: 4,
-    doc: 'A member of a group: granted at once, and compatible with every other claim. A group is ordered by token. One name.',
+    doc: 'Joins one group, which is ordered by token. The claim is granted at once, and blocks no other.',
   },
 })
 
 export const OPTIONS = struct('AcquireOptions', {
-  doc: 'What most claims do not need.',
+  doc: 'The rarely used options of an acquire.',
   common: {
     owner: [
       LABEL,
-      "The task of this session that the claim is for; '' if it has none. An acquire that would make its task wait for itself is refused with DEADLOCK.",
+      "The task that makes the claim, or ''. A task that would wait for itself is refused with DEADLOCK.",
     ],
     reentrant: [
       flag,
-      'If the owner holds these names already, in this mode or exclusively, that claim is held once more.',
+      'If the owner already holds these names, in this mode or exclusively, it reenters that claim.',
     ],
     priority: [integer(0, LIMITS.priorityMax), 'Claims with a greater priority are granted first.'],
     steal: [flag, 'Takes the names from their holders, who are notified. Exclusive claims only.'],
     upgradeToken: [
       ID_OR_0,
-      'The token of a shared claim of this session on the same names, which this exclusive claim replaces; 0: none.',
+      "The token of this session's shared claim on the same names that is to be upgraded, or 0.",
     ],
     lockDelayMs: [
       COOLDOWN_MS,
-      'If this holder is lost, its names are in cooldown for this long: time for its work in progress to end.',
+      'If this holder is lost, its names cool down for this long, so that its work can finish.',
     ],
     minHoldMs: [
       COOLDOWN_MS,
-      'However early it is released, its names are in cooldown until it would have been held for this long.',
+      'If the claim is released early, its names cool down until this long after the grant.',
     ],
-    fingerprint: [
-      optional(LABEL),
-      'Identifies work that is done once. Undefined: the claim is not for such work.',
-    ],
-    traceParent: [LABEL, 'The span that the claim belongs to, for those who wait for it.'],
+    fingerprint: [optional(LABEL), 'Identifies work that is done once. It is undefined for other claims.'],
+    traceParent: [LABEL, "The claim's trace span, which is shown to waiters."],
   },
 })
 
@@ -108,19 +105,19 @@ const RESULT = struct('WorkResult', {
 export const WORK = struct('WorkRun', {
   doc: 'One attempt at work that is done once.',
   common: {
-    run: [ID, 'Drawn at random by the client. No view shows it.'],
-    ttlMs: [integer(1, LIMITS.nameAttributeMsMax), 'How long its outcome is kept.'],
-    description: [data(LIMITS.descriptionBytesMax), 'For operators, if its outcome is unknown.'],
-    repeatable: [flag, 'If its claim ends without an outcome, the key is free instead of unknown.'],
+    run: [ID, 'A random id that the client draws. Reads never reveal it.'],
+    ttlMs: [integer(1, LIMITS.nameAttributeMsMax), 'How long the outcome is kept.'],
+    description: [data(LIMITS.descriptionBytesMax), 'Shown to operators if the outcome is unknown.'],
+    repeatable: [flag, 'If true, a claim that ends without an outcome leaves the key free, not unknown.'],
   },
 })
 
 const OUTCOME = {
-  result: [optional(DATA), 'Undefined with `notDone`.'],
-  notDone: [flag, 'The work has had no effect.'],
+  result: [optional(DATA), 'The result, or undefined if `notDone` is set.'],
+  notDone: [flag, 'True if the work had no effect.'],
 } as const
 
-const DROPS_RESULT = [flag, 'The node is short of memory, so a long result is stored as `(done)`.'] as const
+const DROPS_RESULT = [flag, 'If memory is low, this stores a long result as `(done)`.'] as const
 
 const RENEWED = struct('RenewedSession', { common: { session: [ID], key: [ID_OR_0] } })
 
@@ -133,57 +130,62 @@ const OVERDUE = struct('OverdueSession', { common: { session: [ID], heardAt: [ID
 export const COMMAND = union('Command', '', 'op', 'What the log tells the machine to do.', {
   unknown: {
     number: 0,
-    doc: 'Is above the feature level of the cluster, or can not be read. All nodes refuse it alike.',
+    doc: "A command that is unreadable, or above the cluster's feature level. Every node refuses it.",
   },
   openSession: {
     number: 1,
-    doc: 'Opens a session. Repeated with the same key while that session lives, it renews it, and id, TTL and label stay as they were.',
+    doc: 'Opens a session. If a live session has this key, it is renewed, and keeps its id, TTL and label.',
     common: { key: [ID_OR_0], ttlMs: [integer(LIMITS.ttlMsMin, LIMITS.ttlMsMax)], label: [LABEL] },
     rare: { principal: [inline(PRINCIPAL)] },
   },
   keepAlive: {
     number: 2,
-    doc: 'Renews a session: its TTL starts again at the `at` of the entry. At its deadline, to the millisecond, it is too late.',
+    doc: "Restarts a session's TTL at the entry's time. A renewal exactly at the deadline is too late.",
     base: SESSION,
   },
   closeSession: {
     number: 3,
-    doc: 'Ends a session and everything it holds or waits for. Repeated: SESSION_EXPIRED.',
+    doc: 'Ends a session and all its claims. A repeated command gets SESSION_EXPIRED.',
     base: SESSION,
   },
   setMemberAddresses: {
     number: 4,
-    doc: 'Where a node of the cluster is reached.',
+    doc: "Records a member's addresses.",
     common: {
       node: [NODE],
-      peer: [ADDRESS, "'host:port' for the other nodes."],
-      client: [ADDRESS, "'host:port' for clients."],
+      peer: [ADDRESS, 'The host:port for other nodes.'],
+      client: [ADDRESS, 'The host:port for clients.'],
     },
   },
-  forgetMember: { number: 5, doc: 'The node is no longer a member.', common: { node: [NODE] } },
+  forgetMember: { number: 5, doc: 'Records that a node has left the cluster.', common: { node: [NODE] } },
   raiseFeatureLevel: {
     number: 6,
-    doc: 'All members know this feature level. It never falls again.',
+    doc: 'Raises the feature level to one that all members support. The level never decreases.',
     common: { level: [ID] },
   },
   registerDisk: {
     number: 7,
-    doc: 'Which disk a node is on, once. A node that comes back with its id and another disk is not the member it was.',
-    common: { node: [NODE], disk: [ID, 'Drawn at random when the data directory was made.'] },
+    doc: "Records a node's disk, once. A node that returns with another disk is not the same member.",
+    common: { node: [NODE], disk: [ID, 'A random id, drawn when the data directory was created.'] },
   },
   foundCluster: {
     number: 8,
     doc: 'The first command of a cluster: see `founding.ts`.',
-    common: { foundingId: [ID, 'Drawn at random.'], wallMs: [ID, 'By the wall clock of the leader.'] },
+    common: { foundingId: [ID, 'A random number.'], wallMs: [ID, "The leader's wall-clock time."] },
     // This field is not in `later`, because it shares an entry with the rise to level 6, and that entry is
     // decoded at the previous level. The machine checks the level instead.
-    rare: { tokensFromClock: [flag, 'From level 6 on, a new cluster begins as a restored one does.'] },
+    rare: {
+      tokensFromClock: [flag, 'From level 6, takes the first token from `wallMs`, as after a restore.'],
+    },
   },
   setAccessPolicy: {
     number: 9,
-    doc: 'Replaces the access policy. Repeated: accepted, and without effect.',
+    doc: 'Replaces the access policy. A repeated command is accepted, and has no effect.',
     common: {
-      ifRevision: [ID_OR_0, 'Of the policy that it replaces: another change meanwhile is not undone.'],
+      ifRevision: [
+        ID_OR_0,
+        'The revision of the policy to replace, so that a concurrent change is not lost.',
+      ],
       policy: [POLICY],
     },
     rare: { by: [inline(PRINCIPAL)] },
@@ -191,41 +193,41 @@ export const COMMAND = union('Command', '', 'op', 'What the log tells the machin
   },
   endSession: {
     number: 10,
-    doc: 'An administrator lets a session expire now. The reply counts the sessions that it has ended: 0 if it is repeated.',
+    doc: "Expires a session for an administrator. The reply's count is 1, or 0 if it had already ended.",
     common: { id: [ID] },
     rare: { by: [inline(PRINCIPAL)] },
   },
   setResultQuota: {
     number: 11,
     since: 2,
-    doc: 'An administrator sets the quota of stored results. What is stored or reserved stays, even if it exceeds the quota.',
+    doc: 'Sets the quota of stored results. Existing results and reservations stay, even above the quota.',
     common: { quotaBytes: [integer(1, LIMITS.resultQuotaBytesMax)] },
     rare: { by: [inline(PRINCIPAL)] },
   },
   keepAliveSessions: {
     number: 12,
     since: 3,
-    doc: 'Renews each of these sessions as `keepAlive` does. One that is refused does not affect the others.',
+    doc: 'Renews each session as `keepAlive` does. A refused renewal does not affect the other sessions.',
     common: { sessions: [list(RENEWED, 1, LIMITS.renewalsMax)] },
   },
   openAdapter: {
     number: 13,
     since: 3,
-    doc: 'Opens the session in which a node numbers the swaps of one principal. It holds nothing. Repeated with the same key while it lives, it returns the same session.',
+    doc: "Opens a session that holds nothing, and numbers one principal's swaps. It is idempotent by key.",
     common: { key: [ID], label: [LABEL] },
     rare: { principal: [inline(PRINCIPAL)] },
   },
   openOperator: {
     number: 14,
     since: 5,
-    doc: 'Opens a session that holds nothing, and makes interventions in slot 0. Repeated with the same key while it lives, it returns the same session.',
+    doc: 'Opens a session that holds nothing, and makes interventions in slot 0. It is idempotent by key.',
     common: { key: [ID_OR_0], label: [LABEL] },
     rare: { principal: [inline(PRINCIPAL)] },
   },
   revokeCertificates: {
     number: 15,
     since: 5,
-    doc: 'Adds a revocation, or removes it. Repeated: accepted, and without effect.',
+    doc: 'Adds or removes a revocation. A repeated command is accepted, and has no effect.',
     common: {
       ifRevision: [
         ID_OR_0,
@@ -236,7 +238,7 @@ export const COMMAND = union('Command', '', 'op', 'What the log tells the machin
       undo: [flag],
       shown: [
         list(SELECTOR, 0, 2),
-        'The selectors of the key and the name in the certificate of the caller.',
+        "The selectors of the caller's own certificate, which it may not revoke.",
       ],
     },
     rare: { by: [inline(PRINCIPAL)] },
@@ -244,20 +246,20 @@ export const COMMAND = union('Command', '', 'op', 'What the log tells the machin
   advanceSchedules: {
     number: 16,
     since: 8,
-    doc: 'The leader sets the wall clock, and lets these schedules do what is due by then.',
+    doc: "Sets the wall clock to the leader's time, and carries out what is due in these schedules.",
     common: { wallMs: [WALL_MS], schedules: [list(ADVANCE, 0, LIMITS.advancedSchedulesMax)] },
-    later: { 9: { doubtMs: [WALL_MS, 'The true time may be this much later: see `Moment`.'] } },
+    later: { 9: { doubtMs: [WALL_MS, 'The true time may be this much later than `wallMs`.'] } },
   },
   setDeadlines: {
     number: 17,
     since: 8,
-    doc: 'The leader lets each of these steady sessions expire one TTL after the cluster time at which it last heard from it.',
+    doc: 'Makes each of these steady sessions expire one TTL after the leader last heard from it.',
     common: { sessions: [list(OVERDUE, 1, LIMITS.deadlinesMax)] },
   },
   forgetResults: {
     number: 20,
     since: 8,
-    doc: 'Deletes the records of those keys that are done. The reply counts them: 0 if it is repeated.',
+    doc: 'Deletes the results of the listed keys whose work is done. The reply counts the deleted keys.',
     common: {
       keys: [list(NAME, 1, LIMITS.forgottenKeysMax)],
       upTo: [ID, 'Records with a greater id stay, so that a late copy does not delete the next result.'],
@@ -271,24 +273,21 @@ export const COMMAND = union('Command', '', 'op', 'What the log tells the machin
     common: {
       names: [
         list(NAME, 1, LIMITS.namesPerClaimMax),
-        'The claim is granted in all of them at once, or in none.',
+        'The names, which are granted all at once or not at all.',
       ],
       waitMs: [
         optional(integer(0, LIMITS.waitMsMax)),
         'How long to wait in the queue. 0: not at all; undefined: as long as the session lives.',
       ],
-      label: [LABEL, 'For people who look at the queue.'],
+      label: [LABEL, 'Describes the claim to operators.'],
     },
     rare: {
-      data: [
-        DATA,
-        'For programs that look at the queue: the value of a leader, the address of a group member.',
-      ],
+      data: [DATA, "Data for other clients, such as a leader's value or a group member's address."],
       mode: [MODE],
       options: [inline(OPTIONS)],
     },
     later: {
-      7: { work: [optional(WORK), 'It needs a fingerprint, which may be empty.'] },
+      7: { work: [optional(WORK), 'Work that is done once. It needs a fingerprint, which may be empty.'] },
       8: { offer: [optional(OFFER)] },
     },
   },
@@ -303,13 +302,13 @@ export const COMMAND = union('Command', '', 'op', 'What the log tells the machin
         'The id of the waiting claim that is granted next, before all others; 0: the first in the queue.',
       ],
       cooldownMs: [COOLDOWN_MS, 'Nobody is granted the names for this long from now.'],
-      result: [optional(RESULT), 'Undefined: none is stored.'],
+      result: [optional(RESULT), 'The result to store, if any.'],
     },
     later: { 8: { dropsResult: DROPS_RESULT } },
   },
   cancel: {
     number: 66,
-    doc: 'Cancels the acquire with these numbers: one that waits leaves the queue, one that was granted is released, and one that arrives later is refused with CANCELLED. Has no effect if the slot has moved on to a higher seq, if the acquire was refused, or if the request was not an acquire.',
+    doc: 'Cancels the acquire with this slot and seq. A waiting acquire leaves the queue, a granted one is released, and one that arrives later is refused with CANCELLED. Has no effect if the slot has moved on to a higher seq, if the acquire was refused, or if the request was not an acquire.',
     base: REQUEST,
   },
   update: {
@@ -326,13 +325,13 @@ export const COMMAND = union('Command', '', 'op', 'What the log tells the machin
   },
   forceRelease: {
     number: 69,
-    doc: 'Ends claims that are held. Their holders are notified, and the names are granted to the next in the queue.',
+    doc: 'Ends held claims. Their holders are notified, and the names go to the next waiters.',
     base: REQUEST,
     common: { ...INTERVENTION, token: TOKEN_OR_0 },
   },
   requestRelease: {
     number: 70,
-    doc: 'Asks holders to release. It is up to them whether they do.',
+    doc: 'Asks holders to release. They are free to ignore the request.',
     base: REQUEST,
     common: { ...INTERVENTION, token: TOKEN_OR_0 },
   },
@@ -342,20 +341,20 @@ export const COMMAND = union('Command', '', 'op', 'What the log tells the machin
     base: REQUEST,
     common: {
       ...INTERVENTION,
-      forMs: [optional(integer(1, LIMITS.nameAttributeMsMax)), 'Undefined: until the name is resumed.'],
+      forMs: [optional(integer(1, LIMITS.nameAttributeMsMax)), 'The duration, or undefined for no limit.'],
     },
   },
   resume: { number: 72, doc: 'Ends a suspension.', base: REQUEST, common: INTERVENTION },
   swap: {
     number: 73,
     since: 3,
-    doc: 'A compare-and-swap on keys, in an adapter session: if all are as it has seen them, it performs all its writes, and otherwise none.',
+    doc: 'A compare-and-swap in an adapter session. It performs all writes if all keys match, or else none.',
     base: REQUEST,
     common: {
       steps: [list(KEY_STEP, 1, LIMITS.swapKeysMax)],
       label: [
         LABEL,
-        'The label of the sessions that it makes for keys without a lease, and the note of what it does by force.',
+        'The session label for new keys without a lease. It is also the note of any intervention.',
       ],
     },
     later: { 5: { notAfter: NOT_AFTER } },
@@ -363,7 +362,7 @@ export const COMMAND = union('Command', '', 'op', 'What the log tells the machin
   grantLease: {
     number: 74,
     since: 3,
-    doc: 'Opens a session for keys that is found by a public id, in an adapter session. It is numbered, so that a late copy can not revive a lease that has ended.',
+    doc: 'Opens a lease, which is a session for keys that has a public id. The command is a numbered request of an adapter session, so that a late copy cannot revive an ended lease.',
     base: REQUEST,
     common: {
       lease: [text(LIMITS.leaseIdBytesMax, 1)],
@@ -379,7 +378,7 @@ export const COMMAND = union('Command', '', 'op', 'What the log tells the machin
     base: REQUEST,
     common: {
       names: [list(NAME, 1, LIMITS.candidateNamesMax)],
-      count: [integer(1, LIMITS.candidateNamesMax), 'The most that are granted.'],
+      count: [integer(1, LIMITS.candidateNamesMax), 'The most names to grant.'],
       label: [LABEL],
     },
     rare: { owner: [LABEL], lockDelayMs: [COOLDOWN_MS], minHoldMs: [COOLDOWN_MS], traceParent: [LABEL] },
@@ -387,33 +386,33 @@ export const COMMAND = union('Command', '', 'op', 'What the log tells the machin
   resize: {
     number: 76,
     since: 4,
-    doc: 'Sets the capacity of a semaphore, whatever its claims give.',
+    doc: 'Sets the capacity of a semaphore, overriding the capacity in its claims.',
     base: REQUEST,
     common: {
       name: [NAME],
-      capacity: [optional(integer(1, LIMITS.capacityMax)), 'Undefined with `unset`.'],
-      unset: [flag, 'Claims give the capacity again.'],
+      capacity: [optional(integer(1, LIMITS.capacityMax)), 'The new capacity, or undefined with `unset`.'],
+      unset: [flag, 'Removes the override, so that the claims determine the capacity again.'],
     },
   },
   finish: {
     number: 77,
     since: 7,
-    doc: 'Records the outcome of a run, from any session. The reply counts 1 if that outcome is recorded, and otherwise 0.',
+    doc: "Records the outcome of a run, from any session. The reply's count is 1 if it is recorded, else 0.",
     base: REQUEST,
     common: {
       name: [NAME],
       run: [ID],
       ...OUTCOME,
-      ttlMs: [COOLDOWN_MS, '0: as the acquire has said.'],
+      ttlMs: [COOLDOWN_MS, "How long the outcome is kept, or 0 for the acquire's TTL."],
     },
     rare: {
-      afterSession: [ID_OR_0, 'It is refused with BUSY while this session is open.'],
-      repeatable: [flag, 'A free key gets the result too.'],
+      afterSession: [ID_OR_0, 'The command is refused with BUSY while this session is open.'],
+      repeatable: [flag, 'Stores the result even if the key has become free.'],
       fingerprint: [LABEL],
     },
     later: {
       8: {
-        failed: [flag, 'This and the next are for a scheduled run.'],
+        failed: [flag, '`failed` and `exitCode` apply only to a scheduled run.'],
         exitCode: [optional(ID_OR_0)],
         dropsResult: DROPS_RESULT,
       },
@@ -422,29 +421,29 @@ export const COMMAND = union('Command', '', 'op', 'What the log tells the machin
   settle: {
     number: 78,
     since: 7,
-    doc: 'An operator records the outcome of work that is unknown.',
+    doc: 'Lets an operator record the outcome of work whose outcome is unknown.',
     base: REQUEST,
     common: {
       ...INTERVENTION,
       ...OUTCOME,
-      token: [ID_OR_0, 'The token that the record must have; 0: any.'],
-      ttlMs: [COOLDOWN_MS, 'For a key without a record; 0: such a key is refused.'],
+      token: [ID_OR_0, "The token that the key's record must have, or 0 for any."],
+      ttlMs: [COOLDOWN_MS, 'The TTL to use if the key has no record. With 0, such a key is refused.'],
     },
   },
   runSchedule: {
     number: 79,
     since: 8,
-    doc: 'Makes a run pending now.',
+    doc: 'Triggers a run of a schedule now.',
     base: REQUEST,
     common: { name: [NAME] },
-    later: { 9: { dueMs: [WALL_MS, 'The earlier time that the run is for; 0: the machine chooses.'] } },
+    later: { 9: { dueMs: [WALL_MS, 'The past due time to run for, or 0 to let the machine choose.'] } },
   },
   forgetSchedule: {
     number: 80,
     since: 8,
-    doc: 'Its reply counts the hosts.',
+    doc: 'Deletes the record of a schedule. The reply counts the hosts that still offer to run it.',
     base: REQUEST,
     common: { name: [NAME] },
   },
-  unknownRequest: { number: 127, doc: 'Like `unknown`, but its reply is remembered.', base: REQUEST },
+  unknownRequest: { number: 127, doc: 'Like `unknown`, but its slot stores the reply.', base: REQUEST },
 })

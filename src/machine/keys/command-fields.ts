@@ -5,23 +5,23 @@ export const KEY_STEP = struct('KeyStep', {
   doc: 'What a swap expects of one key, and does to it.',
   common: {
     name: [text(LIMITS.nameBytesMax, 1)],
-    key: [text(LIMITS.queueKeyBytesMax), "'': the raw key, which is the whole name. Otherwise a queue key."],
+    key: [text(LIMITS.queueKeyBytesMax), "A queue key, or '' for the raw key, which is the whole name."],
     seen: [
       integer(0, Number.MAX_SAFE_INTEGER),
-      'The mod revision that the key must have. 0: it is absent, and the name of a raw key is free. 1: the name of a raw key is in use in another way.',
+      "The expected mod revision. 0 means that the key is absent, which for a raw key requires a free name. 1 means that a raw key's name is in use in another way.",
     ],
     action: [
       choice('compare', 'remove', 'put', 'succeed'),
-      '`succeed` is a put with a new claim, and so a new token. So is a put that changes the lease or the user of a key.',
+      "`succeed` is a put that issues a new token, as does any put that changes a key's lease or user.",
     ],
   },
   rare: {
-    value: [optional(data(LIMITS.dataBytesMax)), 'The data of the claim. Undefined: it stays.'],
-    isBinary: [flag, 'The value is base64.'],
-    lease: [text(LIMITS.leaseIdBytesMax), "The id of the lease that the key ends with; '': none."],
+    value: [optional(data(LIMITS.dataBytesMax)), 'The new value, or undefined to keep the current one.'],
+    isBinary: [flag, 'True if the value is encoded as base64.'],
+    lease: [text(LIMITS.leaseIdBytesMax), "The id of the lease that the key ends with, or '' for none."],
     ttlMs: [
       optional(integer(0, LIMITS.longKeyTtlMsMax)),
-      'The key ends this long from now; 0: never. Undefined without a lease: its lease or its expiry stays.',
+      'The TTL, or 0 for no expiry. If neither this nor `lease` is set, the key keeps its lifetime.',
     ],
   },
 })

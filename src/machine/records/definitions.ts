@@ -29,8 +29,8 @@ const NUMBER = integer(0, Number.MAX_SAFE_INTEGER)
 const TEXT = text()
 
 const DEADLINE = struct('RecordedDeadline', {
-  doc: 'A deadline as it is recorded.',
-  common: { at: [NUMBER, 'Cluster clock, milliseconds.'] },
+  doc: 'A deadline in a checkpoint.',
+  common: { at: [NUMBER, 'The cluster time, in milliseconds.'] },
 })
 
 const NOTICE = struct('Notice', {
@@ -74,27 +74,27 @@ const REPLY = union('CommandReply', 'Reply', 'kind', '', {
 })
 
 const KEY_FIELDS = struct('KeyFields', {
-  doc: 'What a claim has if it is a key. Its value is the data of the claim.',
+  doc: "The extra fields of a claim that is a Redis or etcd key. The key's value is the claim's data.",
   common: {
-    key: [TEXT, 'See `KeyStep`, also for `isBinary`.'],
+    key: [TEXT, "The queue key, or '' for the raw key, as in `KeyStep`."],
     createRevision: [NUMBER],
     modRevision: [NUMBER, 'The revision of the last put.'],
-    version: [NUMBER, 'Counts the puts.'],
+    version: [NUMBER, 'The number of puts.'],
     isBinary: [flag],
   },
 })
 
 const MEMBER = struct('MemberAddresses', {
-  doc: 'Where a member is reached.',
+  doc: "A member's addresses.",
   common: {
     id: [NUMBER],
-    peer: [TEXT, "'host:port' for the other nodes."],
-    client: [TEXT, "'host:port' for clients."],
+    peer: [TEXT, 'The host:port for other nodes.'],
+    client: [TEXT, 'The host:port for clients.'],
   },
 })
 
 const DISK = struct('RegisteredDisk', {
-  doc: 'Which disk a node is on.',
+  doc: "The id of a node's disk.",
   common: { node: [NUMBER], disk: [NUMBER] },
 })
 
@@ -103,64 +103,64 @@ const INTERVENTION = struct('Intervention', {
   common: {
     kind: [choice('steal', 'forceRelease', 'suspend', 'resume', 'settle')],
     name: [TEXT],
-    token: [NUMBER, 'Of the claim that was ended; 0: of none.'],
-    session: [NUMBER, 'That did it.'],
+    token: [NUMBER, 'The token of the claim that was ended, or 0 if none was.'],
+    session: [NUMBER, 'The session that intervened.'],
     note: [TEXT],
-    at: [NUMBER, 'Cluster clock.'],
+    at: [NUMBER, 'The cluster time of the intervention.'],
   },
 })
 
 const EVICTION = struct('Eviction', {
-  doc: 'All holders of a name are to lose it whose token is not greater than this one.',
+  doc: 'An eviction in progress: every holder of the name with a token up to `upTo` loses it.',
   common: {
     kind: [choice('steal', 'forceRelease')],
     name: [TEXT],
     upTo: [NUMBER],
-    session: [NUMBER, 'That does it.'],
+    session: [NUMBER, 'The session that requested the eviction.'],
     note: [TEXT],
   },
 })
 
 const REVOCATION = struct('RevokedCertificates', {
-  doc: 'See `Revocation` in the contract.',
+  doc: 'A revocation of certificates: see `Revocation` in lockkeeper.proto.',
   common: { selector: [TEXT], note: [TEXT] },
 })
 
-const OF_NAME = { id: [NUMBER, 'From the counter of claims.'], name: [TEXT] } as const
-const OF_USER = { user: [TEXT, 'Whose claim has left it. It counts as one name in their quota.'] } as const
-const UNTIL = [NUMBER, 'Cluster clock.'] as const
+const OF_NAME = { id: [NUMBER, 'An id from the same counter as claim ids.'], name: [TEXT] } as const
+const OF_USER = { user: [TEXT, 'The user in whose quota this record counts as one name.'] } as const
+const UNTIL = [NUMBER, 'The cluster time at which the record expires.'] as const
 
 export const RECORD = union(
   'MachineRecord',
   'Record',
   'kind',
-  'A part of the machine, as checkpoints have it.',
+  "One part of the machine's state, as it is stored in a checkpoint.",
   {
     summary: {
       number: 1,
-      doc: 'The counters of the machine, and what an entry has left to the next. Every checkpoint has one.',
+      doc: "The machine's counters, and work carried over to the next entry. Every checkpoint has one.",
       common: {
-        format: [NUMBER, 'Of all records.'],
+        format: [NUMBER, 'The format version of all records.'],
         level: [NUMBER, 'The feature level.'],
-        at: [NUMBER, 'Cluster clock.'],
+        at: [NUMBER, 'The cluster time.'],
         digest: [NUMBER],
         nextSession: [NUMBER],
         nextClaim: [NUMBER],
         nextToken: [NUMBER],
         revision: [NUMBER],
-        foundingId: [NUMBER, 'See `Founding`, as for the next.'],
+        foundingId: [NUMBER, '`Founding` explains this field and `awaitedAfter`.'],
         awaitedAfter: [NUMBER],
       },
       rare: {
-        currentGroup: [list(NUMBER), 'Ids of claims: see `GrantQueue`.'],
-        newestGroup: [list(NUMBER), 'Ids of claims.'],
+        currentGroup: [list(NUMBER), 'The claim ids in the group that `GrantQueue` is examining.'],
+        newestGroup: [list(NUMBER), 'The claim ids in the group that `GrantQueue` is filling.'],
         evictions: [list(EVICTION)],
-        recheckedUpTo: [optional(TEXT), 'See `ClaimLifecycle`.'],
+        recheckedUpTo: [optional(TEXT), 'The last name rechecked so far after a policy change.'],
       },
       later: {
-        2: { resultQuotaBytes: [NUMBER, 'See `ResultQuota.setting`.'] },
-        5: { searchDebt: [NUMBER, 'See `Deadlocks.debt`.'] },
-        8: { wallClock: [optional(MOMENT), 'See `WallClock`, as for the next.'], wallClockTerm: [NUMBER] },
+        2: { resultQuotaBytes: [NUMBER, 'The quota that an operator has set, or 0 for the default.'] },
+        5: { searchDebt: [NUMBER, 'The unpaid cost of past deadlock searches: see `Deadlocks.debt`.'] },
+        8: { wallClock: [optional(MOMENT), "The leader's last setting."], wallClockTerm: [NUMBER] },
       },
     },
     session: {
@@ -175,15 +175,15 @@ export const RECORD = union(
       },
       rare: {
         losses: [list(NOTICE)],
-        ended: [choice('', 'expired', 'closed'), "'': its end has not been reported."],
-        principal: [inline(PRINCIPAL), 'That opened it.'],
+        ended: [choice('', 'expired', 'closed'), "How it ended, or '' until its end is reported."],
+        principal: [inline(PRINCIPAL), 'The client that opened the session.'],
       },
       later: {
         3: {
-          use: [choice('client', 'adapter', 'lease', 'key', 'operator'), 'See `Session`.'],
-          lease: [TEXT, "Its id if it is a lease; otherwise ''."],
+          use: [choice('client', 'adapter', 'lease', 'key', 'operator'), 'The purpose: see `Session`.'],
+          lease: [TEXT, "The lease id if the session is a lease, and otherwise ''."],
         },
-        8: { renewedAt: [NUMBER, 'See `Session`.'] },
+        8: { renewedAt: [NUMBER, "The cluster time of a steady session's last logged renewal."] },
       },
     },
     slot: {
@@ -220,36 +220,36 @@ export const RECORD = union(
     },
     cooldown: {
       number: 5,
-      doc: 'The name is granted to nobody until then.',
+      doc: 'The name is granted to nobody until `untilAt`.',
       common: { ...OF_NAME, untilAt: UNTIL },
       rare: OF_USER,
-      later: { 8: { isOfRun: [flag, 'A scheduled run has left it, so the next one passes it.'] } },
+      later: { 8: { isOfRun: [flag, 'True if a scheduled run caused it. It then does not block runs.'] } },
     },
     suspension: {
       number: 6,
       doc: 'An operator has closed the name: it is granted to nobody.',
       common: {
         ...OF_NAME,
-        untilAt: [optional(NUMBER), 'Undefined: until an operator resumes the name.'],
+        untilAt: [optional(NUMBER), 'The cluster time at which the suspension ends, if it is limited.'],
         note: [TEXT],
       },
       later: { 9: { by: [TEXT, "The label of the operator's session, with its user."] } },
     },
     storedResult: {
       number: 7,
-      doc: 'The result of work that is done once, for those who ask for the same work until then.',
+      doc: 'The result of work that is done once. Later callers get it until `untilAt`.',
       common: {
         ...OF_NAME,
         untilAt: UNTIL,
-        token: [NUMBER, 'Of the claim under which the work was done.'],
+        token: [NUMBER, 'The token of the claim that did the work.'],
         fingerprint: [TEXT],
         data: [TEXT],
       },
       rare: OF_USER,
       later: {
         7: {
-          run: [NUMBER, 'The run that has left it; 0: none.'],
-          description: [TEXT, 'It is kept only while the outcome is unknown.'],
+          run: [NUMBER, 'The id of the run that stored the result, or 0 if there is none.'],
+          description: [TEXT, 'Describes the work. It is kept only while the outcome is unknown.'],
         },
       },
     },
@@ -263,13 +263,13 @@ export const RECORD = union(
     },
     waiterGroup: {
       number: 12,
-      doc: 'See `GrantQueue`.',
-      common: { id: [NUMBER, 'From the counter of claims.'], claims: [list(NUMBER)] },
+      doc: 'A full group of waiters in the `GrantQueue`.',
+      common: { id: [NUMBER, 'An id from the same counter as claim ids.'], claims: [list(NUMBER)] },
     },
     capacity: {
       number: 13,
       since: 4,
-      doc: 'The semaphore was resized: it has this many permits, whatever its claims give.',
+      doc: 'The capacity of a resized semaphore, which overrides the capacity in its claims.',
       common: { ...OF_NAME, permits: [NUMBER] },
     },
     revocations: { number: 14, since: 5, common: { revision: [NUMBER], all: [list(REVOCATION)] } },

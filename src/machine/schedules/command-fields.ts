@@ -5,35 +5,35 @@ const DURATION_MS = integer(0, LIMITS.nameAttributeMsMax)
 export const WALL_MS = integer(0, Number.MAX_SAFE_INTEGER)
 
 export const OFFER = struct('Offer', {
-  doc: 'A host offers to run a scheduled job. Without `cron` and `everyMs`, it has its own scheduler, and wants to begin now.',
+  doc: "A host's offer to run a job. Without `cron` and `everyMs`, it asks to run the job right now.",
   common: {
-    run: [integer(1, Number.MAX_SAFE_INTEGER), 'Drawn at random by the client. No view shows it.'],
+    run: [integer(1, Number.MAX_SAFE_INTEGER), 'A random id that the client draws. Reads never reveal it.'],
     cron: [
       text(LIMITS.cronBytesMax),
-      'The machine never reads it, because nodes may have different tables of zones.',
+      "The machine never evaluates the expression, because nodes' time zone data may differ.",
     ],
     timeZone: [text(LIMITS.timeZoneBytesMax)],
     everyMs: [DURATION_MS],
     atLeastMs: [DURATION_MS],
-    queues: [flag, 'A run that cannot begin at its time waits, and is not skipped.'],
-    repeatable: [flag, 'If its run is interrupted, it is pending again.'],
+    queues: [flag, 'If true, a run that cannot begin on time waits instead of being skipped.'],
+    repeatable: [flag, 'If true, an interrupted run becomes pending again.'],
   },
 })
 
 export const ADVANCE = struct('ScheduleAdvance', {
-  doc: 'The leader has found that something is to be done for a schedule.',
+  doc: 'The work that the leader has found to be due for one schedule.',
   common: { name: [text(LIMITS.nameBytesMax, 1)] },
   rare: {
-    dueMs: [WALL_MS, 'The latest time of its cron expressions that has come; 0: none.'],
+    dueMs: [WALL_MS, "The latest due time of the schedule's cron expressions, or 0 if none is due."],
     times: [
       list(text(LIMITS.cronBytesMax + 1 + LIMITS.timeZoneBytesMax), 0, LIMITS.timesPerScheduleMax),
-      'The keys of the expressions that name this time: see `timeKeyOf`.',
+      'The keys of the expressions that match `dueMs`: see `timeKeyOf`.',
     ],
     firstMissedMs: [
       WALL_MS,
-      'The first of the earlier times that have come since the last due time; 0: none.',
+      'The first time that was missed between the previous due time and `dueMs`, or 0.',
     ],
     lastMissedMs: [WALL_MS],
-    isAbandoned: [flag, 'Three of its periods have passed without a host.'],
+    isAbandoned: [flag, "True if three of the schedule's periods have passed without a host."],
   },
 })

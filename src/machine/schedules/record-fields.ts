@@ -8,13 +8,13 @@ const NUMBER = integer(0, Number.MAX_SAFE_INTEGER)
 const TEXT = text()
 
 export const MOMENT = struct('Moment', {
-  doc: 'A moment by both clocks.',
+  doc: 'One instant, in both wall-clock time and cluster time.',
   common: { wallMs: [NUMBER], at: [NUMBER] },
   later: {
     9: {
       doubtMs: [
         NUMBER,
-        'The true time may be this much later than `wallMs`, because the clocks had no majority.',
+        'The true time may be this much later than `wallMs`, because no majority of clocks agreed.',
       ],
     },
   },
@@ -46,46 +46,46 @@ const TIME = struct('OfferedTime', {
     cron: [TEXT],
     timeZone: [TEXT],
     everyMs: [NUMBER],
-    since: [MOMENT, 'Earlier times are not due.'],
+    since: [MOMENT, 'Times before this moment never become due.'],
   },
 })
 
 const PENDING = struct('PendingRun', {
   doc: 'A run that is due, and has not begun.',
   common: {
-    dueMs: [NUMBER, '0 for a period.'],
-    sinceMs: [NUMBER, 'When it became due, or pending again.'],
-    times: [list(TEXT), 'The keys of the times whose hosts may run it. Without any, all hosts may.'],
-    untilMs: [NUMBER, 'It is skipped then, unless it is held up; 0: never.'],
-    waits: [flag, 'An obstacle holds it up, whatever the policy says.'],
+    dueMs: [NUMBER, 'The due time, or 0 for a periodic run.'],
+    sinceMs: [NUMBER, 'When the run became due, or became pending again.'],
+    times: [list(TEXT), 'Only hosts that offer one of these time keys may begin the run. If empty, all may.'],
+    untilMs: [NUMBER, 'When the run is skipped as too late, unless it is held up. 0 means never.'],
+    waits: [flag, 'If true, the run waits out an obstacle even if the schedule does not queue late runs.'],
     isManual: [flag],
     isRepeat: [flag],
-    notBeforeAt: [NUMBER, 'A repeat waits until this cluster time for a late outcome.'],
-    obstacle: [REASON, 'What holds it up.'],
+    notBeforeAt: [NUMBER, 'A repeated run waits until this cluster time, in case an outcome arrives late.'],
+    obstacle: [REASON, "What is holding up the run, or ''."],
     heldUpSinceMs: [NUMBER],
   },
   later: {
     9: {
-      awaitsAtLeast: [flag, 'This repeat waits until `atLeastMs` have passed since the lost run began.'],
-      wasReplaced: [flag, 'When the schedule last had a host, none of its hosts offered this time.'],
-      awaitsRunUntilAt: [NUMBER, 'A late time waits until this cluster time for the run in progress to end.'],
+      awaitsAtLeast: [flag, "If true, this repeat waits until `atLeastMs` after the lost run's start."],
+      wasReplaced: [flag, 'True if, when the schedule last had hosts, none of them offered this time.'],
+      awaitsRunUntilAt: [NUMBER, 'A late run waits until this cluster time for the current run to end.'],
     },
   },
 })
 
 const BEGUN = struct('BegunRun', {
-  doc: 'The run that has begun last.',
+  doc: 'The most recently started run.',
   common: {
-    claim: [NUMBER, '0 once it has ended.'],
+    claim: [NUMBER, "The id of the run's claim, or 0 once the run has ended."],
     run: [NUMBER],
     token: [NUMBER],
     host: [TEXT],
     user: [TEXT],
     start: [MOMENT],
-    time: [TEXT, 'The key of the time that its host offers.'],
+    time: [TEXT, "The key of the expression or period that the run's host offers."],
     everyMs: [NUMBER],
     repeatable: [flag],
-    pending: [optional(PENDING), 'What it was before; undefined if its host has its own scheduler.'],
+    pending: [optional(PENDING), 'The pending run that was started, unless the host schedules itself.'],
   },
 })
 
@@ -95,9 +95,9 @@ const ENDED = struct('EndedRun', {
     outcome: [choice('skipped', 'succeeded', 'failed', 'interrupted')],
     reason: [REASON],
     dueMs: [NUMBER],
-    firstDueMs: [NUMBER, 'It stands for all times from then on; 0: only for `dueMs`.'],
+    firstDueMs: [NUMBER, 'Unless this is 0, the entry covers all times from here to `dueMs`.'],
     isManual: [flag],
-    run: [NUMBER, 'Whoever knows it can still record the outcome; 0: nobody can.'],
+    run: [NUMBER, 'The run id with which the outcome can still be recorded, or 0 if it cannot.'],
     token: [NUMBER],
     host: [TEXT],
     user: [TEXT],
@@ -115,19 +115,19 @@ export const REPORT_FIELDS = {
 } as const
 
 const REPORT = struct('OwedReport', {
-  doc: 'A report that no host has had yet.',
+  doc: 'A report that has not been delivered to any host yet.',
   common: { ...REPORT_FIELDS, notBeforeAt: [NUMBER] },
 })
 
 const RESERVATION = struct('RunReservation', {
-  doc: 'This offer was told to ask again, and no other is until then.',
+  doc: 'Reserves the pending run, until `untilAt`, for the offer that was told to ask again.',
   common: { claim: [NUMBER], untilAt: [NUMBER] },
 })
 
 const PERIOD = struct('CurrentPeriod', { common: { start: [MOMENT], lengthMs: [NUMBER] } })
 
 export const SCHEDULE_FIELDS = {
-  user: [TEXT, 'It counts as one name in the quota of the user who has offered first.'],
+  user: [TEXT, "The user who made the first offer. The schedule counts as one name in that user's quota."],
   times: [list(TIME)],
   atLeastMs: [NUMBER],
   queues: [flag],
@@ -137,20 +137,23 @@ export const SCHEDULE_FIELDS = {
   reservation: [optional(RESERVATION)],
   isOpenToAll: [
     flag,
-    'The next host that asks begins a run, because one has been delayed since the last start.',
+    'If true, the next host that asks begins the run, because the start was already delayed once.',
   ],
   begun: [optional(BEGUN)],
-  runs: [list(ENDED), 'The newest is the last.'],
-  reports: [list(REPORT), 'The newest one about each matter.'],
-  isClockReported: [flag, 'A report has said that `lastDueMs` lies in the future.'],
-  hasFailed: [flag, 'The last run that has ended has failed or was interrupted.'],
+  runs: [list(ENDED), 'The history of runs, oldest first.'],
+  reports: [list(REPORT), 'The newest undelivered report of each kind.'],
+  isClockReported: [flag, 'True once it has been reported that `lastDueMs` lies in the future.'],
+  hasFailed: [flag, 'True if the last finished run failed or was interrupted.'],
   lastSuccessMs: [NUMBER],
-  owedSinceMs: [NUMBER, 'The first time since the last start that should have had a run; 0: none.'],
-  activeAt: [NUMBER, 'When it last had a host or a run, by the cluster clock.'],
-  restoredAt: [optional(NUMBER), 'The old cluster may have run the times up to this cluster time.'],
+  owedSinceMs: [NUMBER, 'The first time since the last start at which a run was due, or 0 if there is none.'],
+  activeAt: [NUMBER, 'The cluster time at which the schedule last had a host or a run.'],
+  restoredAt: [
+    optional(NUMBER),
+    'The cluster time of a restore. The old cluster may have run earlier times.',
+  ],
   heldKeys: [
     list(TEXT),
-    'Old hosts wait for these keys of the running and the pending time: see `old-levels/old-hosts.ts`.',
+    'Keys that keep old hosts from the running and the pending time: see `old-levels/old-hosts.ts`.',
   ],
 } as const
 
@@ -158,7 +161,7 @@ export const LATER_SCHEDULE_FIELDS = {
   9: {
     afterRepeat: [
       optional(PENDING),
-      'A late time that is pending again once the repeat of an earlier one is not.',
+      'A late run that yielded to the repeat of an earlier run, and becomes pending again after it.',
     ],
   },
 } as const
