@@ -8,7 +8,7 @@ import type { RequestTo, ResponseOf, UnaryMethod } from '../protocol/methods.js'
 
 const TIMEOUT_MS = 5_000
 
-/** Makes calls of the contract that may be repeated, at any node that replies. They reject as the client does. */
+/** Makes idempotent calls to any node that replies. The calls reject with the client library's errors. */
 export class ClusterCalls implements Disposable {
   readonly #connector = createConnector()
   readonly #route: Route

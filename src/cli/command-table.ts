@@ -1,6 +1,6 @@
 import type { Command } from 'commander'
 
-/** Loads the function with which a command adds itself, with its options, its help and what it does. */
+/** Loads the function that registers a command with its options, help and action. */
 type CommandLoader = () => Promise<(program: Command) => void>
 
 /** The commands by heading and name, in the order of the help. */

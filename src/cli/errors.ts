@@ -15,11 +15,11 @@ import { CliError, EXIT, SkippedError } from './exit-codes.js'
 import { printError } from './printing/print.js'
 
 /**
- * Prints an error once, and returns the exit code. The message of an expected error says what to do; any other error is a bug,
- * and is printed with its stack and causes.
+ * Prints an error and returns its exit code. An unexpected error is a bug, so it is printed with its stack
+ * and causes.
  */
 export function reportError(error: unknown): number {
-  // Its message has been printed.
+  // Commander has already printed its message.
   if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : EXIT.usage
   if (error instanceof SkippedError) return error.exitCode
   const exitCode = exitCodeOf(error)
@@ -27,12 +27,12 @@ export function reportError(error: unknown): number {
   return exitCode ?? EXIT.fatal
 }
 
-/** Undefined for an unexpected error. */
+/** Returns undefined for an unexpected error. */
 export function exitCodeOf(error: unknown): number | undefined {
   if (error instanceof CliError) return error.exitCode
   if (error instanceof LockkeeperError) return EXIT_OF_CLIENT[error.code] ?? EXIT.fatal
   if (error instanceof DamagedBackupError) return EXIT.damaged
-  // This is not reported as a wrong configuration: supervisors should try again, because the files may be about to be replaced.
+  // Avoid `EXIT.config`, so that the service manager retries: the credential files may soon be replaced.
   if (error instanceof CredentialsError) return EXIT.noInput
   if (error instanceof ListenError || error instanceof DataError || error instanceof FeatureLevelError)
     return EXIT.fatal
@@ -42,7 +42,7 @@ export function exitCodeOf(error: unknown): number | undefined {
   return isConfig ? EXIT.config : undefined
 }
 
-/** The codes that are missing here mean a bug in the cluster or in the client. */
+/** The exit code for each client error. An unlisted error indicates a bug in the cluster or the client. */
 const EXIT_OF_CLIENT: Readonly<Partial<Record<LockkeeperError['code'], number>>> = {
   TIMEOUT: EXIT.tempFail,
   SESSION_LOST: EXIT.tempFail,

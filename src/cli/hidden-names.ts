@@ -2,7 +2,10 @@
 import type { Reader } from '../client/reading/reads.js'
 import { CliError, EXIT } from './exit-codes.js'
 
-/** Whether a listing may lack names. Rejects with a `CliError` if this client may read none with this prefix. */
+/**
+ * Resolves with true if a listing may omit names. Rejects with a `CliError` if the client may read no name
+ * with this prefix.
+ */
 export async function isPartlyHidden(reader: Reader, prefix: string): Promise<boolean> {
   const hidden = await reader.hiddenNames(prefix)
   if (hidden !== 'all') return hidden === 'some'

@@ -8,7 +8,9 @@ import { duration } from './parsers.js'
 const PROGRAM = /^\s*(?:'([^']+)'|"([^"$`\\]+)"|([\w./+-]+))(?=$|[;|&]|\s(?!\s*\())/
 const IS_RUNNABLE = 'case $0 in */*) [ -f "$0" ] && [ -x "$0" ] ;; *) command -v -- "$0" ;; esac'
 
-/** Parses an option. A hook may first be needed in a failure months later, so what can be checked is checked now. */
+/**
+ * Validates the shell line of an option at startup, because a hook may not run until a failure months later.
+ */
 export function shellLine(line: string): string {
   if (line.trim() === '') throw new InvalidArgumentError('It is empty.')
   const { status, stderr } = spawnSync(SHELL, ['-n', '-c', '--', line], { encoding: 'utf8' })

@@ -1,12 +1,15 @@
-/** Without `--`, the options of a job look like ours: `lockkeeper lock backup dump -h db1`. */
+/**
+ * Without `--`, a job's options look like ours, as in `lockkeeper lock backup dump -h db1`. Such command
+ * lines are refused.
+ */
 import type { Command } from 'commander'
 
 const HELP_FLAGS = ['-h', '--help']
-/** As for commander, a negative number is not an option. */
+/** Matches an option. As in commander, a negative number is not one. */
 const OPTION = /^-(?!(\d+|\d*\.\d+)(e[+-]?\d+)?$)./s
 
 export const SHELL_HINT = "to run a command line, write -- sh -c 'COMMAND LINE'"
-/** What users of flock(1) type. */
+/** Hints for users who type the options of flock(1). */
 const FLOCK_HINTS: readonly (readonly [flags: readonly string[], hint: string])[] = [
   [['-n', '--nb', '--nonblock', '--nonblocking'], 'to give up at once, write --wait 0'],
   [['-w', '--timeout'], 'to limit the wait, write --wait with a unit, as in --wait 30s'],
@@ -18,11 +21,14 @@ const FLOCK_HINTS: readonly (readonly [flags: readonly string[], hint: string])[
 interface TypedOption {
   readonly flag: string
   readonly isOurs: boolean
-  /** The number of the job's words that precede it. */
+  /** The number of the job's words that precede this option. */
   readonly position: number
 }
 
-/** To be called when all commands have been added. */
+/**
+ * Makes the commands that run a job refuse options that may be the job's own. Call this after adding all
+ * commands.
+ */
 export function guardJobOptions(parent: Command): void {
   parent.hook('preSubcommand', (_, command) => {
     if (command.usage().includes('-- <command...>')) check(command, parent.args.slice(1))
@@ -38,7 +44,7 @@ function check(command: Command, words: readonly string[]): void {
   }
   if (jobLength <= 0) return
   const remedy = 'write the options of lockkeeper first, then "--", and then the command with its own options'
-  // A misspelt option of ours may have a value, so the start of the job is unknown. Commander reports that option.
+  // Leave a misspelt option for commander to report. It may have a value, so the job's start is unknown.
   const isMisspelt = options.some(({ isOurs, position }) => !isOurs && position <= 0)
   const late = isMisspelt ? [] : options.filter(({ position }) => position > 0)
   const refused = late[0] ?? options.find(({ flag }) => HELP_FLAGS.includes(flag))
@@ -58,7 +64,7 @@ function scan(command: Command, words: readonly string[]): { options: TypedOptio
       position++
       continue
     }
-    // The value stays out of messages: it may be a password, as in `-psecret`.
+    // Strip the value, which must not appear in messages: it may be a password, as in `-psecret`.
     const flag = word.startsWith('--') ? word.split('=', 1)[0]! : word.slice(0, 2)
     const option = command.options.find(({ long, short }) => flag === long || flag === short)
     options.push({ flag, isOurs: option !== undefined, position })

@@ -11,10 +11,13 @@ type SeenMember = LeaderView['members'][number]
 export interface MemberSyncParts {
   readonly clusterId: string
   readonly nodes: readonly ListedNode[]
-  /** Adds no node, and changes nothing unless the nodes can be restarted, the highest number first. */
+  /**
+   * If true, no node is added, and nothing changes unless a rolling restart from the highest number down is
+   * safe.
+   */
   readonly beforeRollout: boolean
   readonly operator: Pick<Operator, 'members' | 'change'>
-  /** Asks a node which member it runs as. Rejects as a call of the client does. */
+  /** Asks a node for its member identity. Rejects with the client library's errors. */
   readonly identify: (node: ListedNode) => Promise<NodeIdentity>
 }
 
@@ -29,12 +32,16 @@ interface NodeIdentity {
 export type SyncOutcome =
   { readonly kind: 'done' } | { readonly kind: 'changed' | 'waiting'; readonly message: string }
 
-/** A later attempt may succeed. `INVALID` means that a node which rejoins has changed the members meanwhile. */
+/**
+ * The errors after which a retry may succeed. `INVALID` means that a rejoining node has changed the members
+ * meanwhile.
+ */
 const TEMPORARY: readonly string[] = ['NOT_READY', 'BUSY', 'TIMEOUT', 'NO_LEADER', 'STOPPING', 'INVALID']
 
 /**
- * Makes the listed nodes the voters of their cluster, one change at a time. Each step starts from what the leader lists, so it can be
- * interrupted and repeated. Nodes are compared by their numbers, whatever their incarnations.
+ * Makes the listed nodes the cluster's voters, one change at a time. Each step starts from the leader's
+ * member list, so the sync can be interrupted and repeated. Nodes are compared by number, ignoring
+ * incarnations.
  */
 export class MemberSync {
   readonly #parts: MemberSyncParts
@@ -45,7 +52,10 @@ export class MemberSync {
     this.#parts = parts
   }
 
-  /** Rejects with a `CliError` if the nodes are of another cluster, and as the operator does. */
+  /**
+   * Makes at most one change. Rejects with the operator's errors, or with a `CliError` if the nodes belong to
+   * another cluster.
+   */
   async step(): Promise<SyncOutcome> {
     if (this.#parts.beforeRollout && (await this.#areAllEmpty())) return { kind: 'done' }
     const view = await this.#parts.operator.members()
@@ -66,20 +76,23 @@ export class MemberSync {
     return obstacles.length === 0 ? { kind: 'done' } : { kind: 'waiting', message: obstacles.join('; ') }
   }
 
-  /** Nodes that all wait for a cluster have no majority to lose. */
+  /** True if all nodes are still waiting for a cluster, so a rollout has no majority to lose. */
   async #areAllEmpty(): Promise<boolean> {
     const { nodes, identify } = this.#parts
     const replies = await Promise.allSettled(nodes.map(identify))
     const waiting = replies
       .flatMap((reply) => (reply.status === 'fulfilled' ? [reply.value] : []))
       .filter(({ topology }) => topology?.members.length === 0 && !topology.foundingId)
-    // Even an empty directory belongs to one cluster.
+    // Even an empty node is configured for a cluster, which must be this one.
     for (const { clusterId, nodeId } of waiting)
       this.#assertCluster(`node ${memberName(nodeId)} is`, clusterId)
     return waiting.length === nodes.length
   }
 
-  /** Any of these may be the next. Dead members leave first, because they count in majorities; live ones stay until their successors vote. */
+  /**
+   * Returns the possible next changes, best first. Dead members are removed first, because they count toward
+   * the quorum. Live ones stay until their replacements vote.
+   */
   #changes({ members }: LeaderView): (() => Promise<string>)[] {
     const { nodes, beforeRollout } = this.#parts
     const missing = nodes.filter((node) => members.every(({ id }) => numberOf(id) !== node.id))
@@ -97,8 +110,9 @@ export class MemberSync {
   }
 
   /**
-   * A StatefulSet stops its highest pod first, whatever the state of the others. It stops each further pod only when those above
-   * it are ready, so the first step is the weakest. A cluster of one node can't avoid a pause.
+   * Returns why a rolling restart would lose the majority, if it would. Only the first restart is checked: a
+   * StatefulSet stops its highest pod unconditionally, and each further pod only when the higher ones are
+   * ready. A single node passes, because it can't avoid a pause.
    */
   #rolloutProblem({ members }: LeaderView, index: number): string | undefined {
     const voters = members.filter((member) => member.voter && this.#isListed(member))
@@ -114,7 +128,10 @@ export class MemberSync {
     return `only ${left} of ${voters.length} voters would be left, which is not a majority (${causes.join(', ')})`
   }
 
-  /** A node that was removed returns as the member that its disk says, which is as safe as the return of one that was only down. */
+  /**
+   * Adds the node under the member id on its disk. Re-adding a removed node this way is as safe as a return
+   * from an outage.
+   */
   async #add(node: ListedNode): Promise<string> {
     const { clusterId, nodeId: id } = await this.#parts.identify(node).catch((error: unknown) => {
       if (!(error instanceof UnreachableError)) throw error

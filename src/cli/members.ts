@@ -10,7 +10,7 @@ export function promoteMember(operator: Operator, id: number): Promise<void> {
   return operator.change('promoteMember', { id }, (seen) => findMember(seen, id)?.voter === true)
 }
 
-/** @throws CliError if the member is not there, but another incarnation of the same node is */
+/** @throws CliError if `id` is not a member, but another incarnation of the same node is */
 export function assertIncarnation({ members }: LeaderView, id: number): void {
   const ids = members.map((member) => member.id)
   const other = ids.includes(id) ? undefined : otherIncarnation(id, ids)

@@ -7,20 +7,18 @@ import { unquoted } from '../platform/input/text.js'
 import type { JobFlags } from './jobs/wrapper/job.js'
 import { duration, nodeNumber, validLabel, wholeNumber } from './parsers.js'
 
-/** Options that several commands have. */
-
-/** These are the addresses of cluster-configs/three.yaml. */
+/** The addresses in cluster-configs/three.yaml. */
 export const DEFAULT_ADDRESSES: readonly string[] = ['127.0.0.1:7101', '127.0.0.1:7102', '127.0.0.1:7103']
-/** With less, there is no time to stop the command when the lock is lost. */
+/** A shorter TTL leaves no time to stop the command when the lock is lost. */
 const TTL_MS_MIN = 1_000
-/** A timer cannot run for longer. */
+/** The limit of `--max-hold`. Node.js timers can't exceed 24.8 days. */
 const MAX_HOLD_MS_MAX = 24 * 24 * 60 * 60 * 1000
 
 function addresses(text: string): string[] {
   const all = plainAddresses(text)
   const wrong = all.find((each) => srvNameOf(each) === undefined && addressProblem(each) !== undefined)
   if (wrong === undefined && all.length > 0) return all
-  // An empty variable does not mean the default: a lock of another cluster protects nothing.
+  // Refuse an empty value rather than use the default, because a lock in the wrong cluster protects nothing.
   const problem =
     wrong === undefined ? 'It is empty' : `"${wrong}" is not host:port: it ${addressProblem(wrong)}`
   throw new InvalidArgumentError(
@@ -28,7 +26,7 @@ function addresses(text: string): string[] {
   )
 }
 
-/** This option belongs to the program, and applies to all commands. */
+/** The global `--connect` option, which applies to all commands. */
 export function defaultConnectOption(): Option {
   return new Option('--connect <addresses>', 'nodes, as host:port separated by commas')
     .argParser(addresses)
@@ -36,7 +34,7 @@ export function defaultConnectOption(): Option {
     .default(DEFAULT_ADDRESSES, DEFAULT_ADDRESSES.join(','))
 }
 
-/** This option belongs to the program. The code that connects to nodes reads the environment variable. */
+/** The global `--tls` option. It sets the environment variable that the client library reads. */
 export function tlsOption(): Option {
   const description = 'directory with ca.crt, tls.crt and tls.key (default: $LOCKKEEPER_TLS, or no TLS)'
   return new Option('--tls <directory>', description).argParser((directory) => {
@@ -45,7 +43,7 @@ export function tlsOption(): Option {
   })
 }
 
-/** This option belongs to the program, as `tlsOption` does. */
+/** The global `--token-file` option. It sets the environment variable that the client library reads. */
 export function tokenFileOption(): Option {
   const description = 'file with a token, read for each connection (default: $LOCKKEEPER_AUTH_TOKEN_FILE)'
   return new Option('--token-file <file>', description).argParser((file) => {
@@ -54,7 +52,6 @@ export function tokenFileOption(): Option {
   })
 }
 
-/** The configuration file of a node, and its number in it. */
 export function configOption(): Option {
   return new Option('--config <file>', 'configuration file; see cluster-configs/three.yaml')
     .env('LOCKKEEPER_CONFIG')
@@ -68,7 +65,7 @@ export function nodeOption(): Option {
     .makeOptionMandatory()
 }
 
-/** This option belongs to one command, and takes precedence over that of the program. */
+/** A single command's `--connect` option, which overrides the global one. */
 export function connectOption(): Option {
   const description =
     'nodes, as host:port separated by commas (default: $LOCKKEEPER_ADDRESSES, or nodes on this machine)'
@@ -102,7 +99,7 @@ export function logLevelOption(level: LogLevel): Option {
     .default(level)
 }
 
-/** How long to wait for a lock, and how it is held. */
+/** The flags of commands that hold a lock for a job. */
 export interface HoldFlags extends JobFlags {
   readonly label?: string
   readonly maxHold?: number
@@ -119,7 +116,6 @@ export function quietOption(): Option {
   return new Option('--quiet', 'do not explain a long wait, nor that --wait 0 finds the name taken')
 }
 
-/** Every command that runs a job has these. */
 export function addJobOptions(
   command: Command,
   labelHelp = 'shown by "lockkeeper locks" (default: the command)',
@@ -184,7 +180,6 @@ export interface NoteFlag {
   readonly note?: string
 }
 
-/** Which holders an intervention concerns. */
 export interface HolderFlags extends NoteFlag {
   readonly token?: number
 }

@@ -12,8 +12,8 @@ import { parseWholeNumber, unquoted } from '../platform/input/text.js'
 import { NUMBERS, parseMember } from '../platform/member-id.js'
 
 /**
- * Parsers of arguments and of the values of options. They throw an `InvalidArgumentError` for what the cluster would refuse: its
- * message is printed after what the user wrote, while that of the cluster names a field of the contract.
+ * Parsers for arguments and option values. They throw an `InvalidArgumentError` for values that the cluster
+ * would refuse, so that the message refers to the user's input rather than an API field.
  */
 
 export function wholeNumber(min: number, max: number): (text: string) => number {
@@ -24,10 +24,8 @@ export function wholeNumber(min: number, max: number): (text: string) => number 
   }
 }
 
-/** The number of a node, as in the configuration. */
 export const nodeNumber = wholeNumber(1, NUMBERS - 1)
 
-/** A member id. */
 export function member(text: string): number {
   const id = parseMember(unquoted(text))
   if (id !== undefined) return id
@@ -47,7 +45,9 @@ export function hostName(text: string): string {
   throw new InvalidArgumentError('It must be one host name or IP address, without a port.')
 }
 
-/** No shell has expanded `--data=~/a`, or a value from a unit file or a container's manifest. */
+/**
+ * Expands a path, because no shell expands `--data=~/a` or values from unit files and container manifests.
+ */
 export function path(text: string): string {
   try {
     return expandPath(text)
@@ -57,7 +57,7 @@ export function path(text: string): string {
   }
 }
 
-/** In ms. */
+/** Returns a parser that yields milliseconds. */
 export function duration(minMs: number, maxMs: number): (text: string) => number {
   return (text) => {
     const ms = parseDuration(text)
@@ -70,7 +70,7 @@ export function duration(minMs: number, maxMs: number): (text: string) => number
   }
 }
 
-/** Returns the ms since 1970. A time without a zone is refused, because it would differ between machines. */
+/** Parses a time into ms since 1970. It requires a zone, so that all machines read the time alike. */
 export function moment(text: string): number {
   const [, day, time] =
     /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d(?::\d\d(?:\.\d{1,3})?)?(?:Z|[+-]\d\d:\d\d))$/.exec(text) ?? []
@@ -79,7 +79,7 @@ export function moment(text: string): number {
   throw new InvalidArgumentError('Give a date and a time with its zone, such as 2027-03-01T02:00:00Z.')
 }
 
-/** Of a lock, an election or a group, or the key of work that is done once. */
+/** Validates the name of a lock, election or group, or a key of `once`. */
 export function validName(text: string): string {
   return accepted(text, checkText('It', text, 1, LIMITS.nameBytesMax))
 }
@@ -88,7 +88,6 @@ export function validLabel(text: string): string {
   return accepted(text, checkText('It', text, 0, LIMITS.labelBytesMax))
 }
 
-/** What other clients see of a claim. */
 export function validData(text: string): string {
   return accepted(text, checkData('It', text, LIMITS.dataBytesMax))
 }
@@ -98,7 +97,7 @@ function accepted(text: string, refused: Refused | undefined): string {
   throw new InvalidArgumentError(`${refused.message}.`)
 }
 
-/** For an option that can be given repeatedly. */
+/** Turns `parse` into a parser that collects the values of a repeatable option. */
 export function repeated<T>(
   parse: (text: string) => T,
 ): (text: string, before?: readonly T[]) => readonly T[] {

@@ -8,7 +8,7 @@ interface NamedPart {
   readonly name: string
 }
 
-/** Replaces the access policy of the cluster to which the command connects by what `change` makes of it. */
+/** Updates the cluster's access policy with the fields that `change` returns. */
 export async function changePolicy(
   self: Command,
   change: (policy: AccessPolicy) => Partial<AccessPolicy>,
@@ -18,12 +18,12 @@ export async function changePolicy(
   )
 }
 
-/** The same with this one, in place of the one with its name if there is one. */
+/** Returns `items` with `item` added, replacing any item of the same name. */
 export function withOne<Item extends NamedPart>(items: readonly Item[], item: Item): Item[] {
   return [...items.filter(({ name }) => name !== item.name), item]
 }
 
-/** @throws CliError if there is none with this name. `what` it is, for the message. */
+/** @throws CliError if no item has this name; `what` is the kind of item, for the message */
 export function withoutOne<Item extends NamedPart>(
   items: readonly Item[],
   name: string,

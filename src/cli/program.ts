@@ -9,7 +9,6 @@ const GROUPS = await Promise.all(
   })),
 )
 
-/** The command line with all of its commands: see `programWith`. */
 export function createProgram(args: readonly string[]): Command {
   return programWith(addCommands, args)
 }

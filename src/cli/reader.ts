@@ -19,7 +19,10 @@ export async function collect<Item>(items: AsyncIterable<Item>): Promise<Item[]>
   return all
 }
 
-/** Reads without a session, which writes nothing to the log. Rejects as the client does. */
+/**
+ * Calls `read` with sessionless readers, which write nothing to the log. Rejects with the client library's
+ * errors.
+ */
 export async function withReaders<T>(
   addresses: readonly string[],
   read: (readers: Readers) => Promise<T>,

@@ -13,10 +13,10 @@ Examples:
 Options, examples and exit codes of a command: lockkeeper help <command>`
 
 /**
- * A command line with the given commands. `parseAsync` sets `process.exitCode`, and rejects as the command does or with a
- * `CommanderError`, whose message has been printed.
+ * Builds the program with the given commands. Its `parseAsync` sets `process.exitCode`, and rejects with the
+ * command's error or an already printed `CommanderError`.
  *
- * @param args what will be parsed
+ * @param args the arguments that will be parsed
  */
 export function programWith(addCommands: (program: Command) => void, args: readonly string[]): Command {
   const program = new Command('lockkeeper')
@@ -40,7 +40,10 @@ export function programWith(addCommands: (program: Command) => void, args: reado
   return program
 }
 
-/** What follows `--` is the command to run, whole: otherwise its first word could be taken for a name. */
+/**
+ * Checks that exactly the fixed arguments precede `--`. Otherwise the first word of the job could be taken
+ * for a name.
+ */
 function assertSeparator(command: Command, args: readonly string[]): void {
   const { registeredArguments } = command
   const separator = args.indexOf('--')

@@ -1,6 +1,6 @@
 /**
- * Rules and roles as people type them. A rule that matches nothing denies nothing, so text that looks like a list or a
- * pattern is refused. A backslash makes an asterisk or a separator literal.
+ * Parses access rules and roles. Text that looks like a list or pattern is refused, because a deny rule that
+ * matches nothing protects nothing. A backslash makes an asterisk or separator literal.
  */
 
 import { InvalidArgumentError } from 'commander'
@@ -8,7 +8,7 @@ import { type AccessRule, parseVerb, ruleOf, VERB_NAMES, verbName } from '../cli
 import { ESCAPED, type PrefixMistake, parsePrefix } from '../platform/input/prefixes.js'
 import { unquoted } from '../platform/input/text.js'
 
-/** These are checked without a name, so a rule with a prefix never applies. */
+/** These verbs are checked without a name, so a rule with a prefix never applies. */
 const WITHOUT_NAME = ['admin', 'backup', 'members']
 const PREFIX_MISTAKES: Readonly<Record<PrefixMistake, string>> = {
   list: 'A rule has one prefix: repeat the option for each. For a comma or another separator in a name, put a backslash before it: "\\,".',
@@ -16,10 +16,10 @@ const PREFIX_MISTAKES: Readonly<Record<PrefixMistake, string>> = {
     'A prefix is the beginning of the names, not a pattern: write orders/ for orders/*. For an asterisk in a name, write "\\*".',
   space: 'The prefix begins or ends with white space: remove it. For a space in a name, write "\\ ".',
 }
-/** They are part of some names, but also of lists, patterns and quotations. */
+/** Characters that are valid in names, but suggest a list, pattern or quotation. */
 const DOUBTFUL = /[,*\s;|?^$"'[\]{}]/
 
-/** Reads `acquire,read:orders/`. Throws an `InvalidArgumentError`. */
+/** Parses text such as `acquire,read:orders/`. Throws an `InvalidArgumentError`. */
 export function parseRules(isDenied: boolean, text: string): AccessRule[] {
   const [, names = '', typed] = /^([^:]*)(?::(.*))?$/s.exec(text)!
   const verbs = names.split(',').map((name) => parseVerb(name.trim().toLowerCase()))
@@ -36,13 +36,13 @@ export function parseRules(isDenied: boolean, text: string): AccessRule[] {
   )
 }
 
-/** For an option that takes one role each time. Throws an `InvalidArgumentError`. */
+/** Parses one role. Throws an `InvalidArgumentError` if it looks like a list. */
 export function oneRole(typed: string): string {
   if (!typed.replace(ESCAPED, '_').includes(',')) return typed.replaceAll('\\,', ',')
   throw new InvalidArgumentError('Repeat the option for each role. For a comma in a role, write "\\,".')
 }
 
-/** A name may contain these characters, as "Doe, Jane" does, but they are more often a mistake. */
+/** Warns of separators and quotes in a name. They are valid, as in "Doe, Jane", but usually a mistake. */
 export function nameWarnings(what: string, name: string): string[] {
   if (/[,;]/.test(name))
     return [`warning: "${name}" is one ${what}, not a list; for several, run the command for each`]
@@ -52,7 +52,7 @@ export function nameWarnings(what: string, name: string): string[] {
   ]
 }
 
-/** Which of these rules may do less than their author meant. */
+/** Warns of rules that may do less than their author intended. */
 export function ruleWarnings(role: string, rules: readonly AccessRule[]): string[] {
   const warnings = rules.flatMap((rule) => {
     if (neverApplies(rule)) return `"${verbName(rule.verb)}" has no effect with a prefix`
@@ -63,7 +63,7 @@ export function ruleWarnings(role: string, rules: readonly AccessRule[]): string
   return [...new Set(warnings)].map((warning) => `warning: in the role "${role}", ${warning}`)
 }
 
-/** A prefix that ends within a word may have been meant as one tenant's or one job's. */
+/** Notes prefixes that end within a word, which may cover more tenants or jobs than intended. */
 export function prefixNotes(rules: readonly AccessRule[]): string[] {
   const prefixes = rules
     .filter((rule) => !neverApplies(rule) && /[\p{L}\p{N}]$/u.test(rule.prefix))

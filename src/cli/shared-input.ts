@@ -1,13 +1,15 @@
-/** What holds for the options and arguments of all commands. */
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { connectOption, tlsOption, tokenFileOption } from './options.js'
 import { path, repeated } from './parsers.js'
 
-/** These run nodes. To ignore `--tls` there would leave a node without the TLS that the user asked for. */
+/**
+ * These commands run nodes, and refuse client options. Ignoring `--tls` would leave a node without the
+ * requested TLS.
+ */
 const SERVERS = ['init', 'serve', 'dev', 'sale']
 const PATH_NAME = /^(file|directory|directories)$/
 
-/** To be called when all commands have been added. */
+/** Adds path parsing and the global options to every command. Call this after adding all commands. */
 export function shareInput(parent: Command): void {
   for (const command of parent.commands) {
     readPaths(command)
@@ -16,7 +18,7 @@ export function shareInput(parent: Command): void {
   }
 }
 
-/** Whatever the help calls a file or a directory is a path. */
+/** Parses as a path every value that the help calls a file or directory. */
 function readPaths({ options, registeredArguments }: Command): void {
   for (const option of options)
     if (PATH_NAME.test(/<(\w+)>/.exec(option.flags)?.[1] ?? '') && !option.parseArg) option.argParser(path)
@@ -27,7 +29,7 @@ function readPaths({ options, registeredArguments }: Command): void {
       )
 }
 
-/** The help of the program lists them, so that of a command does not. */
+/** Accepts the global options after the command's name too, but hides them from its help. */
 function acceptGlobalOptions(command: Command): void {
   const isServer = SERVERS.includes(command.name())
   for (const option of [connectOption(), tlsOption(), tokenFileOption()])

@@ -1,12 +1,12 @@
 import { CommanderError } from 'commander'
 import { FEATURE_LEVEL } from '../machine/cluster/feature-level.js'
 
-/** The layout of a data directory. The records in it have a format of their own. */
+/** The version of the data directory's layout. Records have their own format version. */
 const DIRECTORY_FORMAT = 2
 
 /**
- * If the program has ended with `--version`, adds what decides whether this build can open a directory and join a cluster.
- * That goes to stderr, because scripts compare stdout with a version number.
+ * After `--version`, prints the format versions and the feature level. They go to stderr, because scripts
+ * compare stdout with a version number.
  */
 export async function completeVersion(ending: unknown): Promise<void> {
   if (!(ending instanceof CommanderError) || ending.code !== 'commander.version') return

@@ -10,7 +10,7 @@ import { CliError, EXIT } from '../exit-codes.js'
 import { type BackupTarget, openBackupTarget } from './backup-target.js'
 import { assertSound } from './sound-disk.js'
 
-/** The cluster that must answer at an address that was learned. */
+/** Returns the cluster that must answer at `address`, or undefined if any cluster may. */
 type ExpectedAt = (address: string) => KnownCluster | undefined
 
 export interface SavedBackup extends VerifiedBackup {
@@ -19,8 +19,8 @@ export interface SavedBackup extends VerifiedBackup {
 }
 
 /**
- * Saves the state of the cluster to `file`, from the first of the nodes that can. Rejects with a `CliError`; then an earlier backup in the
- * file is untouched.
+ * Saves the cluster's state to `file`, from the first available node. On failure, rejects with a `CliError`
+ * and leaves an earlier backup in the file untouched.
  */
 export function saveBackup(
   addresses: readonly string[],
@@ -37,7 +37,10 @@ export function saveBackup(
   })
 }
 
-/** Saves what the data directory of a stopped node has, and changes nothing there. Rejects as `saveBackup` does. */
+/**
+ * Saves the state in a stopped node's data directory, without changing the directory. Rejects as `saveBackup`
+ * does.
+ */
 export function saveDiskBackup(directory: string, file: string): Promise<SavedBackup> {
   return saveTo(file, async (target) => {
     let backup!: VerifiedBackup
@@ -74,7 +77,6 @@ async function* download(
   for await (const { data } of connector.backup(address, expectedAt(address))) yield data
 }
 
-/** Uses the first node that is available. Rejects with a `CliError` that names all addresses if none is. */
 async function fromFirstOf(
   addresses: readonly string[],
   partsFrom: (address: string) => AsyncGenerator<Uint8Array>,

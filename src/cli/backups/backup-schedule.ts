@@ -14,21 +14,23 @@ import { followMembers } from './follow-members.js'
 
 export interface BackupSchedule {
   readonly addresses: readonly string[]
-  /** It is created if it is missing. */
+  /** The directory is created if it is missing. */
   readonly directory: string
   readonly everyMs: number
-  /** How many backups are kept. */
   readonly keep: number
 }
 
-/** A name has the time in UTC, so that the names sort by time. */
+/** Backup files are named by their UTC time, so the names sort chronologically. */
 const NAME = /^lockkeeper-\d{8}T\d{6}Z$/
-/** After a failure, the next attempt comes earlier than the next backup. */
+/** The longest wait before a failed backup is retried. */
 const RETRY_MS = 60_000
-/** This stands for the cluster and the founding of a damaged file. */
+/** The origin that `originOf` reports for a damaged file. */
 const DAMAGED = 'damaged'
 
-/** Saves a backup regularly until `signal` is aborted, and deletes the oldest ones. Failures are printed, and do not end it. */
+/**
+ * Saves a backup regularly and deletes the oldest ones, until `signal` is aborted. Prints failures and
+ * continues.
+ */
 export async function saveRegularly(
   { addresses, directory, everyMs, keep }: BackupSchedule,
   onSaved: (file: string, backup: SavedBackup) => void,
@@ -61,7 +63,7 @@ export async function saveRegularly(
   }
 }
 
-/** Saves one backup as `saveRegularly` does, for a scheduler that is not this process. Rejects as `saveBackup` does. */
+/** Saves one backup and deletes the oldest ones, for an external scheduler. Rejects as `saveBackup` does. */
 export async function saveOnce(
   { addresses, directory, keep }: Omit<BackupSchedule, 'everyMs'>,
   onSaved: (file: string, backup: SavedBackup) => void,
@@ -80,8 +82,9 @@ async function prepare(directory: string): Promise<void> {
 }
 
 /**
- * The newest backup of each cluster and founding stays: an empty cluster that has taken the place of the real one must not push
- * out all that is left of it. So does a file that cannot be read now. `origins` saves reading a file again.
+ * Deletes all but the newest `keep` backups. It spares unreadable files and the newest backup of each origin
+ * (cluster id and founding id), so that an empty replacement cluster cannot displace all backups of the real
+ * one. `origins` caches each file's origin.
  */
 async function deleteOldest(directory: string, keep: number, origins: Map<string, string>): Promise<void> {
   const names = (await readdir(directory))

@@ -1,4 +1,4 @@
-/** Where a backup goes: into a file, which only a complete backup replaces, or into a stream. */
+/** A backup goes either to a file, which only a complete backup replaces, or to a stream. */
 import { fstatSync, type Stats } from 'node:fs'
 import { open, readlink, realpath, rename, rm, stat } from 'node:fs/promises'
 import { dirname, resolve } from 'node:path'
@@ -9,12 +9,15 @@ export interface BackupTarget {
   readonly isStdout: boolean
   /** False once a stream has received bytes, which cannot be taken back. */
   readonly canStartOver: boolean
-  /** Rejects with a `CliError`, a `DamagedBackupError`, or as `parts` does. */
+  /** Rejects with a `CliError`, a `DamagedBackupError`, or the error of `parts`. */
   write(parts: AsyncIterable<Uint8Array>): Promise<VerifiedBackup>
   close(): Promise<void>
 }
 
-/** `-` is stdout. A pipe or a device is written to, and a link is followed. Waits until a pipe has a reader. */
+/**
+ * Opens a file, pipe or device for a backup; `-` is stdout. Follows links, and waits until a pipe has a
+ * reader.
+ */
 export function openBackupTarget(file: string): Promise<BackupTarget> {
   return writing(file, async () => {
     const found = file === '-' ? undefined : await stat(file).catch(undefinedIfMissing)
@@ -26,7 +29,10 @@ export function openBackupTarget(file: string): Promise<BackupTarget> {
   })
 }
 
-/** Returns true for a path such as `/dev/stdout`. A device such as `/dev/null` may be stdout by coincidence. */
+/**
+ * True for a path such as `/dev/stdout`. Excludes devices such as `/dev/null`, which may be stdout by
+ * coincidence.
+ */
 function isStdout(found: Stats): boolean {
   const { dev, ino } = fstatSync(process.stdout.fd)
   return found.dev === dev && found.ino === ino && (process.stdout.isTTY || !found.isCharacterDevice())
@@ -38,7 +44,7 @@ function stdoutTarget(): BackupTarget {
       EXIT.usage,
       'a backup is binary, and stdout is a terminal: redirect it, or give a file',
     )
-  // A failed write ends the process: see `main.ts`.
+  // There is no need to reject, because a failed write ends the process: see `run-and-exit.ts`.
   const put = (part: Uint8Array): Promise<void> =>
     new Promise((done) => process.stdout.write(part, (error) => error ?? done()))
   return new StreamTarget('the backup', true, put, async () => {})
@@ -76,7 +82,10 @@ function fileTarget(file: string): BackupTarget {
   }
 }
 
-/** Unlike `realpath`, this also follows a link to a file that does not exist yet. `stat` has already refused a cycle. */
+/**
+ * Unlike `realpath`, this also follows a link to a file that does not exist yet. The caller's `stat` has
+ * ruled out a cycle.
+ */
 async function followLinks(path: string): Promise<string> {
   const next = await readlink(path).catch(() => undefined)
   return next === undefined ? path : await followLinks(resolve(await realpath(dirname(path)), next))
@@ -98,7 +107,7 @@ async function replaceFile(file: string, parts: AsyncIterable<Uint8Array>): Prom
 }
 
 async function writeNew(path: string, parts: AsyncIterable<Uint8Array>): Promise<void> {
-  // The file has the keys of sessions, so only its owner may read it.
+  // A backup contains session keys, so only its owner may read it.
   const file = await open(path, 'wx', 0o600)
   try {
     for await (const part of parts) await file.writeFile(part)

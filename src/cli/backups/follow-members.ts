@@ -7,7 +7,10 @@ import { systemClock } from '../../platform/clock.js'
 import { pause } from '../../platform/pause.js'
 import { random } from '../../platform/random.js'
 
-/** Keeps the members of `route` up to date until `signal` is aborted, for a command that runs for long and seldom makes a call. */
+/**
+ * Keeps the members of `route` up to date until `signal` is aborted, for a long-running command that seldom
+ * makes calls.
+ */
 export async function followMembers(route: Route, signal: AbortSignal): Promise<void> {
   const connector = createConnector()
   const search = { clock: systemClock, random, route, first: undefined, timeoutMs: MEMBERS_EVERY_MS }
@@ -15,13 +18,13 @@ export async function followMembers(route: Route, signal: AbortSignal): Promise<
     signal.throwIfAborted()
     const status = await connector.call(address, 'getStatus', {}, withinMs, route.expectedAt(address))
     route.learnStatus(status, address)
-    // A node that was removed may run on, and hears of no further change.
+    // Ask another node, because this one may have been removed and would miss further changes.
     if (!status.topology?.leaderId) throw new UnreachableError('the node knows no leader')
   }
   signal.addEventListener('abort', () => connector.close(), { once: true })
   while (!signal.aborted) {
     await callAnyNode(search, ask).catch((error: unknown) => {
-      // The command's own calls report an outage.
+      // Ignore outages, because the command's own calls report them.
       if (!signal.aborted && !(error instanceof LockkeeperError)) throw error
     })
     await pause(systemClock, MEMBERS_EVERY_MS, signal)

@@ -27,9 +27,9 @@ import { keepAsReplaced } from './replaced-certificates.js'
 const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' } as const
 const DAY_MS = 24 * 60 * 60 * 1_000
 const AUTHORITY_DAYS = 3_650
-/** Some systems refuse certificates of clients and servers that are valid for longer. */
+/** Some systems refuse client and server certificates that are valid for longer. */
 const CERTIFICATE_DAYS = 365
-/** For machines whose clocks are behind. */
+/** Certificates are backdated by this much, for machines whose clocks are behind. */
 const EARLY_MS = 60 * 60 * 1_000
 const CERTIFICATE = 'ca.crt'
 const KEY = 'ca.key'
@@ -38,13 +38,13 @@ const KEY_ID_DIGITS = 12
 export type Names = JsonGeneralNames
 
 export interface Owner {
-  /** Of a client: by which nodes know it. Of a node: for people. */
+  /** The common name. Nodes identify a client by it; a node's common name is only for people. */
   readonly name: string
-  /** Of a client; see `ownerOf`. */
+  /** The roles, which are stored as organizations (O): see `ownerOf`. */
   readonly roles?: readonly string[]
   /** Alternative names: URIs, host names and IP addresses. */
   readonly names: Names
-  /** Whether others connect to it. */
+  /** True if the owner also accepts connections. */
   readonly isServer: boolean
 }
 
@@ -53,7 +53,7 @@ export class Authority {
   readonly certificate: NodeCertificate
   readonly #parsed: X509Certificate
   readonly #key: webcrypto.CryptoKey
-  /** Itself, and the other one while one replaces the other. */
+  /** This authority's certificate and, during a rotation, that of its predecessor or successor. */
   readonly #trusted: readonly NodeCertificate[]
 
   private constructor(
@@ -67,13 +67,14 @@ export class Authority {
     this.#trusted = [certificate, ...others]
   }
 
-  /** Rejects if there is one in this directory. */
+  /** Rejects if the directory already contains an authority. */
   static async create(directory: string, name: string): Promise<Authority> {
     const keys = await webcrypto.subtle.generateKey(ALGORITHM, true, ['sign', 'verify'])
     const identifier = await SubjectKeyIdentifierExtension.create(keys.publicKey)
     const made = await X509CertificateGenerator.createSelfSigned({
-      // Never the name of an owner: then its certificate would seem to be signed by itself. Nor that of another
-      // authority: a certificate without key identifiers finds its issuer by the name alone.
+      // The subject must differ from every owner's, or the owner's certificate would look self-signed. It
+      // must also differ from other authorities, because a certificate without key identifiers finds its
+      // issuer by name alone.
       name: nameOf([
         ['O', 'Lockkeeper authority'],
         ['OU', identifier.keyId.slice(0, KEY_ID_DIGITS)],
@@ -93,7 +94,10 @@ export class Authority {
     return new Authority(certificate, keys.privateKey)
   }
 
-  /** `rotation.ts` explains the directories next to it. */
+  /**
+   * Opens the authority in `directory`. The `.next` and `.previous` directories exist during a rotation: see
+   * `rotation.ts`.
+   */
   static async open(directory: string): Promise<Authority> {
     const key = readPrivateKey(directory, KEY)
     const [certificate, ...others] = [directory, `${directory}.next`, `${directory}.previous`]
@@ -110,7 +114,10 @@ export class Authority {
     return certificate.verify(this.certificate.publicKey)
   }
 
-  /** Writes a new certificate, its key and the authorities to `directory`. Rejects if it has some. */
+  /**
+   * Writes a new certificate, its key and the trusted authorities to `directory`. Rejects if one of the files
+   * exists.
+   */
   async issue(directory: string, { name, roles = [], names, isServer }: Owner): Promise<void> {
     const files = await this.#certificateFor(
       nameOf([...roles.map((role) => ['O', role] as const), ['CN', name]]),
@@ -125,7 +132,10 @@ export class Authority {
     await writeNew(directory, { [CREDENTIAL_FILES.ca]: pemOf(this.#trusted), ...files })
   }
 
-  /** Replaces the certificate and the key in `directory` by ones of this authority, with the same names and roles. */
+  /**
+   * Replaces the certificate and key in `directory` with new ones from this authority, keeping the names and
+   * roles.
+   */
   async reissue(directory: string): Promise<void> {
     const current = readCertificates(directory, CREDENTIAL_FILES.cert)[0]!
     const old = new X509Certificate(current.toString())
@@ -137,7 +147,10 @@ export class Authority {
     replaceFiles(directory, files)
   }
 
-  /** The key comes first: if a replacement is interrupted, the certificate shows that it has to be repeated. */
+  /**
+   * Returns the files for a new key and certificate. The key comes first, so after an interruption the old
+   * certificate shows that the replacement is incomplete.
+   */
   async #certificateFor(subject: Name, extensions: readonly Extension[]): Promise<Record<string, string>> {
     const issuer = this.#parsed
     if (issuer.notAfter.getTime() < Date.now())
@@ -171,7 +184,10 @@ export class Authority {
   }
 }
 
-/** In a plain string, the library would interpret quotes, backslashes and a leading `#`. */
+/**
+ * Passes the values as `utf8String`, because the library interprets quotes, backslashes and a leading `#` in
+ * plain strings.
+ */
 function nameOf(attributes: readonly (readonly [type: string, value: string])[]): Name {
   return new Name(attributes.map(([type, utf8String]) => ({ [type]: [{ utf8String }] })))
 }
@@ -181,7 +197,6 @@ function validFor(days: number) {
   return { notBefore: new Date(nowMs - EARLY_MS), notAfter: new Date(nowMs + days * DAY_MS) }
 }
 
-/** Only their owner can read them. */
 async function writeNew(directory: string, files: Readonly<Record<string, string>>): Promise<void> {
   await mkdir(directory, { recursive: true, mode: 0o700 })
   for (const [name, text] of Object.entries(files))

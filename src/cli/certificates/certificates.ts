@@ -13,9 +13,9 @@ import { hostName, path, repeated } from '../parsers.js'
 import type { Authority, Names } from './authority.js'
 import { readCertificates } from './credential-directory.js'
 
-/** Subdirectories of the directory that has everything but the certificates of nodes. */
+/** The subdirectories of `--directory` that contain the two certificate authorities. */
 export const AUTHORITY_OF = { nodes: 'authority-of-nodes', clients: 'authority-of-clients' } as const
-/** The first client. */
+/** The name of the client that `initCertificates` creates. */
 const ADMIN = 'admin'
 
 export function directoryOption(): Option {
@@ -34,9 +34,9 @@ export function hostOption(): Option {
 }
 
 /**
- * Makes the authorities, and the certificates of all nodes in a configuration file and of one client. Resolves with the
- * directory of the client's. Rejects with a `ConfigError`, or with a `CliError` if a file exists. The certificates of
- * nodes are valid for their addresses, and for `hosts`.
+ * Creates the authorities, and certificates for one client and for all nodes in a configuration file. Node
+ * certificates are valid for the node's addresses and for `hosts`. Resolves with the client's directory.
+ * Rejects with a `ConfigError`, or with a `CliError` if a file exists.
  */
 export async function initCertificates(
   file: string,
@@ -57,8 +57,8 @@ export async function initCertificates(
 }
 
 /**
- * For a node that is added later. Resolves with the directory of its certificates. Rejects as `initCertificates`, or with
- * a `CliError` if there is no authority.
+ * Issues the certificates of a new node, and resolves with their directory. Rejects as `initCertificates`
+ * does, or with a `CliError` if there is no authority.
  */
 export async function addNodeCertificates(
   file: string,
@@ -79,7 +79,10 @@ export async function addNodeCertificates(
   })
 }
 
-/** Resolves with the directory of the new certificate. Rejects with a `CliError` if it exists, or there is no authority. */
+/**
+ * Resolves with the new certificate's directory. Rejects with a `CliError` if the certificate exists or there
+ * is no authority.
+ */
 export async function addClientCertificate(
   client: string,
   directory: string,
@@ -106,7 +109,7 @@ async function issueToNode(
   const name = `node ${id} of ${clusterId}`.slice(0, COMMON_NAME_MAX)
   const node = { type: 'url', value: nodeName(clusterId, id) } as const
   await authorities.nodes.issue(join(own, 'peer'), { name, names: [node], isServer: true })
-  // For clients and operators, which know the node by its address.
+  // Clients and operators know the node by address, so the certificate that they see lists its addresses.
   const addresses = [client, admin ?? client, clientAddressForNodes({ peer, client, listen })]
   const names = [node, ...hostNames(addresses, hosts)]
   await authorities.clients.issue(join(own, 'client'), { name, roles: [NODE_ROLE], names, isServer: true })
@@ -114,8 +117,8 @@ async function issueToNode(
 }
 
 /**
- * Replaces the certificate and the key in `own` by new ones with the same names and roles. Rejects with a `CliError` if
- * it can't.
+ * Replaces the certificate and key in `own`, keeping the names and roles. Rejects with a `CliError` on
+ * failure.
  */
 export async function renewCertificate(own: string, directory: string): Promise<void> {
   const { Authority } = await import('./authority.js')
@@ -142,7 +145,7 @@ async function issueToClient(
 
 function hostNames(addresses: readonly string[], hosts: readonly string[]): Names {
   const own = addresses.filter((address) => !isWildcard(parseAddress(address)!)).map(hostOf)
-  // A certificate's names have no final dot, and Python matches none that has one.
+  // Remove a trailing dot, because Python matches no certificate name that has one.
   const named = [...own, ...hosts].map((name) => name.replace(/(?<=.)\.$/, ''))
   const all = [...new Set([...named, 'localhost', '127.0.0.1', '::1'])]
   return all.map((value) => ({ type: isIP(value) === 0 ? 'dns' : 'ip', value }))

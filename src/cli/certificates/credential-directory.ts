@@ -16,7 +16,7 @@ import { privateKeyIn, toPem } from '../../platform/input/pem.js'
 import { certificatesIn } from '../../platform/tls/credential-files.js'
 import { CliError, EXIT } from '../exit-codes.js'
 
-/** Throws a `CliError`. */
+/** Throws a `CliError` if the file is unreadable or invalid. */
 export function readCertificates(directory: string, name: string): X509Certificate[] {
   const path = join(directory, name)
   try {
@@ -29,7 +29,7 @@ export function readCertificates(directory: string, name: string): X509Certifica
   }
 }
 
-/** Throws a `CliError`, or the error of the file system. */
+/** Throws a `CliError` for an invalid key, or the file system's error. */
 export function readPrivateKey(directory: string, name: string): KeyObject {
   const path = join(directory, name)
   try {
@@ -40,7 +40,10 @@ export function readPrivateKey(directory: string, name: string): KeyObject {
   }
 }
 
-/** Each file is replaced at once, keeps its owner and its mode, and may be a link. They follow each other without a pause. */
+/**
+ * Replaces each file atomically, following links and keeping its owner and mode. The renames come last, back
+ * to back.
+ */
 export function replaceFiles(directory: string, files: Readonly<Record<string, string>>): void {
   const paths = Object.entries(files).map(([name, text]) => {
     const path = realpathSync(join(directory, name))
@@ -50,7 +53,7 @@ export function replaceFiles(directory: string, files: Readonly<Record<string, s
   for (const path of paths) renameSync(`${path}.next`, path)
 }
 
-/** Creates or replaces the file at once, with the owner and the mode of `model`. */
+/** Creates or replaces the file atomically, with the owner and mode of `model`. */
 export function writeLike(model: string, path: string, text: string): void {
   writeNext(model, path, text)
   renameSync(`${path}.next`, path)

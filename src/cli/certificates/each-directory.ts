@@ -5,9 +5,9 @@ import { CliError } from '../exit-codes.js'
 import { printError } from '../printing/print.js'
 
 /**
- * Resolves with the results of the directories for which `action` succeeds. A failure is printed and sets the exit code,
- * and the directories after it still get their turn. A pattern also matches the directories of clients that have only a
- * token: these are skipped, unless there are no others.
+ * Runs `action` in each directory, and resolves with the successful results. A failure is printed and sets
+ * the exit code, but does not stop the loop. Directories of token-only clients, which a shell pattern may
+ * match, are skipped unless no others are given.
  */
 export async function inEachDirectory<T>(
   directories: readonly string[],

@@ -1,4 +1,7 @@
-/** A client may go on using a key that was replaced. So its directory keeps the certificate, by which that key can be revoked. */
+/**
+ * A client may keep using a key after its renewal. Its directory therefore keeps the replaced certificates,
+ * so that their keys can be revoked.
+ */
 import type { X509Certificate } from 'node:crypto'
 import { existsSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
@@ -12,14 +15,19 @@ export function isOfClient({ subjectAltName }: X509Certificate): boolean {
   return nodesIn(subjectAltName).length === 0
 }
 
-/** Returns those that have not expired, oldest first. Throws a `CliError`. */
+/**
+ * Returns the unexpired replaced certificates, oldest first. Throws a `CliError` if their file is invalid.
+ */
 export function replacedCertificates(directory: string): X509Certificate[] {
   return existsSync(join(directory, REPLACED))
     ? readCertificates(directory, REPLACED).filter(isUnexpired)
     : []
 }
 
-/** Call this before the certificate in `directory` is replaced. It can be repeated. */
+/**
+ * Adds a client's `current` certificate to its replaced ones. Call this before replacing it. The call is
+ * idempotent.
+ */
 export function keepAsReplaced(directory: string, current: X509Certificate): void {
   if (!isOfClient(current)) return
   const earlier = replacedCertificates(directory).filter(({ raw }) => !raw.equals(current.raw))

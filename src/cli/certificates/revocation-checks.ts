@@ -1,4 +1,4 @@
-/** Compares the arguments of `certs revoke` with what the cluster knows. */
+/** Checks the arguments of `certs revoke` against the cluster's state. */
 import { isNodeSelector } from '../../machine/commands/policy.js'
 import { memberName, numberOf } from '../../platform/member-id.js'
 import { nodesIn } from '../../platform/tls/certificate-names.js'
@@ -9,13 +9,16 @@ import type { RevocationTarget } from './revocation-targets.js'
 
 export interface RevocationFacts {
   readonly clusterId: string
-  /** The members that can't be asked which certificates they use. */
+  /** The disconnected members, which can't be asked which certificates they use. */
   readonly absent: readonly number[]
   readonly policy: AccessPolicy | undefined
   readonly revoked: ReadonlySet<string>
 }
 
-/** The cluster refuses what a running member uses. For an absent one, only the certificate itself tells. Throws a `CliError`. */
+/**
+ * Throws a `CliError` if the certificate names a disconnected member. The cluster itself protects only the
+ * certificates of running members.
+ */
 export function checkAbsentMembers(
   { selector, certificate }: RevocationTarget,
   facts: RevocationFacts,
@@ -29,7 +32,7 @@ export function checkAbsentMembers(
   )
 }
 
-/** Says why a revocation may not do what was meant. */
+/** Returns warnings about why a revocation may not have the intended effect. */
 export function doubtsAbout(
   { selector, owner, certificate, inDirectory }: RevocationTarget,
   { absent, policy }: RevocationFacts,

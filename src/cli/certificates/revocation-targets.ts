@@ -1,4 +1,4 @@
-/** Reads the arguments of `certs revoke`. */
+/** Parses the arguments of `certs revoke`. */
 import type { X509Certificate } from 'node:crypto'
 import { statSync } from 'node:fs'
 import { basename, dirname } from 'node:path'
@@ -15,11 +15,14 @@ export interface RevocationTarget {
   /** The name in the certificate; '' if only the selector was given. */
   readonly owner: string
   readonly certificate?: X509Certificate
-  /** Set if the argument was a directory: whether that has the key now, or had it before a renewal. */
+  /** Set if the argument was a directory: whether this is the directory's current key or a replaced one. */
   readonly inDirectory?: 'current' | 'replaced'
 }
 
-/** Names are compared exactly, so these would match nothing. "Doe, Jo" and "*.example.com" are usual common names. */
+/**
+ * Common mistakes in a `name:` argument, which would match no certificate. Ordinary names such as "Doe, Jo"
+ * and "*.example.com" must pass.
+ */
 const MISTAKES: readonly (readonly [RegExp, string])[] = [
   [
     /(^|[,/]\s*)(CN|OU?|C|L|ST|DC|UID|commonName|subject)\s*=/i,
@@ -32,7 +35,10 @@ const MISTAKES: readonly (readonly [RegExp, string])[] = [
   [/^[.~]*\/|^certs\/|\.(crt|pem)$/, 'looks like a path; give that without "name:"'],
 ]
 
-/** Throws a `CliError`. With `isLiteral`, any name is taken as it is. */
+/**
+ * Parses one argument of `certs revoke`, or throws a `CliError`. With `isLiteral`, names are not checked for
+ * mistakes.
+ */
 export function targetsIn(text: string, isLiteral: boolean): RevocationTarget[] {
   if (!/^(key|name|node):/.test(text)) return targetsInFile(text)
   if (!isSelector(text))
@@ -50,7 +56,7 @@ export function targetsIn(text: string, isLiteral: boolean): RevocationTarget[] 
   return [{ selector: text, owner: '' }]
 }
 
-/** The authorities in a chain are left out. */
+/** Returns the certificates in a file or directory, except those of authorities. */
 function targetsInFile(text: string): RevocationTarget[] {
   const file = path(text)
   const isDirectory = statSync(file, { throwIfNoEntry: false })?.isDirectory()

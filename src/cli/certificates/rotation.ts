@@ -1,9 +1,10 @@
 /**
- * Replaces both authorities in three steps. Any process that has the files of one step can connect to any that has those
- * of the step before or after it. Each step checks all directories before it changes one, and can be repeated.
+ * Replaces both authorities in three steps. A process with the files of one step can connect to processes
+ * with those of the previous or next step. Each step checks all directories before it changes any, and can be
+ * repeated.
  *
- * The names of the authorities' directories say which step comes next: `trust` adds `….next`; `issue` puts that in place
- * of the authority, which becomes `….previous`; `retire` deletes that.
+ * Directory names record the progress. `trust` creates `….next`. `issue` renames the old authority to
+ * `….previous` and moves the new one into its place. `retire` deletes `….previous`.
  */
 import type { X509Certificate } from 'node:crypto'
 import { existsSync, readdirSync, renameSync, rmSync } from 'node:fs'
@@ -16,25 +17,27 @@ import { readCertificates, replaceFiles } from './credential-directory.js'
 
 export type RotationStep = 'trust' | 'issue' | 'retire'
 
-/** The directory of a node or a client. */
+/** The credentials directory of a node or a client. */
 interface Holding {
   readonly directory: string
   /** Undefined if the client has only a token. */
   readonly certificate: X509Certificate | undefined
 }
 
-/** The replacement of one authority. */
 interface Rotation {
   readonly directory: string
   readonly old: Authority
-  /** Undefined before the first step. */
+  /** The new authority, or undefined before the first step. */
   readonly successor: Authority | undefined
   readonly isIssuing: boolean
-  /** The holdings that trust either authority. */
+  /** The directories that trust the old or the new authority. */
   readonly holdings: readonly Holding[]
 }
 
-/** Performs a step on all directories below `root`, and on `others`. Resolves with them. Rejects with a `CliError`. */
+/**
+ * Performs a step on all node and client directories below `root`, and on `others`. Resolves with their
+ * paths, or rejects with a `CliError`.
+ */
 export function rotate(step: RotationStep, root: string, others: readonly string[] = []): Promise<string[]> {
   return withoutOverwriting(async () => {
     const directories = [...new Set([...directoriesIn(root), ...others.map((each) => resolve(each))])]
@@ -55,7 +58,10 @@ export function rotate(step: RotationStep, root: string, others: readonly string
 
 const STEPS = { trust, issue, retire }
 
-/** After `issue`, it is only for directories that were left out. */
+/**
+ * Makes all directories trust the new authorities. After `issue`, it only updates directories that were left
+ * out.
+ */
 async function trust(all: readonly Rotation[]): Promise<void> {
   const isLate = all.some(({ isIssuing }) => isIssuing)
   const rotations = isLate ? all.filter((each) => distrustingIn(each) !== undefined) : all

@@ -6,7 +6,7 @@ import { formatCount } from '../printing/count.js'
 import { exitCodes } from '../printing/help.js'
 import { print } from '../printing/print.js'
 
-/** The first ones say where to look. */
+/** Only the first problems are shown, which is enough to find the damage. */
 const PROBLEMS_SHOWN = 20
 
 const HELP = `

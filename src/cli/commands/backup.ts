@@ -33,11 +33,11 @@ ${exitCodesOfConnecting({
   70: 'the file cannot be written, or unexpected error',
 })}`
 
-/** A timer of Node.js can't be set for longer than 24.8 days. */
+/** The limit of `--every`. Node.js timers can't exceed 24.8 days. */
 const EVERY_MS_MAX = 24 * 86_400_000
 
 interface BackupFlags extends JsonFlag {
-  /** The interval is in ms. */
+  /** The interval in ms. */
   readonly every?: number
   readonly keep: number
   readonly data?: string

@@ -51,7 +51,7 @@ async function revoke(
   const named = certificates.flatMap((text) => targetsIn(text, literal || undo))
   using cluster = new ClusterCalls(addressesOf(self))
   const facts = await factsOf(cluster)
-  // A replaced key may be revoked because it was stolen. That revocation stays, and so does its note.
+  // Keep an existing revocation of a replaced key, and its note, because that key may have been stolen.
   const stays = ({ inDirectory, selector }: RevocationTarget): boolean =>
     inDirectory === 'replaced' && facts.revoked.has(selector)
   const targets = named.filter((each) => !stays(each) && !(undo && each.inDirectory === 'replaced'))

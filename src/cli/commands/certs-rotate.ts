@@ -45,7 +45,7 @@ export function addCertsRotate(certs: Command): void {
     .action(async (step: RotationStep, others: string[], { directory }: { readonly directory: string }) => {
       const { rotate } = await import('../certificates/rotation.js')
       const { length } = await rotate(step, directory, others)
-      // Processes that use these very files must have read them before the next step.
+      // Wait until processes that use these files directly have reloaded them, so that the next step is safe.
       await sleep(FRESH_MS)
       print(RESULTS[step](formatCount(length, 'credential')))
     })

@@ -10,7 +10,10 @@ Examples:
 
 ${exitCodes({ 0: 'printed' })}`
 
-/** They pass what was typed as it is, and evaluate none of it. A line with a colon is for other scripts. */
+/**
+ * The completion scripts. They pass the typed words on without evaluating them, and ignore output lines that
+ * start with a colon, which are directives for other scripts.
+ */
 const SCRIPTS = {
   bash: `_lockkeeper() {
   local word
@@ -44,10 +47,12 @@ export function addCompletion(program: Command): void {
     .action((shell: keyof typeof SCRIPTS) => print(SCRIPTS[shell]))
 }
 
-/** What that script calls as `lockkeeper complete -- WORDS`: prints what the last word may become. */
+/**
+ * Implements `lockkeeper complete -- WORDS`, which the scripts call: prints the completions of the last word.
+ */
 export async function complete(program: Command, [, ...words]: readonly string[]): Promise<void> {
   const { default: completionOf } = await import('@bomb.sh/tab/commander')
-  // It adds a command of this name itself.
+  // Remove our `completion` command, because the library adds its own.
   const commands = program.commands as Command[]
   commands.splice(
     commands.findIndex((command) => command.name() === 'completion'),

@@ -56,7 +56,7 @@ ${EXIT_CODES}`
 
 interface DebugFlags {
   readonly node?: number
-  /** In ms. */
+  /** The duration of the CPU profile in ms. */
   readonly profile?: number
 }
 
@@ -139,12 +139,12 @@ interface DebuggedNode {
   readonly expected: KnownCluster | undefined
 }
 
-/** All members, or the one with this number, each with the address at which it has answered. */
+/** Returns all members, or just node `only`, each with the address at which it answered. */
 function nodesIn(all: readonly Report[], given: readonly string[], only: number | undefined): DebuggedNode[] {
   const [own] = all.flatMap((each) =>
     'status' in each && given.includes(each.address) ? identityOf(each.status) : [],
   )
-  // An address that was only learned may lead to another cluster.
+  // An address that the user did not give may lead to another cluster, so check its identity.
   const expectedAt = (address: string): KnownCluster | undefined =>
     given.includes(address) ? undefined : own
   const reports = all.filter(
@@ -165,7 +165,10 @@ function nodesIn(all: readonly Report[], given: readonly string[], only: number 
   return chosen
 }
 
-/** Prints what `act` resolves with. A node that fails sets the exit code, and does not stop the others. */
+/**
+ * Calls `act` for all nodes and prints the results. A failure sets the exit code, but does not stop the other
+ * calls.
+ */
 async function forEachNode(
   nodes: readonly DebuggedNode[],
   act: (node: DebuggedNode) => Promise<string>,

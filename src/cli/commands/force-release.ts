@@ -63,7 +63,10 @@ export function addForceRelease(program: Command): void {
     })
 }
 
-/** Nobody holds the name, but it may not be free either. A client that may not read it gets the error as it is. */
+/**
+ * Always throws. If the lock is not held but is suspended or in cooldown, the error says so; otherwise it is
+ * `error`.
+ */
 async function explainNotHeld(error: unknown, name: string, addresses: readonly string[]): Promise<never> {
   if (!(error instanceof LockkeeperError) || error.code !== 'NOT_HELD') throw error
   const state = await withReaders(addresses, ({ reader }) => reader.get(name)).catch(() => undefined)
@@ -77,7 +80,7 @@ function stillClosedText(state: NameInfo): string {
   return `nobody holds "${state.name}", so it was not changed; it is ${unavailability(state)}. ${remedy}`
 }
 
-/** It may have been released since it was listed. */
+/** Ignores `NOT_HELD`, because a lock may have been released since it was listed. */
 function ignoreReleased(error: unknown): void {
   if (!(error instanceof LockkeeperError) || error.code !== 'NOT_HELD') throw error
 }

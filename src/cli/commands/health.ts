@@ -61,7 +61,7 @@ async function ask({ admin, tls }: ConfiguredNode, path: string): Promise<{ stat
     const request =
       tls === undefined
         ? requestHttp(options)
-        : // The certificate may have another name than this address. Nothing secret is sent or received.
+        : // Skip verification: the certificate may not name this address, and no secrets are exchanged.
           requestHttps({ ...options, rejectUnauthorized: false })
     request.on('error', (error) =>
       reject(new CliError(EXIT.unavailable, `the node does not reply at ${admin}: ${error.message}`)),

@@ -1,6 +1,6 @@
 import type { Command } from 'commander'
 
-/** In the place of commander's own, which knows no subcommands of commands: `help members add`. */
+/** Replaces commander's help command, which does not support subcommands as in `help members add`. */
 export function addHelp(program: Command): void {
   program
     .command('help')

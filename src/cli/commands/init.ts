@@ -45,7 +45,8 @@ export function addInit(program: Command): void {
       const config = loadFounderConfig(file, node)
       const { id, clusterId, data, tls } = config
       await refuseOldDirectory(data)
-      // A node that waits has data as soon as the others have founded the cluster, which can be before its own `init`.
+      // Defer this error until we know that there is no cluster, because a waiting node receives data as soon
+      // as a majority has founded one.
       const [emptiness] = await Promise.allSettled([assertNoData(data)])
       await assertNodeRole(config)
       if ((await findCluster(config)) !== undefined)
@@ -59,7 +60,10 @@ export function addInit(program: Command): void {
     })
 }
 
-/** Nodes rejoin as clients of the others, so without the role a lost disk could never be replaced. */
+/**
+ * Throws if the node's client certificate lacks the node role, which it needs to rejoin after losing its
+ * disk.
+ */
 async function assertNodeRole({ tls }: NodeConfig): Promise<void> {
   if (tls === undefined) return
   const { readCertificates } = await import('../certificates/credential-directory.js')

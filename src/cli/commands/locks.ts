@@ -103,7 +103,6 @@ const COLUMNS: readonly Column<LockRow>[] = [
   { title: TOP.state.title, cell: ({ state }) => TOP.state.cell(state) },
 ]
 
-/** The table has a row for each holder. */
 export function locksTable(names: readonly NameInfo[], prefix = '', isPartial = false): string {
   if (names.length === 0) return noLocksText(prefix, isPartial)
   const rows = names.flatMap((state): LockRow[] =>

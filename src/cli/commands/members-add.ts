@@ -11,7 +11,7 @@ import { exitCodesOfChanging } from '../printing/help.js'
 import { print, printError } from '../printing/print.js'
 
 const CATCH_UP_POLL_MS = 500
-/** The command prints no progress for this long, because most nodes have caught up by then. */
+/** Progress is reported only after this delay, because most nodes catch up sooner. */
 const QUIET_MS = 3_000
 
 const HELP = `
@@ -30,7 +30,6 @@ ${exitCodesOfChanging({
 
 interface AddFlags {
   readonly learner?: boolean
-  /** In ms. */
   readonly timeout: number
 }
 
@@ -72,12 +71,15 @@ export function addMembersAdd(members: Command): void {
     )
 }
 
-/** A node whose number was used before, on another disk, becomes its next incarnation as soon as it is added. */
+/**
+ * Returns the node's current member id. A number that was used before with another disk gets a new
+ * incarnation when it is added.
+ */
 function incarnationIn({ members }: LeaderView, node: number): number {
   return members.findLast(({ id }) => numberOf(id) === node)?.id ?? node
 }
 
-/** Resolves with the member that has got the vote. Rejects if it makes no progress for `timeoutMs`: then it is not running, or cannot be reached. */
+/** Resolves with the id of the promoted member. Rejects if the node makes no progress for `timeoutMs`. */
 async function promoteWhenCaughtUp(operator: Operator, node: number, timeoutMs: number): Promise<number> {
   let match = 0
   const beganMs = performance.now()

@@ -39,7 +39,6 @@ ${exitCodesOfConnecting({
 interface SyncFlags {
   readonly config: string
   readonly beforeRollout?: boolean
-  /** In ms. */
   readonly timeout: number
 }
 

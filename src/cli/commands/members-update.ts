@@ -33,7 +33,8 @@ export function addMembersUpdate(members: Command): void {
     .action(async (id: number, peerAddress: string, clientAddress: string, _: object, self: Command) => {
       using operator = new Operator(addressesOf(self))
       assertIncarnation(await operator.members(), id)
-      // The list proves nothing: it may show addresses that only the configuration file of the leader has.
+      // Never infer success from the member list, which may show addresses that exist only in the leader's
+      // configuration file.
       await operator.change('updateMember', { id, peerAddress, clientAddress }, () => false)
       print(`Node ${memberName(id)} is at ${peerAddress} for peers and at ${clientAddress} for clients now.`)
     })

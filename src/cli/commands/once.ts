@@ -28,7 +28,7 @@ import { acquire } from '../sessions/acquire.js'
 import { type CliSession, withSession } from '../sessions/session.js'
 
 const DAY_MS = 24 * 60 * 60 * 1000
-/** The output may have this size as JSON. The rest of a stored result is reserved for the fields around it. */
+/** The maximum size of the output as JSON. The rest of a stored result is reserved for the other fields. */
 const OUTPUT_BYTES_MAX = 15 * 1024
 
 const HELP = `
@@ -119,22 +119,21 @@ export function addOnce(program: Command): void {
         awaitsBackground: true,
       }
       const output = new OutputCopy(OUTPUT_BYTES_MAX)
-      // The outcome is recorded first, whatever happens to our own output.
+      // Flush the output last, so that a blocked stdout cannot delay recording the outcome.
       const running = withSession(request, (session) => runOnce(session, key, request, options, output))
       process.exitCode = await running.finally(() => output.flush())
     })
 }
 
-/** What is stored of a command that succeeded. */
+/** The stored result of a successful command. */
 interface StoredOutput {
-  /** '' if it is too long to be stored, or is in `base64`. */
+  /** The output as text. Empty if the output is too long to store, or is in `base64`. */
   readonly output: string
-  /** Output that is not UTF-8, or that JSON would inflate beyond the limit. */
+  /** The output in Base64, if it is not UTF-8 or JSON escaping would make it too long. */
   readonly base64?: string
   readonly isCut: boolean
 }
 
-/** The command `timeout` exits with this. */
 const TIMEOUT_CODE = 124
 
 class CommandFailed extends Error {
@@ -164,10 +163,11 @@ async function runOnce(
       return await resultOf(held, job, session, { limit, output })
     } catch (error) {
       const isNotDone = didNothing(error, notDoneCode)
-      // The lock delay of `once` is the TTL.
+      // The TTL is passed because `once` uses it as its lock delay.
       if (!strict && error instanceof CommandFailed && error.wasLost)
         await releaseAfterLoss(held, session, session.ttlMs)
-      // Closing frees the key, or leaves a strict one unknown. It waits less for an unavailable cluster than a record would.
+      // Close the session, which frees the key or marks a strict key as unknown. During an outage, closing
+      // gives up sooner than recording the failure would.
       else if (!strict || !isNotDone) await Promise.all([held.release(), session.keeper.close()])
       throw isNotDone ? new NotDoneError('the command did nothing', { cause: error }) : error
     }
@@ -187,14 +187,17 @@ async function runOnce(
   }
 }
 
-/** The shell has emptied a file on stdout, and a command that has not run now does not fill it again. */
+/**
+ * Prints `text` and returns the exit code for a success without stored output. That is an error if the shell
+ * has truncated a file on stdout and the command did not run to refill it.
+ */
 function exitCodeWithoutOutput(text: string, hasRun: boolean): number {
   const isMissed = !hasRun && replacesFile(process.stdout.fd)
   printError(isMissed ? `${text}, so the file on stdout does not have it. ${WITHOUT_OUTPUT}` : text)
   return isMissed ? EXIT.conflict : 0
 }
 
-/** True if the command was not started, or says so itself. */
+/** True if the command never started, or exited with `notDoneCode` without being stopped. */
 function didNothing(error: unknown, notDoneCode: number | undefined): boolean {
   if (error instanceof InterruptedError) return true
   if (error instanceof CommandFailed) return error.exitCode === notDoneCode && !error.wasStopped
@@ -203,13 +206,13 @@ function didNothing(error: unknown, notDoneCode: number | undefined): boolean {
   )
 }
 
-/** Throws the errors that are reported as in other commands. */
+/** Returns the exit code for an error of `once`, or throws if the usual error reporting should handle it. */
 function exitCodeAfter(error: unknown, key: string): number {
   if (error instanceof CommandFailed) return error.exitCode
   if (error instanceof RefusedError && error.code === 'CONFLICT') throw differentCommand(key)
   if (error instanceof NoResultError && error.outcome === 'unknown')
     throw new CliError(EXIT.conflict, new NoResultError(key, 'unknown', WAYS_ON).message)
-  // Any other exit code would make a script repeat the command.
+  // If the command succeeded, exit with 0, because any other code would make a script repeat it.
   if (!(error instanceof NoResultError || error instanceof LockLostError) || error.outcome !== 'done')
     throw error
   printError(error.message)
@@ -237,7 +240,9 @@ function toStored(bytes: Buffer): StoredOutput {
   return fits(base64) ? { output: '', base64, isCut: false } : { output: '', isCut: true }
 }
 
-/** A program may have stored any JSON under the same key and fingerprint. That is printed as it is. */
+/**
+ * Returns the output to print. Any other JSON that a program has stored under the key is printed as it is.
+ */
 function outputOf(result: Partial<StoredOutput> | null | undefined): string | Buffer {
   if (typeof result?.output !== 'string') return result === undefined ? '' : `${JSON.stringify(result)}\n`
   return result.base64 === undefined ? result.output : Buffer.from(result.base64, 'base64')

@@ -75,7 +75,9 @@ export function addRestore(program: Command): void {
     })
 }
 
-/** A node that waits has data as soon as a majority has founded the cluster, which can be before its own `restore`. */
+/**
+ * Rethrows `error`, or a clearer one if the node has data because a majority has already founded the cluster.
+ */
 async function explainData(error: unknown, config: NodeConfig): Promise<never> {
   const { findCluster } = await import('../../cluster/recovery/index.js')
   const { assertNoData } = await import('../../cluster/recovery/new-directory.js')
@@ -108,7 +110,7 @@ async function assertReadable(file: string): Promise<void> {
 
 async function* partsOf(file: string): AsyncGenerator<Uint8Array> {
   try {
-    // Programs often pass a socket as stdin, which cannot be opened by its path.
+    // Don't open `/dev/stdin` by its path, which fails if stdin is a socket.
     yield* file === '-' || file === '/dev/stdin' ? process.stdin : createReadStream(file)
   } catch (error) {
     cannotRead(error)

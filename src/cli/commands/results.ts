@@ -93,7 +93,9 @@ async function show({ setQuota, json = false }: ResultsFlags, self: Command): Pr
   if (largest?.othersHidden) printError('other users are left out, because that needs the permission "admin"')
 }
 
-/** The total is known even without a leader, and during an upgrade. */
+/**
+ * Resolves with undefined if there is no leader or a node is too old, so that the total can still be shown.
+ */
 async function largestUsers(addresses: readonly string[]): Promise<ListResultUsersResponse | undefined> {
   using calls = new ClusterCalls(addresses)
   try {
@@ -136,11 +138,10 @@ async function throughPages(
   }
 }
 
-/** A script has nobody to ask. */
 async function isConfirmed(): Promise<boolean> {
   if (!process.stdin.isTTY) return true
   using terminal = createInterface({ input: process.stdin, output: process.stderr })
-  // Ctrl-C and Ctrl-D reject the question.
+  // Ctrl-C and Ctrl-D reject the promise, and count as no.
   const answer = await terminal.question('Forget them? [y/N] ').catch(() => '')
   return /^y(es)?$/i.test(answer.trim())
 }

@@ -23,7 +23,6 @@ Nothing is left at the end.
 ${exitCodes({ 0: 'the sales are over, or interrupted' })}`
 
 interface SaleFlags extends Omit<SaleOptions, 'ttlMs'> {
-  /** In ms. */
   readonly ttl: number
   readonly page?: boolean
 }

@@ -63,7 +63,7 @@ export function addSalvage(program: Command): void {
     })
 }
 
-/** Resolves with the last entry that is kept, as `saveBackup` does. */
+/** Resolves with the index of the last log entry that is kept. */
 async function replaceDisk(config: NodeConfig): Promise<number> {
   const { salvageInPlace } = await import('../../cluster/recovery/salvage.js')
   const { index, nextToken, kept } = await salvageInPlace(config, Date.now)

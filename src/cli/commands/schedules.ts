@@ -104,7 +104,7 @@ async function runNow(name: string, { due }: { readonly due?: number }, self: Co
   await using interventions = new Interventions(addressesOf(self))
   const request = due === undefined ? { name } : { name: '', earlier: { name, dueMs: due } }
   const { dueMs } = await interventions.perform('runSchedule', request).catch((error: unknown) => {
-    // The name is valid, so only a node that does not know `earlier` finds the request invalid.
+    // The name is valid, so `INVALID` can only come from an old node that lacks the field `earlier`.
     if (due !== undefined && error instanceof RefusedError && error.code === 'INVALID')
       throw new RefusedError(
         'UNSUPPORTED',
@@ -128,7 +128,7 @@ async function forget(name: string, _: unknown, self: Command): Promise<void> {
     )
 }
 
-/** Trying again does not help with a name that has no schedule or no host. */
+/** Reports a missing schedule or host as a conflict, because retrying would not help. */
 function rejectAsConflict(error: unknown): never {
   const isMissing = error instanceof RefusedError && error.code === 'NOT_HELD'
   throw isMissing ? new CliError(EXIT.conflict, error.message) : error

@@ -62,7 +62,10 @@ export function addServe(program: Command): void {
     })
 }
 
-/** Without TLS, anyone who can connect to a node can read and change everything. */
+/**
+ * Throws unless all addresses are loopback. Without TLS, anyone who can connect can read and change
+ * everything.
+ */
 function assertPrivate({
   client,
   peer,

@@ -9,7 +9,7 @@ import { exitCodesOfConnecting } from '../printing/help.js'
 import { printEscaped } from '../printing/print.js'
 import { Interventions } from '../sessions/interventions.js'
 
-/** The rest of an intervention's note is for the verdict. */
+/** The limit of `--note`, which leaves room for the verdict that precedes it. */
 const NOTE_BYTES_MAX = 200
 
 const HELP = `
@@ -83,7 +83,7 @@ function explained(error: unknown, key: string, isDone: boolean): unknown {
   return new CliError(EXIT.conflict, `${unchanged}: it has no work with an unknown outcome${remedy}`)
 }
 
-/** Keeps the text, because parsing would round large integers. */
+/** Returns the JSON as text, because parsing would round large integers. */
 function validResult(text: string): string {
   try {
     JSON.parse(text)

@@ -37,7 +37,10 @@ export function addShow(program: Command): void {
     })
 }
 
-/** `state` has only the first claims of each kind. The others are read separately, and may be a little newer. */
+/**
+ * Completes `state`, which lists only the first claims of each kind. The additional reads may be slightly
+ * newer.
+ */
 export async function withAllClaims(reader: Reader, state: NameInfo): Promise<NameInfo> {
   const all = async (line: 'holders' | 'waiters' | 'members', first: readonly ClaimInfo[], count: number) =>
     first.length === count ? first : await collect(reader.claims(state.name, line))

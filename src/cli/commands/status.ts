@@ -24,7 +24,7 @@ import { missingVotersText } from '../printing/missing-voters.js'
 import { print, printJson } from '../printing/print.js'
 
 const REPLY_MS_MAX = 2_000
-/** Enough for a load balancer that takes turns among seven nodes. */
+/** The limit of repeated requests to a load balancer, enough for round-robin over seven nodes. */
 const REPEATS_MAX = 7
 const POLL_MS = 200
 const DAY_MS = 86_400_000
@@ -46,7 +46,6 @@ above the reserve of the node: at 0, it accepts no new sessions and locks.
 ${exitCodesOfConnecting({ 0: 'there is a leader', 78: 'nodes of two clusters with the same name answered' })}`
 
 interface StatusFlags extends JsonFlag {
-  /** In ms. */
   readonly wait: number
 }
 
@@ -83,13 +82,16 @@ export function addStatus(program: Command): void {
     })
 }
 
-/** The reply of the leader, or else of a node that follows it. */
+/** Returns the leader's report, or else a follower's. */
 function bestReport(reports: readonly Report[]): Extract<Report, { status: unknown }> | undefined {
   const known = leaderOf(reports) ?? followerOf(reports)
   return reports.filter((each) => 'status' in each).find(({ status }) => status === known)
 }
 
-/** The status of a node does not say which members vote. */
+/**
+ * Returns a warning about missing voters. This takes another call, because a status does not say which
+ * members vote.
+ */
 async function votersWarning(connector: NodeConnector, reports: readonly Report[]): Promise<string[]> {
   const report = bestReport(reports)
   if (report === undefined) return []
@@ -101,7 +103,7 @@ async function votersWarning(connector: NodeConnector, reports: readonly Report[
   }
 }
 
-/** While access control is off, every client may read the policy. So a refusal means that it is on. */
+/** Returns a warning if a TLS cluster has access control off. A refused call means that it is on. */
 async function accessWarning(
   connector: Pick<Connector, 'call'>,
   reports: readonly Report[],
@@ -118,8 +120,8 @@ async function accessWarning(
 }
 
 /**
- * Asks the nodes at these addresses, and then all members that they know. While members are missing, it asks again at an address that
- * none of them has: a load balancer may choose another node.
+ * Asks the nodes at `addresses` for their status, and then all members that they know. While members are
+ * missing, it retries an address that is not a member's, in case it is a load balancer.
  */
 export async function askAll(
   connector: Pick<Connector, 'call'>,
@@ -152,7 +154,7 @@ async function ask(connector: Pick<Connector, 'call'>, address: string): Promise
   try {
     return { address, status: toNodeInfo(await connector.call(address, 'getStatus', {}, REPLY_MS_MAX)) }
   } catch (error) {
-    // The node is there, and others would give the same reply.
+    // Rethrow a permission error, because the node is up and every other node would refuse too.
     const isDenied = exitCodeOf(error) === EXIT.noPermission
     if (isDenied || !(error instanceof LockkeeperError)) throw error
     return { address, problem: error.message, isRunning: error.code === 'NO_LEADER' }

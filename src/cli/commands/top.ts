@@ -62,7 +62,7 @@ function screenOf(output: NodeJS.WriteStream): TopScreen {
   return { rows: output.rows || ROWS, columns: output.columns || Number.POSITIVE_INFINITY, hasColors }
 }
 
-/** The result has no names if no node can list them. */
+/** Resolves without `names` if no node can list them. */
 async function namesIn(reader: Reader): Promise<{ names?: NameInfo[]; isPartial?: boolean }> {
   const names: NameInfo[] = []
   try {

@@ -31,7 +31,7 @@ export function addTransfer(program: Command): void {
       using operator = new Operator(addressesOf(self))
       const before = await operator.members()
       if (to !== undefined) assertIncarnation(before, to)
-      // 0: the leader chooses.
+      // With id 0, the leader chooses its successor.
       await operator.change('transferLeadership', { id: to ?? 0 }, ({ leaderId }) =>
         to === undefined ? leaderId !== before.leaderId : leaderId === to,
       )

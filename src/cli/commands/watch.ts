@@ -36,7 +36,10 @@ export function addWatch(program: Command): void {
     })
 }
 
-/** Prints the state of a name, and then those changes that are `wanted`, until a signal. Rejects as the client does. */
+/**
+ * Prints the state of a name and then each `wanted` change, until interrupted. Rejects with the client
+ * library's errors.
+ */
 export async function watchName(
   addresses: readonly string[],
   name: string,

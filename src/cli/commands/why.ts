@@ -29,12 +29,12 @@ export function addWhy(program: Command): void {
     .addHelpText('after', HELP)
     .action(async (name: string, _: unknown, self: Command) => {
       await withReaders(addressesOf(self), async ({ reader }) => {
-        // Unlike a listing, this is refused if the client may not read the name.
+        // Read the name directly first: unlike a listing, this fails if the client may not read it.
         const own = await reader.get(name)
         const names: NameInfo[] = []
         for await (const state of reader.list('', 0))
           if (state.name === name || state.waiterCount > 0) names.push(await withAllClaims(reader, state))
-        // A name that is free again still has its interventions, and a key may have nothing but its unknown outcome.
+        // Include a name that is not in use if it still has interventions or an unknown outcome.
         const isTelling = own.interventions.length > 0 || own.unknownKey !== undefined
         if (isTelling && !names.some((state) => state.name === name)) names.push(own)
         const schedule = await reader.schedule(name)

@@ -1,4 +1,6 @@
-/** `lockkeeper schedule --check`: it shows what a crontab would do, and runs none of its commands. */
+/**
+ * Implements `lockkeeper schedule --check`, which shows what a crontab would do without running its commands.
+ */
 /// <reference lib="esnext.temporal" />
 import { spawnSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
@@ -10,7 +12,10 @@ import { settingOf } from './job-setting.js'
 
 const TIMES_SHOWN = 3
 const LOOKUP_MS_MAX = 5_000
-/** Matches a first word that a shell can expand without running anything. An assignment or a subshell does not match. */
+/**
+ * Matches a command's first word, if a shell can expand it without running anything. Assignments and
+ * subshells do not match.
+ */
 const PLAIN_WORD =
   /^(?:[\p{L}\d_./~+@:,-]|\$\w|\$\{\w+\}|'[^']*'|"(?:[^"$`\\]|\$\w|\$\{\w+\})*")+(?=[\s;&|]|$)/u
 const IS_RUNNABLE = 'case $1 in */*) test -f "$1" && test -x "$1";; *) command -v "$1";; esac'

@@ -10,16 +10,16 @@ import { isJobComment, type JobComment, readJobComment } from './job-comment.js'
 import { type JobLine, readJobLine, readVariable } from './lines.js'
 
 export interface CrontabJob extends JobComment, JobLine {
-  /** Lines are numbered from 1. */
+  /** The job's line number, from 1. */
   readonly line: number
   readonly timeZone: string
-  /** The variables that the lines above it have set. */
+  /** The variables that are set above the job's line. */
   readonly variables: Readonly<Record<string, string>>
 }
 
 export interface Crontab {
   readonly jobs: readonly CrontabJob[]
-  /** What the user should know, although the jobs can run. Each begins with its line. */
+  /** Warnings that do not prevent the jobs from running. Each begins with its line number. */
   readonly notices: readonly string[]
 }
 
@@ -44,7 +44,7 @@ function textOf(file: string): string {
   }
 }
 
-/** It goes on after a mistake, and names each mistake once. */
+/** Parses a crontab. It continues after errors, and reports each error once. */
 class CrontabReader implements Crontab {
   readonly jobs: CrontabJob[] = []
   readonly notices: string[] = []
@@ -52,9 +52,12 @@ class CrontabReader implements Crontab {
   readonly #variables = new Map<string, string>()
   readonly #lineOfName = new Map<string, number>()
   #line = 0
-  /** The zone of the next job. It is undefined after a problem with the zone was reported. */
+  /**
+   * The time zone for the next job. Empty if none is set, and undefined once a time zone problem was
+   * reported.
+   */
   #timeZone: string | undefined = ''
-  /** The comment that waits for its job. It has no value if it is invalid. */
+  /** The job comment that still awaits its job line. `comment` is undefined if the comment was invalid. */
   #pending: { readonly line: number; readonly comment: JobComment | undefined } | undefined
 
   constructor(text: string) {
@@ -93,7 +96,7 @@ class CrontabReader implements Crontab {
     const pending = this.#pending
     this.#pending = undefined
     const job = this.#attempt(() => readJobLine(text))
-    // Any other line that is refused may not be meant as a job.
+    // An invalid line that does not start like a job may not be one, so report nothing more about it.
     if (job === undefined && !/^[\d*]/.test(text)) return
     if (pending === undefined) this.#refuse('the job has no name; put a line "# lockkeeper: NAME" above it')
     const comment = pending?.comment
@@ -121,7 +124,7 @@ class CrontabReader implements Crontab {
     return undefined
   }
 
-  /** A name without a job is left behind when the job is commented out. */
+  /** Adds a notice for a job name without a job, as when the job is commented out. */
   #dropPending(): void {
     const { line, comment } = this.#pending ?? {}
     if (comment !== undefined) this.notices.push(`line ${line}: no job follows the name "${comment.name}"`)

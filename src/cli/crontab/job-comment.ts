@@ -1,4 +1,4 @@
-/** The comment that names a job: `# lockkeeper: payout --max-hold 2h`. */
+/** Parses the comment that names a job: `# lockkeeper: payout --max-hold 2h`. */
 import { Command, CommanderError } from 'commander'
 import { InputError } from '../../platform/input/input-error.js'
 import {
@@ -14,7 +14,7 @@ const JOB_COMMENT = /^#\s*lockkeeper\s*:(.*)/is
 const OPTIONS = [maxHoldOption, atLeastOption, killAfterOption, signalAllOption, leaveRunningOption]
 
 export const COMMENT_FLAGS: readonly string[] = OPTIONS.map((option) => option().long!)
-/** The names under which commander stores those options. */
+/** The property names under which commander stores `OPTIONS`. */
 export const COMMENT_OPTIONS: readonly string[] = OPTIONS.map((option) => option().attributeName())
 
 export interface JobComment {
@@ -32,7 +32,7 @@ export function isJobComment(line: string): boolean {
   return JOB_COMMENT.test(line)
 }
 
-/** Reads the words as the command line would. @throws InputError */
+/** Parses the comment's words as command-line arguments. @throws InputError */
 export function readJobComment(line: string): JobComment {
   const words = JOB_COMMENT.exec(line)![1]!.match(/\S+/g) ?? []
   const parser = new Command().argument('<name>', '', validName).helpOption(false).exitOverride()

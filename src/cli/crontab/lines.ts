@@ -1,4 +1,7 @@
-/** The two kinds of active lines in a user's crontab, as crontab(5) defines them. Each is given without its leading white space. */
+/**
+ * Parses variable lines and job lines as crontab(5) defines them. Lines are passed without leading white
+ * space.
+ */
 import { HOUR, MINUTE, readValues } from '../../platform/cron/cron-fields.js'
 import { fieldsOf } from '../../platform/cron/cron-spelling.js'
 import { CronTimes } from '../../platform/cron/cron-times.js'
@@ -10,14 +13,13 @@ const TIMES_AND_COMMAND = /^(@\S*|[\d*]\S*(?:\s+\S+){4})(?:\s+|$)(.*)/s
 const ESCAPE_OR_PERCENT = /\\.|%/gs
 
 export interface JobLine {
-  /** The times, in the spelling that means to the cluster what the line means to cron. */
+  /** The time fields, rewritten so that the cluster interprets them as cron does. */
   readonly cron: string
   readonly command: string
-  /** The text for the command's stdin. */
   readonly input: string
 }
 
-/** Returns undefined for another kind of line. Nothing in the value is expanded. @throws InputError */
+/** Returns undefined if the line is not an assignment. The value is not expanded. @throws InputError */
 export function readVariable(line: string): [name: string, value: string] | undefined {
   const [, double, single, plain, value] = VARIABLE.exec(line) ?? []
   if (value === undefined) return undefined
@@ -56,16 +58,21 @@ function unescaped(text: string): string {
   return { '%': '\n', '\\%': '%' }[text] ?? text
 }
 
-/** Cron looks only at the first character of a field to decide whether it is a wildcard. Two rules depend on that. */
+/**
+ * Rewrites the time fields to preserve two rules of cron, which treats every field that starts with `*` as a
+ * wildcard.
+ */
 function spellingOf(times: string): string {
   const fields = fieldsOf(CronTimes.of(times, 'UTC').expression)
   let [minute, hour, day, month, weekday] = fields as [string, string, string, string, string]
-  // Unless the minute or the hour is a wildcard, each time runs once when the clocks change. The cluster does that for lists.
+  // Without a wildcard minute or hour, cron runs a job only once when daylight saving time changes. The
+  // cluster does that for lists, so expand steps into lists.
   if (!minute.startsWith('*') && !hour.startsWith('*')) {
     if (/[*/]/.test(minute)) minute = readValues(MINUTE, minute).join(',')
     if (/[*/]/.test(hour)) hour = readValues(HOUR, hour).join(',')
   }
-  // If a day field is a wildcard, a day must match both.
+  // If either day field is a wildcard, cron requires both to match. The prefix `+` makes the cluster do the
+  // same.
   const days = [day, weekday]
   if (!days.includes('*') && days.some((field) => field.startsWith('*')))
     weekday = weekday.replace(/^\+?/, '+')

@@ -13,12 +13,12 @@ interface CrontabService {
   readonly finishMs: number
 }
 
-/** Offers to run all jobs until a signal. Resolves as `ScheduleService.serve` does. */
+/** Offers to run all jobs until a signal arrives. Resolves with the exit code. */
 export async function serveCrontab(jobs: readonly CrontabJob[], service: CrontabService): Promise<number> {
   const { addresses, ttl, finishMs } = service
   const output = new SharedOutput()
   const commands = jobs.map((job) => toCommand(job, service, output))
-  // A single job would get these signals. Here they name no job, and must not end all of them.
+  // Ignore these signals, which don't say which job they are for and would otherwise end the service.
   for (const signal of ['SIGUSR2', 'SIGALRM']) process.on(signal, () => {})
   const request = { addresses, ttl, command: [], target: 'the cluster', lazy: true }
   try {

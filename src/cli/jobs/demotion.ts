@@ -1,38 +1,46 @@
 /**
- * Decides whether a host is owed `--on-lost`, and which process runs that hook. It has no clock and touches no process.
+ * Decides whether `--on-lost` still has to run (is "owed"), and which process runs it. This module has no
+ * clock and touches no process.
  *
- * The wrapper runs all hooks, and keeps sending this state to its supervisor. If the wrapper dies or falls silent, the supervisor continues
- * from the last state, and the wrapper continues from the supervisor's report. docs/internals/architecture.md has a diagram.
+ * The wrapper runs all hooks, and keeps sending this state to its supervisor. If the wrapper dies or falls
+ * silent, the supervisor continues from the last state. A wrapper that resumes continues from the
+ * supervisor's report.
  */
 import type { LineProcesses, ShellLine } from './hooks.js'
 
-/** After the deadline of the lock, the wrapper has this long to begin the demotion itself. */
+/** After the lock's deadline, the wrapper has this long to start `--on-lost` before the supervisor does. */
 const LATE_MS = 200
-/** When no successor is about to begin, the wrapper counts as frozen only after this time. */
+/**
+ * The supervisor waits at least this long for a silent wrapper, unless the lock is about to pass to another
+ * client.
+ */
 export const SILENT_MS = 5_000
 
-/** The times are those of `hostMs`. */
+/** All times are on the host's monotonic clock (`hostMs`). */
 export interface DemotionState {
-  /** The supervisor takes over at most once for each number. */
+  /** A sequence number. The supervisor takes over at most once for each value. */
   number: number
-  /** The key identifies the name and the value. */
+  /** A hash of the lock's names and the election value. */
   key: string
-  /** The host is owed a run of this hook. */
+  /** The `--on-lost` hook, while it still has to run. */
   hook?: ShellLine
-  /** No demotion has started since the term began, so the deadline of the lock is urgent. */
+  /** True if `--on-lost` has not started in this term, so it must start by the lock's deadline. */
   isUrgent?: boolean
-  /** Without another message, the wrapper counts as frozen at this time. */
+  /** The wrapper counts as frozen at this time, unless it sends another message. */
   dueAtMs: number
   /** The hook that the wrapper runs, or is about to start. */
   running?: LineProcesses & { readonly flag: ShellLine['flag']; readonly untilMs: number }
-  /** `--on-elected` may have started after the supervisor's run, because the wrapper froze just before. */
+  /**
+   * True if the wrapper froze just before starting `--on-elected`, so that hook may have run after the
+   * supervisor's `--on-lost`.
+   */
   isPromotionLate?: boolean
   takeover?: DemotionTakeover | undefined
 }
 
 export interface DemotionTakeover {
   readonly number: number
-  /** This is set when the supervisor's hook has ended. */
+  /** Whether the supervisor's `--on-lost` succeeded. Undefined while it runs. */
   readonly isOk?: boolean
 }
 
@@ -44,7 +52,10 @@ export type DemotionEvent =
   /** `caughtUp` means that the wrapper has waited for the result of a takeover. */
   | { readonly type: 'hookEnded' | 'cancelled' | 'caughtUp' | 'supervisorEnded' }
   | { readonly type: 'reported'; readonly takeover: DemotionTakeover }
-  /** The supervisor gets the wrapper's state, or none if nothing is owed. Only the supervisor has this event and the next two. */
+  /**
+   * The supervisor has received the wrapper's state, or undefined if `--on-lost` need not run. `received`,
+   * `tick` and `abandoned` occur only in the supervisor.
+   */
   | { readonly type: 'received'; readonly state: DemotionState | undefined }
   | { readonly type: 'tick' | 'abandoned' }
 
@@ -52,7 +63,7 @@ export function initialDemotionState(key = ''): DemotionState {
   return { number: 1, key, dueAtMs: Infinity }
 }
 
-/** While there is a takeover, the wrapper starts no hook. */
+/** Returns the supervisor's current takeover, if any. The wrapper starts no hook during a takeover. */
 export function takeoverOf({ number, takeover }: DemotionState): DemotionTakeover | undefined {
   return takeover?.number === number ? takeover : undefined
 }

@@ -1,4 +1,4 @@
-/** Hooks and checks are shell lines of the user. They run next to a job, and are not a part of it. */
+/** Runs the user's hooks and checks, which are shell lines. They run next to a job and are not part of it. */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { setTimeout } from 'node:timers/promises'
@@ -12,42 +12,43 @@ import { processStat } from './process-table.js'
 import { type HookStream, withRelayedOutput } from './relayed-output.js'
 
 export const SHELL = '/bin/sh'
-/** A process that outlives SIGKILL for this long belongs to another user, or hangs in the kernel. A demotion may be waiting. */
+/**
+ * How long to wait for processes to die after SIGKILL. The wait is short, because `--on-lost` may be next.
+ */
 const KILL_MS = 300
 const POLL_MS = 20
 
 export interface ShellLine {
-  /** The option that has given it. */
+  /** The option that specified the shell line. */
   readonly flag: '--on-elected' | '--on-lost' | '--check'
   readonly line: string
   readonly env: NodeJS.ProcessEnv
   readonly timeoutMs: number
 }
 
-/** With this, any process can find a line that runs, and its descendants. */
+/** Identifies a running shell line and its descendants, so that any process can find them. */
 export interface LineProcesses {
   readonly mark: string
-  /** It is unknown until the shell has started. */
+  /** The shell's pid, once it has started. */
   readonly pid?: number | undefined
 }
 
 interface ShellRun {
-  /** Its stdout and stderr. */
+  /** The shell's stdout and stderr. */
   readonly output: readonly (HookStream | 'pipe')[]
   readonly mark?: string
-  /** It kills the line. */
+  /** Aborting this signal kills the shell and its descendants. */
   readonly signal?: AbortSignal | undefined
   onSpawn?(child: ChildProcess): void
-  /** It is called if processes survive the kill. */
   onSurvivors?(areRunning: () => boolean): void
 }
 
 interface HookRun extends Omit<ShellRun, 'output'> {
-  /** It is asked at the last moment. */
+  /** Called just before the start. Returning false skips the hook. */
   mayStart?(): boolean
 }
 
-/** Resolves with true if the hook has succeeded. If it has failed, this prints why. */
+/** Resolves with true if the hook succeeds. Prints the reason if it fails. */
 export async function runHook(hook: ShellLine, run: HookRun = {}): Promise<boolean> {
   let problem: string | undefined
   const runWith = async (output: readonly HookStream[]): Promise<boolean> => {
@@ -61,7 +62,10 @@ export async function runHook(hook: ShellLine, run: HookRun = {}): Promise<boole
   return isOk
 }
 
-/** Resolves with the reason if the line fails. A line that is killed takes its descendants with it, and one that exits leaves them. */
+/**
+ * Resolves with the reason for a failure, or undefined on success. A timeout or abort kills the shell's
+ * descendants too; a normal exit leaves them running.
+ */
 export async function runShellLine(
   { flag, line, env, timeoutMs }: ShellLine,
   { output, mark = newMark(), signal, onSpawn, onSurvivors }: ShellRun,
@@ -91,7 +95,7 @@ export async function runShellLine(
   }
 }
 
-/** Kills a line with its descendants, and names those that survive. */
+/** Kills a shell line with its descendants, and reports survivors. */
 export async function killLine(
   flag: ShellLine['flag'],
   { mark, pid }: LineProcesses,
@@ -99,7 +103,7 @@ export async function killLine(
 ): Promise<void> {
   const family = new JobProcesses({ mark, startedAt: 0 })
   const list = () => family.list(pid === undefined ? undefined : { pid })
-  // The first search still sees who descends from whom, and the others find what was started meanwhile.
+  // List before killing, while the parent links are intact. Later listings find newly started processes.
   let left = list()
   const untilMs = systemClock.nowMs() + KILL_MS
   while (left.length > 0 && systemClock.nowMs() < untilMs) {
@@ -115,7 +119,7 @@ export async function killLine(
   )
 }
 
-/** Returns true while the shell of a line runs. If its pid is unknown, any process of the line counts. */
+/** True while the line's shell runs. If its pid is unknown, any process of the line counts. */
 export function isLineRunning({ mark, pid }: LineProcesses): boolean {
   if (pid === undefined) return new JobProcesses({ mark, startedAt: 0 }).list(undefined).length > 0
   return sendSignal(pid, 0) && !processStat(pid)?.isZombie

@@ -5,7 +5,7 @@ import { afterPendingInput } from './pending-input.js'
 import type { JobEvent, JobState } from './state.js'
 
 const POLL_MS = 20
-/** These phases can last for hours. */
+/** The poll intervals for phases that can last for hours. */
 const SLOW_POLL_MS: Partial<Record<JobState['phase'], number>> = { running: 250, draining: 100 }
 
 interface DrivenJob {
@@ -15,13 +15,12 @@ interface DrivenJob {
 }
 
 /**
- * Drives the lifecycle of any number of jobs with the real clock and real processes. Nothing else signals a job.
+ * Drives the lifecycle of jobs with the real clock and real processes. Nothing else signals a job.
  *
- * All jobs of a wrapper lose their locks together, and must then be killed by the same deadline. So they tick together, and a tick reads
- * the process table once for all of them.
+ * All jobs of a wrapper lose their locks together, and must be killed by the same deadline. So they share one
+ * tick, which reads the process table once.
  */
 export class JobDriver {
-  /** The jobs that have not ended, by their marks. */
   readonly #jobs = new Map<string, DrivenJob>()
   #timer: NodeJS.Timeout | undefined
 
@@ -29,14 +28,13 @@ export class JobDriver {
     return [...this.#jobs.values()].map(({ state }) => state)
   }
 
-  /** `onChange` is called after the first step, and after each further one that changes the state. */
+  /** `onChange` is called after the job's first step, and after each state change. */
   add(state: JobState, onChange: (state: JobState) => void): void {
     if (state.phase === 'ended') return
     this.#jobs.set(state.mark, { state, processes: new JobProcesses(state), onChange: unlessSame(onChange) })
     this.#tickAfter(0)
   }
 
-  /** An event for a job that has ended is ignored. */
   notify(mark: string, event: JobEvent): void {
     const job = this.#jobs.get(mark)
     if (job === undefined) return

@@ -10,11 +10,14 @@ import {
 } from './process-table.js'
 import type { JobLeader, JobPlan, JobProcess, SignalOrder } from './state.js'
 
-/** A supervisor has this value in the mark that it shares with its jobs. */
+/** The value of the marker variable (see `newMark`) in a supervisor. Its jobs have the value 1. */
 export const SUPERVISOR = 'supervisor'
 const SUPERVISED_MARK = new RegExp(`LOCKKEEPER_JOB_\\w+(?==${SUPERVISOR})`)
 
-/** The name is unique, not the value, so that a command under two locks has both marks. */
+/**
+ * Returns a unique name for an environment variable that marks a job's processes. A command under two locks
+ * thus has both marks.
+ */
 export function newMark(): string {
   return `LOCKKEEPER_JOB_${randomBytes(8).toString('hex')}`
 }
@@ -23,7 +26,7 @@ interface ProcessWithEnvironment extends ListedProcess {
   readonly environment: string
 }
 
-/** Reads the process table when it is first needed, and keeps it for the searches of other jobs at the same moment. */
+/** Reads the process table lazily and caches it, so that the jobs of one tick share a read. */
 export class ProcessSnapshot {
   readonly #byStart = new Map<number, readonly ProcessWithEnvironment[]>()
 
@@ -38,11 +41,16 @@ export class ProcessSnapshot {
   }
 }
 
-/** Finds all that a command has started, also in other groups and sessions, as `timeout` and `su` make them. */
+/**
+ * Finds all processes that a command has started, even in other groups and sessions, such as those of
+ * `timeout` and `su`.
+ */
 export class JobProcesses {
-  /** The ids that were found for each mark. A process stays known when its parent ends. */
+  /**
+   * The processes last found for each marker variable, so that a process stays known when its parent ends.
+   */
   readonly #known = new Map<string, Set<string>>()
-  /** From then on, the leader's pid may be given to a stranger. */
+  /** Once this is true, an unrelated process may reuse the leader's pid. */
   #isLeaderGone = false
   #listed: readonly JobProcess[] = []
 
@@ -53,21 +61,28 @@ export class JobProcesses {
 
   list(leader: JobLeader | undefined, snapshot = new ProcessSnapshot()): readonly JobProcess[] {
     const found = this.#search(leader, snapshot)
-    // The last process may have started another and ended while the table was read.
+    // If the main group looks empty, search again: its last process may have forked and exited during the
+    // read.
     this.#listed = found.some(({ group }) => group === leader?.pid)
       ? found
       : this.#search(leader, new ProcessSnapshot())
     return this.#listed
   }
 
-  /** An order for a group means its members as they were last listed, so it also reaches one that has left since, as by `setsid`. */
+  /**
+   * Sends the signals. A signal for a group also reaches members that have left it since the last listing, as
+   * by `setsid`.
+   */
   signal(orders: readonly SignalOrder[]): void {
     for (const [pid, signal] of orders)
       if (pid < 0) this.#signalGroup(-pid, signal)
       else sendSignal(pid, signal)
   }
 
-  /** A member that handles the signal may leave the group in response, as with `exec timeout`. It must not get a second one. */
+  /**
+   * Signals a group and the members that have left it. A member that handles the signal may leave in
+   * response, as with `exec timeout`, and must not be signalled twice.
+   */
   #signalGroup(group: number, signal: NodeJS.Signals): void {
     const members = this.#listed.filter((each) => each.group === group)
     const before = members.flatMap((each) => presentStateOf(each) ?? [])
@@ -86,7 +101,7 @@ export class JobProcesses {
     const innerMarks = members.flatMap(({ environment }) => SUPERVISED_MARK.exec(environment)?.[0] ?? [])
     const nested = new Set(innerMarks.flatMap((mark) => this.#family(members, mark)))
     const found = members
-      // Zombies stay forever if PID 1 does not collect them.
+      // Skip zombies, which stay forever if PID 1 does not reap them.
       .filter(({ isZombie, pid }) => !isZombie && pid !== leader?.listener)
       .map((each) => toJobProcess(each, nested.has(each), leader))
     if (root === undefined || all.some(({ group }) => group === root)) return found
@@ -112,7 +127,7 @@ function idOf({ pid, startedAt }: ListedProcess): string {
   return `${pid}@${startedAt}`
 }
 
-/** Undefined if it is gone, or the system has no /proc. */
+/** Returns undefined if the process is gone, or the system has no /proc. */
 function presentStateOf({ id, pid }: Pick<JobProcess, 'id' | 'pid'>): ProcessStat | undefined {
   const state = processStat(pid)
   return state !== undefined && idOf(state) === id ? state : undefined
@@ -134,7 +149,7 @@ function toJobProcess(listed: ListedProcess, isNested: boolean, leader: JobLeade
   }
 }
 
-/** Stands for the members of a group that the system does not list. */
+/** Returns a placeholder for a process group whose members the system does not list. */
 function hiddenGroup(group: number): JobProcess {
   const label = `process group ${group}`
   return {
@@ -154,7 +169,7 @@ export function sendSignal(pid: number, signal: NodeJS.Signals | 0): boolean {
   try {
     return process.kill(pid, signal)
   } catch (error) {
-    // EPERM: the process belongs to another user.
+    // EPERM means that the process exists, but belongs to another user.
     return (error as NodeJS.ErrnoException).code === 'EPERM'
   }
 }

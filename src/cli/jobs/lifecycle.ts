@@ -1,5 +1,6 @@
 /**
- * Decides which process of a job gets which signal, and when the job is over. It has no clock and touches no process.
+ * Decides which process of a job gets which signal, and when the job is over. It has no clock and touches no
+ * process.
  *
  *     running ── the main process ends by itself ───▶ lingering ── two seconds, or a minute ──▶ terminating
  *     running ── it ends after a request to stop ───▶ draining ── a further signal, or the user's limit ──▶ killing
@@ -12,26 +13,41 @@ import { exitCodeOfSignal } from '../exit-codes.js'
 import { missedByTerminal, orphansIn, withoutDaemons } from './reach.js'
 import type { JobEvent, JobProcess, JobState, SignalOrder } from './state.js'
 
-/** How long work in the background may go on after its command has ended by itself. */
+/** How long background processes may run after the command has exited by itself. */
 export const LINGER_MS = 2_000
-/** After a success of `lock` or `once`, that work may go on for this long. Without a limit, a forgotten tunnel would block every later run. */
+/**
+ * How long background processes may run after a successful command. Without a limit, a forgotten tunnel would
+ * block every later run.
+ */
 export const BACKGROUND_MS = 60_000
-/** Servers reload on SIGHUP, and prompts survive Ctrl-C. A command that exits within this time was stopped by the signal. */
+/**
+ * A command that exits this soon after a signal counts as stopped by it. A later exit does not, because
+ * servers survive SIGHUP and prompts survive Ctrl-C.
+ */
 const REACTION_MS = 10_000
-/** `timeout` signals both its child and its group, so one request can arrive twice within this time. */
+/**
+ * A signal repeated within this time is a duplicate, because `timeout` signals both its child and its group.
+ */
 const DUPLICATE_MS = 100
-/** For this long, workers drain without a message, and another request to stop does no more than the first. */
+/**
+ * For this long after a stop signal, a repeat does not escalate, and remaining processes are not reported.
+ */
 export const QUIET_MS = 500
-/** Processes that a request to stop has missed are named after this time. */
+/** The delay before reporting the processes that a stop signal did not reach. */
 const MISSED_MS = 3_000
-/** A job that its wrapper dismisses has this long to stop, unless the user has set a limit. */
+/** The time that a job has to stop when its wrapper gives up the lock, unless `--kill-after` is set. */
 const DISMISSED_MS = 10_000
-/** A process that outlives SIGKILL for this long belongs to another user, or hangs in the kernel. */
+/**
+ * How long to wait after SIGKILL. A process that survives it belongs to another user, or hangs in the kernel.
+ */
 const KILL_MS = 2_000
 const STOP_SIGNALS: readonly NodeJS.Signals[] = ['SIGINT', 'SIGQUIT', 'SIGTERM']
 const STEP_KILLED_CODES = [exitCodeOfSignal('SIGKILL'), exitCodeOfSignal('SIGTERM')]
 
-/** Returns the next state, and the signals to send. `list` is called at most once, and not while a job simply runs. */
+/**
+ * Returns the next state and the signals to send. Calls `list` at most once, and not while the job runs
+ * undisturbed.
+ */
 export function advance(
   state: JobState,
   event: JobEvent,
@@ -81,7 +97,8 @@ class JobStep {
         break
       case 'abandoned':
         state.isAbandoned = true
-        // The user's shell has the terminal again, so the shell that lent it must be gone before the job ends.
+        // Kill the helper shell that lent the job the terminal, or it would take the terminal from the user's
+        // shell when the job ends.
         if (state.leader?.shell !== undefined && !state.hasExited)
           this.signals.push([state.leader.shell, 'SIGKILL'])
         this.#lose()
@@ -121,7 +138,10 @@ class JobStep {
     this.#drain()
   }
 
-  /** A shell makes its background processes ignore SIGINT, so they get SIGTERM, unless the command itself has chosen to ignore it. */
+  /**
+   * Sends a repeated stop signal. Processes that ignore it, as a shell's background jobs ignore SIGINT, get
+   * SIGTERM unless the main process ignores it too.
+   */
   #insist(targets: readonly JobProcess[], signal: NodeJS.Signals): void {
     const main = this.#all.find(({ pid }) => pid === this.state.leader?.pid)
     const deaf = this.#reachable.filter(({ ignored }) => ignored.includes(signal))
@@ -142,7 +162,7 @@ class JobStep {
     if (state.signalsAll || this.#isRepeated)
       for (const each of this.#missedByTerminal) this.#sendOrTerminate(each, signal)
     if (this.#interruptedAtMs !== undefined) return
-    // A process that has made a new session does not expect Ctrl-C.
+    // Leave out processes in a new session, which do not expect Ctrl-C.
     const missed = this.#missedByTerminal.filter(({ hasLeftSession }) => !hasLeftSession)
     state.interrupt = { atMs: nowMs, missed: missed.map(({ id }) => id) }
     delete state.missed
@@ -162,7 +182,9 @@ class JobStep {
     return this.nowMs - firstAtMs >= QUIET_MS
   }
 
-  /** A Ctrl-C that the command has survived is forgotten, unless a process that it has missed still runs. */
+  /**
+   * The time of the earlier Ctrl-C, if it still counts: it is recent, or a process that it missed still runs.
+   */
   get #interruptedAtMs(): number | undefined {
     const { interrupt } = this.state
     if (interrupt === undefined) return undefined
@@ -178,7 +200,8 @@ class JobStep {
     state.wasSignalled = hasReacted
     if (state.stop !== undefined || hasReacted || (signal !== null && endsJobs(signal))) this.#drain()
     else if (signal === 'SIGKILL') {
-      // Nobody has asked for this end, so nobody would send a further signal.
+      // Don't drain: nobody asked the job to stop, so nobody would send the further signal that ends
+      // draining.
       state.how = 'killed'
       this.#endLeftovers()
     } else if (state.leavesRunning) state.phase = 'ended'
@@ -208,7 +231,7 @@ class JobStep {
     else if (nowMs >= state.untilMs) this.#onPhaseTimeout()
     if (state.phase === 'lingering') this.#endLoneSleeps()
     if (state.phase === 'draining') this.#signalOrphans()
-    // This is repeated for processes that were started between the search and the signal.
+    // Repeat SIGKILL on every tick, for processes that started between the listing and the signal.
     if (state.phase === 'killing') this.#send(this.#remaining, 'SIGKILL')
   }
 
@@ -217,7 +240,8 @@ class JobStep {
     const askedAtMs = state.stop?.atMs ?? state.interrupt?.atMs ?? Infinity
     if (state.missed !== undefined || this.nowMs < askedAtMs + MISSED_MS) return
     const { stop, received, leader } = state
-    // The main group may have started further processes to clean up.
+    // In the main group, report only processes that ignore the signal, because the others may have been
+    // started since, to clean up.
     const others =
       stop === undefined
         ? this.#missedByInterrupt
@@ -247,13 +271,19 @@ class JobStep {
     this.#endLeftovers()
   }
 
-  /** A stopped watchdog leaves its `sleep` behind. Each gets its own signal, so that a process that the listing has missed gets none. */
+  /**
+   * Kills leftover `sleep` processes, such as a stopped watchdog's. Signals each pid rather than the group,
+   * to spare any process that the listing missed.
+   */
   #endLoneSleeps(): void {
     if (this.state.backgroundUntilMs === undefined || this.#hasBackgroundWork) return
     for (const { pid } of this.#group) this.signals.push([pid, 'SIGKILL'])
   }
 
-  /** A `sleep` alone does no work. If something follows it, its shell is in the group too. */
+  /**
+   * True if the main group has a process other than `sleep`. If work follows a `sleep`, the shell that runs
+   * both is in the group.
+   */
   get #hasBackgroundWork(): boolean {
     return this.#group.some(({ isSleep }) => !isSleep)
   }
@@ -297,7 +327,8 @@ class JobStep {
 
   #end(): void {
     const { state } = this
-    // A wrapper that was frozen just before the start still starts the command when it continues.
+    // Don't end a job that has not started: a wrapper that froze just before the start will still run the
+    // command.
     if (state.leader === undefined && !state.isAbandoned) return
     state.survivors = labelsOf(this.#remaining)
     state.spared = labelsOf(this.#spared)
@@ -313,7 +344,9 @@ class JobStep {
     this.#send([target], target.ignored.includes(signal) ? 'SIGTERM' : signal)
   }
 
-  /** One call signals the main group if all of it is among the targets, so that no process escapes by a fork. */
+  /**
+   * Signals the main group as a whole if all its members are targets, so that no process escapes by forking.
+   */
   #send(targets: readonly JobProcess[], signal: NodeJS.Signals): void {
     const group = this.#group
     const isWhole = group.length > 0 && group.every((each) => targets.includes(each))
@@ -322,7 +355,10 @@ class JobStep {
     this.#record(targets, signal)
   }
 
-  /** A shell makes its background processes ignore SIGINT and SIGQUIT, so those still need SIGTERM. */
+  /**
+   * Records which processes were asked to stop. Those that ignore the signal, as a shell's background jobs
+   * ignore SIGINT, still need SIGTERM.
+   */
   #record(targets: readonly JobProcess[], signal: NodeJS.Signals): void {
     if (!STOP_SIGNALS.includes(signal)) return
     for (const { id, ignored } of targets) {
@@ -340,7 +376,9 @@ class JobStep {
     return this.#all.filter(({ group }) => group === this.state.leader?.pid)
   }
 
-  /** A second wrapper within the job passes signals on to its own job. */
+  /**
+   * The processes to signal directly. Nested jobs are excluded, because their own wrapper forwards signals.
+   */
   get #reachable(): readonly JobProcess[] {
     return this.#all.filter(({ isNested, group }) => !isNested || group === this.state.leader?.pid)
   }
@@ -353,14 +391,17 @@ class JobStep {
     return this.#all.filter(({ id }) => this.state.interrupt?.missed.includes(id))
   }
 
-  /** These must end before the lock is released. */
+  /** The processes that must end before the lock is released. */
   get #remaining(): readonly JobProcess[] {
     const { how } = this.state
     if (how === 'exited') return this.#group
     return how === 'stepKilled' ? withoutDaemons(this.#all) : this.#all
   }
 
-  /** Work in other groups is expected to outlive a command that ends normally, so it is not named then. */
+  /**
+   * The surviving daemons to warn about. There are none after a normal exit, when other groups are expected
+   * to keep running.
+   */
   get #spared(): readonly JobProcess[] {
     const remaining = this.#remaining
     return this.state.how === 'stepKilled' ? this.#all.filter((each) => !remaining.includes(each)) : []

@@ -1,12 +1,12 @@
 /**
- * Runs the action of a timeout after the input that is already pending. When a frozen process continues, Node.js fires its overdue timers
- * before it reads the replies and exits that have arrived meanwhile. An immediate runs after those were read.
+ * Defers a timeout's action until pending input has been read. When a frozen process resumes, Node.js fires
+ * its overdue timers before it reads the replies and exits that arrived meanwhile.
  */
 export function afterPendingInput(action: () => void): void {
   setImmediate(action)
 }
 
-/** Resolves at the same point. */
+/** Resolves when pending input has been read. */
 export function pendingInput(): Promise<void> {
   return new Promise(afterPendingInput)
 }

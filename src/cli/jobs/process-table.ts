@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process'
 import { readdirSync, readFileSync } from 'node:fs'
 import { constants } from 'node:os'
 
-/** Matches that field of /proc/PID/stat, so that older processes need not be parsed. */
+/** Matches the start time in /proc/PID/stat, so that older processes can be skipped unparsed. */
 const STARTED_AT = /\) (?:[^ )]+ ){19}(\d+)[^)]*$/
 
 export interface ListedProcess {
@@ -10,34 +10,31 @@ export interface ListedProcess {
   readonly name: string
   readonly parent: number
   readonly group: number
-  /** It is 0 where the system does not say it. */
+  /** The session id, or 0 if the system does not report it. */
   readonly session: number
-  /** A later process with the same pid has a greater value. */
+  /** The start time, which distinguishes processes that reuse a pid. */
   readonly startedAt: number
-  /** It has exited, and its parent has not collected its exit code. */
   readonly isZombie: boolean
-  /** Which of SIGINT, SIGQUIT and SIGTSTP it ignores, where the system says it. */
+  /** Which of SIGINT, SIGQUIT and SIGTSTP the process ignores. Empty if the system does not report it. */
   readonly ignored: readonly NodeJS.Signals[]
 }
 
 /** What Linux says about a process in /proc/PID/stat: see proc(5). */
 export interface ProcessStat extends ListedProcess {
-  /** Whether it has a controlling terminal. */
   readonly hasTerminal: boolean
-  /** Whether its group is the one that may read from that terminal. */
   readonly isInForeground: boolean
-  /** The signals that it catches or blocks, so that it may react to them in its own way. */
+  /** The mask of the signals that the process catches or blocks. */
   readonly handledMask: number
 }
 
-/** Undefined if the process is gone, or the system has no /proc. */
+/** Returns undefined if the process is gone, or the system has no /proc. */
 export function processStat(pid: number | 'self'): ProcessStat | undefined {
   const line = readOfProcess(pid, 'stat')
   return line === '' ? undefined : parseStat(line)
 }
 
 function parseStat(line: string): ProcessStat {
-  // The name before these fields may contain spaces and parentheses.
+  // Split after the last parenthesis, because the process name may contain spaces and parentheses.
   const fields = line.slice(line.lastIndexOf(')') + 2).split(' ')
   const {
     0: state,
@@ -59,7 +56,7 @@ function parseStat(line: string): ProcessStat {
     group: Number(group),
     session: Number(session),
     startedAt: Number(startedAt),
-    // The state is that of the first thread, and others may still run.
+    // Check the thread count too, because the state is only the first thread's.
     isZombie: state === 'Z' && threads === '1',
     ignored: (['SIGINT', 'SIGQUIT', 'SIGTSTP'] as const).filter(
       (signal) => Number(ignoredMask) & (1 << (constants.signals[signal] - 1)),
@@ -70,22 +67,25 @@ function parseStat(line: string): ProcessStat {
   }
 }
 
-/** Lists the processes of this machine from this `startedAt` on, or none if the system does not show them. */
+/** Lists the processes that started at or after `startedFrom`, or none if the system hides them. */
 export function listProcesses(platform: NodeJS.Platform, startedFrom = 0): ListedProcess[] {
   if (platform !== 'linux') return listedByPs().filter(({ startedAt }) => startedAt >= startedFrom)
-  // There is no /proc, or it has the ids of another PID namespace.
+  // Give up if there is no /proc, or it belongs to another PID namespace.
   if (processStat('self')?.pid !== process.pid) return []
   const pids = readdirSync('/proc').map(Number).filter(Number.isInteger)
   const lines = pids.map((pid) => readOfProcess(pid, 'stat'))
   return lines.filter((line) => Number(STARTED_AT.exec(line)?.[1]) >= startedFrom).map(parseStat)
 }
 
-/** The variables that a process was started with, separated by NUL. It is empty if they can't be read. */
+/** Returns a process's initial environment, separated by NUL, or '' if it is unreadable. */
 export function environmentOfProcess(pid: number): string {
   return readOfProcess(pid, 'environ')
 }
 
-/** The end of each job waits for a listing, and Node.js reads UTF-8 several times as fast as other encodings. */
+/**
+ * Reads as UTF-8, which Node.js decodes fastest. Speed matters, because each job's end waits for a process
+ * listing.
+ */
 function readOfProcess(pid: number | 'self', file: string): string {
   try {
     return readFileSync(`/proc/${pid}/${file}`, 'utf8')

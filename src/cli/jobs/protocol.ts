@@ -1,4 +1,7 @@
-/** A wrapper and its supervisor exchange lines of JSON. After an upgrade, a running wrapper of an earlier release starts this supervisor. */
+/**
+ * A wrapper and its supervisor exchange lines of JSON. The protocol must stay compatible, because an older
+ * wrapper may start this supervisor after an upgrade.
+ */
 import type { Readable } from 'node:stream'
 import type { DemotionState, DemotionTakeover } from './demotion.js'
 import type { JobEvent, JobState } from './state.js'
@@ -11,13 +14,13 @@ export const WITH_OUTPUT = '--with-output'
 export type SupervisorOrder =
   | { readonly type: 'job'; readonly state: JobState }
   | { readonly type: 'demotion'; readonly owed: DemotionState | undefined }
-  /** An event concerns the job with this mark, or else the newest one. */
+  /** An event for the job that `mark` identifies, by default the newest job. */
   | (JobEvent & { readonly mark?: string })
 
 export interface SupervisorReport {
-  /** The report reflects this many orders. */
+  /** The number of orders that the supervisor has handled. */
   readonly handled: number
-  /** The new state of one job. Each change of a job has a report of its own. */
+  /** The new state of one job. Each change is reported separately. */
   readonly job?: JobState | undefined
   readonly demotion?: DemotionTakeover | undefined
 }
@@ -32,7 +35,7 @@ export function becomeSupervisor(): (report: SupervisorReport) => void {
   return (report) => void process.stdout.write(`${JSON.stringify(report)}\n`)
 }
 
-/** Unlike readline, this drops a last line that the death of the writer has cut off. */
+/** Unlike readline, this drops an incomplete last line, as left by a writer that died. */
 export function readJsonLines<T>(input: Readable, onValue: (value: T) => void): void {
   let rest = ''
   input.setEncoding('utf8').on('data', (text: string) => {
@@ -43,8 +46,9 @@ export function readJsonLines<T>(input: Readable, onValue: (value: T) => void): 
 }
 
 /**
- * During a takeover, a new wrapper finds the supervisor by these titles, of which Linux keeps 15 characters. That needs no writable
- * directory, and cannot outlive the process. Each of the two steps may take the hook's timeout.
+ * Returns the supervisor's process titles while it ends the wrapper's hook and while it runs `--on-lost`. A
+ * new wrapper finds it by these titles, which need no writable directory and vanish with the process. Linux
+ * keeps only 15 characters.
  */
 export function titlesOf(key: string): [endingHook: string, demoting: string] {
   return [`ending-${key}`, `demote-${key}`]

@@ -1,7 +1,10 @@
-/** Selects the processes of a job that a rule of lifecycle.ts concerns. */
+/** Selects the processes to which the rules of lifecycle.ts apply. */
 import type { JobProcess } from './state.js'
 
-/** A worker without a parent is treated like the main process: its group gets the signal, and other groups are left to it. */
+/**
+ * Returns the orphaned workers that still need a stop signal, with their descendants in the same group. Like
+ * the main process, an orphan must stop its other groups itself.
+ */
 export function orphansIn(
   all: readonly JobProcess[],
   received: Readonly<Record<string, unknown>>,
@@ -16,8 +19,9 @@ export function orphansIn(
 }
 
 /**
- * Returns the descendants of the main process that Ctrl-C misses. The jobs of an interactive shell are left out, because Ctrl-C at its
- * prompt only clears the line. Such a shell ignores SIGTSTP, as job control requires.
+ * Returns the descendants of the main process that Ctrl-C misses. The jobs of an interactive shell are left
+ * out, because Ctrl-C at its prompt only clears the line. Such a shell ignores SIGTSTP, as job control
+ * requires.
  */
 export function missedByTerminal(all: readonly JobProcess[], main: number): JobProcess[] {
   const found = new Set(all.filter(({ pid }) => pid === main))
@@ -26,7 +30,10 @@ export function missedByTerminal(all: readonly JobProcess[], main: number): JobP
   return [...found].filter(({ group, isNested }) => group !== main && !isNested)
 }
 
-/** A second wrapper gives its job a new session, but that job is a daemon only if the wrapper is one. */
+/**
+ * Filters out daemons. A nested job always has its own session, so it counts as a daemon only if its wrapper
+ * is one.
+ */
 export function withoutDaemons(all: readonly JobProcess[]): JobProcess[] {
   const daemons = new Set(all.filter((each) => each.hasLeftSession && !each.isNested).map(({ pid }) => pid))
   const hasDaemonWrapper = all.some(({ isNested, parent }) => isNested && daemons.has(parent))

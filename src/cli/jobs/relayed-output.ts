@@ -1,6 +1,7 @@
 /**
- * Only a write shows that a stream is full, closed or stalled, and an `echo` must not prevent a demotion. So `--on-lost` writes to a pipe,
- * which a relay copies to the stream. That is a process of its own, because the hook and its daemons may outlive this one.
+ * `--on-lost` writes to a pipe, which a relay copies to the real stream, so that a full, closed or stalled
+ * stream cannot make the hook fail. The relay is a separate process, because the hook and its daemons may
+ * outlive this process.
  */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -10,11 +11,11 @@ import { setTimeout } from 'node:timers/promises'
 import { isatty } from 'node:tty'
 import { isSameStream, openPipe } from '../printing/streams.js'
 
-/** It drops what it cannot write, and ends when the last writer has closed the pipe. */
+/** The relay's script. It drops what it cannot write, and ends when all writers have closed the pipe. */
 const RELAY = 'trap "" HUP INT QUIT TERM; until cat; do read -r dropped || break; done'
-/** A relay that outlasts its hook by this time is stalled, or serves a daemon. */
+/** How long to wait for a relay after its hook. One that takes longer is stalled, or serves a daemon. */
 const FLUSH_MS = 500
-/** Each repeat of a hook may leave a stalled relay. Beyond this number, the output is dropped. */
+/** Output is dropped while this many relays run, because each retry of a hook may leave a stalled relay. */
 const RELAYS_MAX = 16
 let relayCount = 0
 
@@ -25,7 +26,7 @@ interface OutputRelay {
   close?(): Promise<unknown>
 }
 
-/** Calls `run` with replacements for stdout and stderr, and gives what it has written a moment to arrive. */
+/** Calls `run` with relayed stdout and stderr, and then waits briefly for the output to be copied. */
 export async function withRelayedOutput<T>(
   [stdout, stderr]: readonly HookStream[],
   run: (output: readonly HookStream[]) => Promise<T>,
@@ -40,7 +41,7 @@ export async function withRelayedOutput<T>(
   }
 }
 
-/** The hook gets the stream itself if that is a terminal, or if no relay can start. */
+/** Starts a relay to `stream`. Falls back to the stream itself if it is a terminal, or no relay can start. */
 async function relayTo(stream: HookStream): Promise<OutputRelay> {
   if (typeof stream !== 'number' || isatty(stream)) return { input: stream }
   if (relayCount >= RELAYS_MAX) return { input: 'ignore' }

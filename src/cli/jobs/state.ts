@@ -1,54 +1,57 @@
-/** The state and the inputs of lifecycle.ts. They travel between processes as JSON, and their times are those of `hostMs`. */
+/**
+ * The state and the inputs of lifecycle.ts. They pass between processes as JSON, and all times are on the
+ * host's monotonic clock.
+ */
 
-/** What is known about a job before it starts. */
 export interface JobPlan {
-  /** The name of a variable that only this job is given, and that its descendants inherit. */
+  /** The name of an environment variable that is unique to this job, and that its descendants inherit. */
   readonly mark: string
-  /** No process of the job is older, in the unit of the process table. */
+  /** A lower bound on the start times of the job's processes, in the process table's unit. */
   readonly startedAt: number
   /** The time from SIGTERM to SIGKILL when the lock is lost. */
   readonly graceMs: number
-  /** After a normal end, work in the background is left alone. */
+  /** True if background processes are left running after a normal exit. */
   readonly leavesRunning: boolean
-  /** After the exit code 0, work in the background counts as a part of the job's result. */
+  /** True if a command that exits with 0 succeeds only once its background processes have finished. */
   readonly awaitsBackground: boolean
-  /** The user's limit for the time from a request to stop to SIGKILL. */
+  /** The user's limit on the time from a stop request to SIGKILL. */
   readonly killAfterMs: number | undefined
-  /** The first request to stop goes to every process, not only to the main group. */
+  /** True if the first stop signal goes to every process, not only to the main group. */
   readonly signalsAll: boolean
 }
 
-/** The main process, which leads a group of its own. In a terminal, two helpers accompany it: see terminal.ts. */
+/**
+ * The job's main process, which leads its own group. In a terminal, `shell` and `listener` are the pids of
+ * its helpers: see terminal.ts.
+ */
 export interface JobLeader {
   readonly pid: number
-  /** It is given if the job shares the session of the terminal. Otherwise the main process leads one. */
+  /** The terminal's session, if the job shares it. Otherwise the main process leads its own. */
   readonly session?: number
   readonly shell?: number
   readonly listener?: number
 }
 
 export interface JobProcess {
-  /** Unlike a pid, it is never reused. */
+  /** An identifier that, unlike a pid, is never reused. */
   readonly id: string
   readonly pid: number
   readonly parent: number
   readonly group: number
-  /** How messages name it. */
   readonly label: string
   readonly ignored: readonly NodeJS.Signals[]
-  /** It runs under a second lock within the job, whose wrapper passes signals on to it. */
+  /** True if the process belongs to a nested `lockkeeper` job, whose own wrapper forwards signals to it. */
   readonly isNested: boolean
-  /** It or an ancestor has made a new session, as a daemon does. */
+  /** True if the process or an ancestor has created a new session, as daemons do. */
   readonly hasLeftSession: boolean
-  /** It runs the program `sleep`. */
   readonly isSleep?: boolean
 }
 
-/** As for kill(2), a negative pid stands for a group. */
+/** A signal to send. As in kill(2), a negative pid denotes a process group. */
 export type SignalOrder = readonly [pid: number, signal: NodeJS.Signals]
 
 export interface JobExit {
-  /** It is 128 + n if signal n has ended the main process. */
+  /** The exit code, or 128 + n if signal n ended the main process. */
   readonly code: number
   readonly signal: NodeJS.Signals | null
 }
@@ -56,9 +59,12 @@ export interface JobExit {
 export type JobEvent =
   | { readonly type: 'started'; readonly leader: JobLeader }
   | { readonly type: 'renewed'; readonly lostAtMs: number }
-  /** The maximum hold ends at this time. */
+  /** Sets the time at which `--max-hold` expires. */
   | { readonly type: 'limited'; readonly overdueAtMs: number }
-  /** The wrapper wants to give the lock up. Nobody would send a further signal, so the job gets a limited time. */
+  /**
+   * The wrapper wants to give up the lock. No further signal will follow, so the job has limited time to
+   * stop.
+   */
   | { readonly type: 'dismissed' }
   /** The wrapper has received a signal. */
   | { readonly type: 'signal'; readonly signal: NodeJS.Signals }
@@ -68,7 +74,7 @@ export type JobEvent =
   | { readonly type: 'lost' }
   /** The wrapper is gone. */
   | { readonly type: 'abandoned' }
-  /** Only this event checks deadlines. It follows all others that have arrived, which may include a renewal. */
+  /** Only a tick checks deadlines. It is handled after all pending events, which may include a renewal. */
   | { readonly type: 'tick' }
 
 interface TimedSignal {
@@ -78,40 +84,44 @@ interface TimedSignal {
 
 export interface JobState extends JobPlan {
   phase: 'running' | 'lingering' | 'draining' | 'terminating' | 'killing' | 'ended'
-  /** The deadline of the phase. */
   untilMs: number
   /** Without another renewal, the lock counts as lost at this time. */
   lostAtMs: number
   overdueAtMs?: number
-  /** The job is killed at this time, unless the user has set a limit. */
+  /** The time at which a dismissed job is killed, unless `killAfterMs` is set. */
   dismissedUntilMs?: number
-  /** The command has ended in response to a signal that the wrapper has seen. */
+  /** True if the command ended in response to a signal that the wrapper saw. */
   wasSignalled?: boolean
-  /** `stepKilled` means that the exit code was 137 or 143, as a script returns it when a signal has ended one of its steps. */
+  /**
+   * How the job ended. `stepKilled` means exit code 137 or 143, which a script returns when a signal ends one
+   * of its steps.
+   */
   how: 'exited' | 'stepKilled' | 'stopped' | 'killed' | 'overdue' | 'lost'
   leader?: JobLeader
   hasExited?: true
-  /** The command has succeeded, and its work in the background may go on until this time. */
+  /** The deadline for background processes after a successful command. */
   backgroundUntilMs?: number
-  /** That work was ended, so the job has not succeeded. */
+  /** Set if background work was cut off, which makes the job fail. */
   isIncomplete?: true
   isAbandoned?: true
-  /** The first request to stop. */
   stop?: TimedSignal
   lastSignal?: TimedSignal
-  /** A Ctrl-C that the command may survive, and the `id` of each process in the terminal's session that it has missed. */
+  /**
+   * A Ctrl-C that the command may survive. `missed` lists the processes in the terminal's session that the
+   * signal did not reach.
+   */
   interrupt?: { readonly atMs: number; readonly missed: readonly string[] }
-  /** The signal that has asked a process to stop, by the `id` of the process. */
+  /** The stop signal that each process has received, by its `id`. */
   readonly received: Record<string, NodeJS.Signals>
-  /** The processes that the first request to stop has missed, and that still worked some seconds later. */
+  /** The processes that the first stop request did not reach, and that still ran some seconds later. */
   missed?: string[]
-  /** The workers that are slow to drain. */
+  /** The leftover processes for which the job is still waiting. */
   awaited?: string[]
   /** The processes that were ended although the lock was still held. */
   cutOff: string[]
   /** The processes that could not be stopped. */
   survivors: string[]
-  /** The daemons that outlive a killed step, and of which the user is warned. */
+  /** The daemons that were left running after `stepKilled`, for a warning. */
   spared?: string[]
 }
 

@@ -2,14 +2,14 @@ import { randomInt } from 'node:crypto'
 import { createSocket } from 'node:dgram'
 import { createServer } from 'node:net'
 
-/** Below the ephemeral ports, which the system uses for outgoing connections. */
+/** The range lies below the ephemeral ports, which the system uses for outgoing connections. */
 const FIRST_PORT = 10_000
 const LAST_PORT = 30_000
 const HOST = '127.0.0.1'
 
 /**
- * Returns `count` addresses 'host:port' of this machine that are free, in no particular order. Until this process ends,
- * no other caller gets them, even while their node is down.
+ * Returns `count` free local addresses as 'host:port', in random order. They stay reserved against other
+ * callers until this process ends.
  */
 export async function freeAddresses(count: number): Promise<string[]> {
   const ports = new Set<number>()
@@ -29,8 +29,8 @@ export function isFree(port: number): Promise<boolean> {
 }
 
 /**
- * A UDP port serves as a lock, which the system releases when the process ends. It is one above the range, because a
- * server may listen on its port with both protocols.
+ * Reserves `port` by binding a UDP port, which the system frees when the process ends. The UDP port is
+ * shifted above the range, because a server may use both protocols on `port`.
  */
 function reserve(port: number): Promise<boolean> {
   return new Promise((resolve, reject) => {

@@ -15,27 +15,23 @@ import { freeAddresses } from './free-ports.js'
 import { NodeProcess } from './node-process.js'
 
 export interface LocalClusterOptions {
-  /** 3 by default. */
+  /** The number of nodes; 3 by default. */
   readonly nodes?: number
-  /** 'host:port' for clients, for each node; free ones by default. */
+  /** Each node's 'host:port' for clients; free ports by default. */
   readonly clientAddresses?: readonly string[]
-  /** 'local' by default. */
   readonly clusterId?: string
-  /** Size of the log between two checkpoints of a node; 2 by default. */
+  /** The size of the log between two checkpoints; 2 by default. */
   readonly checkpointMiB?: number
-  /** The setting of that name in `clients`. */
+  /** The setting `clients.renewalsPerSecondMax` of each node. */
   readonly renewalsPerSecondMax?: number
-  /** This is the section of that name in each configuration file. */
   readonly timing?: Partial<NodeConfig['timing']>
-  /** With TLS and access control. Then connect with `tls` of the cluster. */
+  /** Enables TLS and access control. Clients then connect with `LocalCluster.tls`. */
   readonly isSecure?: boolean
-  /** With a port for Redis clients on each node. */
   readonly hasRedis?: boolean
-  /** 'info' by default. */
   readonly logLevel?: LogLevel
-  /** Limit of open files and sockets for each node; that of this process by default. */
+  /** Each node's limit of open files; inherited by default. */
   readonly descriptorsMax?: number
-  /** The address at which node `from` reaches node `to`, so that a test can put a proxy in between. */
+  /** Returns the address at which node `from` reaches node `to`, so that a test can insert a proxy. */
   readonly peerAddressSeenBy?: (from: number, to: number, address: string) => string
 }
 
@@ -44,21 +40,19 @@ const TIMEOUT_MS = 20_000
 const POLL_MS = 20
 
 /**
- * A cluster of real processes on this machine, with free ports and a temporary directory, for the demo, the flash sale,
- * the benchmarks and the tests. `stop` ends the processes and removes the directory.
+ * A cluster of real processes on this machine, for demos, benchmarks and tests. It uses free ports and a
+ * temporary directory, which `stop` removes.
  */
 export class LocalCluster {
   readonly directory: string
   readonly nodes: readonly NodeProcess[]
-  /** 'host:port' for clients, in the order of `nodes`. The ids of the nodes count from 1. */
+  /** Each node's 'host:port' for clients, in the order of `nodes`. Node ids start at 1. */
   readonly clientAddresses: readonly string[]
-  /** 'host:port' for the other nodes. */
   readonly peerAddresses: readonly string[]
-  /** 'host:port' for operators. */
   readonly adminAddresses: readonly string[]
-  /** 'host:port' for Redis clients; empty without `hasRedis`. */
+  /** Empty without the option `hasRedis`. */
   readonly redisAddresses: readonly string[]
-  /** The credentials of a client: see `ConnectOptions`. */
+  /** The directory of the admin client's credentials, or '' without TLS. */
   readonly tls: string
   readonly #connector: NodeConnector
 
@@ -83,7 +77,7 @@ export class LocalCluster {
     const cluster = await LocalCluster.create(options)
     try {
       await Promise.all(cluster.nodes.map((node) => node.start()))
-      // The level rises only when the leader has heard from the last node.
+      // Wait for the feature level, which rises only when the leader has heard from every node.
       await cluster.#waitFor('the cluster has all its features', async () => {
         const status = await cluster.status((await cluster.leader()).id)
         return status?.featureLevel === FEATURE_LEVEL || undefined
@@ -95,7 +89,7 @@ export class LocalCluster {
     }
   }
 
-  /** Writes the configuration files, and the permissions of `lockkeeper init`, but starts no node. */
+  /** Writes the configuration files and does the work of `lockkeeper init`, but starts no node. */
   static async create(options: LocalClusterOptions = {}): Promise<LocalCluster> {
     const { nodes: count = 3, clusterId = 'local', peerAddressSeenBy = (_, __, address) => address } = options
     const { checkpointMiB = DEFAULT_STORAGE.checkpointMiB, logLevel = 'info', descriptorsMax } = options
@@ -137,7 +131,7 @@ export class LocalCluster {
     return new LocalCluster(directory, nodes, members, tls)
   }
 
-  /** For `connect()`. */
+  /** The client addresses in the format of `connect()`. */
   get addresses(): string {
     return this.clientAddresses.join(',')
   }
@@ -156,7 +150,7 @@ export class LocalCluster {
     return dataDirectory(this.directory, id)
   }
 
-  /** The status that a node reports; undefined if it does not reply within a second. */
+  /** Resolves with undefined if the node does not reply within a second. */
   async status(id: number): Promise<NodeInfo | undefined> {
     try {
       return toNodeInfo(await this.#connector.call(this.clientAddress(id), 'getStatus', {}, STATUS_MS))
@@ -166,15 +160,15 @@ export class LocalCluster {
   }
 
   /**
-   * Resolves with the leader as soon as a majority of the cluster follows it. Only the nodes `among` are asked, in case
-   * others don't respond or are cut off.
+   * Resolves with the leader once a majority follows it. Asks only the nodes in `among`, so that unreachable
+   * ones can be left out.
    */
   async leader(among: readonly NodeProcess[] = this.nodes): Promise<NodeProcess> {
     return await this.#waitFor('there is a leader', async () => {
       const running = among.filter(({ isRunning }) => isRunning)
       const statuses = await Promise.all(running.map(({ id }) => this.status(id)))
       return running.find((node) => {
-        // The node may run as a later incarnation.
+        // Compare node numbers, because the node may have rejoined as a new incarnation.
         const isNode = (member?: number): boolean => member !== undefined && numberOf(member) === node.id
         const followers = statuses.filter((status) => isNode(status?.topology?.leaderId))
         const leads = statuses.some((status) => isNode(status?.nodeId) && status?.role === 'leader')
@@ -184,8 +178,8 @@ export class LocalCluster {
   }
 
   /**
-   * Resolves with the leader when all nodes follow it and have applied all entries that were committed at the time of
-   * the call.
+   * Resolves with the leader when all nodes follow it and have applied all entries that were committed at the
+   * time of the call.
    */
   async settled(): Promise<NodeProcess> {
     const { id } = await this.leader()
@@ -199,7 +193,6 @@ export class LocalCluster {
     })
   }
 
-  /** All nodes but this one. */
   others(id: number): readonly NodeProcess[] {
     return this.nodes.filter((node) => node.id !== id)
   }
@@ -215,7 +208,6 @@ export class LocalCluster {
     throw new Error(`timed out after ${TIMEOUT_MS} ms. Expected: ${what}\n${outputs.join('\n')}`)
   }
 
-  /** Ends the nodes and removes the directory. */
   async stop(): Promise<void> {
     this.#connector.close()
     await Promise.all(this.nodes.map((node) => node.stop()))

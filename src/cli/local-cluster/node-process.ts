@@ -8,7 +8,6 @@ const MAIN = fileURLToPath(new URL('../main.js', import.meta.url))
 const READY_MS = 20_000
 const STOP_MS = 10_000
 
-/** How a process ended. */
 export interface Exit {
   readonly code: number | null
   readonly signal: NodeJS.Signals | null
@@ -17,18 +16,14 @@ export interface Exit {
 export interface NodeProcessOptions {
   readonly id: number
   readonly configFile: string
-  /** For stdout and stderr. Each start appends to it. */
+  /** The file to which stdout and stderr are appended. */
   readonly logFile: string
-  /** 'info' by default. */
   readonly logLevel?: LogLevel
-  /** Limit of open files and sockets; that of this process by default. */
+  /** The limit of open files; inherited by default. */
   readonly descriptorsMax?: number
 }
 
-/**
- * A node as a real process, `lockkeeper serve`, that can be killed, frozen and restarted. It ends with this process at
- * the latest.
- */
+/** A `lockkeeper serve` process that can be killed, frozen and restarted. It never outlives this process. */
 export class NodeProcess {
   readonly #options: NodeProcessOptions
   #child: ChildProcess | undefined
@@ -47,7 +42,7 @@ export class NodeProcess {
     return this.#child?.pid
   }
 
-  /** Resolves with the exit of the last process that was started, when it ends. */
+  /** Resolves when the most recently started process exits. */
   get ended(): Promise<Exit | undefined> {
     return Promise.resolve(this.#exit)
   }
@@ -57,8 +52,8 @@ export class NodeProcess {
   }
 
   /**
-   * Resolves when the node is ready, which does not require a leader. Rejects with its output if it ends instead. `env`
-   * is added to the environment of this process. `main` is the program, which may be that of another version.
+   * Resolves when the node is ready, even without a leader, or rejects with its output. `env` extends this
+   * process's environment. `main` may be the program of another version.
    */
   async start(env: NodeJS.ProcessEnv = {}, main = MAIN): Promise<void> {
     const { id, configFile, logFile, logLevel = 'info', descriptorsMax } = this.#options
@@ -72,7 +67,7 @@ export class NodeProcess {
     const child = spawn(program, programArgs, {
       stdio: ['ignore', log, log],
       env: { ...process.env, ...env },
-      // Ctrl-C is for this process, which stops its nodes.
+      // Detach the node from Ctrl-C, because this process stops its nodes itself.
       detached: true,
     })
     closeSync(log)
@@ -87,12 +82,11 @@ export class NodeProcess {
     await this.#ready(from)
   }
 
-  /** Starts the node with the same arguments as the last time. */
   async restart(): Promise<void> {
     await this.start(...this.#started)
   }
 
-  /** The output of all starts, from this byte on. */
+  /** Returns the output of all runs, starting at byte `from`. */
   output(from = 0): string {
     return readFileSync(this.#options.logFile).subarray(from).toString()
   }
@@ -112,7 +106,7 @@ export class NodeProcess {
     this.#child?.kill('SIGCONT')
   }
 
-  /** Stops the node gracefully, and kills it after ten seconds. Resolves with its exit, if it was running. */
+  /** Stops the node gracefully, or kills it after ten seconds. Resolves with its exit, if it was running. */
   async stop(): Promise<Exit | undefined> {
     if (this.#child === undefined) return undefined
     this.thaw()

@@ -14,8 +14,8 @@ done
 `
 
 /**
- * Ensures that child processes end with this process, even if that is killed with SIGKILL: a shell in a session of its
- * own waits for the end of a pipe that only this process holds open.
+ * Ensures that child processes end with this process, even after SIGKILL. A detached shell kills them when a
+ * pipe from this process closes.
  */
 class Reaper {
   #shell: ChildProcess | undefined
@@ -42,5 +42,4 @@ class Reaper {
   }
 }
 
-/** The only one in this process. */
 export const reaper = new Reaper()

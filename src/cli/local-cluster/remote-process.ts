@@ -20,8 +20,8 @@ interface PendingCall {
 }
 
 /**
- * A child process with methods that can be called, and that can be frozen at any moment. Its stderr is that of this
- * process.
+ * A child process whose methods can be called remotely, and that can be frozen. It shares this process's
+ * stderr.
  */
 export class RemoteProcess<M extends Methods<M>> implements AsyncDisposable {
   readonly name: string
@@ -34,7 +34,7 @@ export class RemoteProcess<M extends Methods<M>> implements AsyncDisposable {
   /** Starts `module`, which must call `serve`. */
   constructor(name: string, module: URL, args: readonly string[]) {
     this.name = name
-    // Ctrl-C is for this process. If it is killed, the reaper ends the other one, even if that is frozen.
+    // Detach the child from Ctrl-C. If this process is killed, the reaper ends the child, even a frozen one.
     this.#child = fork(module, args, { detached: true })
     reaper.watch(this.#child)
     const kill = (): void => void this.#child.kill('SIGKILL')
@@ -55,7 +55,10 @@ export class RemoteProcess<M extends Methods<M>> implements AsyncDisposable {
     return this.#child.pid!
   }
 
-  /** Rejects if the method fails, or if the process ends first. A frozen process runs the method once it is resumed. */
+  /**
+   * Rejects if the method fails, or if the process ends first. A frozen process runs the method once it is
+   * resumed.
+   */
   call<K extends keyof M & string>(method: K, ...args: Parameters<M[K]>): Promise<Awaited<ReturnType<M[K]>>> {
     const number = ++this.#calls
     const reply = new Promise<Awaited<ReturnType<M[K]>>>((resolve, reject) => {
@@ -63,7 +66,7 @@ export class RemoteProcess<M extends Methods<M>> implements AsyncDisposable {
       this.#pending.set(number, { resolve, reject })
       this.#child.send({ number, method, args } satisfies MethodCall)
     })
-    // Callers may await the reply much later. Until then, a rejection is not unhandled.
+    // Callers may await the reply much later, so avoid an unhandled rejection.
     reply.catch(() => undefined)
     return reply
   }
@@ -76,7 +79,6 @@ export class RemoteProcess<M extends Methods<M>> implements AsyncDisposable {
     this.#child.kill('SIGCONT')
   }
 
-  /** Kills the process, frozen or not. */
   async [Symbol.asyncDispose](): Promise<void> {
     this.#child.kill('SIGKILL')
     await this.#ended
@@ -96,7 +98,7 @@ export class RemoteProcess<M extends Methods<M>> implements AsyncDisposable {
   }
 }
 
-/** To be called in the remote process: runs the methods that are called, until the calling process ends. */
+/** Call this in the child process. It answers method calls until the parent disconnects. */
 export function serve<M extends Methods<M>>(methods: M): void {
   const byName = new Map<string, (...args: never[]) => unknown>(Object.entries(methods))
   process.on('message', async ({ number, method, args }: MethodCall) => {

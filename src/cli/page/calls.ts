@@ -32,7 +32,7 @@ interface Codec<Message> {
   decode(bytes: Uint8Array): Message
 }
 
-/** A call of the contract. */
+/** A unary RPC of the Lockkeeper API, with its codecs. */
 export interface PageCall<Request, Response> {
   readonly name: string
   readonly request: Codec<Request>
@@ -45,7 +45,6 @@ const call = <Request, Response>(
   response: Codec<Response>,
 ): PageCall<Request, Response> => ({ name, request, response })
 
-/** The page uses these calls. */
 export const CALLS = {
   getStatus: call('GetStatus', GetStatusRequest, GetStatusResponse),
   getName: call('GetName', GetNameRequest, GetNameResponse),

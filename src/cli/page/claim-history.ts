@@ -3,7 +3,7 @@ import type { ClaimInfo, NameInfo } from '../../client/reading/info.js'
 /** A claim as the page has seen it. Times are in ms since 1970, by the clock of the browser. */
 export interface ClaimSpan {
   readonly claim: ClaimInfo
-  /** Undefined if it was never seen waiting. */
+  /** Undefined if the claim was never seen waiting. */
   readonly queuedAtMs: number | undefined
   readonly grantedAtMs: number | undefined
   readonly lastSeenAtMs: number
@@ -11,12 +11,15 @@ export interface ClaimSpan {
 
 export const HISTORY_MS = 10 * 60_000
 const NAMES_MAX = 2_000
-/** For one name: a reading has up to 100 holders and 100 waiters. */
+/** The limit of spans for one name. A single read returns up to 100 holders and 100 waiters. */
 const SPANS_MAX = 400
 
-/** The claims that recent readings have shown. The cluster keeps no history, so a claim between two readings is missing. */
+/**
+ * The claims that recent polls have shown. The cluster keeps no history, so a claim that lives between two
+ * polls is missed.
+ */
 class ClaimHistory {
-  /** By name and claim id. In both maps, what was seen last comes last. */
+  /** The spans by name and claim id. Both maps are ordered from least to most recently seen. */
   readonly #spans = new Map<string, Map<number, ClaimSpan>>()
 
   record(names: readonly NameInfo[], nowMs: number): void {
@@ -31,7 +34,7 @@ class ClaimHistory {
     for (const name of this.#spans.keys()) if (this.#spans.size > NAMES_MAX) this.#spans.delete(name)
   }
 
-  /** In the order in which the claims arrived. */
+  /** Returns the name's claims in order of arrival. */
   of(name: string): ClaimSpan[] {
     return [...(this.#spans.get(name)?.values() ?? [])].sort((one, other) => one.claim.id - other.claim.id)
   }
@@ -53,5 +56,5 @@ function setLast<Key, Value>(map: Map<Key, Value>, key: Key, value: Value): void
   map.set(key, value)
 }
 
-/** One for all views, so that it survives navigation. */
+/** All views share this history, so that it survives navigation. */
 export const claimHistory = new ClaimHistory()

@@ -5,11 +5,14 @@ import { useLive } from './live.js'
 import type { Nodes } from './nodes.js'
 
 const STORAGE_KEY = 'lockkeeper-figures'
-/** A figure covers this long: the 99th percentile of one second is mostly noise. */
+/** Each figure is computed over this many seconds, because one second's 99th percentile is mostly noise. */
 const WINDOW_S = 5
 const HIDDEN_EVERY_MS = 10_000
 
-/** The figures of the last minutes. They survive a reload, and are read on while the page is hidden. */
+/**
+ * Returns the lock statistics of the last minutes. They survive a reload, and polling continues while the
+ * page is hidden.
+ */
 export function useFigures(nodes: Nodes): readonly LockReading[] {
   const recent = useRef<{ readonly url: string; readonly counters: readonly Counters[] }>(undefined)
   const readings = useRef<readonly LockReading[]>(undefined)
@@ -17,7 +20,7 @@ export function useFigures(nodes: Nodes): readonly LockReading[] {
   const read = async (): Promise<void> => {
     const { url, text } = await nodes.metrics()
     const now = countersIn(text, Date.now() / 1_000)
-    // Each node counts from its own start.
+    // Start over if another node replied, because counters of different nodes can't be compared.
     const before = recent.current?.url === url ? recent.current.counters : []
     const figures = before[0] && figuresBetween(before[0], now)
     const kept = figures === undefined ? [] : before.filter(({ atS }) => atS > now.atS - WINDOW_S + 1)

@@ -5,14 +5,13 @@ import { CALLS } from './calls.js'
 import { readAgain } from './live.js'
 import { mayHaveBeenDone, type Nodes } from './nodes.js'
 
-/** What a user can do about a name that others hold. */
+/** An action that the page offers for a lock or a schedule. */
 export interface InterventionChoice {
   readonly title: string
-  /** What will happen. */
   readonly effect: string
   readonly verb: AccessVerb
   readonly call: 'requestRelease' | 'forceRelease' | 'suspend' | 'resume' | 'runSchedule'
-  /** The earlier time of a schedule that is to run. */
+  /** The due time of the earlier run to repeat. */
   readonly dueMs?: number
 }
 
@@ -89,16 +88,18 @@ export async function allowedInterventions(
   return choices.filter(({ verb }) => (verb === AccessVerb.FORCE ? forces : asks))
 }
 
-/** What an intervention is aimed at. */
 interface InterventionTarget {
   readonly name: string
-  /** The claim to release. With 0, all holders are asked for a release; none is ever forced. */
+  /** The fencing token of the claim to release. 0 means all holders, and is refused for a forced release. */
   readonly token: number
-  /** Shown to the holders. */
+  /** A note that is shown to the holders. */
   readonly note: string
 }
 
-/** Resolves with a sentence on the result, if the page would not show that otherwise. Rejects if the cluster refuses, or if there is nothing to release any more. */
+/**
+ * Resolves with a message if the page would not otherwise show the result. Rejects if the cluster refuses, or
+ * the claim has already ended.
+ */
 export async function intervene(
   nodes: Nodes,
   { call, dueMs }: InterventionChoice,
@@ -123,7 +124,7 @@ export async function intervene(
     throw new Error(`this may or may not have been done (${(cause as Error).message}); ${advice}`, { cause })
   } finally {
     readAgain()
-    // If this fails, the session expires by itself, and the outcome is the same.
+    // Ignore a failure, because the session expires by itself.
     await nodes.call(CALLS.closeSession, { session }).catch(() => undefined)
   }
   if (count === 0) throw new Error('nothing was done: that claim has ended in the meantime')

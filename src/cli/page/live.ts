@@ -1,6 +1,6 @@
 import { useEffect, useState } from 'preact/hooks'
 
-/** What was read last, and why nothing newer could be read. */
+/** The last value that was read, and the error if the latest read failed. */
 export interface Live<Value> {
   readonly value: Value | undefined
   readonly problem: unknown
@@ -12,17 +12,23 @@ const NOTHING = { value: undefined, problem: undefined, readAt: undefined } as c
 const EVERY_MS = 1_000
 /** At most this share of the time is spent reading the cluster, because there may be thousands of locks. */
 const READING_SHARE = 1 / 5
-/** The fastest of this many reads counts as their cost. A single slow one has waited for the network or for an election. */
+/**
+ * The cost of a read is measured as the fastest of this many reads, because a slow one may have waited for
+ * the network or an election.
+ */
 const READS_COMPARED = 3
 
 const changes = new EventTarget()
 
-/** Makes every view read at once, and drop the reads in progress, which may show the state before an intervention. */
+/** Makes every view read again at once, discarding reads in progress, which may predate an intervention. */
 export function readAgain(): void {
   changes.dispatchEvent(new Event('change'))
 }
 
-/** Reads every second while the page is visible, and at once when `key` changes. A hidden page reads every `hiddenEveryMs`. */
+/**
+ * Reads every second while the page is visible, and at once when `key` changes. A hidden page reads every
+ * `hiddenEveryMs`.
+ */
 export function useLive<Value>(
   read: () => Promise<Value>,
   key: string,
@@ -51,9 +57,9 @@ export function useLive<Value>(
           (problem: unknown) => ({ problem }),
         )
         if (isOver) return
-        // A problem hides nothing that was read before.
+        // After an error, keep showing the last value.
         setLive((last) => ({ ...(last?.key === key ? last : NOTHING), ...next, key }))
-        // A read that has failed took its time waiting, and has cost the cluster nothing.
+        // A failed read counts as 0, because its time was spent waiting, not loading the cluster.
         durationsMs = [...durationsMs.slice(1), 'value' in next ? performance.now() - began : 0]
         pauseMs = Math.max(pauseMs, Math.min(...durationsMs) / READING_SHARE)
       }

@@ -68,13 +68,16 @@ function Page() {
   )
 }
 
-/** Reads that began during an outage may take long, and "Healthy" must not stand over the data from before it. */
+/**
+ * Rereads all views when the cluster recovers. Reads begun during the outage may be slow, and "Healthy" must
+ * not appear above stale data.
+ */
 function useReadAfterRecovery(reports: readonly Report[] | undefined): void {
   const isDown = reports !== undefined && !isHealthy(reports)
   useEffect(() => (isDown ? readAgain : undefined), [isDown])
 }
 
-/** Loading the page again drops all that it has read with the token. */
+/** Reloads the page to drop all data that was read with the token. */
 function signOut(): void {
   nodes.signOut()
   location.reload()
@@ -103,7 +106,7 @@ function View({ route, reports, figures }: ViewProps) {
   )
 }
 
-/** Names the window after the view, and moves the focus to a new view, as loading another page would. */
+/** Sets the window title and moves the focus when the view changes, as a page load would. */
 function useAnnounced(route: PageRoute) {
   const main = useRef<HTMLElement>(null)
   const first = useRef(route)

@@ -5,10 +5,12 @@ import { claimHistory } from './claim-history.js'
 import type { Nodes } from './nodes.js'
 
 const PAGE_SIZE = 1_000
-/** More would take too long to read every second. */
+/** More names would take too long to read every second. */
 export const NAMES_MAX = 10_000
 
-/** The names in use that begin with `prefix`, at most `NAMES_MAX`. Their claims are added to the history. */
+/**
+ * Resolves with up to `NAMES_MAX` names that begin with `prefix`, and records their claims in the history.
+ */
 export async function namesIn(nodes: Nodes, prefix: string): Promise<readonly NameInfo[]> {
   const names: NameInfo[] = []
   for (let hasMore = true; hasMore && names.length < NAMES_MAX;) {

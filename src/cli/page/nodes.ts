@@ -5,11 +5,14 @@ import { CALLS, type PageCall } from './calls.js'
 
 const SERVICE_PATH = '/lockkeeper.v1.Lockkeeper/'
 const REPLY_MS_MAX = 3_000
-/** The node that the page comes from. A reverse proxy may serve it below a path. */
+/** The URL of the node that served the page. Behind a reverse proxy, it may include a path. */
 const OWN_URL = new URL('.', location.href).href.slice(0, -1)
-/** One proxy may serve several clusters, and none must get the token of another. */
+/**
+ * The key includes the URL, because one proxy may serve several clusters, which must not see each other's
+ * tokens.
+ */
 const TOKEN_KEY = `lockkeeper-token ${OWN_URL}`
-/** With these, a proxy says that it does not reach the node. */
+/** The statuses with which a proxy reports that it cannot reach the node. */
 const PROXY_STATUSES = [502, 503, 504]
 const REASON_LENGTH_MAX = 300
 
@@ -18,13 +21,12 @@ interface Reply {
   readonly body: Uint8Array
 }
 
-/** A node has refused a request. */
 class HttpRefusalError extends Error {
   override readonly name = 'HttpRefusalError'
 
   constructor(
     message: string,
-    /** The code is one of the Connect protocol, such as `unauthenticated`, or else the status, such as `http 403`. */
+    /** A Connect error code, such as `unauthenticated`, or else the HTTP status, such as `http 403`. */
     readonly code: string,
   ) {
     super(message)
@@ -32,8 +34,8 @@ class HttpRefusalError extends Error {
 }
 
 /**
- * The nodes, as the browser reaches them: first the one that the page comes from, and the others when it does not answer. So the
- * page outlives its own node.
+ * The browser's connection to the cluster. It starts with the node that served the page, and fails over to
+ * the others.
  */
 export class Nodes {
   #urls: readonly string[] = [OWN_URL]
@@ -41,7 +43,7 @@ export class Nodes {
   #current = OWN_URL
   #isListed = false
 
-  /** Sent along with each request from now on, until the browser window is closed. */
+  /** Sends the token with each request until the browser window is closed. */
   signIn(token: string): void {
     sessionStorage.setItem(TOKEN_KEY, token)
   }
@@ -63,13 +65,16 @@ export class Nodes {
     return response.decode(reply.body)
   }
 
-  /** The metrics of one node, and where they came from. */
+  /** Resolves with one node's metrics and their URL. */
   async metrics(): Promise<{ url: string; text: string }> {
     const reply = await this.#ask('/metrics')
     return { url: reply.url, text: textOf(reply) }
   }
 
-  /** What each node says of itself. Rejects if the user has to sign in, or a node refuses this page. */
+  /**
+   * Resolves with each node's status. Rejects if the user has to sign in, or the page's own node refuses the
+   * host name.
+   */
   async reports(): Promise<Report[]> {
     if (!this.#isListed) {
       const others = JSON.parse(textOf(await this.#ask('/other-nodes'))) as AdminNode[]
@@ -92,7 +97,7 @@ export class Nodes {
     }
   }
 
-  /** A refusal that another node might not repeat leads to the next node. */
+  /** Tries each node in turn, moving on if one does not answer or is unavailable. */
   async #ask(path: string, body?: Uint8Array): Promise<Reply> {
     const rest = this.#urls.filter((url) => url !== this.#current)
     let problem: unknown
@@ -102,7 +107,7 @@ export class Nodes {
         this.#current = url
         return reply
       } catch (error) {
-        // A node that has no leader says more than one that does not answer.
+        // Prefer a refusal, such as "no leader", to the less informative lack of an answer.
         if (!(problem instanceof HttpRefusalError)) problem = error
         if (error instanceof HttpRefusalError && error.code !== 'unavailable') throw error
       }
@@ -120,12 +125,12 @@ export class Nodes {
         ...(body === undefined ? {} : { 'content-type': 'application/proto' }),
         ...(token ? { authorization: `Bearer ${token}` } : {}),
       },
-      // Certificates of clients.
+      // Send client certificates to the other nodes too.
       credentials: 'include',
       signal: AbortSignal.timeout(REPLY_MS_MAX),
     }).catch(noAnswer)
     if (!reply.ok) throw await refusalOf(url, reply)
-    // The time limit also covers the body.
+    // The timeout can also expire while the body is read.
     return { url: reply.url, body: new Uint8Array(await reply.arrayBuffer().catch(noAnswer)) }
   }
 }
@@ -134,7 +139,10 @@ function textOf({ body }: Reply): string {
   return new TextDecoder().decode(body)
 }
 
-/** A node refuses a call in JSON, and a request that it does not take for a call in plain text. Anything else is from a proxy. */
+/**
+ * Parses an error response. A node refuses API calls in JSON, and other requests in plain text. Anything else
+ * comes from a proxy.
+ */
 async function refusalOf(url: string, reply: Response): Promise<HttpRefusalError> {
   const problem = `${url} answered with status ${reply.status}`
   const fallback = PROXY_STATUSES.includes(reply.status) ? 'unavailable' : `http ${reply.status}`
@@ -146,7 +154,7 @@ async function refusalOf(url: string, reply: Response): Promise<HttpRefusalError
   return new HttpRefusalError(message ?? problem, code ?? fallback)
 }
 
-/** Whether the node does not accept the host name under which the browser knows it. */
+/** True if the node rejects the host name that the browser uses. */
 function isForbidden(error: unknown): boolean {
   return error instanceof HttpRefusalError && error.code === 'http 403'
 }
@@ -159,7 +167,6 @@ export function mayHaveBeenDone(error: unknown): boolean {
   )
 }
 
-/** Whether the user has to sign in. */
 export function isUnauthenticated(error: unknown): boolean {
   return error instanceof HttpRefusalError && error.code === 'unauthenticated'
 }

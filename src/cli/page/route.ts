@@ -1,6 +1,6 @@
 import { useLayoutEffect, useState } from 'preact/hooks'
 
-/** The view is in the address, after '#', so that it can be linked to. */
+/** The current view. It is stored in the URL fragment, so that it can be linked to. */
 export type PageRoute =
   | { readonly view: 'overview' | 'schedules' | 'sessions' | 'nodes' }
   | { readonly view: 'name' | 'schedule'; readonly name: string }
@@ -23,7 +23,7 @@ function routeOf(hash: string): PageRoute {
   return { view: view === 'schedules' || view === 'sessions' || view === 'nodes' ? view : 'overview' }
 }
 
-/** People also type a name as it is, such as `100%`. */
+/** Falls back to the raw text, because people also type names unescaped, such as `100%`. */
 function decoded(text: string): string {
   try {
     return decodeURIComponent(text)
@@ -32,7 +32,7 @@ function decoded(text: string): string {
   }
 }
 
-/** A setting of the overview. It is kept in the address, so it survives a reload and the back button. */
+/** Keeps a setting of the overview in the URL, so that it survives a reload and the back button. */
 export function useParameter(key: string): [value: string, set: (value: string) => void] {
   const parameters = (): URLSearchParams => new URLSearchParams(location.hash.split('?')[1])
   const [, setChanges] = useState(0)

@@ -21,7 +21,7 @@ const LABELS: Readonly<Record<keyof SaleOptions, string>> = {
 }
 const FIELDS = Object.keys(LABELS) as (keyof SaleOptions)[]
 
-/** For the figures of the cluster, which this server passes on. */
+/** The charts read the cluster's metrics through this client. The sale's server forwards them. */
 const nodes = new Nodes()
 
 function SaleView() {
@@ -108,7 +108,7 @@ interface OutcomeProps {
   readonly isOver: boolean
 }
 
-/** How many items were sold, and how many of them are not there. */
+/** Shows how many items were sold, and how many were oversold. */
 function Outcome({ report, stock, isOver }: OutcomeProps) {
   const { protection, sold, oversold } = report
   const title = PROTECTIONS[protection]

@@ -5,7 +5,7 @@ import type { Nodes } from './nodes.js'
 
 const PAGE_SIZE = 1_000
 
-/** Reads all schedules, because any may be in trouble. Those come first. */
+/** Reads all schedules, and sorts those in trouble first. */
 export async function readSchedules(nodes: Nodes): Promise<ScheduleState[]> {
   const all: ScheduleState[] = []
   for (let hasMore = true; hasMore;) {
@@ -17,7 +17,7 @@ export async function readSchedules(nodes: Nodes): Promise<ScheduleState[]> {
   return troubleFirst(all)
 }
 
-/** True if the run has failed or was interrupted, and no later run has taken up its time of cron. */
+/** True if the run failed or was interrupted, and no later run has repeated its cron time. */
 export function mayRunAgain(run: ScheduleRun, schedule: ScheduleState): boolean {
   const hasFailed = run.outcome === RunOutcome.FAILED || run.outcome === RunOutcome.INTERRUPTED
   const hasTime = run.dueMs > 0 && schedule.times.some(({ cron }) => cron !== '')

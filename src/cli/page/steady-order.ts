@@ -1,6 +1,9 @@
 import { useRef } from 'preact/hooks'
 
-/** Rows keep their places while the pointer or the focus is on one in this table, so that a click opens the intended name. */
+/**
+ * Freezes the row order while the table has the pointer or the focus, so that a click opens the intended
+ * name.
+ */
 export function useSteadyOrder<Row extends { readonly name: string }>(
   tableClass: string,
   rows: readonly Row[],
@@ -14,7 +17,9 @@ export function useSteadyOrder<Row extends { readonly name: string }>(
   return ordered
 }
 
-/** A choice in the controls takes effect at once, wherever the pointer is. */
+/**
+ * True while a filter or sort control has the focus. The rows then reorder at once, wherever the pointer is.
+ */
 function isEditing(): boolean {
   return document.querySelector('.controls:focus-within') !== null
 }

@@ -1,7 +1,6 @@
-/** The distances between the marks of a time axis, in s. */
 export const TICK_STEPS_S = [5, 10, 15, 30, 60, 120, 300]
 
-/** The mark for this many seconds ago: 'now', '−30s', '−2m', '−1m 30s'. */
+/** Returns the axis label for this many seconds ago: 'now', '−30s', '−2m', '−1m 30s'. */
 export function tickText(agoS: number): string {
   if (agoS === 0) return 'now'
   const parts = [agoS >= 60 ? `${Math.floor(agoS / 60)}m` : '', agoS % 60 === 0 ? '' : `${agoS % 60}s`]

@@ -7,10 +7,10 @@ const FLUSH_MS = 1_000
 let written = Promise.resolve()
 let detached: readonly (readonly [fd: number, output: DetachedOutput])[] | undefined
 
-/** From now on, nothing that this process prints can end or block it. */
+/** Redirects printing, so that a closed or stalled stream cannot end or block this process. */
 export function detachOutput(stdoutFd = 1, stderrFd = 2): void {
   const stdout = new DetachedOutput(stdoutFd)
-  // After 2>&1, the lines of both keep their order.
+  // With 2>&1, use a single queue, so that the lines stay in order.
   const stderr = isSameStream(stdoutFd, stderrFd) ? stdout : new DetachedOutput(stderrFd)
   redirectPrinting({ stdout, stderr })
   detached = [
@@ -19,7 +19,7 @@ export function detachOutput(stdoutFd = 1, stderrFd = 2): void {
   ]
 }
 
-/** Prints a message on stderr. It cannot hold up renewals if nobody reads that. */
+/** Prints a message to stderr without blocking, so that a stalled reader cannot delay renewals. */
 export function printInBackground(message: string): void {
   if (detached !== undefined) printError(message)
   else {
@@ -28,7 +28,10 @@ export function printInBackground(message: string): void {
   }
 }
 
-/** Resolves with stdout and stderr for a hook. It does not get a stream that has failed for us, which would end or block it. */
+/**
+ * Resolves with stdout and stderr for a hook. A failed or stalled stream becomes 'ignore', because it would
+ * end or block the hook.
+ */
 export async function outputForHook(): Promise<(number | 'ignore')[]> {
   return await Promise.all(
     detached?.map(async ([fd, output]) => ((await output.flush()) ? fd : 'ignore')) ?? [1, 2],

@@ -1,6 +1,6 @@
 import type { ClaimInfo, InterventionInfo } from '../../client/index.js'
 
-/** What a claim is for, and whose it is: `backup.sh (anna@web-1 pid 17)`. */
+/** Returns a claim's label and owner: `backup.sh (anna@web-1 pid 17)`. */
 export function ownerText({
   label,
   sessionLabel,
@@ -10,7 +10,7 @@ export function ownerText({
   return label === '' ? owner : `${label} (${owner})`
 }
 
-/** `exclusive`, `shared`, `member`, or `2 of 5` permits. */
+/** Returns the mode, or for a semaphore the permits, as in `2 of 5`. */
 export function modeText({
   mode,
   permits,
@@ -19,7 +19,7 @@ export function modeText({
   return mode === 'permits' ? `${permits} of ${capacity}` : mode
 }
 
-/** As the command is called: `force-release`. */
+/** Spells the kind like a command: `force-release`. */
 export function interventionText({ kind }: InterventionInfo): string {
   return kind.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)
 }

@@ -27,9 +27,11 @@ import { formatDuration } from './durations.js'
 import { type Column, renderTable } from './table.js'
 
 const DAY_MS = 24 * 60 * 60 * 1_000
-/** The warning begins this many days before a certificate expires. */
 const WARNING_DAYS = 30
-/** The warning begins at this share of the quota of results, as the alert `LockkeeperResultQuota` does. */
+/**
+ * The warning begins when stored results use this share of their quota, like the alert
+ * `LockkeeperResultQuota`.
+ */
 const WARNING_SHARE = 0.9
 const SEE_LOGS =
   'The log of a node that does not serve says what it waits for: see docs/operate/disasters.md.'
@@ -42,7 +44,10 @@ export function statusText(reports: readonly Report[], moreWarnings: readonly st
   return [summaryOf(reports, rows), ...warnings, '', renderTable(columns, rows)].join('\n')
 }
 
-/** A client with a wrong address works until the nodes at its right ones are down. A single node has no others to list. */
+/**
+ * Warns of unresponsive addresses that belong to no member. Clients would notice such a mistake only when
+ * their other nodes are down.
+ */
 function addressWarnings(reports: readonly Report[], rows: readonly NodeRow[]): string[] {
   if (rows.length === 1) return []
   return reports
@@ -53,7 +58,7 @@ function addressWarnings(reports: readonly Report[], rows: readonly NodeRow[]): 
     )
 }
 
-/** What needs attention although the cluster works. */
+/** Returns warnings that apply even to a working cluster. */
 export function warningsOf(reports: readonly Report[], rows: readonly NodeRow[]): string[] {
   const shortage = leaderOf(reports)?.shortage ?? ''
   return [
@@ -77,7 +82,10 @@ function resultsWarning(reports: readonly Report[]): string[] {
   ]
 }
 
-/** A few results say little about the size of the others. Until there are more, the quota must fit at least with the largest ones. */
+/**
+ * With fewer results than this, their average size is unreliable, so the heap estimate assumes large results,
+ * which have the least overhead.
+ */
 const TYPICAL_RESULTS_MIN = 100
 
 function resultHeapWarning(reports: readonly Report[], rows: readonly NodeRow[]): string[] {
@@ -130,7 +138,7 @@ function clockWarning({ id, status }: NodeRow): string[] {
   ]
 }
 
-/** Each leader computes the times of schedules from its own data, so a change of the leader could run a time twice, or not at all. */
+/** Warns of differing time zone data, because a leader change could then repeat or skip a scheduled run. */
 function zoneDataWarning(rows: readonly NodeRow[]): string[] {
   const known = rows.flatMap(({ id, status }) =>
     status?.zoneData ? { id: id!, zoneData: status.zoneData } : [],
@@ -147,7 +155,10 @@ function zoneDataWarning(rows: readonly NodeRow[]): string[] {
     )
 }
 
-/** The leader raises the level only when it knows the version of every member. */
+/**
+ * Warns of disconnected members that hold the feature level back, because the leader must know every member's
+ * version.
+ */
 function levelWarnings(reports: readonly Report[]): string[] {
   const { featureLevel = FEATURE_LEVEL, topology } = leaderOf(reports) ?? {}
   if (featureLevel >= FEATURE_LEVEL) return []
@@ -177,7 +188,7 @@ function certificateWarning({ id, address, status }: NodeRow): string[] {
   ]
 }
 
-/** Whether the cluster works; if not, what to do. */
+/** Returns a text that says whether the cluster works and, if not, what to do. */
 export function summaryOf(
   reports: readonly Report[],
   rows: readonly NodeRow[],
@@ -243,7 +254,9 @@ function fencedText({ id, status }: NodeRow): string {
   return `Node ${memberName(id!)} is fenced off, and cannot vote or lead: ${status?.fenceReason}.`
 }
 
-/** Returns the remedy for a cluster without a leader. Fenced-off nodes can rejoin only when the others have one. */
+/**
+ * Returns the remedy for a cluster without a leader. Fenced-off nodes can rejoin only once there is a leader.
+ */
 function remedyFor(rows: readonly NodeRow[]): string {
   if (rows.some(isWaiting) && rows.every(({ role }) => role !== FENCED_OFF)) return waitingText(rows)
   const fenced = rows.filter(({ role }) => role === FENCED_OFF).length
@@ -312,7 +325,7 @@ export const NODES: readonly Column<NodeRow>[] = [
   { title: 'VERSION', cell: ({ status }) => status?.version ?? '-' },
 ]
 
-/** What is left above the reserve: at 0, the node accepts nothing new. */
+/** Returns the free space above the reserve. At 0, the node accepts nothing new. */
 function freeText({ reserves }: NodeInfo, resource: string): string {
   const reserve = reserves.find((each) => each.resource === resource)
   if (reserve === undefined) return '-'

@@ -9,7 +9,7 @@ export type Report =
 
 type StatusReport = Extract<Report, { status: NodeInfo }>
 
-/** A member, a node that replied and is not a member, or an address of which nothing is known. */
+/** A row of the status table: a member, another node that replied, or an unresponsive address. */
 export interface NodeRow {
   readonly id: number | undefined
   readonly address: string
@@ -20,7 +20,7 @@ export interface NodeRow {
 export const FENCED_OFF = 'fenced off'
 const OTHER_FOUNDING = 'other founding'
 export const UNREACHABLE = 'unreachable'
-/** The node has refused to report its status, as it does while it waits for its repair. */
+/** The role shown for a node that refuses to report its status, such as one that awaits repair. */
 export const NOT_SERVING = 'not serving'
 
 export function statusJson(reports: readonly Report[]): object {
@@ -38,15 +38,18 @@ export function statusJson(reports: readonly Report[]): object {
   }
 }
 
-/** The leader of the highest term: one of an earlier term that is cut off may not know yet that it was replaced (thesis §6.4). */
+/**
+ * Returns the leader with the highest term, because a partitioned leader may not know that it was replaced
+ * (thesis §6.4).
+ */
 export function leaderOf(reports: readonly Report[]): NodeInfo | undefined {
   const leaders = repliesIn(reports).filter(({ status }) => status.role === 'leader')
   return leaders.sort((one, other) => other.status.term - one.status.term)[0]?.status
 }
 
 /**
- * Returns the node of the highest term that is connected to the leader. It stands in for a leader that did not reply, as when a tunnel reaches only
- * one node.
+ * Returns the node with the highest term that is connected to the leader. It stands in for an unreachable
+ * leader, as when a tunnel reaches only one node.
  */
 export function followerOf(reports: readonly Report[]): NodeInfo | undefined {
   const follows = ({ topology }: NodeInfo): boolean =>
@@ -62,13 +65,16 @@ export function hasLeader(reports: readonly Report[]): boolean {
   return (leaderOf(reports) ?? followerOf(reports)) !== undefined
 }
 
-/** True if a node follows one that has replied in another role. The replies are then from before and after an election. */
+/**
+ * True if a node names a leader that itself replied in another role, so an election happened between the
+ * replies.
+ */
 export function spansElection(reports: readonly Report[]): boolean {
   const leaderId = leaderOf(reports) === undefined ? followerOf(reports)?.topology?.leaderId : undefined
   return repliesIn(reports).some(({ status }) => status.nodeId === leaderId)
 }
 
-/** The replies of two nodes whose clusters have the same name, and are not the same; undefined if there are none. */
+/** Returns the replies of two nodes from different clusters with the same name, if any. */
 export function rivalsIn(reports: readonly Report[]): readonly [StatusReport, StatusReport] | undefined {
   const replies = repliesIn(reports)
   for (const one of replies) {
@@ -78,14 +84,13 @@ export function rivalsIn(reports: readonly Report[]): readonly [StatusReport, St
   return undefined
 }
 
-/** Whether clients can rely on the nodes that replied. */
 export function isHealthy(reports: readonly Report[]): boolean {
   return hasLeader(reports) && rivalsIn(reports) === undefined
 }
 
 /**
- * The members as the leader knows them, or without a leader the node that has committed most; then nodes that are not members.
- * If no node replied, the addresses.
+ * Returns a row for each member and each other node that replied, or for each address if none did. The
+ * members are those known to the leader, or else to the node with the highest commit index.
  */
 export function rowsOf(reports: readonly Report[]): NodeRow[] {
   const replies = repliesIn(reports)
@@ -105,7 +110,7 @@ export function rowsOf(reports: readonly Report[]): NodeRow[] {
   const members = best.topology?.members ?? []
   const replyOf = (id: number, address: string): StatusReport | undefined =>
     replies.find(({ status }) => status.nodeId === id) ??
-    // A node that has lost its disk does not know yet which member it was.
+    // Fall back to the address: a node that lost its disk does not know its member id yet.
     replies.find(
       (reply) =>
         reply.address === address &&
@@ -131,12 +136,15 @@ export function rowsOf(reports: readonly Report[]): NodeRow[] {
   return [...ofMembers, ...ofOthers].sort((one, other) => one.id - other.id)
 }
 
-/** A node may reply at several addresses: at its own, and through a tunnel or a load balancer. */
+/**
+ * Identifies a node independently of its address, because it may also reply through a tunnel or load
+ * balancer.
+ */
 function identityOf({ clusterId, nodeId, topology }: NodeInfo): string {
   return `${clusterId}/${topology?.foundingId}/${nodeId}`
 }
 
-/** The role that the node reports, unless the leader contradicts it: it may have been removed, or never have been a member. */
+/** Returns the role that the node reports, unless the leader contradicts it, as for a removed node. */
 function roleOf(status: NodeInfo, leader: NodeInfo | undefined, isMember: boolean): string {
   if (leader !== undefined && status.clusterId !== leader.clusterId) return `in cluster ${status.clusterId}`
   if (status.fenceReason !== '') return FENCED_OFF

@@ -1,4 +1,3 @@
-/** `1 holder`, `2 holders`. */
 export function formatCount(count: number, noun: string): string {
   return `${count} ${noun}${count === 1 ? '' : 's'}`
 }

@@ -5,11 +5,17 @@ import { setImmediate, setTimeout } from 'node:timers/promises'
 import { systemClock } from '../../platform/clock.js'
 import { writeInBackground } from './streams.js'
 
-/** This many characters wait for a slow reader, and newer lines are dropped. They must fit into one variable. */
+/**
+ * The most characters that wait for a slow reader; further lines are dropped. They must fit in one
+ * environment variable.
+ */
 const WAITING_LENGTH_MAX = 32 * 1024
 const STALLED_MS = 1_000
 
-/** Writes lines to a descriptor that may be full, closed or stalled. It never blocks, throws or keeps this process from exiting. */
+/**
+ * Writes lines to a descriptor that may be full, closed or stalled. It never blocks, throws or keeps this
+ * process from exiting.
+ */
 export class DetachedOutput {
   readonly #fd: number
   #waiting = ''
@@ -25,7 +31,7 @@ export class DetachedOutput {
     if (this.#current === undefined) this.#writeWaiting()
   }
 
-  /** Resolves with true when all is written, and with false if the last write has failed or is stalled. */
+  /** Resolves with true when everything is written, and with false if the last write failed or stalled. */
   async flush(): Promise<boolean> {
     while (this.#current !== undefined) {
       const current = this.#current
@@ -51,7 +57,10 @@ export class DetachedOutput {
   }
 }
 
-/** A pipe that a hook has inherited blocks, and Node.js cannot exit while one of its threads waits for that. So a shell writes to it. */
+/**
+ * Writes through a shell unless `fd` is a file. A pipe becomes blocking once a hook inherits it, and Node.js
+ * cannot exit while a thread is blocked.
+ */
 function tryWrite(fd: number, text: string): Promise<boolean> {
   const inThread = (): Promise<boolean> =>
     writeInBackground(fd, Buffer.from(text)).then(

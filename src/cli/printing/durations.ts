@@ -1,7 +1,7 @@
-/** The two largest units that say something: '350ms', '4.2s', '3m 20s', '2h 5m', '3d 4h'. */
+/** Formats a duration with at most two units: '350ms', '4.2s', '3m 20s', '2h 5m', '3d 4h'. */
 export function formatDuration(ms: number): string {
   if (ms < 1_000) return `${Math.round(ms)}ms`
-  // Rounded down, so that nothing reads "60.0s".
+  // Round down, to avoid "60.0s".
   if (ms < 60_000) return `${(Math.floor(ms / 100) / 10).toFixed(1)}s`
   const seconds = Math.floor(ms / 1_000)
   const minutes = Math.floor(seconds / 60)

@@ -3,7 +3,6 @@ import { hasLeader, isHealthy, type NodeRow, type Report, rivalsIn, rowsOf, UNRE
 import { formatCount } from './count.js'
 import type { Condition } from './kinds.js'
 
-/** The cluster in one word, and the reason for it. */
 export interface ClusterHealth extends Condition {
   readonly detail: string
   readonly nodes: readonly NodeHealth[]
@@ -36,9 +35,12 @@ export function healthOf(reports: readonly Report[]): ClusterHealth {
     : { text: 'Degraded', tone: 'warning', detail, nodes }
 }
 
-/** Through a tunnel only one node can be reached. The others are up if that one is connected to them. */
+/**
+ * An unreachable node counts as up if another node is connected to it, because a tunnel may reach only one
+ * node.
+ */
 function withHealth(row: NodeRow, rows: readonly NodeRow[], isLed: boolean): NodeHealth {
-  // Beside a leader, a candidate is cut off. Without one, it does all that it can.
+  // A candidate counts as working only if there is no leader, because otherwise it must be partitioned.
   const isWorking = WORKING_ROLES.includes(row.role) || (!isLed && row.role === 'candidate')
   if (row.role !== UNREACHABLE) return { ...row, isUp: isWorking }
   const members = rows.flatMap(({ status }) => status?.topology?.members ?? [])
@@ -46,7 +48,9 @@ function withHealth(row: NodeRow, rows: readonly NodeRow[], isLed: boolean): Nod
   return { ...row, isUp, role: isUp ? 'seen by peers' : UNREACHABLE }
 }
 
-/** Says nothing if a node that is up did not reply: it may be a learner. */
+/**
+ * Says how many failures the cluster tolerates, unless a running node did not reply and so may be a learner.
+ */
 function marginText(nodes: readonly NodeHealth[]): string[] {
   if (nodes.some(({ isUp, status }) => isUp && status === undefined)) return []
   const voters = nodes.filter(({ role }) => role !== 'learner' && role !== 'not a member')

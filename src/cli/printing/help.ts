@@ -1,4 +1,3 @@
-/** Exit codes of the commands that connect to a cluster. */
 const CONNECTING = {
   69: 'no node answered, there is no leader, or the cluster is overloaded',
   73: 'refused, such as when a limit is reached: see stderr',
@@ -13,12 +12,11 @@ const RUNNING = {
   other: 'exit code of the command; 128 + n if signal n ended it',
 } as const
 
-/** A code whose meaning is undefined is left out. */
+/** The meaning of each exit code. `undefined` removes a code from the help. */
 type ExitCodes = Readonly<Record<number, string | undefined>>
 
-/** The section of a command's help on its exit codes. */
 export function exitCodes(own: ExitCodes): string {
-  // Object keys that are numbers come in ascending order.
+  // Integer keys are enumerated in ascending order, so no sort is needed.
   const all = Object.entries({ 64: 'the command line is invalid', 70: 'unexpected error', ...own }).filter(
     ([, meaning]) => meaning !== undefined,
   )
@@ -29,13 +27,11 @@ export function exitCodesOfConnecting(own: ExitCodes): string {
   return exitCodes({ ...CONNECTING, ...own })
 }
 
-/** Lists the exit codes of a command that changes the members or the leader. */
 export function exitCodesOfChanging(own: ExitCodes): string {
   const unavailable = 'no node answered, there is no leader, or another change is in progress'
   return exitCodesOfConnecting({ 69: unavailable, ...own })
 }
 
-/** Lists the exit codes of a command that runs another one while it holds something. */
 export function exitCodesOfRunning(own: ExitCodes): string {
   return exitCodes({ ...CONNECTING, ...RUNNING, ...own })
 }

@@ -1,7 +1,7 @@
 import type { Kept } from '../../cluster/recovery/backup/restore.js'
 import { formatCount } from './count.js'
 
-/** What a new cluster has kept of the old one. */
+/** Summarizes the state that a restore or salvage has kept. */
 export function keptText(kept: Kept): string {
   const policy = [
     formatCount(kept.roles, 'role'),

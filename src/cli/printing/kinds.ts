@@ -1,7 +1,7 @@
 import type { ClaimInfo, NameInfo } from '../../client/index.js'
 import type { Tone } from './table.js'
 
-/** What a name is used for. It is `unused` if no claim and no result says so. */
+/** What a name is used for. It is `unused` if it has neither claims nor a result. */
 export type NameKind = 'lock' | 'shared lock' | 'semaphore' | 'election' | 'group' | 'once' | 'unused'
 
 /** A state in words, and how much attention it needs. */
@@ -12,7 +12,10 @@ export interface Condition {
 
 const SLOW_WAIT_MS = 5_000
 const LONG_WAIT_MS = 60_000
-/** The gateway labels the clients of other protocols. Their locks always have a value. */
+/**
+ * Matches the session labels of Redis and etcd clients. Their locks always have a value, but are not
+ * elections.
+ */
 const ADAPTER_LABEL = /^(redis|etcd) /
 
 export function kindOf({
@@ -32,7 +35,7 @@ export function kindOf({
   return claims.every(isCampaign) ? 'election' : 'lock'
 }
 
-/** The cluster stores an election as a lock. Only the value that each candidate publishes sets it apart. */
+/** An election is stored as a lock. A candidate's claim differs only in that it publishes a value. */
 function isCampaign({ mode, data, owner, names, sessionLabel }: ClaimInfo): boolean {
   return (
     mode === 'exclusive' &&
@@ -43,7 +46,6 @@ function isCampaign({ mode, data, owner, names, sessionLabel }: ClaimInfo): bool
   )
 }
 
-/** What matters most about a name now. */
 export function conditionOf(state: NameInfo): Condition {
   if (state.unknownKey !== undefined) return { text: 'unknown', tone: 'bad' }
   if (state.suspension !== undefined) return { text: 'suspended', tone: 'paused' }
@@ -63,13 +65,15 @@ export function conditionOfWait(waitedMs: number): Condition {
     : { text: 'contended', tone: 'busy' }
 }
 
-/** The candidates of an election wait for as long as its leader is well, so their wait needs no attention. */
+/**
+ * Returns the tone for a name's longest wait. Candidates of an election are expected to wait, so their tone
+ * is quiet.
+ */
 export function waitToneOf(state: NameInfo): Tone {
   const isExpected = state.waiterCount === 0 || conditionOf(state).text === 'elected'
   return isExpected ? 'quiet' : conditionOfWait(longestWaitMs(state)).tone
 }
 
-/** The result is in ms, and is 0 without waiters. */
 export function longestWaitMs({ waiters }: NameInfo): number {
   return waiters.reduce((longest, { elapsedMs }) => Math.max(longest, elapsedMs), 0)
 }

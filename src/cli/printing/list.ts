@@ -1,9 +1,9 @@
 import { print, printJson } from './print.js'
 
-/** Items in one table; further items are in further tables, so that a list of any length needs little memory. */
+/** The most items in one table. Longer lists are printed as several tables, to bound memory. */
 const TABLE_ITEMS = 1_000
 
-/** Prints items as JSON, one per line, or with `toTable`, which is also called once if there are none. */
+/** Prints items as JSON lines, or with `toTable`, which is called even for an empty list. */
 export async function printList<T>(
   items: AsyncIterable<T>,
   json: boolean,

@@ -1,10 +1,10 @@
-/** The four figures that say most about locks, as docs/operate/metrics.md defines them, computed from what `/metrics` shows of one node. */
+/** The four main lock statistics of docs/operate/metrics.md, computed from one node's `/metrics`. */
 export interface LockReading {
-  /** When they were read, in s since 1970. */
+  /** The time of the reading, in seconds since 1970. */
   readonly atS: number
-  /** Of the time from a request until its lock was granted, in ms; undefined if none was. */
+  /** The 99th percentile of the time from request to grant. Undefined if nothing was granted. */
   readonly waitP99Ms: number | undefined
-  /** Of all requests, those that had to wait, in %. */
+  /** The number of queued requests as a percentage of the grants. */
   readonly waitedPercent: number | undefined
   readonly locksPerS: number
   readonly deadlocksPerS: number
@@ -13,9 +13,8 @@ export interface LockReading {
 /** Counters that only grow while the node runs. */
 export interface Counters {
   readonly atS: number
-  /** This histogram maps each upper bound, in seconds, to the number of waits that were no longer. */
+  /** The cumulative histogram of waits, by upper bound in seconds. */
   readonly waits: ReadonlyMap<number, number>
-  /** The sum of all waits. */
   readonly waitedS: number
   readonly granted: number
   readonly queued: number
@@ -24,7 +23,7 @@ export interface Counters {
 
 const SAMPLE = /^lockkeeper_(\w+)\{(.*)\} (\S+)$/gm
 
-/** `metrics`: in the text format of Prometheus. */
+/** Parses `metrics`, which is in the Prometheus text format. */
 export function countersIn(metrics: string, atS: number): Counters {
   const waits = new Map<number, number>()
   const sums = { waitedS: 0, granted: 0, queued: 0, deadlocks: 0 }
@@ -41,7 +40,10 @@ export function countersIn(metrics: string, atS: number): Counters {
   return { atS, waits, ...sums }
 }
 
-/** What happened between two readings. Undefined if the second one is of another node, or of one that was restarted. */
+/**
+ * Returns the figures for the interval. Undefined if the time has not advanced or the counters went back, as
+ * after a restart.
+ */
 export function figuresBetween(before: Counters, after: Counters): LockReading | undefined {
   const seconds = after.atS - before.atS
   const granted = after.granted - before.granted
@@ -57,8 +59,8 @@ export function figuresBetween(before: Counters, after: Counters): LockReading |
 }
 
 /**
- * The least that the mean wait in the bucket of the quantile can be, so it never exceeds the longest wait. The buckets are wide: interpolating
- * would turn one wait of 63 s into 298 s.
+ * Estimates a quantile as the lowest possible mean wait in its bucket, so it never exceeds the longest wait.
+ * The buckets are too wide to interpolate: one wait of 63 s would become 298 s.
  */
 function quantile(part: number, before: Counters, after: Counters): number {
   const bounds = [...after.waits.keys()].sort((one, other) => one - other)

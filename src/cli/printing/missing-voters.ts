@@ -1,7 +1,6 @@
 import { countVoters } from '../../cluster/membership/missing-voters.js'
 import { memberName } from '../../platform/member-id.js'
 
-/** The lines of a warning, if the cluster has fewer voters than it is meant to have. */
 export function missingVotersText(
   members: readonly { readonly id: number; readonly voter: boolean }[],
 ): string[] {

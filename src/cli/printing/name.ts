@@ -5,7 +5,6 @@ import { formatDuration } from './durations.js'
 import { commandFor } from './shell-word.js'
 import { type Column, printable, renderTable } from './table.js'
 
-/** Everything about a name that `state` has, for people. */
 export function nameText(state: NameInfo): string {
   const sections = [
     headingText(state),
@@ -20,7 +19,7 @@ export function nameText(state: NameInfo): string {
   return sections.filter((text) => text !== '').join('\n\n')
 }
 
-/** Why a name is not granted although nobody may hold it; undefined if it is. */
+/** Describes the name's suspension or cooldown, if any. */
 export function unavailability({ suspension, cooldownLeftMs }: NameInfo): string | undefined {
   if (suspension !== undefined) {
     const { leftMs, note } = suspension
@@ -30,18 +29,21 @@ export function unavailability({ suspension, cooldownLeftMs }: NameInfo): string
   return cooldownLeftMs > 0 ? `in cooldown for ${formatDuration(cooldownLeftMs)}` : undefined
 }
 
-/** A cooldown outlasts a release by force, because work that has lost the lock may still run. */
+/**
+ * Explains how to end a cooldown, which outlasts a forced release because the old holder may still be
+ * working.
+ */
 export function cooldownRemedy({ name, unknownKey }: NameInfo): string {
-  // To end this cooldown would let the next caller repeat the work.
+  // Don't suggest ending this cooldown: the next caller would repeat the work.
   if (unknownKey !== undefined)
     return 'Its host may still record the outcome of its work. If it does not, run "lockkeeper settle"'
-  // `lock` would take such a name for an option, and its `--` belongs to the command that it runs.
+  // Suggest no command for such a name, because `lock` would take it for an option.
   if (name.startsWith('-')) return 'The cooldown ends by itself'
   const steal = `${commandFor('lock --steal', name)} -- true`
   return `The cooldown ends by itself. If the earlier work has stopped and the next may begin, end it with (${steal}), which also evicts a new holder. If this is the name of a schedule with a period, that runs its job again at once`
 }
 
-/** Why a claim has to wait for the name, as the rest of a sentence that begins with it; undefined if it does not. */
+/** Returns why a claim must wait, as a phrase to follow the name. Undefined if the name is free. */
 export function blockingReason(state: NameInfo): string | undefined {
   const reason = unavailability(state)
   if (reason !== undefined) return `is ${reason}`
@@ -150,7 +152,6 @@ export const HOLDERS: readonly Column<ClaimInfo>[] = [
   DATA,
 ]
 
-/** Members of a group. */
 export const MEMBERS: readonly Column<ClaimInfo>[] = [OWNER, TOKEN, elapsed('JOINED AGO'), TTL_LEFT, DATA]
 
 interface NumberedClaim extends ClaimInfo {

@@ -1,6 +1,6 @@
 import { printable } from './table.js'
 
-/** For an empty listing. `isPartial`: it leaves out names that the client may not read. */
+/** Returns the text for an empty listing. `isPartial` means that some names are hidden from this client. */
 export function noLocksText(prefix: string, isPartial: boolean): string {
   const beginning = prefix === '' ? '' : ` that begin with "${printable(prefix)}"`
   if (!isPartial) return `No locks${beginning} are in use.`

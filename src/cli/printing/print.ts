@@ -7,22 +7,20 @@ export function redirectPrinting(to: PrintTargets): void {
   targets = to
 }
 
-/** Writes a line to stdout. */
 export function print(line: string): void {
   targets.stdout.write(`${line}\n`)
 }
 
-/** Writes a line for people to stdout, which may contain names or other text of clients. */
+/** Prints a line that may contain untrusted text, such as names. */
 export function printEscaped(line: string): void {
   print(printable(line))
 }
 
-/** Writes a value as one line of JSON, in which no character can act on a terminal. */
+/** Prints a value as one line of JSON, with terminal control characters escaped. */
 export function printJson(value: unknown): void {
   print(printableJson(JSON.stringify(value)))
 }
 
-/** Writes a message for the user to stderr. It may have several lines. */
 export function printError(message: string): void {
   targets.stderr.write(errorText(message))
 }

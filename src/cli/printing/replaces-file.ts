@@ -5,7 +5,7 @@ export function replacesFile(descriptor: number): boolean {
   const stats = fstatSync(descriptor)
   if (!stats.isFile()) return false
   const flags = flagsOf(descriptor)
-  // Only Linux shows the flags. Elsewhere, an empty file may have been emptied by the shell.
+  // Only Linux exposes the flags. Elsewhere, assume that an empty file was truncated by the shell.
   return flags === undefined ? stats.size === 0 : (flags & constants.O_APPEND) === 0
 }
 

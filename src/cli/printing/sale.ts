@@ -4,9 +4,8 @@ import { formatDuration } from './durations.js'
 import type { LockReading } from './lock-figures.js'
 import { type Column, renderTable } from './table.js'
 
-/** A sale with one kind of protection, running or over. */
 export interface SaleReport extends SaleState {
-  /** Of the cluster, since the sale began. Undefined without locks. */
+  /** The cluster's lock statistics since the sale began. Undefined in a sale without locks. */
   readonly locks: LockReading | undefined
 }
 
@@ -49,7 +48,6 @@ export function introductionText({ buyers, stock, servers, pauses, crashes, ttlM
   return `${counts.join(', ')}. In the middle of purchases, ${faults}. The locks have a TTL of ${formatDuration(ttlMs)}.`
 }
 
-/** What the protection has caught, and what not. */
 export function conclusionOf(report: SaleReport): string {
   return CONCLUSIONS[report.protection](report)
 }

@@ -41,12 +41,12 @@ export function conditionOfSchedule({ condition }: ScheduleState): Condition {
   return CONDITIONS[condition] ?? { text: 'unknown', tone: 'warning' }
 }
 
-/** True if an alert counts the schedule. A failure counts until a later run has succeeded. */
+/** True if the schedule would trigger an alert. A failure counts until a later run succeeds. */
 export function isInTrouble({ overdue, failed }: ScheduleState): boolean {
   return overdue || failed
 }
 
-/** Schedules that are equally well keep their order. */
+/** Sorts schedules by severity, keeping the order of equals. */
 export function troubleFirst(schedules: readonly ScheduleState[]): ScheduleState[] {
   const rankOf = (schedule: ScheduleState): number => {
     if (isInTrouble(schedule)) return 0
@@ -56,17 +56,17 @@ export function troubleFirst(schedules: readonly ScheduleState[]): ScheduleState
   return schedules.toSorted((a, b) => rankOf(a) - rankOf(b))
 }
 
-/** The last run that began, which may still be in progress. */
+/** Returns the last run that began, which may still be in progress. */
 export function lastRunOf(schedule: ScheduleState): ScheduleRun | undefined {
   return runsOf(schedule).find(({ outcome }) => outcome !== RunOutcome.SKIPPED)
 }
 
-/** The newest comes first. */
+/** Returns all runs, newest first. */
 export function runsOf({ running, runs }: ScheduleState): readonly ScheduleRun[] {
   return running === undefined ? runs : [running, ...runs]
 }
 
-/** The message of the contract, with its condition and its outcomes as words. */
+/** Returns the API message with its condition and outcomes as words. */
 export function scheduleForJson(schedule: ScheduleState): object {
   const inWords = (run: ScheduleRun): object => ({ ...run, outcome: outcomeOf(run).text })
   const { runs, running } = schedule
@@ -83,12 +83,12 @@ function timeText({ cron, timeZone, everyMs }: ScheduleTime): string {
   return cron === '' ? `every ${formatDuration(everyMs)}` : `${cron} (${timeZone})`
 }
 
-/** `2027-01-09 03:00:00Z`, or `-` for 0. */
+/** Returns a time such as `2027-01-09 03:00:00Z`, or `-` for 0. */
 export function momentText(wallMs: number): string {
   return wallMs === 0 ? '-' : `${new Date(wallMs).toISOString().slice(0, 19).replace('T', ' ')}Z`
 }
 
-/** `in 3m 20s` or `3m 20s ago`, by the clock of the cluster; `-` for 0. */
+/** Returns `in 3m 20s` or `3m 20s ago` by the cluster's clock, or `-` for 0. */
 export function distanceText(wallMs: number, { nowMs }: ScheduleState): string {
   if (wallMs === 0) return '-'
   return wallMs > nowMs ? `in ${formatDuration(wallMs - nowMs)}` : `${formatDuration(nowMs - wallMs)} ago`
@@ -135,7 +135,7 @@ export function runColumnsOf(schedule: ScheduleState): Column<ScheduleRun>[] {
   ]
 }
 
-/** A run on request can have a time with milliseconds, and `--due` needs them. */
+/** Keeps any milliseconds, which a manual run can have and `--due` needs. */
 export function dueTimeText(dueMs: number): string {
   return new Date(dueMs).toISOString().replace('T', ' ').replace('.000', '')
 }
@@ -149,14 +149,12 @@ function runMessage({ message, exitCode }: ScheduleRun): string {
   return message || (exitCode ? `exit code ${exitCode}` : '')
 }
 
-/** Something that needs attention. */
 export interface Trouble {
   readonly text: string
-  /** A sentence with the command that remedies it. */
+  /** A sentence that names the command to fix the trouble. */
   readonly remedy?: string
 }
 
-/** Returns nothing if all is well. */
 export function troublesOf(schedule: ScheduleState): Trouble[] {
   return [pauseOf(schedule), failureOf(schedule), delayOf(schedule), ...ambiguitiesOf(schedule)].filter(
     (trouble) => trouble !== undefined,
@@ -204,7 +202,6 @@ function ambiguitiesOf({ times }: ScheduleState): Trouble[] {
     }))
 }
 
-/** Sentences on what needs attention, with what to do. */
 function troubleLines(schedule: ScheduleState): string[] {
   return troublesOf(schedule).flatMap(({ text, remedy }) => (remedy === undefined ? text : [text, remedy]))
 }

@@ -6,7 +6,10 @@ import { promisify } from 'node:util'
 
 const RETRY_MS = 2
 
-/** Writes in another thread. With a slow reader, `process.stdout` and `process.stderr` can block this one, and the lock would be lost. */
+/**
+ * Writes from another thread, because `process.stdout` and `process.stderr` can block on a slow reader, and
+ * the lock would be lost.
+ */
 export async function writeInBackground(fd: number, bytes: Buffer): Promise<void> {
   for (let done = 0; done < bytes.length;) {
     try {
@@ -29,12 +32,15 @@ export interface PipeEnds {
   readonly writer: number
 }
 
-/** Resolves with undefined where `spawn` must make the pipe. */
+/** Opens a real pipe. Resolves with undefined if that is impossible, and `spawn` must create its own. */
 export async function openPipe(): Promise<PipeEnds | undefined> {
   return process.platform === 'linux' ? await openPipeOfShell().catch(() => undefined) : undefined
 }
 
-/** What Node.js calls a pipe is a socket, which Linux can't open as /dev/stdout. So a shell makes a real one, and we open its ends. */
+/**
+ * Has a shell create a real pipe, and opens its ends. Node.js's "pipes" are sockets, which Linux can't open
+ * as /dev/stdout.
+ */
 async function openPipeOfShell(): Promise<PipeEnds> {
   const script =
     'exec 3<&0; : | { read -r pid rest </proc/self/stat && echo "$pid" && read -r end <&3; } 4<&0'

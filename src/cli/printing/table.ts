@@ -1,4 +1,4 @@
-/** How much attention something needs. It chooses a colour, which only repeats what words say. */
+/** How much attention something needs. It selects a colour, which must only repeat what the text says. */
 export type Tone = 'good' | 'busy' | 'warning' | 'bad' | 'paused' | 'quiet'
 
 export interface Column<Row> {
@@ -18,12 +18,12 @@ const ANSI: Record<Tone, string> = {
   quiet: '0',
 }
 
-/** The web page imports this file too, and has no `process`. */
+/** `process` is optional because the web page imports this file too. */
 const { process } = globalThis as { process?: { stdout: { columns?: number } } }
 
 /**
- * Titles, then a line for each row, without a newline at the end. Columns beyond `width` continue in another table below, which
- * repeats the first one. By default that happens only in a terminal: programs get one line for each row.
+ * Renders a table without a final newline. Columns beyond `width` move to another table below, which repeats
+ * the first column. By default, only a terminal limits the width.
  */
 export function renderTable<Row>(
   columns: readonly Column<Row>[],
@@ -44,7 +44,6 @@ export function renderTable<Row>(
   return tables.map(({ lines }) => lines.map((line) => line.trimEnd()).join('\n')).join('\n\n')
 }
 
-/** The title and the cells of a column, all of the same width. */
 function cellsOf<Row>(
   { title, cell, align, tone }: Column<Row>,
   rows: readonly Row[],
@@ -58,7 +57,6 @@ function cellsOf<Row>(
   return { lines, width }
 }
 
-/** Returns the text as a terminal with colours needs it. */
 export function painted(text: string, tone: Tone): string {
   return `\u001b[${ANSI[tone]}m${text}\u001b[0m`
 }
@@ -67,8 +65,8 @@ const UNPRINTABLE = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/u
 const EMOJI_OR_UNPRINTABLE = new RegExp(`(\\p{RGI_Emoji})|${UNPRINTABLE.source}`, 'gv')
 
 /**
- * Names, labels and data come from clients: a control character in them must not act on the terminal, or reorder text. The joiners within
- * an emoji do neither.
+ * Escapes control and format characters, so that untrusted text cannot control the terminal or reorder text.
+ * Joiners within emoji are kept.
  */
 export function printable(text: string): string {
   if (!UNPRINTABLE.test(text)) return text
@@ -78,7 +76,10 @@ export function printable(text: string): string {
   )
 }
 
-/** Escapes the same characters as JSON does, so the value stays the same. `JSON.stringify` escapes only those below U+0020. */
+/**
+ * Escapes the same characters as `printable`, but in JSON syntax, so the value is unchanged. `JSON.stringify`
+ * escapes only those below U+0020.
+ */
 export function printableJson(json: string): string {
   const escaped = (unit: string): string => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`
   if (!UNPRINTABLE.test(json)) return json

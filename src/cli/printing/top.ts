@@ -9,14 +9,13 @@ import { averageWaitMs, conditionOf, kindOf, longestHoldMs, longestWaitMs, waitT
 import { noLocksText } from './no-locks.js'
 import { type Column, painted, printable, renderTable } from './table.js'
 
-/** Where `top` is shown. */
 export interface TopScreen {
   readonly rows: number
   readonly columns: number
   readonly hasColors: boolean
 }
 
-/** The cluster, and the names with the longest waits. `names` is undefined if there is no leader to ask. */
+/** Renders the cluster status and the most urgent names. `names` is undefined if no node could list them. */
 export function topText(
   reports: readonly Report[],
   names: readonly NameInfo[] | undefined,
@@ -30,7 +29,7 @@ export function topText(
   if (names.length === 0) return `${status}\n\n${noLocksText('', isPartial)}`
   const linesMax = Math.max(2, screen.rows - status.split('\n').length - 1)
   const rows = names.toSorted(byUrgency).slice(0, linesMax - 1)
-  // In a narrow terminal, a row takes more than one line.
+  // Drop rows until the table fits, because a row can take several lines in a narrow terminal.
   while (rows.length > 1 && tableOf(rows, screen).split('\n').length > linesMax) rows.pop()
   return `${status}\n\n${tableOf(rows, screen)}`
 }
@@ -48,7 +47,7 @@ export function byUrgency(one: NameInfo, other: NameInfo): number {
 /** Leaves out the least important columns if that keeps each name on one line. */
 function tableOf(rows: readonly NameInfo[], { columns: width, hasColors }: TopScreen): string {
   const { name, kind, state, waiting, longestWait, averageWait, heldFor, holder } = TOP
-  // Without a terminal a script may be reading, which finds its columns by their places.
+  // Without a terminal, keep a fixed column order for scripts.
   if (width === Number.POSITIVE_INFINITY)
     return renderTable([name, waiting, longestWait, averageWait, heldFor, holder, kind, state], rows, width)
   const client = { ...holder, cell: (row: NameInfo) => holdersText(row, false) }

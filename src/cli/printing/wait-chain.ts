@@ -4,7 +4,7 @@ import type { ClaimInfo, NameInfo } from '../../client/index.js'
 export interface WaitingHolder {
   readonly holder: ClaimInfo
   readonly waits: readonly ChainWait[]
-  /** Why `waits` is empty although it waits: those are shown at an earlier holder, or lead back to this one. */
+  /** Set if `waits` is left empty because these waits are shown at an earlier holder, or form a cycle. */
   readonly repeated: { readonly text: string; readonly isCircle: boolean } | undefined
 }
 
@@ -13,12 +13,12 @@ const CIRCLE = {
   text: 'These clients wait for each other: none continues before one of them gives up.',
   isCircle: true,
 }
-/** Each step is indented further, so the text of a chain grows with the square of its length. */
+/** The depth is limited because indentation makes a chain's text grow quadratically. */
 const DEPTH_MAX = 50
 
 /** The requests of one session for one name. */
 interface QueuedRequests {
-  /** This is the first of them in the queue. */
+  /** The session's first request in the queue. */
   readonly waiter: ClaimInfo
   readonly state: NameInfo
   count: number
@@ -31,19 +31,19 @@ interface ChainWait extends QueuedRequests {
 }
 
 /**
- * The holders of a name, what they wait for, who holds that, and so on. `names`: all that are in use, with all waiters.
- * It has the waits of each session once, and the holders of a name once if there are several.
+ * Returns the holders of a name, what they wait for, who holds that, and so on. `names` lists the names in
+ * use, with all their waiters. A session's waits appear only once, as do the holders of a shared name.
  */
 export function waitChain(state: NameInfo, names: readonly NameInfo[]): WaitingHolder[] {
   const requestsOf = requestsBySession(names)
   const shownSessions = new Set<number>()
-  /** For each name that is shown, these are its holders by session. */
+  /** The holders of each name that is already shown, by session. */
   const shownNames = new Map<string, ReadonlyMap<number, ClaimInfo>>()
 
   const follow = (holder: ClaimInfo, name: string, above: readonly number[]): WaitingHolder => {
     const { sessionId } = holder
     const requests = requestsOf.get(sessionId) ?? new Map<string, QueuedRequests>()
-    // Other tasks of the same client may wait for what it holds.
+    // Ignore waits for `name` itself, which come from other tasks of the holder.
     if (requests.size > Number(requests.has(name)) && shownSessions.has(sessionId))
       return { holder, waits: [], repeated: above.includes(sessionId) ? CIRCLE : SHOWN }
     shownSessions.add(sessionId)

@@ -7,7 +7,10 @@ import { cooldownRemedy, unavailability, unknownText } from './name.js'
 import { printable } from './table.js'
 import { type WaitingHolder, waitChain } from './wait-chain.js'
 
-/** The holders of a name, what they wait for themselves, and so on. `names`: at least the name and all that somebody waits for, with all waiters. */
+/**
+ * Describes the wait-for chain of `name`. `names` must include it and every name with waiters, each with all
+ * its waiters.
+ */
 export function whyText(name: string, names: readonly NameInfo[]): string {
   const state = names.find((each) => each.name === name)
   if (state === undefined) return printable(`"${name}" is not in use.`)
@@ -23,7 +26,7 @@ export function whyText(name: string, names: readonly NameInfo[]): string {
   return lines.map(printable).join('\n')
 }
 
-/** What the name is used for, where that explains a wait or its absence. */
+/** Describes the name's use, where that explains a wait or its absence. */
 function useLines(state: NameInfo): string[] {
   const { storedResult, storedResultLeftMs, memberCount, cooldownLeftMs } = state
   return [
@@ -47,7 +50,9 @@ function forcedLines({ interventions }: NameInfo): string[] {
     )
 }
 
-/** What keeps the first waiter out, other than the holders of this name. */
+/**
+ * Describes other obstacles: a holder that waits for itself, or a further name that the first waiter needs.
+ */
 function obstacleLines({ name, waiters, holders, waitReason }: NameInfo): string[] {
   const holding = new Set(holders.map(({ sessionId }) => sessionId))
   const own = waiters.find(({ sessionId, mode }) => mode !== 'permits' && holding.has(sessionId))
@@ -59,13 +64,12 @@ function obstacleLines({ name, waiters, holders, waitReason }: NameInfo): string
   ]
 }
 
-/** Says why the first waiter is not granted a name that would admit it. */
+/** Says which other name the first waiter is blocked on. */
 export function otherNameText({ name, text }: NonNullable<NameInfo['waitReason']>): string {
   const other = name === '' ? 'a name that you may not read' : `"${name}", which is ${text}`
   return `The first waiter also needs ${other}.`
 }
 
-/** How many wait, for how long, and whether the name is granted at all. */
 export function queueLines(state: NameInfo): string[] {
   const { name, waiterCount } = state
   const [first] = state.waiters

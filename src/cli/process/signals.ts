@@ -5,10 +5,10 @@ import { outlivesTerminal } from './terminal.js'
 export type EndSignal = 'SIGINT' | 'SIGTERM' | 'SIGQUIT' | 'SIGHUP'
 const END_SIGNALS: EndSignal[] = ['SIGINT', 'SIGTERM', 'SIGQUIT']
 if (!outlivesTerminal) END_SIGNALS.push('SIGHUP')
-/** Ctrl-Z, and what a process group gets if one of its processes uses the terminal from the background. */
+/** The signals that stop a process: Ctrl-Z, and terminal access from the background. */
 const STOP_SIGNALS = ['SIGTSTP', 'SIGTTIN', 'SIGTTOU'] as const
 
-/** Calls `handle` for each such signal, which then does not end this process, until the returned function is called. */
+/** Calls `handle` for each `EndSignal` instead of exiting, until the returned function is called. */
 export function onEndSignal(handle: (signal: EndSignal) => void): () => void {
   for (const signal of END_SIGNALS) process.on(signal, handle)
   return () => {
@@ -18,7 +18,10 @@ export function onEndSignal(handle: (signal: EndSignal) => void): () => void {
 
 const stopPreventers = new Set<{ onCtrlZ(): void }>()
 
-/** The terminal can't stop this process until each result is disposed of. Ctrl-Z then calls the first `onCtrlZ`. */
+/**
+ * Keeps the terminal from stopping this process until the result is disposed of. With several callers, Ctrl-Z
+ * calls only the oldest `onCtrlZ`.
+ */
 export function preventTerminalStop(onCtrlZ: () => void): Disposable {
   const preventer = { onCtrlZ }
   if (stopPreventers.size === 0) for (const signal of STOP_SIGNALS) process.on(signal, onStopSignal)
@@ -46,7 +49,7 @@ export class InterruptedError extends CliError {
   }
 }
 
-/** Passes signals on to a command; until there is one, a signal ends the waiting for `target`. */
+/** Forwards signals to a command. Before the command starts, a signal interrupts the wait for `target`. */
 export class SignalForwarder {
   hasReceived = false
   readonly #waiting = new AbortController()
@@ -61,7 +64,7 @@ export class SignalForwarder {
     })
   }
 
-  /** Aborted with an `InterruptedError` by a signal that comes before `to` was called. */
+  /** Aborts with an `InterruptedError` if a signal arrives before `to` is called. */
   get interrupted(): AbortSignal {
     return this.#waiting.signal
   }

@@ -3,7 +3,7 @@ import { processStat } from '../jobs/process-table.js'
 
 const [STDOUT, STDERR] = [1, 2]
 
-/** This is read at the start, because after a hangup a terminal no longer says that it is one. */
+/** Read at startup, because `isatty` returns false after a hangup. */
 export const writesToTerminal = isatty(STDOUT) || isatty(STDERR)
 
 const hadTerminal = processStat('self')?.hasTerminal
@@ -15,8 +15,8 @@ export function hasLostTerminal(): boolean {
 }
 
 /**
- * Whether this process was started from a terminal, and is meant to outlive it. nohup says so by ignoring SIGHUP, but Node.js
- * resets that before any script runs. What remains to be seen is that no output goes to the terminal.
+ * True if this process is meant to outlive its terminal, as under nohup. Node.js resets nohup's ignored
+ * SIGHUP, so the only clue is that no output goes to the terminal.
  */
 export const outlivesTerminal = !writesToTerminal && (hadTerminal ?? true)
 

@@ -1,4 +1,4 @@
-/** What a sale may be: everything runs on this machine. */
+/** The allowed ranges are small, because the whole sale runs on this machine. */
 export const SALE_LIMITS = {
   buyers: { min: 1, max: 10_000 },
   stock: { min: 1, max: 10_000 },

@@ -9,12 +9,11 @@ import type { SaleOptions } from './sale.js'
 import { SALE_LIMITS } from './sale-limits.js'
 import { holdSales, metricsOf } from './sales.js'
 
-/** What the page shows. */
 export interface SalePageState {
   readonly options: SaleOptions
   readonly reports: readonly SaleReport[]
   readonly isRunning: boolean
-  /** Of the web page of the cluster. */
+  /** The URL of the cluster's web page. */
   readonly clusterUrl: string
 }
 
@@ -54,7 +53,6 @@ export class SalePage implements AsyncDisposable {
     })
   }
 
-  /** Resolves with the address of the page. */
   async open(): Promise<string> {
     await new Promise<void>((resolve) => this.#server.listen(0, '127.0.0.1', resolve))
     return `http://127.0.0.1:${(this.#server.address() as AddressInfo).port}/`
@@ -77,7 +75,7 @@ export class SalePage implements AsyncDisposable {
     if (url === '/state') return json(this.#state)
     if (url === '/metrics')
       return { status: 200, contentType: 'text/plain', body: await metricsOf(this.#cluster) }
-    // Pages of other sites can't send this type.
+    // Require this content type, which pages of other sites can't send.
     if (url === '/start' && method === 'POST' && headers['content-type'] === 'application/json') {
       if (!this.#state.isRunning) this.#start(optionsSchema.parse(JSON.parse(await text(request))))
       return json(this.#state)

@@ -7,33 +7,34 @@ export interface SaleOptions {
   readonly buyers: number
   readonly stock: number
   readonly servers: number
-  /** Of the sessions of the servers, in ms. */
+  /** The TTL of the servers' sessions. */
   readonly ttlMs: number
   /** How many servers freeze, and how many crash, while they sell an item. */
   readonly pauses: number
   readonly crashes: number
 }
 
-/** `none`: servers do not wait for each other. `lock`: they do, and nobody checks the token. */
+/**
+ * With `none`, servers take no lock. With `lock`, they lock, but only with `fencing` does the shop check
+ * tokens.
+ */
 export type Protection = 'none' | 'lock' | 'fencing'
 
 export interface SaleState {
   readonly protection: Protection
   readonly sold: number
-  /** Sold, and not there. */
+  /** The number of items sold beyond the stock. */
   readonly oversold: number
-  /** Writes of servers that had lost the lock. */
+  /** The number of writes by servers that had lost the lock. */
   readonly lateWrites: number
-  /** Buyers who have an answer. */
+  /** The number of buyers who got an answer. */
   readonly served: number
 }
 
-/** Purchases in progress at each server. */
 const BUYERS_AT_ONCE = 8
-/** Of the TTL, and beyond that in ms: a server freezes for so long that others can sell meanwhile. */
+/** A server freezes for `PAUSE_TTLS` TTLs plus `PAUSE_MS`, long enough for others to sell meanwhile. */
 const PAUSE_TTLS = 2
 const PAUSE_MS = 500
-/** How often a buyer tries again. */
 const ATTEMPTS_MAX = 20
 
 type ShopServer = RemoteProcess<ShopServerMethods>
@@ -44,13 +45,11 @@ export class Sale {
   readonly #protection: Protection
   readonly #addresses: string
   readonly #servers = new Map<number, ShopServer>()
-  /** What will happen to the servers, in this order. */
   readonly #faults: ('pause' | 'crash')[]
   #shop: Shop | undefined
   #served = 0
   #begunFaults = 0
 
-  /** `addresses`: of the cluster. */
   constructor(options: SaleOptions, protection: Protection, addresses: string) {
     this.#options = options
     this.#protection = protection
@@ -65,7 +64,7 @@ export class Sale {
     return { protection: this.#protection, sold, oversold, lateWrites, served: this.#served }
   }
 
-  /** Resolves when every buyer has an answer. All processes have ended then, also if `signal` is aborted. */
+  /** Resolves when every buyer has an answer or `signal` is aborted, and all server processes have ended. */
   async run(signal: AbortSignal): Promise<void> {
     const { buyers, servers, stock } = this.#options
     await using shop = await Shop.open({
@@ -108,7 +107,10 @@ export class Sale {
     this.#servers.set(server, new RemoteProcess(`server ${server}`, module, args))
   }
 
-  /** The server has read the stock, and has yet to write it: the worst moment. Faults are spread over the sale. */
+  /**
+   * Injects the next fault, if it is due, at the worst moment: between a server's read and write of the
+   * stock.
+   */
   #maybeDisturb(server: number): void {
     const fault = this.#faults[this.#begunFaults]
     const due = (this.#options.stock * (this.#begunFaults + 1)) / (this.#faults.length + 1)

@@ -8,8 +8,8 @@ const PROTECTIONS: readonly Protection[] = ['none', 'lock', 'fencing']
 const EVERY_MS = 500
 
 /**
- * Holds the same sale with each protection, one after the other. Calls `onProgress` twice per second, with the sales so far.
- * Resolves with all of them; if `signal` is aborted, with those that had begun.
+ * Runs the sale with each protection in turn, and calls `onProgress` twice a second. Resolves with the
+ * reports of all sales that began before `signal` was aborted.
  */
 export async function holdSales(
   cluster: LocalCluster,
@@ -31,7 +31,7 @@ export async function holdSales(
   return reports
 }
 
-/** Says how the sale goes, and how the locks of the cluster were used since this call. */
+/** Resolves with a function that reports the sale's state, and the lock statistics since this call. */
 async function reporter(cluster: LocalCluster, sale: Sale): Promise<() => Promise<SaleReport>> {
   const read = async () => countersIn(await metricsOf(cluster), Date.now() / 1_000)
   const before = await read()
@@ -44,7 +44,7 @@ async function reporter(cluster: LocalCluster, sale: Sale): Promise<() => Promis
   }
 }
 
-/** Every node has the figures of the whole cluster. */
+/** Reads the first node's metrics, which cover the locks of the whole cluster. */
 export async function metricsOf(cluster: LocalCluster): Promise<string> {
   return await (await fetch(`http://${cluster.adminAddresses[0]}/metrics`)).text()
 }

@@ -4,12 +4,11 @@ import { serve } from '../local-cluster/remote-process.js'
 import type { StockWrite } from './shop.js'
 
 /**
- * One of the servers of the shop, as a process of its own. To sell an item, it reads the stock, takes the payment, and writes
- * the stock. It never checks that it still has the lock: that check could always be too early.
+ * A shop server's process. To sell an item, it reads the stock, takes the payment, and writes the stock. It
+ * never checks that it still holds the lock, because it could lose it right after the check.
  */
 
 const PAYMENT_MS = 3
-/** What all servers lock. */
 const LOCK_NAME = 'sale/stock'
 
 const [addresses, server, ttlMs, shop, locks] = process.argv.slice(2) as [
@@ -24,7 +23,7 @@ let connecting: Promise<Keeper> | undefined
 export type PurchaseResult = 'sold' | 'sold out' | 'failed'
 
 const methods = {
-  /** `failed`: the buyer has not paid, and can try again. */
+  /** After `failed`, the buyer has not paid and can try again. */
   async buy(buyer: number): Promise<PurchaseResult> {
     try {
       const lock = locks === 'true' ? await (await keeper()).lock(LOCK_NAME) : undefined
@@ -39,9 +38,12 @@ const methods = {
 }
 export type ShopServerMethods = typeof methods
 
-/** With a short TTL on a busy machine, an attempt to connect can fail. The next buyer makes another. */
+/**
+ * Connects on first use. After a failure, which a short TTL on a busy machine can cause, the next call tries
+ * again.
+ */
 function keeper(): Promise<Keeper> {
-  // The credentials in the environment are for another cluster.
+  // Clear `tls` and `token`, because credentials in the environment are for another cluster.
   const options = {
     label: `server ${server}`,
     ttlMs: Number(ttlMs),

@@ -1,26 +1,25 @@
 import { createServer, type IncomingMessage, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
 
-/** What a server writes when it has sold an item. */
 export interface StockWrite {
   readonly buyer: number
-  /** What is left, as the server has computed it. */
+  /** The remaining stock, as the server computed it. */
   readonly stock: number
-  /** The fencing token of its lock; 0 without a lock. */
+  /** The server's fencing token, or 0 without a lock. */
   readonly token: number
 }
 
 export interface ShopOptions {
   readonly stock: number
-  /** Refuse a write with a smaller token than the greatest one so far. */
+  /** If true, the shop refuses writes with a token below the greatest so far. */
   readonly checksTokens: boolean
-  /** A server has read the stock, and will sell an item. */
+  /** Called when a server has read the stock and is about to sell an item. */
   readonly onRead: (server: number) => void
 }
 
 const KEEP_ALIVE_MS = 60_000
 
-/** The database of the shop, with one number that all servers read and write: how many items are left. */
+/** The shop's database. All servers read and write its one value, the remaining stock. */
 export class Shop implements AsyncDisposable {
   readonly #options: ShopOptions
   readonly #server: Server
@@ -32,7 +31,7 @@ export class Shop implements AsyncDisposable {
   private constructor(options: ShopOptions) {
     this.#options = options
     this.#stock = options.stock
-    // A server that was frozen continues on its connection.
+    // Use a long keep-alive, because a frozen server resumes on its old connection.
     this.#server = createServer({ keepAliveTimeout: KEEP_ALIVE_MS }, (request, response) => {
       this.#replyTo(request).then(
         (reply) => response.end(JSON.stringify(reply)),
@@ -56,7 +55,7 @@ export class Shop implements AsyncDisposable {
     return this.#buyers.size
   }
 
-  /** Writes with a token that was older than one before. */
+  /** The number of writes with an outdated token. */
   get lateWrites(): number {
     return this.#lateWrites
   }
@@ -66,14 +65,17 @@ export class Shop implements AsyncDisposable {
     await new Promise((resolve) => this.#server.close(resolve))
   }
 
-  /** The stock, or whether a write was accepted. */
+  /** Resolves with the stock for a read. For a write, resolves with true if it was accepted. */
   async #replyTo(request: IncomingMessage): Promise<number | boolean> {
     if (request.method === 'PUT') return this.#write((await jsonOf(request)) as StockWrite)
     const query = new URL(request.url!, this.url).searchParams
     return this.#read(Number(query.get('server')), Number(query.get('token')))
   }
 
-  /** Stores the token too. Otherwise an earlier holder could still write between this read and the write that is based on it. */
+  /**
+   * A read records its token too. Otherwise an earlier holder could write between this read and the write
+   * based on it.
+   */
   #read(server: number, token: number): number {
     this.#greatestToken = Math.max(this.#greatestToken, token)
     if (this.#stock > 0) this.#options.onRead(server)

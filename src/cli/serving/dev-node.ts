@@ -15,11 +15,14 @@ import { printError } from '../printing/print.js'
 import { ADMIN_PORT_OFFSET, PEER_PORT_OFFSET, REDIS_PORT_OFFSET } from './dev-ports.js'
 import { runNode } from './node.js'
 
-/** Tests that run in parallel may find the same port free. */
+/** A failed start is retried, because parallel tests may pick the same free port. */
 const FREE_PORT_ATTEMPTS = 3
 const PORT_MAX = 65_535
 
-/** Runs a cluster of one node, as `runNode` does. Port 0 chooses free ports. Without `data`, the directory is temporary. */
+/**
+ * Runs a cluster of one node, as `runNode` does. Port 0 chooses free ports. Without `data`, the directory is
+ * temporary.
+ */
 export function runDevNode(
   address: Address,
   data: string | undefined,
@@ -34,7 +37,7 @@ export function runDevNode(
   const run = (config: NodeConfig): Promise<void> => {
     const moved = onHost(config, address)
     const page = isWildcard(address) ? config.admin : moved.admin
-    // The address has a line of its own, because scripts read that of the admin port from the ready line.
+    // Print the URL on its own line, because scripts parse the admin address from the ready line.
     return runNode({ ...moved, tokensFromClock }, logLevel, `lockkeeper: web page at http://${page}\n`)
   }
   return address.port === 0 ? runOnFreePorts(directory, run) : runOnPort(address.port, directory, run)
@@ -42,16 +45,16 @@ export function runDevNode(
 
 type DevRun = (config: NodeConfig) => Promise<void>
 
-/** Moves the ports for clients and operators. No other node needs the one for peers. */
+/** Moves all ports to the host of `address`, except the peer port, which no other node needs. */
 function onHost(config: NodeConfig, address: Address): NodeConfig {
   const moved = (own: string): string => `${address.host}:${parseAddress(own)!.port}`
   const ports = { client: moved(config.client), redis: config.redis && moved(config.redis) }
-  // Nobody can connect to a wildcard, so the node does not announce one.
+  // Listen on a wildcard without announcing it, because nobody can connect to one.
   const changes = { admin: moved(config.admin!), ...(isWildcard(address) ? { listen: ports } : ports) }
   return { ...config, ...changes, nodes: config.nodes.map((node) => ({ ...node, ...changes })) }
 }
 
-/** Most users don't need the port for Redis clients, so the node starts without it if it has to. */
+/** Starts without the Redis port if that is unavailable, because most users don't need it. */
 async function runOnPort(port: number, data: string, run: DevRun): Promise<void> {
   const redisPort = port + REDIS_PORT_OFFSET
   const hasRedis = redisPort <= PORT_MAX && (await isFree(redisPort))
@@ -68,7 +71,7 @@ function temporaryDirectory(): string {
   return directory
 }
 
-/** A node needs its addresses before it listens, so the system cannot choose them. */
+/** Picks free ports in advance, because a node needs its addresses before it listens. */
 async function runOnFreePorts(data: string, run: DevRun): Promise<void> {
   for (let attempt = 1; ; attempt++)
     try {
@@ -78,7 +81,7 @@ async function runOnFreePorts(data: string, run: DevRun): Promise<void> {
     }
 }
 
-/** The same as cluster-configs/dev.yaml. */
+/** Returns the equivalent of cluster-configs/dev.yaml. */
 export function devConfig(clientPort: number, data: string, hasRedis = true): NodeConfig {
   const addresses = [0, PEER_PORT_OFFSET, ADMIN_PORT_OFFSET, ...(hasRedis ? [REDIS_PORT_OFFSET] : [])].map(
     (offset) => `127.0.0.1:${clientPort + offset}`,

@@ -1,4 +1,4 @@
-/** The port for peers is this far from the port for clients. A single node has no peers, but listens for them. */
+/** The offsets from the client port. Even a single node listens for peers. */
 export const PEER_PORT_OFFSET = 100
 export const ADMIN_PORT_OFFSET = 200
 export const REDIS_PORT_OFFSET = 300

@@ -4,7 +4,10 @@ import { Lookup } from '../../platform/dns/lookup.js'
 import { hostOf } from '../../platform/dns/names.js'
 import type { Logger } from '../../platform/log/logger.js'
 
-/** Debian gives a machine's own name the address 127.0.1.1. A node that listens at that name looks healthy, and nobody reaches it. */
+/**
+ * Warns if the node listens on a name that resolves to loopback, as a Debian machine's own name does
+ * (127.0.1.1). Such a node looks healthy, but is unreachable.
+ */
 export async function warnOfLoopbackNames(config: NodeConfig, logger: Logger): Promise<void> {
   const peers = config.nodes.filter(({ id }) => id !== config.id).map(({ peer }) => peer)
   const listening = { ...listenAddresses(config), redis: config.listen?.redis ?? config.redis }

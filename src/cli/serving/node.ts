@@ -14,9 +14,10 @@ import { warnOfLoopbackNames } from './loopback-names.js'
 import { reportToSystemd } from './systemd.js'
 
 /**
- * Runs the core of one node in this process, and its gateway in a child; resolves when a signal has stopped it and all is closed. A node that has lost acknowledged data
- * is repaired from its peers and started again. Rejects with a `CliError` if the node stops itself, and with the reason if it
- * cannot start. It prints `afterReady` below the line that says that the node is ready.
+ * Runs a node's core in this process and its gateway in a child, and resolves when a signal has stopped both.
+ * A node that has lost acknowledged data is repaired from its peers and restarted. Rejects with a `CliError`
+ * if the node stops itself, or with the reason if it cannot start. `afterReady` is printed below the ready
+ * line.
  */
 export async function runNode(config: NodeConfig, logLevel: LogLevel, afterReady = ''): Promise<void> {
   keepFilesPrivate()
@@ -31,7 +32,8 @@ export async function runNode(config: NodeConfig, logLevel: LogLevel, afterReady
   try {
     const reportReady = reportToSystemd(logger)
     const onReady = (node: RunningNode): void => {
-      // The address for Redis has a line of its own, because scripts take the rest of the ready line for the data directory.
+      // Print the Redis address on its own line, because scripts take the end of the ready line as the data
+      // directory.
       const redisLine = config.redis === undefined ? '' : `lockkeeper: Redis clients at ${config.redis}\n`
       nodeStdout.write(`${readyLine(config, node.clientAddress)}\n${redisLine}${afterReady}`)
       reportReady()
@@ -54,11 +56,11 @@ function readyLine({ id, clusterId, peer, admin, data }: NodeConfig, clientAddre
 }
 
 /**
- * Aborted by the first signal that asks to stop; the second one ends the process at once. SIGHUP only does so when a terminal is
- * closed: supervisors send it to have a configuration read again.
+ * Returns an `AbortSignal` that the first stop signal aborts. A second one ends the process at once. SIGHUP
+ * counts only on a terminal, because service managers send it to ask for a reload.
  */
 function stopRequest(logger: Logger): AbortSignal {
-  // The first process of a container ignores a signal for which it has no listener.
+  // PID 1, as in a container, needs its listener, because it ignores signals without one.
   const endsBySystem = process.pid !== 1
   const stop = new AbortController()
   let isRequested = false
@@ -69,10 +71,10 @@ function stopRequest(logger: Logger): AbortSignal {
       )
     if (isRequested) exitAtOnce(signal)
     isRequested = true
-    // A second signal that has arrived already is handled first.
+    // Defer the stop, so that an already pending second signal is handled first.
     setImmediate(() => {
-      // No listener runs while the event loop is blocked, so the system handles the next signal. One that arrives just before this
-      // line is lost, so the stop and its message come after it.
+      // Restore SIGTERM's default action, which works even if the event loop is blocked. Do so before
+      // printing the hint, because a signal that arrives just before this line is lost.
       if (endsBySystem) process.removeAllListeners('SIGTERM')
       nodeStderr.write(`lockkeeper: received ${signal}, stopping. Send it again to exit at once.\n`)
       stop.abort()
@@ -82,11 +84,11 @@ function stopRequest(logger: Logger): AbortSignal {
 }
 
 /**
- * An ordinary exit waits for all threads, and one of them may wait for a stalled disk. So the process ends by a signal, after the
- * listeners for its exit. Only the first process of a container is immune to that.
+ * Ends the process by a signal after its exit listeners, because a normal exit waits for threads that may
+ * hang on a stalled disk. PID 1 is immune to that signal.
  */
 function exitAtOnce(signal: EndSignal): never {
-  // SIGQUIT would write the whole heap into a core file.
+  // Avoid SIGQUIT, which would dump the whole heap into a core file.
   const fatal = signal === 'SIGQUIT' ? 'SIGTERM' : signal
   process.removeAllListeners(fatal)
   process.once('exit', () => process.kill(process.pid, fatal))
@@ -101,7 +103,7 @@ function changeLevelOnSignal(logger: Logger, logLevel: LogLevel): void {
   })
 }
 
-/** The log has the error with its stack. */
+/** Omits the error's stack, which is already in the log. */
 function stoppedItself({ id }: NodeConfig, error: unknown): CliError {
   const remedy = exitCodeOf(error) === undefined ? '. This is a bug: please report it with the log' : ''
   const message = `node ${id} stopped itself: ${messageOf(error)}${remedy}`

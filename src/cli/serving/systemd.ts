@@ -3,15 +3,15 @@ import { nodeStderr } from '../../platform/log/log-output.js'
 import type { Logger } from '../../platform/log/logger.js'
 
 /**
- * Node.js has no datagram sockets for Unix, so `systemd-notify` sends each line. One shell starts it: a node with a large heap
- * would pause for every process that it starts itself.
+ * Node.js has no Unix datagram sockets, so `systemd-notify` sends each line. A long-lived shell spawns it,
+ * because spawning would pause a node with a large heap.
  */
 const SCRIPT = 'while read -r state; do systemd-notify "$state"; done'
 const HEARTBEATS_PER_TIMEOUT = 4
 
 /**
- * Under a unit with `Type=notify`, reports to the watchdog of systemd for as long as the event loop runs: see sd_notify(3).
- * Returns the function that reports that the node is ready. Without systemd, nothing happens.
+ * Under systemd with `Type=notify`, sends watchdog heartbeats while the event loop runs: see sd_notify(3).
+ * Returns the function that reports readiness. Does nothing without systemd.
  */
 export function reportToSystemd(logger: Logger): () => void {
   const { NOTIFY_SOCKET, WATCHDOG_USEC } = process.env

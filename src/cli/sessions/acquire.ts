@@ -16,13 +16,18 @@ import { formatDuration } from '../printing/durations.js'
 import { blockingReason } from '../printing/name.js'
 import type { CliSession } from './session.js'
 
-/** A failed connection has taken its time, and the command should be back in the queue as soon as the cluster is. */
+/**
+ * The pause is short, because a failed connection has already taken time, and the command should requeue
+ * promptly.
+ */
 const OUTAGE_PAUSE_MS = 250
 const REPORT_BASE_MS = 5_000
 
 type Waiter = Pick<CliSession, 'keeper' | 'waiting' | 'skipsQuietly' | 'waitsQuietly'>
 
-/** Waits for what `request` acquires, also through lost sessions. After a timeout, the error says what blocks the names. */
+/**
+ * Waits for `request` to acquire the names, even across lost sessions. A timeout error says what blocks them.
+ */
 export async function acquire<T>(
   waiter: Waiter,
   names: readonly string[],
@@ -48,7 +53,9 @@ export async function acquire<T>(
   }
 }
 
-/** Queues again for what is left of the wait. It never repeats a request whose work may have begun. */
+/**
+ * After an outage, queues again for the rest of the wait. Never repeats a request whose work may have begun.
+ */
 async function throughOutages<T>(
   { waiting, waitsQuietly }: Waiter,
   names: readonly string[],
@@ -76,7 +83,7 @@ function timeoutText(names: readonly string[], waitMs: number): string {
   return `${quote(names)} ${were} not granted ${waitMs === 0 ? 'at once' : `within ${formatDuration(waitMs)}`}`
 }
 
-/** These may differ from the states at the timeout. A state that cannot be read is undefined. */
+/** Reads the current state of each name, or undefined if it cannot be read. */
 export function statesOf(keeper: Keeper, names: readonly string[]): Promise<(NameInfo | undefined)[]> {
   const unknown = (error: unknown): undefined => {
     if (!(error instanceof LockkeeperError)) throw error
@@ -84,7 +91,10 @@ export function statesOf(keeper: Keeper, names: readonly string[]): Promise<(Nam
   return Promise.all(names.map((name) => keeper.get(name).catch(unknown)))
 }
 
-/** Returns true if other holders explain why the names were not granted. A minimum hold shows as a cooldown. */
+/**
+ * True if other holders explain why the names were not granted. A cooldown counts, because a minimum hold
+ * appears as one.
+ */
 export function areTaken(states: readonly (NameInfo | undefined)[]): boolean {
   return (
     states.every((state) => state !== undefined && state.suspension === undefined) &&

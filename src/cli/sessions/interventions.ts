@@ -17,11 +17,14 @@ type InterventionMethod =
   | 'runSchedule'
   | 'forgetSchedule'
 
-/** A session is not renewed but replaced, while the rest of its TTL still covers the retries of a call. */
+/**
+ * The session is never renewed. It is replaced after this long, while its remaining TTL still covers a call's
+ * retries.
+ */
 const SESSION_USE_MS = LIMITS.operatorTtlMs / 3
 const CLOSE_MS = 1_000
 
-/** Acts on locks that others hold, exactly once, in a session that even a full cluster opens. */
+/** Performs interventions exactly once, in a special session that even a full cluster accepts. */
 export class Interventions implements AsyncDisposable {
   readonly #calls: ClusterCalls
   #session: SessionCredentials | undefined
@@ -32,7 +35,10 @@ export class Interventions implements AsyncDisposable {
     this.#calls = new ClusterCalls(addresses)
   }
 
-  /** Only one may be in progress. Rejects as the client does, or with a `CliError` if the outcome is unknown. */
+  /**
+   * Calls must not overlap. Rejects with the client library's errors, or with a `CliError` if the outcome is
+   * unknown.
+   */
   async perform<M extends InterventionMethod>(
     method: M,
     fields: Omit<RequestTo<M>, 'session' | 'slot' | 'seq'>,
@@ -67,7 +73,7 @@ export class Interventions implements AsyncDisposable {
     this.#session = (await this.#calls.call('openSession', request)).session
   }
 
-  /** If this fails, the session expires by itself. */
+  /** Ignores failures, because the session expires by itself. */
   async #closeSession(): Promise<void> {
     const session = this.#session
     if (session !== undefined)

@@ -6,8 +6,8 @@ import { printInBackground } from '../printing/background.js'
 import type { CliSession } from './session.js'
 
 /**
- * Resolves once this program has joined, with a membership that is never lost: it is replaced after each loss. A member keeps nobody
- * out, so its command may run on meanwhile. Rejects after a signal, or if the cluster refuses the first membership.
+ * Joins a group, and resolves with a membership that rejoins after each loss. Members exclude nobody, so the
+ * command may keep running meanwhile. Rejects after a signal, or if the first join is refused.
  */
 export async function stayInGroup(
   { keeper, waiting }: CliSession,

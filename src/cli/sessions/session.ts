@@ -10,37 +10,39 @@ import { SignalForwarder } from '../process/signals.js'
 
 export interface SessionRequest extends WrappedJob {
   readonly addresses: readonly string[]
-  /** Limit of the whole wait, for a node and in the queue. Without it, only the search for a node is limited. */
+  /** The limit for connecting and queueing together. Without it, only connecting is limited. */
   readonly waitMs?: number | undefined
-  /** What is waited for, in messages. */
+  /** What the command waits for, as messages name it. */
   readonly target: string
   readonly quiet?: boolean
-  /** The keeper connects at its first use, so a service can begin during an outage. */
+  /** If true, the keeper connects on first use, so a service can start during an outage. */
   readonly lazy?: boolean
 }
 
-/** A session with the cluster while a command of ours runs. */
 export interface CliSession {
   readonly keeper: Keeper
   readonly ttlMs: number
   readonly supervisors: Supervisors
   readonly signals: SignalForwarder
-  /** Options for each wait: for the rest of the time, and until a signal. */
+  /** The options for each wait: the remaining time, and a signal that aborts on an interrupt. */
   readonly waiting: { readonly waitMs?: number; readonly signal: AbortSignal }
-  /** A name that is taken needs no message. */
+  /** True if no message is printed when the name is taken. */
   readonly skipsQuietly: boolean
-  /** A long wait needs no message either. */
+  /** True if no message is printed about a long wait. */
   readonly waitsQuietly: boolean
 }
 
-/** This limits the connecting if there is no wait limit, or one of 0, which only concerns the queue. */
+/** The connect timeout if `--wait` is absent or 0. */
 const CONNECT_MS = 5_000
-/** Connecting gets at least this long, which is more than an election takes. */
+/** The shortest connect timeout, which is longer than an election. */
 const CONNECT_MS_MIN = 2_000
-/** Connecting usually takes less than this. Only the time beyond it counts against the wait in the queue. */
+/** Connecting counts against `--wait` only if it takes at least this long. */
 const CONNECT_MS_USUAL = 1_000
 
-/** Resolves with what `use` does. Rejects with a `CliError` after a signal, or as the client does. */
+/**
+ * Calls `use` with a session, and then closes the session. Rejects with a `CliError` after a signal, or with
+ * the client library's errors.
+ */
 export async function withSession<T>(
   request: SessionRequest,
   use: (session: CliSession) => Promise<T>,
@@ -62,7 +64,7 @@ export async function withSession<T>(
     signal.throwIfAborted()
     throw error
   } finally {
-    // The command has ended, or has never started, so nothing uses what is still held.
+    // Don't wait for held locks: the command has ended or never started, so nothing uses them.
     await Promise.resolve(keeper?.close({ waitFor: 'work' })).finally(() =>
       supervisors[Symbol.asyncDispose](),
     )
@@ -75,17 +77,17 @@ export function quietnessOf({
   quiet = false,
   waitMs,
 }: SessionRequest): Pick<CliSession, 'skipsQuietly' | 'waitsQuietly'> {
-  // The user expects a wait within the limit, and cron sends a mail for any output.
+  // Without a terminal, a limited wait is silent: the user expects it, and cron mails any output.
   const waitsQuietly = quiet || (waitMs !== undefined && !isatty(process.stderr.fd))
   return { skipsQuietly: quiet && waitMs === 0, waitsQuietly }
 }
 
-/** Rejects as `connect` does. */
 export async function openKeeper(request: SessionRequest, signal: AbortSignal): Promise<Keeper> {
   const { addresses, ttl: ttlMs, waitMs, lazy = false } = request
   const connectTimeoutMs = Math.max(CONNECT_MS_MIN, waitMs || CONNECT_MS)
   const label = sessionLabel()
-  // A wrapper that is blocked cannot stop its job, so no thread may keep its locks.
+  // A blocked wrapper cannot stop its job, so `maxStallMs` is set to the TTL, which disables the renewal
+  // thread.
   const times = { ttlMs, maxStallMs: ttlMs, lostMarginMs: lostMarginMs(ttlMs), connectTimeoutMs }
   const options = { ...times, label, signal, lazy }
   const keeper = await connect(addresses, options)
@@ -100,7 +102,7 @@ export function sessionLabel(): string {
   return `${userName()}@${hostname()} pid ${process.pid}`
 }
 
-/** In a container, the user may have a number without a name. */
+/** Falls back to the uid, because a user in a container may have no name. */
 function userName(): string {
   try {
     return userInfo().username

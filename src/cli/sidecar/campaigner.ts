@@ -11,13 +11,19 @@ import { acquire } from '../sessions/acquire.js'
 import { type CliSession, openKeeper, quietnessOf, type SessionRequest } from '../sessions/session.js'
 import type { ElectFlags } from './options.js'
 
-/** A failed connection has taken its time, and the sidecar should be back as soon as the cluster is. */
+/**
+ * The pause is short, because a failed connection has already taken time, and the sidecar should return
+ * promptly.
+ */
 const OUTAGE_PAUSE_MS = 250
 const REFUSAL_PAUSE_MS = 5_000
-/** Each refusal is a line in the audit log, and a role may lack `watch` on purpose. */
+/**
+ * Denied watches back off up to this limit, because each denial is audited, and a role may lack `watch` on
+ * purpose.
+ */
 const DENIED_PAUSE_MS_MAX = 30_000
 const REPORT_BASE_MS = 5_000
-/** If the first reply of the cluster is one of these, the command line is wrong. */
+/** If the cluster's first reply is one of these errors, the command line is wrong. */
 const MISTAKES: readonly string[] = ['INVALID', 'CONFLICT', 'UNAUTHENTICATED', 'PERMISSION_DENIED']
 
 export interface ElectRequest extends ElectFlags, SessionRequest {
@@ -26,7 +32,7 @@ export interface ElectRequest extends ElectFlags, SessionRequest {
   readonly label: string
 }
 
-/** The sidecar's side of the cluster. It connects when it is first needed. */
+/** Campaigns and observes the election for the sidecar. It connects on first use. */
 export class Campaigner {
   readonly #request: ElectRequest
   readonly #closed = new AbortController()
@@ -47,19 +53,19 @@ export class Campaigner {
     return (this.#observed?.token ?? 0) > this.#ownToken ? this.#observed?.value : undefined
   }
 
-  /** What is left of `--wait`. */
+  /** The time that is left of `--wait`. */
   get waitMs(): number {
     return Math.max(0, Math.round(this.#waitsUntilMs - systemClock.nowMs()))
   }
 
-  /** Rejects when the signal is aborted, or the campaign cannot go on. */
+  /** Rejects when `signal` is aborted, or the campaign has failed permanently. */
   async campaign(signal: AbortSignal): Promise<Leadership> {
     const reports = new Cadence(REPORT_BASE_MS)
     for (;;) {
       try {
         const leadership = await this.#campaignOnce(signal)
         this.#ownToken = leadership.token
-        // This process may have been frozen since the grant.
+        // Check again, because this process may have been frozen since the grant.
         leadership.assertHeld()
         return leadership
       } catch (error) {
@@ -71,7 +77,7 @@ export class Campaigner {
     }
   }
 
-  /** Nobody waits for a release, except `close`. It ends at the latest when the session is lost. */
+  /** Starts the release in the background. Only `close` waits for it, at most until the session is lost. */
   release(leadership: Leadership, cooldownMs: number): void {
     this.#isReleased = (leadership as HeldLeadership).releaseLeaving(cooldownMs)
   }
@@ -117,7 +123,8 @@ export class Campaigner {
     const election = keeper.election(name)
     const options = { ...waiting, label, priority, lockDelayMs }
     if (this.#request.forever && !this.#hasStood) {
-      // A claim that queues gets no reply, so one that does not wait shows whether the cluster accepts it.
+      // First try without waiting, to learn whether the cluster accepts the claim. A queued claim gets no
+      // reply.
       const leadership = await election.campaign(value, { ...options, ifAvailable: true })
       this.#hasStood = true
       if (leadership !== null) return leadership

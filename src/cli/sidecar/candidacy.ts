@@ -1,45 +1,48 @@
 /**
- * Decides when a sidecar stands, leads and resigns. It has no clock, and touches neither a process nor the cluster.
+ * Decides when a sidecar campaigns, leads and resigns. This module has no clock, and touches neither
+ * processes nor the cluster.
  *
  *     cleaning ──▶ idle ── healthy ──▶ campaigning ── elected ──▶ in a term ──▶ pausing ──▶ idle
  *
- * A term runs `--on-elected` and then the command. It ends in this order: /leader says 503, the command stops, `--on-lost` runs, and the
- * name is released. After a loss there is no time for that, so `--on-lost` runs while the command is being ended.
+ * A term runs `--on-elected` and then the command. It ends in this order: /leader answers 503, the command
+ * stops, `--on-lost` runs, and the name is released. After a loss, `--on-lost` runs while the command is
+ * still being stopped, to save time.
  *
- * Between two terms, an `--on-lost` that has failed is repeated. That holds up only the next `--on-elected`, and the exit.
+ * Between terms, a failed `--on-lost` is retried. A retry delays only the next `--on-elected` and the exit.
  */
 import { EXIT, exitCodeOfSignal } from '../exit-codes.js'
 import type { EndSignal } from '../process/signals.js'
 
 const PAUSE_FIRST_MS = 1_000
 const PAUSE_MS_MAX = 30_000
-/** After a term of this length, earlier failures are forgotten. */
+/** A term that lasts this long resets the backoff from earlier failures. */
 const STEADY_MS = 60_000
 
 export interface CandidacyRules {
   readonly isForever: boolean
   readonly hasCommand: boolean
-  /** This many failed checks in a row make the program unhealthy. It is undefined if there is no check. */
+  /**
+   * The number of consecutive failed checks that makes the program unhealthy. Undefined without `--check`.
+   */
   readonly checkFailures: number | undefined
   readonly cleansAtStart: boolean
   readonly repeatsDemotion: boolean
   readonly lockDelayMs: number
-  /** The lock delay only waits for `--on-lost`, so a release after its success leaves none. */
+  /** True if the lock delay exists only to cover `--on-lost`, so it is skipped once that hook succeeds. */
   readonly isDelayForDemotion: boolean
 }
 
-/** `--on-lost` gets this in LOCKKEEPER_REASON. */
+/** Why a term ended. `--on-lost` gets this in LOCKKEEPER_REASON. */
 export type TermEnd = 'lost' | 'overdue' | 'unhealthy' | 'failed' | 'exited' | 'requested' | 'stopped'
 
 export type CandidacyEvent =
   | { readonly type: 'start' | 'elected' | 'lost' | 'overdue' | 'requested' | 'paused' | 'repeatDue' }
   | { readonly type: 'checked' | 'hookEnded'; readonly isOk: boolean }
-  /** `wasSignalled` is true if it has obeyed Ctrl-C or a hangup, which are meant for the sidecar too. */
+  /** `wasSignalled` is true if the job ended on Ctrl-C or a hangup, which are meant for the sidecar too. */
   | { readonly type: 'jobEnded'; readonly code: number; readonly wasSignalled: boolean }
   | { readonly type: 'signal'; readonly signal: EndSignal }
-  /** The terminal has gone. */
   | { readonly type: 'hungUp' }
-  /** The campaign has failed for good, or no command can be started any more. */
+  /** The campaign has failed permanently, or the command can no longer be started. */
   | { readonly type: 'gaveUp'; readonly code: number }
 
 export type CandidacyEffect =
@@ -58,12 +61,12 @@ interface TermState {
   isLost?: true
 }
 
-/** The last run of `--on-lost` has failed. */
+/** The retry state of an `--on-lost` hook that has failed. */
 interface FailedDemotion {
   readonly reason: TermEnd | 'start'
   readonly failures: number
   isRunning: boolean
-  /** The run before the exit has begun. */
+  /** True once the final attempt before the exit has begun. */
   isLast: boolean
 }
 
@@ -72,24 +75,24 @@ export class Candidacy {
   #phase: 'cleaning' | 'idle' | 'campaigning' | 'pausing' | 'ended' = 'cleaning'
   #term: TermState | undefined
   #failedDemotion: FailedDemotion | undefined
-  /** The pause has passed, or the check has recovered, since `--on-lost` last started. */
+  /** True if the retry pause has passed, or the check has recovered, since `--on-lost` last started. */
   #isRepeatDue = false
   #isHealthy: boolean
   #failedChecks = 0
   #failedTerms = 0
-  /** It is set when the sidecar is to exit. */
+  /** Set once the sidecar has decided to exit. */
   #exitCode: number | undefined
 
   constructor(readonly rules: CandidacyRules) {
     this.#isHealthy = rules.checkFailures === undefined
   }
 
-  /** The caller must also ask the clock whether the leadership still lasts. */
+  /** The caller must also check by the clock that the leadership has not expired. */
   get isLeading(): boolean {
     return this.#term?.hooks === 'promoted' && this.#term.end === undefined
   }
 
-  /** Nothing has ended the term that is beginning. */
+  /** True while `--on-elected` runs and the term has not ended. */
   get isPromoting(): boolean {
     return this.#term?.hooks === 'promoting' && this.#term.end === undefined
   }
@@ -98,12 +101,12 @@ export class Candidacy {
     return this.#failedDemotion !== undefined
   }
 
-  /** It waits for a check to pass. */
+  /** True while the sidecar waits for a check to pass. */
   get isUnfit(): boolean {
     return this.#phase === 'idle' && this.#term === undefined
   }
 
-  /** Returns what to do, in order. */
+  /** Returns the effects to perform, in order. */
   handle(event: CandidacyEvent, nowMs: number): CandidacyEffect[] {
     if (this.#phase === 'ended') return []
     this.#note(event, nowMs)
@@ -219,15 +222,16 @@ export class Candidacy {
 
   #onSignal(signal: EndSignal): void {
     const term = this.#term
-    // A server reloads on SIGHUP, and goes on.
+    // Forward SIGHUP without resigning, because a server reloads on it and keeps running.
     if (signal === 'SIGHUP' && term?.job === 'running') {
       this.#effects.push({ type: 'signalJob', signal })
       return
     }
-    // A reload goes to all hosts, also to those whose command does not run.
+    // Ignore SIGHUP on a standby, because a reload is sent to all hosts.
     const { isForever, hasCommand } = this.rules
     if (signal === 'SIGHUP' && isForever && hasCommand && this.#exitCode === undefined) return
-    // A job that was dismissed has had its first request to stop, and would take this for the second.
+    // A job that is already being stopped does not get the sidecar's first signal, which it would take for a
+    // second stop request.
     if (term?.job === 'running' || (term?.job === 'stopping' && this.#exitCode !== undefined)) {
       term.job = 'stopping'
       this.#effects.push({ type: 'signalJob', signal })
@@ -248,7 +252,7 @@ export class Candidacy {
     if (term.end === undefined) return
     if (term.job === 'running') {
       term.job = 'stopping'
-      // After a loss, the job's supervisor ends it.
+      // After a loss, the supervisor already stops the job.
       if (!term.isLost) this.#effects.push({ type: 'dismissJob' })
     }
     if (term.hooks === 'promoted' && (term.isLost || term.job === 'none')) {
@@ -272,7 +276,8 @@ export class Candidacy {
     const pauseMs = pauseMsAfter(this.#failedTerms)
     if (hasFailed) this.#failedTerms++
     this.#phase = 'pausing'
-    // A candidate with a high priority would pass all others if it queued during the cooldown.
+    // Wait out the cooldown too. Otherwise a high-priority candidate would queue during it and overtake all
+    // others.
     this.#effects.push({ type: 'pause', ms: cooldownMs + pauseMs })
   }
 

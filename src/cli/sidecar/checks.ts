@@ -12,9 +12,9 @@ import { openPipe } from '../printing/streams.js'
 const STDERR_LENGTH_MAX = 500
 
 export interface CheckResult {
-  /** It is undefined if the check has passed. */
+  /** Why the check failed, or undefined if it passed. */
   readonly problem: string | undefined
-  /** The end of what a shell line has written there. */
+  /** The end of a shell check's stderr. */
   readonly stderr: string
 }
 
@@ -26,7 +26,10 @@ interface CheckPlan {
   readonly signal: AbortSignal
 }
 
-/** Runs one check at a time. Resolves when the signal is aborted, and no shell line runs. */
+/**
+ * Runs the check repeatedly, one run at a time. Resolves when `signal` is aborted and no shell line is
+ * running.
+ */
 export async function keepChecking(plan: CheckPlan, onResult: (result: CheckResult) => void): Promise<void> {
   const { check, intervalMs, signal } = plan
   const run =
@@ -40,7 +43,7 @@ export async function keepChecking(plan: CheckPlan, onResult: (result: CheckResu
   }
 }
 
-/** All runs share one pipe, which stays open for what they leave running. */
+/** All runs share one stderr pipe, which stays open for any processes that they leave behind. */
 async function shellCheck(
   line: string,
   { env, timeoutMs, signal }: CheckPlan,
@@ -58,13 +61,16 @@ async function shellCheck(
       { flag: '--check', line, env, timeoutMs },
       { output: ['ignore', pipe?.writer ?? 'pipe'], signal, onSpawn: (child) => read(child.stderr) },
     )
-    // The exit may be noticed a turn before the last output.
+    // Wait for the last output, which may arrive an event loop turn after the exit.
     for (const _ of [1, 2]) await setImmediate()
     return { problem, stderr: stderr.trim() }
   }
 }
 
-/** This does not use `fetch`, which refuses some ports. Each check has a connection of its own, as a new client would. */
+/**
+ * Resolves with the problem, if any. Avoids `fetch`, which refuses some ports. Each check opens a new
+ * connection, as a new client would.
+ */
 async function ask(url: URL, { timeoutMs }: CheckPlan): Promise<string | undefined> {
   const get = url.protocol === 'https:' ? getHttps : getHttp
   const signal = AbortSignal.timeout(timeoutMs)

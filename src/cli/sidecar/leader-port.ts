@@ -16,16 +16,15 @@ const LIMITS: ConnectionLimits = {
   idleMsMax: 30_000,
   writeMsMax: 30_000,
 }
-/** HAProxy checks with OPTIONS by default. */
+/** OPTIONS is allowed because HAProxy's health checks use it by default. */
 const METHODS = ['GET', 'HEAD', 'OPTIONS']
 
-/** The body of /leader. */
 export interface LeaderStatus {
   readonly name: string
   readonly isLeader: boolean
-  /** A standby has none, so that its program cannot write with the token of another. */
+  /** The fencing token. It is null on a standby, so that its program cannot write with the leader's token. */
   readonly token: number | null
-  /** The value of the leader, if it is known. */
+  /** The leader's value, if it is known. */
   readonly leader: string | null
 }
 
@@ -36,11 +35,11 @@ export async function serveLeader(
   metrics: Registry,
 ): Promise<Listener> {
   const connections = new WeakMap<Socket, AcceptedConnection>()
-  // It never listens: connections are passed to it.
+  // This server never listens: `listener` below passes connections to it.
   const server = createServer({ requireHostHeader: false }, async (request, response) => {
     const [code, type, body] = await replyTo(request, status, metrics)
     const connection = connections.get(request.socket)!
-    // The idle time of the connection begins now.
+    // Restart the connection's idle timer.
     connection.retain()
     connection.release()
     response.writeHead(code, {

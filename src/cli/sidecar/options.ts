@@ -18,14 +18,14 @@ export interface ElectFlags extends HoldFlags {
   readonly onElected?: string
   readonly onLostOnce?: boolean
   readonly onLostAtStart?: boolean
-  /** The lock delay was not given, and only waits for `--on-lost`. */
+  /** True if the lock delay is the default, which exists only to cover `--on-lost`. */
   readonly isDelayForDemotion?: boolean
   readonly hookTimeout: number
   readonly resignOnRequest?: boolean
 }
 
 const SIDECAR_FLAGS = ['forever', 'http', 'check', 'onElected', 'onLost', 'resignOnRequest'] as const
-/** Each of these options means nothing without one of the others. */
+/** Maps each option to the options of which it needs at least one. */
 const NEEDS: Readonly<Record<string, readonly string[]>> = {
   '--check-interval': ['--check'],
   '--check-timeout': ['--check'],
@@ -66,7 +66,10 @@ export function assertEffective(command: Command): void {
       throw new CliError(EXIT.usage, `${flag} needs ${others.join(' or ')}`)
 }
 
-/** A host that hooks promote is demoted at the start, and nobody else leads while a demotion may still run. */
+/**
+ * If both hooks are given, enables `--on-lost-at-start` and defaults the lock delay to the hook timeout, so
+ * that nobody else leads while `--on-lost` runs.
+ */
 export function withDefaultsForHooks(flags: ElectFlags, command: Command): ElectFlags {
   if (flags.onElected === undefined || flags.onLost === undefined) return flags
   const isDelayForDemotion = command.getOptionValueSource('lockDelay') === 'default'

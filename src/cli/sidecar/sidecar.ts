@@ -23,7 +23,10 @@ import { type CheckResult, keepChecking } from './checks.js'
 import { type LeaderStatus, serveLeader } from './leader-port.js'
 import { sidecarMetrics } from './metrics.js'
 
-/** A shell may pass SIGHUP on just before its terminal is closed. */
+/**
+ * The terminal is checked again this long after SIGHUP, which a shell may forward just before the terminal
+ * closes.
+ */
 const HANGUP_MS = 1_000
 const RESIGNATIONS: Partial<Record<TermEnd | 'start', string>> = {
   unhealthy: 'the check keeps failing',
@@ -38,7 +41,7 @@ interface SidecarTerm {
   readonly limit: JobLimit
   readonly hookKiller: AbortController
   readonly dismissal: AbortController
-  /** It is set while the command runs. */
+  /** Forwards a signal to the command. Set only while the command runs. */
   signalJob?: ((signal: EndSignal) => void) | undefined
   isLost?: true
 }
@@ -49,7 +52,7 @@ export async function runSidecar(request: ElectRequest): Promise<number> {
   return await new Sidecar(request, supervisors).run()
 }
 
-/** Performs what `Candidacy` decides, and tells it what happens. */
+/** Performs the effects that `Candidacy` returns, and feeds it events. */
 class Sidecar {
   readonly #request: ElectRequest
   readonly #supervisors: Supervisors
@@ -100,7 +103,7 @@ class Sidecar {
     await untilAborted(signal)
     if (this.#candidacy.hasFailedDemotion)
       printInBackground('exiting although --on-lost has not succeeded, so check this host')
-    // A shell line must have been killed before the exit.
+    // Wait for a shell check too, because it must be killed before the exit.
     await Promise.all([
       this.#demoter.cancel(),
       this.#campaigner.close(),
@@ -148,7 +151,7 @@ class Sidecar {
     for (const effect of this.#candidacy.handle(event, systemClock.nowMs())) this.#perform(effect)
   }
 
-  /** The event that follows an effect always comes later, so that the effects of two events do not mix. */
+  /** No effect raises its event synchronously, so the effects of two events never interleave. */
   #perform(effect: CandidacyEffect): void {
     const term = this.#term!
     switch (effect.type) {
@@ -238,7 +241,7 @@ class Sidecar {
   #lose(term: SidecarTerm, kind: LossKind): void {
     if (this.#term !== term || term.isLost) return
     term.isLost = true
-    // A job reports the loss when it has ended.
+    // A running job reports the loss itself when it ends.
     if (term.signalJob === undefined) printInBackground(lossText(term.leadership, kind, term.limit))
     this.#handle({ type: kind })
   }
@@ -247,7 +250,7 @@ class Sidecar {
     const term = this.#term
     if (term !== undefined && term.leadership === held) {
       this.#lose(term, 'lost')
-      // The supervisor has not ended a command that started after it took over.
+      // Stop the command too, because the supervisor misses one that started after its takeover.
       term.dismissal.abort()
     } else this.#handle({ type: 'repeatDue' })
   }
@@ -260,7 +263,7 @@ class Sidecar {
     if (onLost !== undefined || command.length > 0) await this.#supervisors.prepare().settled
     await this.#demoter.owe(env, { held, limit })
     const stillLeads = (): boolean => {
-      // If this process was frozen, its timers may not have run yet.
+      // Check by the clock, because timers may not have fired yet after a freeze.
       if (!held.isLeader) this.#lose(term, 'lost')
       return this.#candidacy.isPromoting
     }
@@ -310,7 +313,8 @@ class Sidecar {
       (kind) => this.#lose(term, kind),
     ).catch((error: unknown) => {
       const code = reportError(error)
-      // The files of this version may be gone, and only a restart finds those of the next.
+      // Give up, because an upgrade may have removed this version's files, and only a restart finds the new
+      // ones.
       if (error instanceof NoSupervisorError) this.#handle({ type: 'gaveUp', code })
       return { code, wasSignalled: error instanceof InterruptedError, how: undefined }
     })

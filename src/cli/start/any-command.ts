@@ -5,7 +5,10 @@ import { completeVersion } from '../version.js'
 import { commandName } from './command-name.js'
 import { runAndExit } from './run-and-exit.js'
 
-/** Only the help, completion, aliases and the suggestions for an unknown word need all commands. */
+/**
+ * Loads only the named command. Only help, completion, aliases and suggestions for unknown words need all
+ * commands.
+ */
 async function programFor(args: readonly string[]): Promise<Command> {
   const name = commandName(args)
   const load = Object.values(COMMANDS).find((group) => Object.hasOwn(group, name))?.[name]

@@ -1,10 +1,11 @@
 /**
  * Receives the signals of `lockkeeper schedule`, and decides when its runs get them.
  *
- *     serving ── SIGTERM or SIGHUP, with --finish ──▶ finishing ── that time, or another signal ──▶ stopping
+ *     serving ── SIGTERM or SIGHUP, with --finish ──▶ finishing ── timeout, or another signal ──▶ stopping
  *     serving ── any other signal to stop ──────────▶ stopping
  *
- * Only a serving host offers to run. While it is finishing, its runs notice nothing. Once it is stopping, they get every signal.
+ * Only a serving host starts runs. Runs get no signal while the host is finishing, and every signal once it
+ * is stopping.
  */
 import { quote } from '../../../client/errors.js'
 import { durationText } from '../../../client/time/durations.js'
@@ -35,7 +36,6 @@ export class HostShutdown implements Disposable {
     if (signals.hasReceived) this.endOffers()
   }
 
-  /** It is aborted when no further run may begin. */
   get offersEnded(): AbortSignal {
     return this.#offers.signal
   }
@@ -44,7 +44,7 @@ export class HostShutdown implements Disposable {
     this.#offers.abort()
   }
 
-  /** The run counts as in progress until the result is disposed of. */
+  /** Registers a run, which counts as in progress until the result is disposed of. */
   beginRun(name: string): RunSignals {
     let receiver: ((signal: EndSignal) => void) | undefined
     const signals = {
@@ -76,7 +76,7 @@ export class HostShutdown implements Disposable {
     this.endOffers()
     if (isFromKeyboard || this.#finishMs === 0 || phase.type === 'stopping') this.#stop(signal)
     else if (phase.type !== 'finishing') this.#finish()
-    // One request can arrive twice, as from `timeout` or npm.
+    // Ignore an immediate repeat, because `timeout` and npm can deliver one signal twice.
     else if (systemClock.nowMs() - phase.sinceMs >= QUIET_MS) this.#stop(signal)
   }
 

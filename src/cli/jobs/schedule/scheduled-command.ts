@@ -1,4 +1,3 @@
-/** A command as the work of a schedule. */
 import { LockLostError } from '../../../client/index.js'
 import type { HostOffer } from '../../../client/primitives/schedules/offered-run.js'
 import type { RunClaim } from '../../../client/primitives/schedules/run-claim.js'
@@ -17,20 +16,23 @@ export interface ScheduledCommand {
   readonly maxHoldMs: number | undefined
 }
 
-/** What the cluster records of a run, and what this process does then. */
+/** The outcome of a run. The cluster records `end`; the other fields are for this process. */
 interface CommandEnd {
   readonly end: RunEnd
   readonly exitCode?: number
-  /** A signal to stop was passed on to the command. */
+  /** True if a stop signal was forwarded to the command. */
   readonly wasSignalled?: boolean
   /** Why the command was not started. */
   readonly error?: unknown
 }
 
-/** The names of the schedules whose runs have started this process. */
+/** The names of the schedules under which this process is running. */
 const ENCLOSING = process.env.LOCKKEEPER_SCHEDULES?.split('\n') ?? []
 
-/** @throws CliError if a run of this schedule has started this process, which would wait for that run or be skipped because of it */
+/**
+ * @throws CliError if a run of the schedule `name` started this process, because that run would block the new
+ * one
+ */
 export function assertOutsideRun(name: string): void {
   if (ENCLOSING.includes(name))
     throw new CliError(
@@ -45,7 +47,8 @@ export async function runScheduled(
   held: RunClaim,
   { supervisors, shutdown }: { readonly supervisors: Supervisors; readonly shutdown: HostShutdown },
 ): Promise<CommandEnd> {
-  // A report of progress does not say which job has sent it, so it would prolong the hang of another.
+  // With several jobs, ignore progress reports: they don't identify their job, and could prolong one that
+  // hangs.
   const isAbsolute = job.isolation !== undefined
   using limit = new JobLimit(maxHoldMs, { isAbsolute })
   using signals = shutdown.beginRun(offer.name)

@@ -14,12 +14,15 @@ import { NoSupervisorError } from '../wrapper/supervisors.js'
 import { HostShutdown } from './host-shutdown.js'
 import { runScheduled, type ScheduledCommand } from './scheduled-command.js'
 
-/** A host of any number of schedules. Each has a loop of its own, and all share the session, the supervisor and the shutdown. */
+/**
+ * Runs any number of schedules on this host. Each has its own loop; all share the session, supervisor and
+ * shutdown.
+ */
 export class ScheduleService {
   readonly #session: CliSession
   readonly #print: (message: string) => void
   readonly #shutdown: HostShutdown
-  /** An outage hits all schedules, and is reported for all of them together. The key is the code of the error. */
+  /** Limits how often outages are reported, by error code, across all schedules. */
   readonly #outageReports = new Map<string, Cadence>()
   #exitCode = 0
 
@@ -30,8 +33,9 @@ export class ScheduleService {
   }
 
   /**
-   * Offers to run the commands until a signal, and then waits for the runs in progress. Resolves with 0, or with the exit code of a run
-   * that has failed after it was signalled. If this host cannot go on, it lets the other runs finish, and then rejects.
+   * Offers to run the commands until a signal arrives, and then waits for the runs in progress. Resolves with
+   * 0, or with the exit code of a run that failed after being signalled. After a fatal error, it lets the
+   * other runs finish and then rejects.
    */
   async serve(commands: readonly ScheduledCommand[]): Promise<number> {
     using shutdown = this.#shutdown
@@ -45,7 +49,7 @@ export class ScheduleService {
   #keepOffering(command: ScheduledCommand): Promise<void> {
     const timing = { clock: systemClock, random: Math.random }
     const onFailure = (error: unknown): void => {
-      // A schedule that the cluster refuses must not stop those next to it.
+      // An invalid schedule is fatal only if it runs alone, because it must not stop the others.
       const isAlone = command.job.isolation === undefined
       if (!(error instanceof LockkeeperError) || (error.code === 'INVALID' && isAlone)) throw error
       this.#report(command, error)
@@ -72,14 +76,14 @@ export class ScheduleService {
     if (error !== undefined) report(error)
     else if (exitCode !== 0)
       this.#print(`the run of ${quote(held.names)} has ended with exit code ${exitCode}`)
-    // The next offer must not pass the outcome.
+    // Wait until the outcome is recorded, so that the next offer cannot overtake it.
     await untilSettled(run.recorded, shutdown.offersEnded)
   }
 
   #reportSkippedRuns({ offer, maxHoldMs }: ScheduledCommand, { dueMs }: RunClaim): Disposable {
     const remedy = (): string =>
       `runs are skipped until it ends. ${maxHoldMs === undefined ? 'Give --max-hold if it hangs' : 'If it hangs, --max-hold ends it'}`
-    // A period can be a month, which is too long for the timers of `systemClock`.
+    // Use `processClock`, because a period can be a month, too long for the timers of `systemClock`.
     const timing = { clock: processClock, ttlMs: this.#session.ttlMs }
     return reportSkippedRuns(timing, { offer, dueMs, remedy }, ({ message }) => this.#print(message))
   }

@@ -8,7 +8,10 @@ import type { CliSession } from '../../sessions/session.js'
 import { HostShutdown } from './host-shutdown.js'
 import { runScheduled, type ScheduledCommand } from './scheduled-command.js'
 
-/** Runs the command if it is the turn of this host. Resolves with its exit code, and rejects as `lock --wait 0` does. */
+/**
+ * Runs the command if it is this host's turn. Resolves with its exit code, or rejects as `lock --wait 0`
+ * does.
+ */
 export async function tryOnce(
   session: CliSession,
   command: ScheduledCommand,
@@ -24,7 +27,7 @@ export async function tryOnce(
   })
   using shutdown = new HostShutdown(signals, finishMs, printInBackground)
   const { end, exitCode, error } = await runScheduled(command, held, { supervisors, shutdown })
-  // Closing at the same time limits the wait during an outage.
+  // Close the keeper concurrently, which limits the wait during an outage.
   const [outcome] = await Promise.all([run.finish(held, end), keeper.close()])
   if (exitCode === undefined) throw error
   if (outcome !== 'released' && end !== 'interrupted')

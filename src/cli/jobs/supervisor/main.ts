@@ -1,4 +1,7 @@
-/** The program that supervisor-process.ts starts. It guards all jobs of one wrapper: it reads orders, and writes a report after each change. */
+/**
+ * The supervisor's entry point, started by supervisor-process.ts. It guards all jobs of one wrapper: it reads
+ * orders, and writes a report after each change.
+ */
 
 import { detachOutput } from '../../printing/background.js'
 import type { DemotionTakeover } from '../demotion.js'

@@ -17,7 +17,10 @@ const POLL_MS = 100
 
 type TakeoverListener = (takeover: DemotionTakeover) => void
 
-/** Drives demotion.ts in the supervisor, and runs `--on-lost` for a wrapper that is dead or frozen. Returns the function that takes events. */
+/**
+ * Drives demotion.ts in the supervisor, and runs `--on-lost` for a dead or frozen wrapper. Returns the event
+ * handler.
+ */
 export function guardDemotion(report: TakeoverListener): (event: DemotionEvent) => void {
   let state = initialDemotionState()
   let timer: Timer | undefined
@@ -42,7 +45,8 @@ async function demote(state: DemotionState, cause: string, report: TakeoverListe
     `the lockkeeper of "${hook!.env.LOCKKEEPER_NAME}" ${cause}, so its supervisor runs --on-lost`,
   )
   report({ number })
-  // A demotion is never cut short. Only the wrapper could learn whether it succeeds, so another one follows.
+  // Let the wrapper's `--on-lost` finish or time out. Only the wrapper can see its result, so run the hook
+  // again afterwards.
   while (running?.flag === '--on-lost' && hostMs(systemClock) < running.untilMs && isLineRunning(running))
     await setTimeout(POLL_MS)
   if (running !== undefined && isLineRunning(running)) await killLine(running.flag, running)

@@ -19,22 +19,25 @@ import type { SupervisorProcess } from './supervisor-process.js'
 import type { Supervisors } from './supervisors.js'
 
 const UPDATE_MS = 1_000
-/** A supervisor that does not reply holds up a hook for no longer than this. */
+/** The longest that an unresponsive supervisor can delay a hook. */
 const REPLY_MS = 1_000
 const POLL_MS = 20
 
-/** Drives demotion.ts in the wrapper, and runs the hooks. Its methods must not overlap. */
+/** Drives demotion.ts in the wrapper, and runs the hooks. Calls of its methods must not overlap. */
 export class Demoter {
-  /** This is called when the wrapper learns that its supervisor has found it frozen. `run` then returns the supervisor's result. */
+  /**
+   * Called when the supervisor reports that it took over from this frozen wrapper. `run` then returns the
+   * supervisor's result.
+   */
   onTakenOver: ((held: JobLocks | undefined) => void) | undefined
   #state: DemotionState
   #supervisor: SupervisorProcess | undefined
   #deadlines: { readonly held?: JobLocks; readonly limit?: JobLimit } = {}
-  /** Each returns true while an `--on-elected` runs that has survived its kill. */
+  /** A liveness check for each `--on-elected` hook that survived being killed. */
   #strayPromotions: (() => boolean)[] = []
   #timer: Timer | undefined
 
-  /** Without `onLost`, nothing is ever owed. */
+  /** Without `flags.onLost`, there is never an `--on-lost` hook to run. */
   constructor(
     readonly supervisors: Supervisors,
     readonly flags: { readonly onLost?: string; readonly hookTimeout: number },
@@ -47,14 +50,16 @@ export class Demoter {
     return this.#state.hook !== undefined
   }
 
-  /** Starts the supervisor, if there is a hook for it. */
+  /** Starts the supervisor if there is an `--on-lost` hook. */
   prepare(): void {
     if (this.flags.onLost === undefined) return
     this.#supervisor = this.supervisors.prepare()
     this.#supervisor.listeners.add(this)
   }
 
-  /** From now on, `--on-lost` must run with `env` when the term ends. That replaces any earlier duty to run it. */
+  /**
+   * Records that `--on-lost` must run with `env` when the term ends, replacing any earlier such obligation.
+   */
   async owe(env: NodeJS.ProcessEnv, deadlines?: { held: JobLocks; limit: JobLimit }): Promise<void> {
     const { onLost: line, hookTimeout: timeoutMs } = this.flags
     if (line === undefined) return
@@ -65,7 +70,10 @@ export class Demoter {
     void this.#tell({ type: 'owed', hook, isUrgent: deadlines !== undefined })
   }
 
-  /** Runs `--on-elected`, if `mayStart` returns true at the last moment. Resolves with true if the hook has succeeded. */
+  /**
+   * Runs `--on-elected` if `mayStart` returns true just before the start. Resolves with true if the hook
+   * succeeds.
+   */
   promote(
     line: string,
     env: NodeJS.ProcessEnv,
@@ -79,7 +87,10 @@ export class Demoter {
     )
   }
 
-  /** Runs `--on-lost`, unless the supervisor has just done that. Resolves with true if the hook has succeeded, and is no longer owed. */
+  /**
+   * Runs `--on-lost`, unless the supervisor has just run it. Resolves with true if it succeeded and need not
+   * run again.
+   */
   async run(reason: string): Promise<boolean> {
     const { hook, isPromotionLate } = this.#state
     if (hook === undefined) return true
@@ -116,7 +127,10 @@ export class Demoter {
     void this.#tell({ type: 'supervisorEnded' })
   }
 
-  /** The supervisor replies before each hook, so the two processes do not run hooks at the same time. */
+  /**
+   * Waits for the supervisor's reply before starting the hook, so that the two processes don't run hooks
+   * concurrently.
+   */
   async #runHook(hook: ShellLine, mayStart = () => true, signal?: AbortSignal): Promise<boolean> {
     const mark = newMark()
     await this.#tell({ type: 'hookStarting', hook, mark })
@@ -131,11 +145,14 @@ export class Demoter {
     return isOk
   }
 
-  /** Waits until the supervisor is up to date and runs no hook. Resolves with true if it has demoted the host. */
+  /**
+   * Waits until the supervisor is up to date and runs no hook. Resolves with true if it has run `--on-lost`
+   * successfully.
+   */
   async #catchUp(): Promise<boolean> {
     await this.#tell()
     if (!takeoverOf(this.#state)) return false
-    // The supervisor enforces the timeout of our run, and then that of its own.
+    // Allow two timeouts: the supervisor first waits for our hook, and then runs its own.
     const untilMs = systemClock.nowMs() + 2 * this.flags.hookTimeout + SILENT_MS
     const isRunning = (): boolean => !!takeoverOf(this.#state) && this.#state.takeover?.isOk === undefined
     if (isRunning()) printInBackground('waiting for the --on-lost that the supervisor runs')
@@ -144,12 +161,15 @@ export class Demoter {
     if (isOk === undefined)
       printInBackground('the supervisor has not said how --on-lost has ended, so that counts as failed')
     this.#handle({ type: 'caughtUp' })
-    // After a success, the caller says what is owed next.
+    // After a success, the caller sends the next state.
     if (!isOk) void this.#tell()
     return isOk === true
   }
 
-  /** Sends the supervisor the state that follows the event, now and repeatedly. Resolves when it has replied. */
+  /**
+   * Applies `event` and sends the state to the supervisor, repeating while `--on-lost` is due. Resolves on
+   * the reply, or after `REPLY_MS`.
+   */
   async #tell(event?: DemotionEvent): Promise<void> {
     if (event !== undefined) this.#handle(event)
     this.#timer?.cancel()

@@ -1,14 +1,17 @@
 import { constants, fstatSync, lstatSync, readdirSync, readlinkSync } from 'node:fs'
 
 /**
- * The descriptors above 2 that this process was started with. Node.js marks them close-on-exec like its own, so they are
- * recognized by their kind. main.ts loads this module before anything opens a file, a socket or `process.stdout`.
+ * The inherited descriptors above 2. Node.js marks them close-on-exec like its own, so they are recognized by
+ * their kind. main.ts loads this module before anything opens a file, a socket or `process.stdout`.
  */
 export const inheritedDescriptors: readonly number[] = (
   process.platform === 'linux' ? inheritedOnLinux() : inheritedElsewhere()
 ).filter((fd) => fd > 2)
 
-/** The event loops of Node.js have anonymous inodes, and after the first of these, pipes of which they hold both ends. */
+/**
+ * Excludes the descriptors of Node.js's event loops: anonymous inodes, and later pipes of which this process
+ * holds both ends.
+ */
 function inheritedOnLinux(): number[] {
   const open = describeEach('/proc/self/fd', (path, fd) => ({
     fd,
@@ -17,7 +20,7 @@ function inheritedOnLinux(): number[] {
   }))
   const anonymous = open.filter(({ target }) => target.startsWith('anon_inode:')).map(({ fd }) => fd)
   const pipes = open.filter(({ fd, target }) => fd > Math.min(...anonymous) && target.startsWith('pipe:'))
-  // The jobserver of make also consists of both ends of a pipe.
+  // Keep pipes that the parent has too, because make's jobserver also passes both ends of a pipe.
   const ofParent = describeEach(`/proc/${process.ppid}/fd`, (path) => readlinkSync(path))
   const ownPipes = pipes.filter(
     ({ target, isWritable }) =>
@@ -27,14 +30,14 @@ function inheritedOnLinux(): number[] {
   return open.filter((each) => !anonymous.includes(each.fd) && !ownPipes.includes(each)).map(({ fd }) => fd)
 }
 
-/** Without /proc, an inherited pipe looks like one of Node.js. */
+/** Leaves out pipes, because without /proc an inherited pipe looks like one of Node.js's own. */
 function inheritedElsewhere(): number[] {
   return describeEach('/dev/fd', (_, fd) => ({ fd, stat: fstatSync(fd) }))
     .filter(({ stat }) => stat.isFile() || stat.isSocket() || stat.isCharacterDevice())
     .map(({ fd }) => fd)
 }
 
-/** Leaves out what can't be read, such as the descriptor with which the directory was listed. */
+/** Skips unreadable entries, such as the descriptor that was used to list the directory. */
 function describeEach<T>(directory: string, describe: (path: string, fd: number) => T): T[] {
   return orNone(() => readdirSync(directory)).flatMap((name) =>
     orNone(() => [describe(`${directory}/${name}`, Number(name))]),

@@ -15,11 +15,14 @@ export function demotionKey(names: readonly string[], value: string): string {
     .slice(0, 8)
 }
 
-/** Waits for the supervisors on this host that demote it for the same name and value, so that they do not undo a new term. */
+/**
+ * Waits for earlier supervisors on this host to finish `--on-lost` for the same name and value, so that the
+ * hook does not undo a new term.
+ */
 export class EarlierDemotions {
   readonly #titles: readonly string[]
   readonly #timeoutMs: number
-  /** When each step of a supervisor was first seen. */
+  /** When each supervisor was first seen under its current process title. */
   #seenAtMs = new Map<string, number>()
 
   constructor(key: string, timeoutMs: number) {
@@ -27,7 +30,10 @@ export class EarlierDemotions {
     this.#timeoutMs = timeoutMs
   }
 
-  /** Resolves when none runs, after the hook's timeout, or when the signal is aborted. */
+  /**
+   * Resolves when no earlier supervisor is running `--on-lost`, after the hook's timeout, or when `signal` is
+   * aborted.
+   */
   async ended(signal?: AbortSignal): Promise<void> {
     if (!this.#isAwaited()) return
     const limit = formatDuration(this.#timeoutMs)

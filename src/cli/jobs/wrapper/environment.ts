@@ -1,19 +1,22 @@
 import type { JobLocks } from './job-locks.js'
 
-/** In variables with this prefix, scripts/publishing/launcher saves what it and its shell change. */
+/**
+ * The launcher script (scripts/publishing/launcher) changes some variables, and saves the originals under
+ * this prefix.
+ */
 const SAVED = 'LOCKKEEPER_SAVED_'
 
-/** The environment that the user has given us. */
+/** Returns the environment as it was before the launcher changed it. */
 export function environmentOfUser(): NodeJS.ProcessEnv {
   return {
     ...(savedEnvironment() ?? ownEnvironment()),
-    // Our options set these, and they also apply to a `lockkeeper` within the job.
+    // Pass on what `--tls` and `--token-file` have set, for a `lockkeeper` within the job.
     LOCKKEEPER_TLS: process.env.LOCKKEEPER_TLS,
     LOCKKEEPER_AUTH_TOKEN_FILE: process.env.LOCKKEEPER_AUTH_TOKEN_FILE,
   }
 }
 
-/** Adds the job's own variables, and those that describe the lock. */
+/** Returns the user's environment, plus `variables` and the variables that describe the lock. */
 export function environmentOfJob(held: JobLocks, variables: NodeJS.ProcessEnv = {}): NodeJS.ProcessEnv {
   return {
     ...environmentOfUser(),

@@ -19,7 +19,7 @@ import { claimsOf, type JobLocks } from './job-locks.js'
 import { type JobControls, type JobEnding, type JobWrapper, runJob } from './run-job.js'
 
 const CRASH_SIGNALS = ['SIGABRT', 'SIGBUS', 'SIGFPE', 'SIGILL', 'SIGSEGV']
-/** Matches an operator, an assignment, a keyword, or a builtin that usually begins a line. */
+/** Matches shell syntax in a program name: an operator, an assignment, a keyword or a common builtin. */
 const SHELL_SYNTAX =
   /[\s;|&<>]|^\w+=|^([.:!{]|cd|pushd|source|export|unset|set|exec|eval|command|umask|ulimit|trap|read|wait|exit|time|if|for|while|until|case)$/
 
@@ -28,13 +28,16 @@ export type LossKind = 'lost' | 'overdue'
 interface HoldTerms {
   readonly maxHoldMs?: number | undefined
   readonly lockDelayMs?: number
-  /** `--on-lost` runs once after a loss, while the job is being ended. The names are freed only when the hook has ended. */
+  /**
+   * Runs `--on-lost` once after a loss, while the job is being stopped. The names are released only after the
+   * hook ends.
+   */
   readonly demoter?: Demoter
 }
 
 /**
- * Runs a command while `held` is held, or without a command waits for a signal; then releases it. Resolves with the exit
- * code: that of the command, or `EXIT.lost`.
+ * Runs the command, or waits for a signal if there is none, and then releases `held`. Resolves with the
+ * command's exit code, or `EXIT.lost`.
  */
 export async function runAndRelease(
   held: JobLocks,
@@ -61,7 +64,10 @@ export async function runAndRelease(
   return code
 }
 
-/** Stops the command if `held` is lost, or its limit is reached. `onLoss` learns that at once, and may be called repeatedly. */
+/**
+ * Runs the command, and stops it if `held` is lost or its limit is reached. `onLoss` is then called at once,
+ * possibly more than once.
+ */
 export async function runWhileHeld(
   held: JobLocks,
   job: WrappedJob,
@@ -115,7 +121,7 @@ function report(
   limit: JobLimit,
   print: (message: string) => void,
 ): void {
-  // The user's shell would report a crash, but it sees only our exit code.
+  // Report a crash here, because the user's shell sees only our exit code.
   const hasCrashed = how === 'killed' || CRASH_SIGNALS.includes(signal ?? '')
   if (hasCrashed && process.stderr.isTTY) print(`the command was ended by ${signal}`)
   const ended = cutOff.filter((each) => !survivors.includes(each)).join(', ')
@@ -157,7 +163,7 @@ async function holdUntilSignal(
   return { how, code: EXIT.lost }
 }
 
-/** The command is not stopped: the user decides whether to release the lock. */
+/** Prints release requests without stopping the command: the user decides whether to release. */
 export function printReleaseRequests(held: JobLocks, print = printInBackground): void {
   held.onReleaseRequested((note) => {
     print(`asked to release ${quote(held.names)}${note === '' ? '' : `: ${note}`}`)
@@ -165,12 +171,15 @@ export function printReleaseRequests(held: JobLocks, print = printInBackground):
 }
 
 export function lossText({ names, signal }: JobLocks, kind: LossKind, limit: JobLimit): string {
-  // The supervisor may notice the deadline before the client does.
+  // The signal may have no reason yet, because the supervisor can notice the deadline before the client.
   const error: unknown = kind === 'overdue' ? limit.reason : (signal.reason ?? 'it was not renewed in time')
   return `the lock on ${quote(names)} was lost: ${error instanceof LockLostError ? error.reason : messageOf(error)}`
 }
 
-/** The cluster may still count the names as held, so the release carries their lock delay as a cooldown. It then closes the keeper. */
+/**
+ * Releases lost locks and closes the keeper. The cluster may still count them as held, so the release
+ * requests the lock delay as a cooldown.
+ */
 export async function releaseAfterLoss(
   held: JobLocks,
   session: CliSession,
@@ -182,14 +191,14 @@ export async function releaseAfterLoss(
     printError(unconfirmedText(held.names, session.ttlMs + lockDelayMs))
 }
 
-/** @param lockedMs the TTL, and the lock delay that follows when the session expires */
+/** @param lockedMs the TTL plus the lock delay */
 export function unconfirmedText(names: readonly string[], lockedMs: number): string {
   return `no node confirmed the release of ${quote(names)}: it may stay locked for ${formatDuration(lockedMs)}`
 }
 
 /**
- * The command has ended: a release that is not confirmed does not change the exit code. Closing the keeper at the same time saves a
- * round trip, and limits the wait during an outage.
+ * Releases the locks after the command has ended. An unconfirmed release only prints a warning. Closing the
+ * keeper concurrently saves a round trip, and limits the wait during an outage.
  */
 async function release(held: JobLocks, { keeper, ttlMs }: CliSession, lockDelayMs: number): Promise<void> {
   const releasing = held.release().catch((error: unknown) => {

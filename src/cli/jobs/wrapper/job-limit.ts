@@ -1,12 +1,15 @@
 import { hostMs, systemClock, type Timer } from '../../../platform/clock.js'
 import { formatDuration } from '../../printing/durations.js'
 
-/** By default this signal does nothing, so a report that comes too late harms no process. */
+/** Jobs report progress with SIGURG, which is ignored by default, so a late report harms no process. */
 const PROGRESS_SIGNAL = 'SIGURG'
 
-/** The timer of `--max-hold`. It starts when it is created, and unless it is absolute, again at each report of progress. */
+/**
+ * The timer of `--max-hold`. It starts at construction and, unless it is absolute, restarts at each progress
+ * report.
+ */
 export class JobLimit implements Disposable {
-  /** The time of `hostMs` at which the limit is reached. */
+  /** When the limit is reached, on the host's monotonic clock. */
   atMs = Infinity
   onMoved: (() => void) | undefined
   readonly #maxHoldMs: number | undefined
@@ -25,7 +28,7 @@ export class JobLimit implements Disposable {
     return this.#reached.signal
   }
 
-  /** Unlike the signal, this follows the clock. */
+  /** Checks the clock too, because the timer that aborts `signal` may be late. */
   get isReached(): boolean {
     return this.signal.aborted || hostMs(systemClock) >= this.atMs
   }
@@ -34,7 +37,7 @@ export class JobLimit implements Disposable {
     return `it was held for longer than its maximum hold of ${formatDuration(this.#maxHoldMs ?? 0)}`
   }
 
-  /** Tells a job where to report its progress. */
+  /** The environment variables that tell a job where to report progress. */
   get variables(): NodeJS.ProcessEnv {
     return this.#takesProgress ? { LOCKKEEPER_PID: String(process.pid) } : {}
   }

@@ -5,19 +5,18 @@ import type { Held } from '../../../client/index.js'
 export interface JobLocks
   extends Pick<Held, 'name' | 'names' | 'token' | 'signal' | 'remainingMs' | 'assertHeld' | 'release'> {
   readonly permitNumbers?: readonly number[]
-  /** The token of each name, if they differ. */
+  /** The token of each name, if the names have separate claims. */
   readonly tokens?: readonly number[]
-  /** The claims, if there are several. */
   readonly locks?: readonly Held[]
   onReleaseRequested(listener: (note: string) => void): unknown
 }
 
-/** Returns the client's own handles. */
+/** Returns the client library's handles behind `held`. */
 export function claimsOf(held: JobLocks): readonly HeldClaim[] {
   return (held.locks ?? [held]) as readonly HeldClaim[]
 }
 
-/** It is lost as soon as one of the locks is. There must be at least one. */
+/** Combines one or more locks. The result is lost as soon as any of them is. */
 export function heldTogether(locks: readonly Held[]): JobLocks {
   return {
     locks,

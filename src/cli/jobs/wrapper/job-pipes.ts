@@ -6,11 +6,14 @@ import type { JobIsolation } from './job.js'
 
 type Pipes = Readonly<Record<'stdin' | 'stdout' | 'stderr', PipeEnds | undefined>>
 
-/** The stdin, stdout and stderr of an isolated job. They are real pipes where possible, so that `> /dev/stderr` works. */
+/**
+ * The stdin, stdout and stderr of an isolated job. They are real pipes where possible, so that
+ * `> /dev/stderr` works.
+ */
 export class JobPipes implements Disposable {
   readonly #isolation: JobIsolation
   readonly #pipes: Pipes
-  /** The descriptors that no stream has taken over. */
+  /** The descriptors that no stream owns, and that this object must close. */
   readonly #unused: Set<number>
 
   static async open(isolation: JobIsolation): Promise<JobPipes> {
@@ -28,18 +31,21 @@ export class JobPipes implements Disposable {
     this.#unused = new Set(Object.values(pipes).flatMap((pipe) => (pipe ? [pipe.reader, pipe.writer] : [])))
   }
 
-  /** The job's ends, as `spawn` takes them. */
+  /** The job's ends of the pipes, for the `stdio` option of `spawn`. */
   get stdio(): (number | 'pipe' | 'ignore')[] {
     const { stdin, stdout, stderr } = this.#pipes
     const input = this.#isolation.input === '' ? 'ignore' : (stdin?.reader ?? 'pipe')
     return [input, stdout?.writer ?? 'pipe', stderr?.writer ?? 'pipe']
   }
 
-  /** Writes the input of the child that was just spawned, and copies its output. Returns what `LabelledOutput.copy` does. */
+  /**
+   * Feeds the input to the new child, and copies its output. Returns the function to call when the run has
+   * ended.
+   */
   connect(child: ChildProcess): () => Promise<void> {
     const [{ input, output }, { stdin, stdout, stderr }] = [this.#isolation, this.#pipes]
     const writer = stdin ? this.#toStream(stdin, 'writer') : child.stdin
-    // A job need not read its input.
+    // Ignore write errors, because a job need not read its input.
     writer?.on('error', () => {}).end(input, () => writer.destroy())
     return output.copy(
       stdout ? this.#toStream(stdout, 'reader') : child.stdout!,

@@ -1,7 +1,5 @@
-/** What a wrapper is asked to run. */
 import type { LabelledOutput } from './labelled-output.js'
 
-/** The options that say how a job is stopped. */
 export interface JobFlags {
   readonly ttl: number
   readonly leaveRunning?: boolean
@@ -12,18 +10,20 @@ export interface JobFlags {
 }
 
 export interface WrappedJob extends JobFlags {
-  /** It is empty if there is none to run. */
+  /** The program and its arguments. Empty if there is no command. */
   readonly command: readonly string[]
-  /** These replace variables of the user, and `undefined` removes one. */
+  /** Overrides for the user's environment. `undefined` removes a variable. */
   readonly variables?: NodeJS.ProcessEnv
-  /** Without this, the job stands in for its wrapper: it has the same directory, descriptors and terminal, and gets all its signals. */
+  /**
+   * If this is absent, the job shares the wrapper's directory, descriptors and terminal, and gets all its
+   * signals.
+   */
   readonly isolation?: JobIsolation
 }
 
-/** A job that is one of several has these of its own, and gets only the signals that ask it to stop. */
+/** The private directory and streams of a job that is one of several. Such a job gets only stop signals. */
 export interface JobIsolation {
   readonly directory: string
-  /** The text on its stdin. */
   readonly input: string
   readonly output: LabelledOutput
 }

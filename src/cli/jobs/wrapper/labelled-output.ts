@@ -4,18 +4,20 @@ import { printable } from '../../printing/table.js'
 import { pendingInput } from '../pending-input.js'
 import type { SharedOutput, SharedStream } from './shared-output.js'
 
-/** A longer line is split, so that an endless one takes no more memory. The journal of systemd would split it at 48 KiB. */
+/** Longer lines are split to bound memory. The systemd journal would split them at 48 KiB. */
 const LINE_BYTES_MAX = 32 * 1024
 /** How long to wait for the output of processes that outlive the job. */
 const STRAY_OUTPUT_MS = 1_000
-/** This exceeds what the pipes of a job and their streams can hold. */
+/**
+ * The allowance for output that is read after a job ends. It exceeds what its pipes and streams can buffer.
+ */
 const REST_BYTES_MAX = 2 * 1024 * 1024
 /** In this encoding each byte is one character, so output that is not UTF-8 passes unchanged. */
 const BYTES = 'latin1'
-/** Matches the bytes at the end that may be the first ones of a character in UTF-8. */
+/** Matches trailing bytes that may be an incomplete UTF-8 character. */
 const LAST_CHARACTER = /[\xc2-\xf4][\x80-\xbf]{0,2}$/
 
-/** Passes the output of a job on to ours, and begins each line with the job's name. */
+/** Copies a job's output to ours, prefixing each line with the job's name. */
 export class LabelledOutput {
   readonly #shared: SharedOutput
   readonly #label: string
@@ -25,12 +27,11 @@ export class LabelledOutput {
     this.#label = `${printable(name)}: `
   }
 
-  /** Prints a message of our own about the job. */
   readonly print = (message: string): void => this.#shared.print(this.#label + message)
 
   /**
-   * Copies the output of one run until its last process has closed the pipes, which a daemon may do much later. Returns the function
-   * to call when the run has ended. That reads what the run has written, however slow our reader is.
+   * Copies a run's output until its last process, possibly a daemon, closes the pipes. Call the returned
+   * function when the run has ended: it reads the remaining output without backpressure.
    */
   copy(stdout: Readable, stderr: Readable): () => Promise<void> {
     const ended = Promise.withResolvers<void>()
@@ -50,7 +51,7 @@ export class LabelledOutput {
       if (lines.length > 0) target.write(Buffer.from(`${label}${lines.join(`\n${label}`)}\n`, BYTES))
     }
     let unfinished = ''
-    // So many further bytes are read without waiting for our reader.
+    // The number of bytes that may still be read without backpressure.
     let creditBytes = 0
     void ended.then(() => {
       creditBytes = REST_BYTES_MAX

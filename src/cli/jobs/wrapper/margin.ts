@@ -1,21 +1,21 @@
 const MARGIN_MS = 2_000
-/** The margin is at least this share of the TTL. */
+/** The margin (see `lostMarginMs`) is at least this share of the TTL. */
 const MARGIN_SHARE = 1 / 5
-/** The client allows no greater share of the TTL, so that renewals have time to be answered. */
+/** The client caps the margin at this share of the TTL, to leave time for renewals. */
 const MARGIN_SHARE_MAX = 1 / 3
-/** The command gets this share of the margin. The rest is for late timers, for the KILL itself, and for clocks that differ. */
+/** The command's share of the margin. The rest covers late timers, SIGKILL itself and clock differences. */
 const GRACE_SHARE = 0.7
 const GRACE_MS_MAX = 30_000
 
 /**
- * How long before the cluster could grant the lock to another client the command is sent TERM, in ms: two seconds or a fifth of
- * the TTL, whichever is more, but at most a third of the TTL.
+ * Returns the time from sending SIGTERM to the command until the cluster could grant the lock to another
+ * client.
  */
 export function lostMarginMs(ttlMs: number): number {
   return Math.min(Math.max(MARGIN_MS, ttlMs * MARGIN_SHARE), ttlMs * MARGIN_SHARE_MAX)
 }
 
-/** From TERM to KILL, in ms. KILL is sent before the margin is used up. */
+/** Returns the time from SIGTERM to SIGKILL, which is shorter than the margin. */
 export function graceMs(ttlMs: number): number {
   return Math.min(lostMarginMs(ttlMs) * GRACE_SHARE, GRACE_MS_MAX)
 }

@@ -9,12 +9,16 @@ import { openPipe, type PipeEnds, writeInBackground } from '../../printing/strea
 const STDOUT = 1
 /** How long to wait for the output of processes that outlive the job. */
 const STRAY_OUTPUT_MS = 1_000
-/** This exceeds what a pipe and its stream can hold. */
+/**
+ * The allowance for output that is read after the job ends. It exceeds what a pipe and its stream can buffer.
+ */
 const REST_BYTES_MAX = 2 * 1024 * 1024
 
-/** Passes the stdout of a job on to ours, and keeps its beginning. If ours fails, that of the job is closed too. */
+/**
+ * Copies a job's stdout to ours, and keeps its beginning. If a write fails, the job's stdout is closed too.
+ */
 export class OutputCopy {
-  /** It is longer than `keptBytesMax` if the output is. */
+  /** The beginning of the output. It exceeds `keptBytesMax` only if the output does. */
   kept: Buffer = Buffer.alloc(0)
   #pipe: PipeEnds | undefined
   #source: Readable | undefined
@@ -26,13 +30,13 @@ export class OutputCopy {
 
   constructor(readonly keptBytesMax: number) {}
 
-  /** Resolves with the job's stdout, as `spawn` takes it. */
+  /** Resolves with the job's stdout, for the `stdio` option of `spawn`. */
   async open(): Promise<number | 'pipe'> {
     this.#pipe = await openPipe()
     return this.#pipe?.writer ?? 'pipe'
   }
 
-  /** Takes the `stdout` of the child that was just spawned. */
+  /** Starts copying. Call this right after spawning the child. */
   start(stdout: Readable | null): void {
     const pipe = this.#pipe
     if (pipe !== undefined) closeSync(pipe.writer)
@@ -48,17 +52,20 @@ export class OutputCopy {
     })
   }
 
-  /** Reads what the job has written, however slow our reader is, and closes the pipe. */
+  /** Reads the job's remaining output without backpressure, and closes the pipe. */
   async close(withinMs = STRAY_OUTPUT_MS): Promise<void> {
     this.#queuedBytesMax = REST_BYTES_MAX
     this.#source?.resume()
     await Promise.race([this.#closed, setTimeout(withinMs)])
-    // If the timer was late, this turn of the event loop still reads the pipe.
+    // The timer may have fired late, so let the event loop read the pipe once more.
     await new Promise(setImmediate)
     this.#source?.destroy()
   }
 
-  /** Resolves when all is written, or our reader has left. Otherwise it rejects with a `CliError`. */
+  /**
+   * Resolves when all output is written or stdout's reader has gone. Rejects with a `CliError` on other write
+   * errors.
+   */
   async flush(): Promise<void> {
     await this.#written
     if (this.#failure !== undefined && this.#failure.code !== 'EPIPE')

@@ -3,9 +3,12 @@ import type { SupervisorOrder, SupervisorReport } from '../protocol.js'
 import { initialJobState, type JobEvent, type JobPlan, type JobState } from '../state.js'
 import type { SupervisorProcess } from './supervisor-process.js'
 
-/** The supervisor's process owns a job. The wrapper takes over only if that process is dead, so there are never two owners. */
+/**
+ * The wrapper's handle for a job that the supervisor drives. The wrapper takes over only if the supervisor
+ * dies, so a job never has two owners.
+ */
 export class RemoteJob {
-  /** The job is found by these variables. */
+  /** The environment variables that identify the job's processes. */
   readonly marks: NodeJS.ProcessEnv
   readonly #process: SupervisorProcess
   readonly #fallback: JobDriver

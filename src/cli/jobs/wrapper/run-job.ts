@@ -14,9 +14,9 @@ import { startJob } from './start.js'
 import type { Supervisors } from './supervisors.js'
 
 const POLL_MS = 100
-/** How long to wait for the exit of a main process that could not be stopped. */
+/** How long to wait for the main process to exit when some processes could not be stopped. */
 const EXIT_MS = 1_000
-/** These are forwarded too, but do not ask a job to stop. */
+/** These signals are forwarded to a job, but are not stop requests. */
 const OTHER_SIGNALS = ['SIGUSR1', 'SIGUSR2', 'SIGALRM', 'SIGWINCH'] as const
 
 export interface JobEnding
@@ -26,7 +26,6 @@ export interface JobEnding
   readonly signal: NodeJS.Signals | null
 }
 
-/** What a job needs of its wrapper. */
 export interface JobWrapper {
   readonly signals: Pick<SignalForwarder, 'to' | 'interrupted'>
   readonly supervisors: Supervisors
@@ -35,13 +34,13 @@ export interface JobWrapper {
 export interface JobControls {
   readonly limit: JobLimit
   readonly output?: OutputCopy
-  /** When it is aborted, the job is asked to stop, and is killed if it does not. */
+  /** Aborting this signal asks the job to stop, and kills it if it does not. */
   readonly dismissal?: AbortSignal
 }
 
 /**
- * The wrapper's part: it starts the job, and reports what happens to the supervisor until the job has ended.
- * Rejects with an `InterruptedError` if a signal to stop arrives before the start.
+ * Starts the job, and reports events to the supervisor until the job ends. Rejects with an `InterruptedError`
+ * if a stop signal arrives before the start.
  */
 export async function runJob(
   held: JobLocks,
@@ -88,7 +87,7 @@ export async function runJob(
       supervisor.notify({ type: 'exited', ...exit })
     })
     const state = await ended
-    // Until it has exited, the command may have the terminal.
+    // Wait for the main process to exit, because it may still own the terminal.
     const exiting = state.survivors.length === 0 ? exited : Promise.race([exited, setTimeout(EXIT_MS)])
     const [exit] = await Promise.all([exiting, readOutput()])
     const code = state.isIncomplete ? undefined : exit?.code
@@ -105,14 +104,17 @@ export async function runJob(
 
 let onOtherSignal: ((signal: NodeJS.Signals) => void) | undefined
 
-/** The listeners stay after the job, so that a late signal does not prevent the release. */
+/** The listeners are never removed, so that a late signal cannot kill the wrapper before the release. */
 function sendOtherSignalsTo(forward: (signal: NodeJS.Signals) => void): void {
   if (onOtherSignal === undefined)
     for (const signal of OTHER_SIGNALS) process.on(signal, () => onOtherSignal?.(signal))
   onOtherSignal = forward
 }
 
-/** Reports each new deadline of the lock, and its loss. Near the deadline it looks more often, so that a late renewal still counts. */
+/**
+ * Reports each new deadline of the lock, and its loss. Polls faster near the deadline, so that a late renewal
+ * still counts.
+ */
 function reportRenewals(held: JobLocks, supervisor: RemoteJob): Timer {
   let reportedMs = 0
   let timer: Timer | undefined

@@ -1,7 +1,6 @@
 /**
- * Several jobs write to our stdout and stderr, and none of them may depend on whoever reads those. A slow reader loses nothing: the jobs
- * wait for it, as they would at a pipe of their own. A reader that has stalled or left would stop them all for good, so their output
- * is then dropped, and counted.
+ * Several jobs share our stdout and stderr. If the reader is slow, the jobs wait and no output is lost. If it
+ * has stalled or left, their output is dropped and counted, so that they are not blocked forever.
  */
 import { durationText } from '../../../client/time/durations.js'
 import { systemClock } from '../../../platform/clock.js'
@@ -12,7 +11,7 @@ import { isSameStream, writeInBackground } from '../../printing/streams.js'
 
 const [STDOUT, STDERR] = [1, 2]
 const QUEUED_BYTES_MAX = 256 * 1024
-/** A reader has stalled if it does not take one piece within `STALLED_MS`. */
+/** Output is written in pieces of this size. A reader has stalled if one piece takes `STALLED_MS`. */
 const PIECE_BYTES = 16 * 1024
 const STALLED_MS = 5_000
 
@@ -22,11 +21,10 @@ export class SharedOutput {
 
   constructor() {
     this.stderr = new SharedStream(STDERR, 'stderr', this.print)
-    // After 2>&1, one queue keeps the lines of both whole.
+    // With 2>&1, use a single queue, so that lines from the two streams don't mix.
     this.stdout = isSameStream(STDOUT, STDERR) ? this.stderr : new SharedStream(STDOUT, 'stdout', this.print)
   }
 
-  /** Prints a message of our own on stderr. */
   readonly print = (message: string): void => this.stderr.write(Buffer.from(errorText(message)))
 
   /** Call this before the process exits. */
@@ -45,7 +43,7 @@ export class SharedStream {
   #written = Promise.resolve()
   #queuedBytes = 0
   #droppedBytes = 0
-  /** The piece that is being written counts as stalled from this time on. */
+  /** The time at which the current write counts as stalled. */
   #stalledAtMs = Infinity
 
   constructor(fd: number, name: string, print: (message: string) => void) {
@@ -54,17 +52,17 @@ export class SharedStream {
     this.#print = print
   }
 
-  /** While this is true, a writer should wait for `flush`. */
+  /** While this is true, writers should wait for `flush`. */
   get isFull(): boolean {
     return this.#queuedBytes >= QUEUED_BYTES_MAX
   }
 
-  /** Counts what is queued, and what was dropped since the last report. */
+  /** The bytes that are queued, or were dropped since the last report. */
   get unwrittenBytes(): number {
     return this.#queuedBytes + this.#droppedBytes
   }
 
-  /** Queues whole lines, or drops them. It never blocks or throws. */
+  /** Queues whole lines, or drops them if the reader has stalled. Never blocks or throws. */
   write(lines: Buffer): void {
     if (this.isFull && this.#msUntilStalled === 0) {
       this.#drop(lines.length, `its reader has stalled for ${durationText(STALLED_MS)}`)
@@ -74,7 +72,7 @@ export class SharedStream {
     this.#written = this.#written.then(() => this.#send(lines))
   }
 
-  /** Resolves when all that is queued now is written, or the reader has stalled. */
+  /** Resolves when everything queued so far is written, or the reader has stalled. */
   async flush(): Promise<void> {
     if (this.#msUntilStalled === 0) return
     const written = new AbortController()
@@ -102,7 +100,7 @@ export class SharedStream {
     this.#queuedBytes -= lines.length
   }
 
-  /** The message may be dropped too, so the count comes first. */
+  /** Counts before printing, because the message may be dropped too and re-enter this method. */
   #drop(bytes: number, cause: string): void {
     const isFirst = this.#droppedBytes === 0
     this.#droppedBytes += bytes

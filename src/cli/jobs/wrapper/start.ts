@@ -16,7 +16,7 @@ interface JobLaunch {
   readonly env: NodeJS.ProcessEnv
   readonly isolation: JobIsolation | undefined
   readonly output: OutputCopy | undefined
-  /** It is called at the last moment, and throws to prevent the start. */
+  /** Called just before the start. Throws to prevent it. */
   assertHeld(): void
   onTerminalSignal(signal: NodeJS.Signals): void
 }
@@ -29,8 +29,8 @@ interface StartedJob {
 }
 
 /**
- * Starts a command in a process group of its own.
- * Rejects with a `CliError` if it cannot be started, with the exit code that env(1) has for that.
+ * Starts a command in its own process group. On failure, rejects with a `CliError` that has env(1)'s exit
+ * code.
  */
 export function startJob(launch: JobLaunch): Promise<StartedJob> {
   const { isolation } = launch
@@ -39,7 +39,10 @@ export function startJob(launch: JobLaunch): Promise<StartedJob> {
 
 let lastStart: Promise<unknown> = Promise.resolve()
 
-/** `spawn` blocks, and many jobs can be due together. They start one at a time, so that the session is renewed between them. */
+/**
+ * Starts jobs one at a time, because `spawn` blocks and the session must be renewed even when many jobs are
+ * due.
+ */
 function inTurn(start: () => Promise<StartedJob>): Promise<StartedJob> {
   const started = lastStart.then(start)
   lastStart = started.then(pendingInput, pendingInput)
@@ -94,7 +97,7 @@ async function spawnCommand(
   return { child, exited }
 }
 
-/** `spawn` would blame the program for a missing directory. */
+/** Checks the directory first, because `spawn` reports a missing directory as a missing program. */
 function assertEnterable(directory: string): void {
   try {
     accessSync(directory, constants.X_OK)

@@ -9,22 +9,28 @@ const START_MS_MAX = 30_000
 const EXIT_MS_MAX = 1_000
 
 interface SupervisorListener {
-  /** While a demotion is owed, the supervisor outlives even an orderly exit. */
+  /** True while `--on-lost` still has to run. The supervisor is then kept alive even on an orderly exit. */
   readonly isOwed?: boolean
   onReport(report: SupervisorReport): void
-  /** It gets the orders that no report has reflected. */
+  /** Called when the supervisor has ended, with the orders that it had not acknowledged. */
   onEnded(unhandled: readonly SupervisorOrder[]): void
 }
 
-/** A process in a session of its own that knows the deadline of the lock. So it can act if the wrapper is killed or frozen. */
+/**
+ * The supervisor: a process in its own session that knows the lock's deadline, so it can act if the wrapper
+ * is killed or frozen.
+ */
 export class SupervisorProcess {
-  /** Its jobs have this variable too, so that an outer wrapper leaves them to it. */
+  /**
+   * The name of an environment variable that the supervisor shares with its jobs, so that an outer wrapper
+   * recognizes them as nested.
+   */
   readonly mark = newMark()
   /** Resolves when the process has sent its first report, or has failed. */
   readonly settled: Promise<void>
   readonly listeners = new Set<SupervisorListener>()
   hasStarted = false
-  /** Says why the process does not run. */
+  /** Why the process has ended or failed to start. */
   failure: string | undefined
   readonly #pending: { readonly order: SupervisorOrder; readonly resolve: () => void }[] = []
   #child: ChildProcess | undefined
@@ -39,16 +45,19 @@ export class SupervisorProcess {
     this.#run(runsHooks).catch(({ message }: Error) => this.#onEnded(message))
   }
 
-  /** Resolves when a report has reflected the order, or the process has ended. */
+  /** Resolves when the supervisor has acknowledged the order, or has ended. */
   send(order: SupervisorOrder): Promise<void> {
     if (this.failure !== undefined) return Promise.resolve()
     this.#child?.stdin?.write(`${JSON.stringify(order)}\n`)
-    // Somebody may have frozen both processes, and continued only this one.
+    // Resume the supervisor, in case both processes were stopped and only the wrapper was continued.
     this.#child?.kill('SIGCONT')
     return new Promise((resolve) => this.#pending.push({ order, resolve }))
   }
 
-  /** Kills the process and collects it. As an orphan, it would stay a zombie where PID 1 collects none. */
+  /**
+   * Kills and reaps the process, unless `--on-lost` is still due. An orphan would stay a zombie where PID 1
+   * reaps nothing.
+   */
   async dismiss(): Promise<void> {
     if ([...this.listeners].some(({ isOwed }) => isOwed)) return
     this.listeners.clear()
@@ -56,7 +65,7 @@ export class SupervisorProcess {
     await once(this.#child, 'exit', { signal: AbortSignal.timeout(EXIT_MS_MAX) }).catch(() => {})
   }
 
-  /** Rejects with the reason for which the process has ended, or has not started. */
+  /** Spawns the process, and rejects with the reason when it ends or fails to start. */
   #run(runsHooks: boolean): Promise<never> {
     return new Promise((_, reject) => {
       const variables = Object.entries(process.env).filter(([name]) => !name.startsWith('NODE_'))
@@ -95,7 +104,10 @@ export class SupervisorProcess {
   }
 }
 
-/** Where memory must not be both written and executed, Node.js starts only with this flag. Others, such as `--require`, must not reach the supervisor. */
+/**
+ * Passes on only `--jitless`, which Node.js needs where memory cannot be both writable and executable. Flags
+ * such as `--require` must not reach the supervisor.
+ */
 function engineFlags(): string[] {
   const flags = [...process.execArgv, ...(process.env.NODE_OPTIONS ?? '').split(/\s+/)]
   return flags.includes('--jitless') ? ['--jitless'] : []

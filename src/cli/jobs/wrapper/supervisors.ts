@@ -19,7 +19,10 @@ export class NoSupervisorError extends CliError {
 
 let startedEarly: SupervisorProcess | undefined
 
-/** Offers a supervisor that runs no hooks to the first job of `run`, and ends it if that has none. */
+/**
+ * Offers an already started supervisor to the first job in `run` that has no hooks, and ends it if it stays
+ * unused.
+ */
 export async function withEarlySupervisor(
   process: SupervisorProcess | undefined,
   run: () => Promise<unknown>,
@@ -32,10 +35,13 @@ export async function withEarlySupervisor(
   }
 }
 
-/** Keeps one supervisor for all jobs and hooks of a wrapper. It is started before the wait for the lock, during which an upgrade may remove its files. */
+/**
+ * Keeps one supervisor for all jobs and hooks of a wrapper. The supervisor starts before the wait for the
+ * lock, because an upgrade may remove its files meanwhile.
+ */
 export class Supervisors implements AsyncDisposable {
   readonly #runsHooks: boolean
-  /** This drives the jobs of a supervisor that has died. */
+  /** Drives the jobs if their supervisor dies. */
   readonly #fallback = new JobDriver()
   #process: SupervisorProcess | undefined
 
@@ -44,14 +50,17 @@ export class Supervisors implements AsyncDisposable {
     if (!this.#runsHooks) [this.#process, startedEarly] = [startedEarly, undefined]
   }
 
-  /** Starts the process, unless it runs. */
+  /** Returns the supervisor, starting it if necessary. */
   prepare(): SupervisorProcess {
     if (this.#process === undefined || this.#process.failure !== undefined)
       this.#process = new SupervisorProcess(this.#runsHooks)
     return this.#process
   }
 
-  /** Resolves with the owner of a new job. Rejects with a `NoSupervisorError`, or with the reason of `signal`. */
+  /**
+   * Registers a new job with the supervisor. Rejects with a `NoSupervisorError`, or with the reason of
+   * `signal`.
+   */
   async take(flags: JobFlags, signal: AbortSignal): Promise<RemoteJob> {
     const process = this.prepare()
     await Promise.race([process.settled, untilAborted(signal)])

@@ -1,4 +1,7 @@
-/** Lends our terminal to a job. That takes a shell: Node.js can start a group only in a new session, which has no terminal. */
+/**
+ * Lends our terminal to a job. This needs a shell, because Node.js can create a process group only in a new
+ * session, which has no terminal.
+ */
 import { type ChildProcess, spawnSync } from 'node:child_process'
 import { fstatSync } from 'node:fs'
 import type { Socket } from 'node:net'
@@ -11,7 +14,7 @@ import { processStat } from '../process-table.js'
 import type { JobExit, JobLeader } from '../state.js'
 
 const [STDIN, STDOUT, STDERR] = [0, 1, 2]
-/** A POSIX shell can redirect only these. */
+/** A POSIX shell can redirect only single-digit descriptors. */
 const SHELL_DESCRIPTORS = [9, 8, 7, 6, 5, 4, 3]
 const LAST_REPORT_MS = 1_000
 const ENV = '/usr/bin/env'
@@ -21,7 +24,10 @@ interface CommandWithEnvironment {
   readonly env: NodeJS.ProcessEnv
 }
 
-/** Returns a shell that runs `command` as the foreground job and reports to `reportFd`, or undefined if we must keep the terminal. */
+/**
+ * Returns a shell that runs `command` as the foreground job and reports to `reportFd`, or undefined if we
+ * must keep the terminal.
+ */
 export function asForegroundJob(
   command: readonly string[],
   env: NodeJS.ProcessEnv,
@@ -35,22 +41,25 @@ export function asForegroundJob(
   return { command: [...shells, ...job.command], env: job.env, reportFd }
 }
 
-/** In a pipeline, the other programs would lose the terminal, such as a pager. */
+/** Returns false in a pipeline, where other programs, such as a pager, would lose the terminal. */
 function canLendTerminal(): boolean {
   const isAlone = isatty(STDIN) && isatty(STDERR) && !fstatSync(STDOUT).isFIFO()
   return isAlone && processStat('self')?.isInForeground === true && !blocksBackgroundOutput()
 }
 
-/** After `stty tostop`, this process could not print a message while the job has the terminal. */
+/** True after `stty tostop`, which would keep this process from printing while the job has the terminal. */
 function blocksBackgroundOutput(): boolean {
   const { stdout } = spawnSync('stty', ['-a'], { stdio: ['inherit', 'pipe', 'ignore'], encoding: 'utf8' })
   return /\stostop\b/.test(stdout ?? '')
 }
 
 /**
- * A job that is stopped is continued, because it would keep the lock and the terminal. `$?` is the same after SIGTERM and after
- * `exit 143`, but only a signal makes the shell print a message, so its stderr goes into the report. Bash prints none, so there
- * we assume a signal: otherwise workers could go on without the lock.
+ * Returns a script that runs the job in the foreground, and resumes it after Ctrl-Z because it holds the lock
+ * and the terminal.
+ *
+ * `$?` is the same after SIGTERM and `exit 143`, but only a signal makes the shell print a message, so its
+ * stderr goes to `reportFd`. Bash prints no message, so we assume a signal there, or workers could run on
+ * without the lock.
  */
 function lendingScript(reportFd: number, stderrFd: number): string {
   return `
@@ -71,9 +80,12 @@ exit $code`
 }
 
 /**
- * The terminal signals only the job's group, so a listener stays in that group until we send it a line. It must not be a child
- * of the job, and with `&` it could not trap SIGINT. So it starts in the foreground, and ends the subshell that waits for it.
- * If we die, it kills the lending shell at once, which would otherwise take the terminal from the user's shell when the job ends.
+ * Returns a script that starts a listener and then becomes the job. The terminal signals only the job's
+ * group, so the listener stays in that group and reports the signals until we send it a line.
+ *
+ * The listener must not be the job's child, and with `&` it could not trap SIGINT. So it starts in the
+ * foreground, and kills the subshell that waits for it. If we die, it kills the lending shell, which would
+ * otherwise take the terminal from the user's shell.
  */
 function leaderScript(reportFd: number, stderrFd: number): string {
   const listener = `
@@ -88,14 +100,14 @@ exec "$@" 2>&${stderrFd} ${stderrFd}>&- ${reportFd}>&-`
 }
 
 /**
- * A shell changes some variables, and dash drops those with names such as `a.b`. So they pass the shells under other names, and
- * `env -S` restores them. As arguments, their values would be visible to all users.
+ * Passes the environment through the shells under other names, which `env -S` restores. Shells change some
+ * variables, dash drops names such as `a.b`, and arguments would be visible to all users.
  */
 function hideEnvironment(command: readonly string[], env: NodeJS.ProcessEnv): CommandWithEnvironment {
   if (spawnSync(ENV, ['-S', '-i --'], { stdio: 'ignore' }).status !== 0) return { command, env }
   const entries = Object.entries(env).filter(([, value]) => value !== undefined)
   const references = entries.map((_, k) => `\${V${k}}`).join(' ')
-  // env would take a path with "=" for one more variable.
+  // Run a path that contains "=" through `nice`, because env would take it for a variable.
   const prefix = command[0]!.includes('=') ? ['/usr/bin/nice', '-n', '0', '--'] : []
   return {
     command: [ENV, '-S', `-i -- ${references}`, ...prefix, ...command],
@@ -103,7 +115,9 @@ function hideEnvironment(command: readonly string[], env: NodeJS.ProcessEnv): Co
   }
 }
 
-/** Reads the report of the shell from `asForegroundJob`. All signals of the terminal are reported before the exit. */
+/**
+ * Reads the reports of the shell from `asForegroundJob`. All terminal signals are reported before the exit.
+ */
 export function followForegroundJob(
   shell: ChildProcess,
   reportFd: number,

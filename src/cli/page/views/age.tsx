@@ -6,10 +6,10 @@ import { Badge } from './marks.js'
 const OLD_MS = 4_000
 const TICK_MS = 500
 
-/** When each part of the present view was read. */
+/** When each part of the current view was read. */
 const readTimes = new Set<Date>()
 
-/** Counts this time in the age of the page, for as long as the caller is shown. */
+/** Includes `readAt` in the page's age while the calling component is mounted. */
 export function useInAge(readAt: Date | undefined): void {
   useEffect(() => {
     if (readAt === undefined) return undefined
@@ -18,7 +18,7 @@ export function useInAge(readAt: Date | undefined): void {
   }, [readAt])
 }
 
-/** Says how old the page is, whether its reads fail, hang, or are spaced because there are many names. */
+/** Shows a notice when the page's data is stale, whether reads fail, hang or are throttled. */
 export function Age() {
   const [ageMs, setAgeMs] = useState(0)
   useEffect(() => {

@@ -14,7 +14,10 @@ interface ChartProps {
 
 const HEIGHT = 104
 const SPAN_S_MIN = 30
-/** A browser lets a hidden page read once a minute. After a longer pause, the line is interrupted. */
+/**
+ * A longer gap between readings is drawn as a break in the line. Browsers may throttle a hidden page to one
+ * read a minute.
+ */
 const PAUSE_S_MAX = 90
 /** An older reading is not shown as the current value. */
 const STALE_S = 15
@@ -28,7 +31,6 @@ const duration = (ms: number): string => {
 const percent = (value: number): string => `${rounded(value)}%`
 const rate = (value: number): string => `${rounded(value)}/s`
 
-/** The four figures that say most about locks. */
 export function Charts({ readings }: Pick<ChartProps, 'readings'>) {
   return (
     <section class="charts" aria-label="Figures">
@@ -40,7 +42,7 @@ export function Charts({ readings }: Pick<ChartProps, 'readings'>) {
   )
 }
 
-/** One figure over the last minutes. Its newest value, or the one under the pointer, is also text. */
+/** Plots one figure over the last minutes, and prints its newest or hovered value. */
 function Chart({ title, figure, format, readings }: ChartProps) {
   const place = useRef<HTMLDivElement>(null)
   const plot = useRef<uPlot>(undefined)
@@ -52,7 +54,7 @@ function Chart({ title, figure, format, readings }: ChartProps) {
     return () => plot.current!.destroy()
   }, [])
   useEffect(() => plot.current!.setSize({ width, height: HEIGHT }), [width])
-  // Each render also repaints, so the canvas follows a change between light and dark.
+  // Repaint on every render, so that the canvas follows a switch between light and dark.
   useEffect(() => plot.current!.setData([times, values]))
   const isStale = pointed === undefined && -(times.at(-1) ?? 0) > STALE_S
   const value = isStale ? undefined : (values.at(pointed ?? -1) ?? undefined)
@@ -69,7 +71,7 @@ function Chart({ title, figure, format, readings }: ChartProps) {
   )
 }
 
-/** Times are in s, relative to now. */
+/** Returns the times, in seconds relative to now, and the values. */
 function seriesOf(
   readings: ChartProps['readings'],
   figure: ChartProps['figure'],
@@ -88,7 +90,7 @@ function optionsFor(
   format: ChartProps['format'],
   onPoint: (index: number | undefined) => void,
 ): uPlot.Options {
-  // A canvas knows no custom properties, so the style sheet passes its colours in three ordinary ones.
+  // A canvas can't use CSS variables, so the style sheet passes its colours in three ordinary properties.
   const color = (property: 'color' | 'caretColor' | 'borderTopColor') => () =>
     getComputedStyle(element)[property]
   const axis = {
@@ -138,7 +140,7 @@ function optionsFor(
   }
 }
 
-/** The next round number whose half is round, too. */
+/** Rounds up to a round number whose half is round too. */
 function ceiling(value: number): number {
   const unit = 10 ** Math.floor(Math.log10(Math.max(value, 1)))
   return unit * [1, 2, 4, 6, 8, 10].find((factor) => unit * factor >= value)!

@@ -15,7 +15,6 @@ interface ClusterProps {
 const UNREACHABLE_REMEDY =
   'Check that the nodes are running, and that this browser can reach their admin ports.'
 
-/** The cluster at a glance: one word, the reason for it, and each node. */
 export function Health({ reports }: ClusterProps) {
   const { text, tone, detail, nodes } = healthOf(reports)
   return (
@@ -42,7 +41,6 @@ export function Health({ reports }: ClusterProps) {
   )
 }
 
-/** The health in one word, for the top of every view. */
 export function HealthLink({ reports }: ClusterProps) {
   const health = healthOf(reports)
   return (
@@ -52,7 +50,7 @@ export function HealthLink({ reports }: ClusterProps) {
   )
 }
 
-/** What is wrong, and what to do. Shows nothing if all is well. */
+/** Shows the cluster's problems and their remedies, if any. */
 export function Advice({ reports }: ClusterProps) {
   const { advice } = summaryParts(reports)
   const warnings = warningsOf(reports, rowsOf(reports))
@@ -65,7 +63,7 @@ export function Advice({ reports }: ClusterProps) {
   )
 }
 
-/** If the cluster works, the first line of its summary names the leader. All other lines are advice. */
+/** Splits the cluster summary into the line that names a healthy cluster's leader, and the advice. */
 function summaryParts(reports: readonly Report[]): { leader: string; advice: string[] } {
   const lines = summaryOf(reports, rowsOf(reports), UNREACHABLE_REMEDY).split('\n')
   const works = isHealthy(reports)
@@ -97,7 +95,7 @@ function toneOf({ role, isUp }: NodeHealth, reports: readonly Report[]): Tone {
   return role === 'follower' && hasLeader(reports) ? 'good' : 'quiet'
 }
 
-/** Without a leader, as before `init`, a node that is up serves nobody, so it gets no tick. */
+/** A running node gets a check mark only if there is a leader, because otherwise it serves nobody. */
 function iconOf({ role, isUp }: NodeHealth, reports: readonly Report[]): IconName {
   if (role === 'leader') return 'election'
   if (!isUp) return 'bad'

@@ -7,12 +7,12 @@ import { Escaped } from './marks.js'
 
 interface HolderChoiceProps {
   readonly state: NameInfo
-  /** Only one holder can be forced at a time. */
+  /** True for a forced release, which applies to only one holder. */
   readonly isForced: boolean
   readonly hasHiddenNames: boolean
 }
 
-/** Gives the form its field `token`. */
+/** Lets the user choose a holder, which the form submits as `token`. */
 export function HolderChoice({ state, isForced, hasHiddenNames }: HolderChoiceProps) {
   const { holders, holderCount } = state
   const [token, setToken] = useState('')
@@ -45,7 +45,7 @@ export function HolderChoice({ state, isForced, hasHiddenNames }: HolderChoicePr
   )
 }
 
-/** A claim ends as a whole, with all its names, permits and holds. */
+/** Lists what a forced release takes from the holder: all names and permits of its claim. */
 function Losses({
   holder,
   hasHiddenNames,

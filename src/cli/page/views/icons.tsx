@@ -2,7 +2,7 @@ const CIRCLE = 'M14 8A6 6 0 1 1 2 8a6 6 0 0 1 12 0Z'
 const LOCK_BODY =
   'M4.5 7h7A1.5 1.5 0 0 1 13 8.5v4a1.5 1.5 0 0 1-1.5 1.5h-7A1.5 1.5 0 0 1 3 12.5v-4A1.5 1.5 0 0 1 4.5 7Z'
 
-/** Strokes on a grid of 16 by 16: one for each kind of name, one for each tone, and a few others. */
+/** The icons as SVG paths on a 16 by 16 grid. */
 const PATHS = {
   lock: `${LOCK_BODY}M5.5 7V4.5a2.5 2.5 0 0 1 5 0V7M8 9.8v1.4`,
   'shared lock': `${LOCK_BODY}M5.5 7V4.5a2.5 2.5 0 0 1 5 0V7M6.3 9.8v1.4M9.7 9.8v1.4`,
@@ -25,7 +25,7 @@ const PATHS = {
 
 export type IconName = keyof typeof PATHS
 
-/** An icon always stands next to words that say the same. */
+/** Icons are hidden from screen readers, because adjacent text always says the same. */
 export function Icon({ name }: { readonly name: IconName }) {
   return (
     <svg class="icon" viewBox="0 0 16 16" aria-hidden="true">

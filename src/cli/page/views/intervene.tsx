@@ -12,14 +12,14 @@ import { Callout, Problem } from './problem.js'
 
 interface ChosenIntervention {
   readonly intervention: InterventionChoice
-  /** What the user saw. Only a claim in it can be forced, and never its successor. */
+  /** The name's state when the dialog opened. Only its holders can be forced, never later ones. */
   readonly state: NameInfo
 }
 
 /** What the user may do to a name, and the intervention whose dialog is open. */
 interface InterventionOffer {
   readonly allowed: readonly InterventionChoice[]
-  /** The user may not read all names, so a claim may have more than it shows. */
+  /** True if the user may not read all names, so a claim may have more names than are shown. */
   readonly hasHiddenNames: boolean
   readonly problem: unknown
   readonly chosen: ChosenIntervention | undefined
@@ -31,7 +31,7 @@ export function useInterventions(
   name: string,
   choices: readonly InterventionChoice[],
 ): InterventionOffer {
-  // The check is repeated until it has succeeded once.
+  // Cache the permissions after the first successful check.
   const known = useRef<[allowed: readonly InterventionChoice[], hasHiddenNames: boolean]>(undefined)
   const { value: [allowed, hasHiddenNames] = [[], true], problem } = useLive(async () => {
     known.current ??= await Promise.all([
@@ -50,7 +50,7 @@ interface InterveneProps {
   readonly of: InterventionOffer
 }
 
-/** A button for each intervention that the user may do and that would have an effect, and a dialog that says which. */
+/** Shows a button for each allowed intervention that would have an effect, and its confirmation dialog. */
 export function Intervene({
   nodes,
   state,
@@ -60,7 +60,7 @@ export function Intervene({
   const possible = allowed.filter(({ call }) => call !== (state.suspension ? 'suspend' : 'resume'))
   const onClose = (hasTried: boolean): void => {
     choose(undefined)
-    // The dialog has returned the focus to its button, which the intervention may disable or remove.
+    // Move the focus off the dialog's button, which the intervention may disable or remove.
     if (hasTried || document.activeElement === document.body) actions.current?.focus()
   }
   return (
@@ -88,7 +88,7 @@ interface ConfirmProps extends ChosenIntervention, Pick<InterventionOffer, 'hasH
   readonly onClose: (hasTried: boolean) => void
 }
 
-/** The dialog cannot be closed while its request is on its way, because that would not cancel the request. */
+/** The dialog cannot be closed while its request is pending, because that would not cancel the request. */
 function Confirm({ nodes, intervention, state, hasHiddenNames, onClose }: ConfirmProps) {
   const dialog = useRef<HTMLDialogElement>(null)
   const hasTried = useRef(false)

@@ -1,4 +1,4 @@
-/** The small pieces that all views share. */
+/** Small components that all views share. */
 
 import type { ClaimInfo } from '../../../client/reading/info.js'
 import { ownerText } from '../../printing/claims.js'
@@ -10,17 +10,17 @@ import { Icon, type IconName } from './icons.js'
 
 const METER_MS = { min: 10, max: 10 * 60_000 }
 
-/** Text from a client. Its control characters are escaped, and its direction does not affect its neighbours. */
+/** Shows untrusted text, with control characters escaped and its writing direction isolated. */
 export function Escaped({ text }: { readonly text: string }) {
   return <bdi>{printable(text)}</bdi>
 }
 
-/** A message from a client, which keeps its line breaks and tabs. */
+/** Like `Escaped`, but keeps line breaks and tabs. */
 export function EscapedLines({ text }: { readonly text: string }) {
   return <bdi>{text.replaceAll('\r\n', '\n').replace(/[^\n\t]+/g, printable)}</bdi>
 }
 
-/** A name that is too long for its line breaks after a separator. Browsers do that only for spaces and hyphens. */
+/** Lets a long name wrap after separators. Browsers wrap only at spaces and hyphens. */
 export function EscapedName({ text }: { readonly text: string }) {
   const parts = printable(text).split(/(?<=[/_.:])/)
   return <bdi>{parts.flatMap((part, index) => (index === 0 ? part : [<wbr key={index} />, part]))}</bdi>
@@ -58,7 +58,7 @@ export function NameLink({
   readonly text?: string
   readonly to?: string
 }) {
-  // The beginning of a digest is enough to tell it from others, unlike that of a padded number. Any other part may be the only difference.
+  // Shorten 64-digit hashes, but not zero-padded numbers, which differ only at the end.
   const short = text.replace(/\b(?!0000)([0-9a-f]{8})[0-9a-f]{56}\b/g, '$1…')
   return (
     <a class="name" href={to} title={short === text ? undefined : printable(text)}>
@@ -67,12 +67,11 @@ export function NameLink({
   )
 }
 
-/** Leaves out the middle of a long text. */
 export function shortened(text: string): string {
   return text.replace(/^(.{40}).{2,}(.{20})$/su, '$1…$2')
 }
 
-/** The session of a claim, without what the claim is for. */
+/** Links to a claim's session, without showing the claim's label. */
 export function ClientLink({ claim }: { readonly claim: ClaimInfo }) {
   return (
     <a href={linkToSession(claim.sessionId)}>
@@ -81,7 +80,7 @@ export function ClientLink({ claim }: { readonly claim: ClaimInfo }) {
   )
 }
 
-/** A wait, with a bar on a logarithmic scale: waits range from milliseconds to minutes. */
+/** Shows a wait time with a logarithmic bar, because waits range from milliseconds to minutes. */
 export function WaitMeter({ ms, tone }: { readonly ms: number; readonly tone: Tone }) {
   const share = Math.log(Math.max(ms, 1) / METER_MS.min) / Math.log(METER_MS.max / METER_MS.min)
   return (

@@ -34,7 +34,7 @@ export const NAME_COLUMNS: readonly PageColumn<NameRow>[] = [
   {
     title: 'HELD BY',
     cell: (state) => remarkOf(state)?.title ?? TOP.holder.cell(state),
-    // Without claims, the figures that follow would be a row of dashes.
+    // Without claims, cover the next three columns, which would show only dashes.
     span: ({ holderCount, waiterCount }) => (holderCount + waiterCount === 0 ? 4 : 1),
     view: (state) => <HolderCell state={state} />,
   },
@@ -44,7 +44,7 @@ export const NAME_COLUMNS: readonly PageColumn<NameRow>[] = [
   { ...TOP.averageWait, isMinor: true },
 ]
 
-/** The kind, and for a semaphore how full it is: 'Semaphore, 3 of 5 permits'. */
+/** Returns the name's kind and, for a semaphore, its usage: 'Semaphore, 3 of 5'. */
 export function kindText(state: NameInfo): string {
   const kind = kindOf(state)
   if (kind === 'once') return 'Run once'
@@ -56,7 +56,10 @@ export function kindText(state: NameInfo): string {
   return `Semaphore, ${used}${holders.length < holderCount ? '+' : ''} of ${capacity}`
 }
 
-/** The cooldown of a schedule only spaces its runs, so the state of the schedule says more. */
+/**
+ * An idle or troubled schedule shows its own condition, because the cooldown of its lock merely spaces the
+ * runs.
+ */
 function conditionOfRow(row: NameRow): Condition {
   const { schedule, holderCount, waiterCount } = row
   const isClaimed = holderCount + waiterCount > 0
@@ -121,7 +124,7 @@ function HolderCell({ state }: { readonly state: NameInfo }) {
   )
 }
 
-/** Why the name is not granted. */
+/** Returns why the name is not being granted, if there is a reason besides its holders. */
 function remarkOf(state: NameInfo): { title: string; detail: string } | undefined {
   if (state.unknownKey !== undefined)
     return { title: 'The outcome is unknown', detail: 'It needs "lockkeeper settle".' }

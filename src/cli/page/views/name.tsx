@@ -26,11 +26,10 @@ interface NameProps {
   readonly name: string
 }
 
-/** Everything about one name: who holds it, who waits, and why. */
 export function Name({ nodes, name }: NameProps) {
   const live = useLive(async () => {
     const names = await namesIn(nodes, '')
-    // This is read last, so that the history has nothing newer.
+    // Read this name last, so that the claim history has nothing newer than `state`.
     const { name: own, schedule } = await nodes.call(CALLS.getName, { name })
     const state = toNameInfo(own!)
     const nowMs = Date.now()
@@ -67,7 +66,7 @@ export function Name({ nodes, name }: NameProps) {
   )
 }
 
-/** The usage is what the node that answered has counted since its start. */
+/** Returns the summary figures. Usage is counted since the answering node started. */
 function factsOf({ holderCount, waiterCount, memberCount, usage }: NameInfo): [string, string][] {
   const {
     grants = 0,
@@ -149,7 +148,7 @@ interface ClaimsProps<Row> {
   readonly title: string
   readonly columns: readonly PageColumn<Row>[]
   readonly claims: readonly Row[]
-  /** A reply has only the first claims. */
+  /** The total number of claims, of which `claims` may list only the first. */
   readonly count: number
 }
 

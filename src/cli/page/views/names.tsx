@@ -25,13 +25,13 @@ const descending =
   (one, other) =>
     rankOf(other) - rankOf(one) || byUrgency(one, other)
 
-/** A schedule in trouble comes after the names that somebody waits for, and before all others. */
+/** Ranks contended names first, then schedules in trouble, then the rest. */
 function urgentRankOf(row: NameRow): number {
   if (waitToneOf(row) !== 'quiet') return 2
   return Number(row.schedule !== undefined && isInTrouble(row.schedule))
 }
 
-/** The first is the default, here and in `FILTERS`. */
+/** The first order is the default, as is the first of `FILTERS`. */
 const ORDERS: readonly { readonly title: string; readonly compare: NameOrder }[] = [
   { title: 'Longest wait', compare: descending(urgentRankOf) },
   { title: 'Longest hold', compare: descending(longestHoldMs) },
@@ -59,7 +59,6 @@ interface NamesProps {
   readonly schedules: ReadonlyMap<string, ScheduleState>
 }
 
-/** The names in use, searched, filtered and sorted. */
 export function Names({ nodes, schedules }: NamesProps) {
   const [prefix, setPrefix] = useParameter('prefix')
   const [show, setShow] = useParameter('show')
@@ -68,7 +67,7 @@ export function Names({ nodes, schedules }: NamesProps) {
     const names = await namesIn(nodes, prefix)
     return { names, isPartial: names.length === 0 && (await isPartlyHidden(nodes, prefix)) }
   }, `names ${prefix}`)
-  // Until the reply to a new search arrives, the last one is narrowed down.
+  // Until a new search returns, filter the previous result.
   const last = useRef<readonly NameInfo[]>([])
   last.current = live.value?.names ?? last.current
   const names = last.current.filter(({ name }) => name.startsWith(prefix))

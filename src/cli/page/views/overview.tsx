@@ -33,7 +33,7 @@ export function Overview({ nodes, figures }: OverviewProps) {
   )
 }
 
-/** The line is also there while all is well, so that the rows below it do not move when a job fails. */
+/** The summary is shown even when all is well, so that the rows below don't move when a job fails. */
 function ScheduleSummary({ schedules }: { readonly schedules: readonly ScheduleState[] }) {
   if (schedules.length === 0) return null
   const count = schedules.filter(isInTrouble).length

@@ -4,7 +4,6 @@ import { EscapedName } from './marks.js'
 
 interface PanelProps {
   readonly title: string
-  /** Next to the title: a remark, a legend or controls. */
   readonly aside?: ComponentChildren
   readonly children: ComponentChildren
 }
@@ -21,7 +20,6 @@ export function Panel({ title, aside, children }: PanelProps) {
   )
 }
 
-/** A row of figures, each with its title. */
 export function Facts({ facts }: { readonly facts: readonly (readonly [title: string, value: string])[] }) {
   return (
     <dl class="facts">
@@ -39,7 +37,6 @@ interface HeadingProps {
   readonly icon: IconName
   readonly title: string
   readonly note: ComponentChildren
-  /** Buttons. */
   readonly children?: ComponentChildren
 }
 

@@ -5,7 +5,7 @@ import { useInAge } from './age.js'
 import { Icon } from './icons.js'
 import { sentenceCase } from './marks.js'
 
-/** Says why something could not be read, and when the data that is shown was read. It shows nothing without a problem. */
+/** Shows why a read failed, and when the displayed data was read. Renders nothing if there is no problem. */
 export function Problem({
   of: { problem, readAt },
 }: {
@@ -24,7 +24,7 @@ export function Problem({
   )
 }
 
-/** Stands in for what has not been read. */
+/** Returns the placeholder for data that has not been read yet. */
 export function unreadText({ problem }: Pick<Live<unknown>, 'problem'>): string {
   return problem === undefined ? 'Reading…' : ''
 }

@@ -25,7 +25,6 @@ import { Facts, Heading, Panel } from './panel.js'
 import { Callout, Problem, unreadText } from './problem.js'
 import { type PageColumn, Table, withViews } from './table.js'
 
-/** One schedule, with its runs. */
 export function Schedule({ nodes, name }: { readonly nodes: Nodes; readonly name: string }) {
   const live = useLive(() => nodes.call(CALLS.getName, { name }), `schedule ${name}`)
   const interventions = useInterventions(nodes, name, SCHEDULE_INTERVENTIONS)
@@ -43,7 +42,8 @@ export function Schedule({ nodes, name }: { readonly nodes: Nodes; readonly name
     )
   const state = toNameInfo(live.value!.name!)
   const mayRun = interventions.allowed.some(({ call }) => call === 'runSchedule')
-  // "Run now" names the failed time that the user sees. Otherwise it would run a new time if a colleague had just repeated that one.
+  // If the last run failed, "Run now" names that run's time. Otherwise a click just after a colleague's retry
+  // would start an extra run.
   const last = lastRunOf(schedule)
   const allowed = interventions.allowed.map((choice) =>
     choice.call === 'runSchedule' && last && mayRunAgain(last, schedule)
@@ -74,7 +74,7 @@ export function Schedule({ nodes, name }: { readonly nodes: Nodes; readonly name
 
 interface ScheduleDetailsProps {
   readonly schedule: ScheduleState
-  /** Is undefined if the user may not start a run. */
+  /** Undefined if the user may not start a run. */
   readonly onRunAgain: ((dueMs: number) => void) | undefined
 }
 

@@ -42,7 +42,7 @@ function stripColumn(): PageColumn<ScheduleState> {
   }
 }
 
-/** The oldest comes first. Each outcome has its own shape, so that the colours only repeat it. */
+/** Draws a bar for each run, oldest first. The outcomes differ in shape as well as colour. */
 function Strip({ runs }: { readonly runs: readonly ScheduleRun[] }) {
   const outcomes = runs.map((run) => outcomeOf(run).text)
   return (

@@ -39,7 +39,6 @@ const SESSION_COLUMNS: readonly PageColumn<SessionState>[] = [
   ...SESSIONS.filter(({ title }) => title !== 'CLIENT'),
 ]
 
-/** The sessions of clients, the oldest first. */
 export function Sessions({ nodes }: { readonly nodes: Nodes }) {
   const live = useLive(() => nodes.call(CALLS.listSessions, { after: 0, pageSize: PAGE_SIZE }), 'sessions')
   const { value } = live
@@ -70,7 +69,6 @@ interface SessionProps {
   readonly id: number
 }
 
-/** What a session holds, and what it waits for. */
 export function Session({ nodes, id }: SessionProps) {
   const live = useLive(async () => {
     const [{ sessions }, names] = await Promise.all([

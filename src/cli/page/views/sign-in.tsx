@@ -9,12 +9,13 @@ interface SignInProps {
   readonly onToken: (token: string) => void
 }
 
-/** For people whose browser has no certificate. */
+/** The token form, for users whose browser has no client certificate. */
 export function SignIn({ problem, onToken }: SignInProps) {
   const [isMalformed, setMalformed] = useState(false)
   const submit = (event: SubmitEvent): void => {
     event.preventDefault()
-    // Mail and chat programs add invisible characters, with which a browser sends no request at all.
+    // Strip the invisible characters that mail and chat programs add, because browsers refuse them in a
+    // header.
     const token = String(new FormData(event.target as HTMLFormElement).get('token'))
       .replace(/\p{Cf}/gu, '')
       .trim()

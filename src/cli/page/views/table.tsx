@@ -2,21 +2,21 @@ import type { ComponentChildren } from 'preact'
 import type { Column } from '../../printing/table.js'
 import { Escaped, sentenceCase } from './marks.js'
 
-/** A column of the command line, which the page may draw in its own way. */
+/** A command-line table column, optionally with its own rendering for the page. */
 export interface PageColumn<Row> extends Column<Row> {
   readonly view?: (row: Row) => ComponentChildren
-  /** Hidden if the table is short of room. */
+  /** True if the column is hidden in a narrow table. */
   readonly isMinor?: boolean
   /** How many columns the cell covers, its own included. */
   readonly span?: (row: Row) => number
 }
 
 interface TableProps<Row> {
-  /** Read by screen readers. */
+  /** The caption for screen readers. */
   readonly caption: string
   readonly columns: readonly PageColumn<Row>[]
   readonly rows: readonly Row[]
-  /** A row keeps its element, and so the focus, when others come and go. */
+  /** Returns a stable key, so that a row keeps its element and focus when other rows change. */
   readonly keyOf: (row: Row) => string | number
   readonly class?: string
 }
@@ -71,7 +71,7 @@ function TableCell<Row>({ column, row }: { readonly column: PageColumn<Row>; rea
   )
 }
 
-/** The columns with other views for some of them, by title. */
+/** Attaches `views` to the columns with matching titles. */
 export function withViews<Row>(
   columns: readonly Column<Row>[],
   views: Readonly<Record<string, (row: Row) => ComponentChildren>>,

@@ -11,11 +11,9 @@ import { Panel } from './panel.js'
 interface TimelineProps {
   readonly state: NameInfo
   readonly spans: readonly ClaimSpan[]
-  /** When `state` was read. */
   readonly nowMs: number
 }
 
-/** The time that the timeline covers. */
 interface TimeWindow {
   readonly nowMs: number
   readonly lengthMs: number
@@ -24,10 +22,10 @@ interface TimeWindow {
 const LANES_MAX = 12
 const LENGTH_MS_MIN = 30_000
 const TICK_WIDTH_MIN = 90
-/** Times are derived from when a reply arrived, so two claims in a row can seem to overlap by this much. */
+/** Consecutive claims can seem to overlap by this much, because their times depend on when replies arrive. */
 const JITTER_MS = 500
 
-/** The holders and waiters of a name over time, with a lane for each client. */
+/** Draws the holders and waiters of a name over time, with a lane for each client. */
 export function Timeline({ state, spans, nowMs }: TimelineProps) {
   const axis = useRef<HTMLDivElement>(null)
   const width = useWidth(axis)
@@ -93,7 +91,7 @@ function Lane({ spans, window }: { readonly spans: readonly ClaimSpan[]; readonl
 }
 
 interface BarProps {
-  /** 0 for a wait. */
+  /** The fencing token, or 0 for a wait. */
   readonly token: number
   readonly fromMs: number
   readonly toMs: number
@@ -125,7 +123,7 @@ function Bar({ token, fromMs, toMs, window: { nowMs, lengthMs } }: BarProps) {
   )
 }
 
-/** The claims of a client share a lane unless they overlap. */
+/** Groups claims into lanes. A session's claims share a lane unless they overlap. */
 function lanesOf(spans: readonly ClaimSpan[]): ClaimSpan[][] {
   const lanes: ClaimSpan[][] = []
   for (const span of spans) {
@@ -143,7 +141,7 @@ function lanesOf(spans: readonly ClaimSpan[]): ClaimSpan[][] {
   return lanes
 }
 
-/** The lanes that were seen last, in their order. */
+/** Keeps the most recently active lanes, in their original order. */
 function mostRelevant(lanes: readonly ClaimSpan[][]): ClaimSpan[][] {
   const endOf = (lane: readonly ClaimSpan[]): number => lane.at(-1)!.lastSeenAtMs
   const kept = new Set([...lanes].sort((one, other) => endOf(other) - endOf(one)).slice(0, LANES_MAX))
@@ -154,7 +152,7 @@ function startOf({ queuedAtMs, grantedAtMs }: ClaimSpan): number {
   return (queuedAtMs ?? grantedAtMs)!
 }
 
-/** In seconds ago. */
+/** Returns the axis ticks, in seconds before now. */
 function ticksOf(lengthS: number, width: number): number[] {
   const stepS =
     TICK_STEPS_S.find((step) => (width * step) / lengthS >= TICK_WIDTH_MIN) ?? TICK_STEPS_S.at(-1)!

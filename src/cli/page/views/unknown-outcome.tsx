@@ -9,7 +9,6 @@ interface UnknownOutcomeProps {
   readonly description: string | undefined
 }
 
-/** Offers the two commands that settle a key. */
 export function UnknownOutcome({ name, description }: UnknownOutcomeProps) {
   return (
     <Panel title="Unknown outcome">
@@ -41,7 +40,7 @@ function Command({ title, verdict, command }: Readonly<Record<'title' | 'verdict
       await navigator.clipboard.writeText(command)
       setOutcome('Copied.')
     } catch {
-      // Browsers give no clipboard to a page without TLS, unless it comes from the same machine.
+      // Select the text instead, because browsers deny the clipboard to remote pages without TLS.
       getSelection()?.selectAllChildren(text.current!)
       setOutcome('The command is selected. Copy it with the keyboard.')
     }

@@ -14,9 +14,8 @@ import { kindText } from './name-columns.js'
 
 interface WaitsProps {
   readonly state: NameInfo
-  /** All names in use. */
   readonly names: readonly NameInfo[]
-  /** The claim at which the drawing begins. Without one, it begins at the name. */
+  /** The claim at which the drawing begins. If undefined, the drawing begins at the name. */
   readonly waiter: ClaimInfo | undefined
 }
 
@@ -25,19 +24,19 @@ interface ChainStep {
   readonly key: string
   readonly arrow?: { readonly verb: 'waiting' | 'held for'; readonly ms: number; readonly tone: Tone }
   readonly box: ComponentChildren
-  /** Set where the chain ends: why it does. */
+  /** Why the chain ends at this step, if it does. */
   readonly cause?: { readonly text: string; readonly tone: Tone } | undefined
   readonly next: readonly ChainStep[]
-  /** Branches that are not drawn. */
+  /** The number of branches that are not drawn. */
   readonly omitted: number
 }
 
 const BRANCHES_MAX = 4
-/** In px: a box and an arrow need this much when they are drawn from left to right. */
+/** The widths in px that a box and an arrow need in the horizontal layout. */
 const BOX_WIDTH_MIN = 144
 const ARROW_WIDTH = 76
 
-/** The wait-for chain as a drawing: who waits for a name, who holds it, what that client waits for, and so on. */
+/** Draws the wait-for chain: who waits for a name, who holds it, what that holder waits for, and so on. */
 export function Waits({ state, names, waiter }: WaitsProps) {
   const place = useRef<HTMLDivElement>(null)
   const width = useWidth(place)
@@ -98,7 +97,7 @@ function nameStep(
       </span>
     </>
   )
-  // A holder that waits itself explains more than one that does not.
+  // Prefer holders that are themselves waiting, because they explain more.
   const shown = [...holders]
     .sort((one, other) => other.waits.length - one.waits.length)
     .slice(0, BRANCHES_MAX)
@@ -120,7 +119,7 @@ function holderStep({ holder, waits, repeated }: WaitingHolder): ChainStep {
     const step = nameStep(state, holders, waiter)
     if (omission !== undefined) return { ...step, cause: step.cause ?? { text: omission, tone: 'busy' } }
     const circle = holders.length === 1 && holders[0]!.repeated?.isCircle ? holders[0]!.repeated : undefined
-    // A circle closes at the name, whose holder is drawn already.
+    // End a cycle at the name, because its holder is already drawn.
     return circle ? { ...step, next: [], cause: { text: circle.text, tone: 'bad' } } : step
   })
   const { text, isCircle } = repeated ?? { text: 'The chain ends here.', isCircle: false }
@@ -134,7 +133,7 @@ function holderStep({ holder, waits, repeated }: WaitingHolder): ChainStep {
   }
 }
 
-/** Why a name is not granted, apart from its holders. */
+/** Returns why a name is not being granted, if there is a reason besides its holders. */
 function causeOf(state: NameInfo): ChainStep['cause'] {
   const reason = unavailability(state)
   if (reason !== undefined) return { text: `${sentenceCase(reason)}.`, tone: 'paused' }
