@@ -19,28 +19,25 @@ import { TopologyUpdates } from './stream/topology-updates.js'
 const LAST_CALLS_MS = 2_000
 const POLL_MS = 10
 
-/** A call in progress. */
 export interface OpenCall {
   readonly principal: ClientIdentity
-  /** It needs a leader to continue. */
   readonly needsLeader: boolean
-  /** It waits only for the log or the leader, so a stopping node completes it. */
+  /** True if the call waits only for the log or the leader, so that a stopping node lets it complete. */
   readonly isBrief?: boolean
-  /** It goes on under a permission that was checked when it began. */
+  /** True for a watch, which continues under a permission that was checked when it began. */
   readonly isWatch?: boolean
-  /** A watch that has this checks its permission again by itself, and goes on. */
+  /** If set, the watch checks its permission again after a policy change, instead of being refused. */
   readonly onPolicyChanged?: () => void
   refuse(refusal: RefusalError): void
 }
 
 /**
- * The clients of one node: their streams and the calls that wait. It sends them the topology of the cluster, and sends them away when the
- * node can't serve them. It decides nothing about locks.
+ * Tracks the streams and waiting calls of one node's clients. It sends them the cluster's topology, and
+ * refuses them when the node can't serve them. It decides nothing about locks.
  */
 export class ServedClients {
   readonly rates: RequestRates
   readonly patience: RenewalPatience
-  /** Watches that the quota of a user did not allow. */
   refusedWatches = 0
   readonly #streamParts: StreamParts
   readonly #streams: OpenCalls<AttachedStream>
@@ -73,23 +70,28 @@ export class ServedClients {
     )
   }
 
-  /** Watches that are open. */
   get watches(): number {
     return [...this.#calls].filter(({ isWatch }) => isWatch).length
   }
 
-  /** Streams that are served. One that only waits for its refusal to be sent is not. */
+  /** The number of streams being served, excluding those that only wait for their refusal to be sent. */
   get servedStreams(): number {
     return [...this.#streams].filter(({ isGone }) => !isGone).length
   }
 
-  /** False if this node has no leader, or has applied nothing of its term. It may then have missed changes of the access policy. */
+  /**
+   * False if this node has no leader, or has applied no entry of the current term. It may then have missed
+   * changes of the access policy.
+   */
   get isUpToDate(): boolean {
     const { status, hasAppliedTerm } = this.context.replica
     return status.leader !== 0 && hasAppliedTerm
   }
 
-  /** A call begins to wait, and may be refused from now on. Returns how to end that. @throws RefusalError */
+  /**
+   * Registers a waiting call, which may be refused from then on. Returns a function that unregisters
+   * it. @throws RefusalError
+   */
   enter(call: OpenCall): () => void {
     const refusal =
       this.refusalOf(call) ??
@@ -101,7 +103,9 @@ export class ServedClients {
     return () => this.#calls.delete(call)
   }
 
-  /** A client has opened a stream; its frames go to the result. `client.end` may be called from within. */
+  /**
+   * Returns the stream that receives the frames of a new Attach call. It may call `client.end` synchronously.
+   */
   attach(client: ClientStream): AttachedStream {
     const stream = new AttachedStream(this.#streamParts, client)
     this.#streams.add(stream)
@@ -119,8 +123,8 @@ export class ServedClients {
   }
 
   /**
-   * Clients may go to any of these nodes. A voter has shown that it has the log. At the address of a learner there may be anything, even another
-   * cluster that was started there by mistake.
+   * Returns the topology by which clients choose a node. It lists only voters, because a learner's address
+   * may belong to anything, even another cluster that was started there by mistake.
    */
   #routes(): Topology {
     return this.#topologyOf(this.context.directory.members().filter(({ isVoter }) => isVoter))
@@ -141,13 +145,16 @@ export class ServedClients {
     }
   }
 
-  /** There is another leader, or it is ready now, or there is none. */
+  /** Call this when the leader has changed, become ready, or been lost. */
   onStatus(): void {
     this.#leaderOutlook.onStatus()
     this.#topologyUpdates.send(this.#routes())
   }
 
-  /** The members, their addresses or the revocations have changed. A node that is no longer a member sends its clients away. */
+  /**
+   * Call this when the members, their addresses or the revocations have changed. A node that has been removed
+   * refuses all its clients.
+   */
   onMembers(): void {
     this.onStatus()
     const { clock, directory } = this.context
@@ -155,7 +162,7 @@ export class ServedClients {
       this.#calls.refuse(({ principal }) => revocationOf(principal, this.context))
       this.#refuseStreams(({ principal }) => revocationOf(principal, this.context))
     }
-    // The call that removed this node is answered first: that takes a promise, and so the end of this turn.
+    // Deferred, so that the call that removed this node is answered first.
     clock.after(0, () => {
       if (!directory.isMember) this.#refuseAll(notMemberRefusal(this.context))
     })
@@ -177,21 +184,27 @@ export class ServedClients {
     this.#refuseStreams(({ principal }) => revocationOf(principal, this.context))
   }
 
-  /** This node has installed a snapshot: what its clients wait for may have taken effect unseen, so they repeat their requests. */
+  /**
+   * Tells all clients to repeat their requests after a snapshot was installed, because this node may have
+   * skipped the replies that they wait for.
+   */
   onRestored(): void {
     this.#refuseAll(
       new RefusalError('NO_LEADER', 'this node has caught up by a snapshot; repeat the request'),
     )
   }
 
-  /** Resolves when all streams have left, as clients do when another node leads; or after this time. */
+  /**
+   * Resolves after `withinMs`, or earlier once all streams have left, as clients do when another node leads.
+   */
   untilDrained(withinMs: number): Promise<void> {
     return this.#untilEmpty(this.#streams, withinMs)
   }
 
   /**
-   * An orderly stop. Streams and calls that wait are sent to another node at once, and all other calls are completed. New
-   * ones are accepted until the ports have closed, because one command of an adapter takes several calls.
+   * Stops in an orderly way. Streams and long-waiting calls are sent to another node at once, and brief calls
+   * are completed. New brief calls are accepted until the ports have closed, because one Redis or etcd
+   * command takes several calls.
    */
   async drain(closePorts: () => Promise<void>): Promise<void> {
     const refusal = stoppingRefusal()
@@ -204,14 +217,13 @@ export class ServedClients {
     this.stop()
   }
 
-  /** Sends all clients to another node. */
   stop(): void {
     this.#phase = 'stopped'
     this.#leaderOutlook.stop()
     this.#refuseAll(stoppingRefusal())
   }
 
-  /** Why this node does not serve such a call now; undefined if it does. */
+  /** Returns why this node does not serve such a call now, or undefined if it does. */
   refusalOf({ isBrief }: Pick<OpenCall, 'isBrief'>): RefusalError | undefined {
     if (this.#phase === 'stopped' || (this.#phase === 'draining' && !isBrief)) return stoppingRefusal()
     return this.context.directory.isMember ? undefined : notMemberRefusal(this.context)
@@ -237,7 +249,7 @@ export class ServedClients {
     this.#calls.refuse(() => refusal)
   }
 
-  /** They process no request from now on. */
+  /** The refused streams stop processing requests at once, although their refusals are sent later. */
   #refuseStreams(refusalOf: (stream: AttachedStream) => RefusalError | undefined): void {
     for (const stream of this.#streams.refuse(refusalOf)) stream.halt()
   }
@@ -247,7 +259,10 @@ function stoppingRefusal(): RefusalError {
   return new RefusalError('STOPPING', 'this node is stopping; repeat the request at another node')
 }
 
-/** A node that is being removed may get no further entries, and so no reply to a hello or a call, although the others may grant it. */
+/**
+ * Refuses clients while this node is being removed. It may receive no further entries, and so never see the
+ * reply to a request that the cluster has granted.
+ */
 function leavingRefusal({ nodeId, replica }: ServiceContext): RefusalError | undefined {
   const { voters, learners } = replica.status.config
   if (voters.includes(nodeId) || learners.includes(nodeId)) return undefined

@@ -11,7 +11,6 @@ import type { SessionBudget } from './admission/session-budget.js'
 import type { Attachments } from './attachments/attachments.js'
 import type { Reserves } from './reserves/reserves.js'
 
-/** The parts of a node that serve its clients. */
 export interface ServiceContext {
   readonly clusterId: string
   readonly nodeId: number
@@ -25,24 +24,28 @@ export interface ServiceContext {
   readonly attachments: Attachments
   readonly reserves: Reserves
   readonly clock: Clock
-  /** The time of day by the clock of this node. */
   readonly wallMs: () => number
-  /** Requests that take, and watches, take turns here. */
+  /** The queue for watches, and for requests that take something new, such as acquires. */
   readonly workQueue: WorkQueue
-  /** Sessions depend on replies, timeouts and the requests that keep, so those do not wait behind other work. */
+  /**
+   * The queue for replies, timeouts, renewals and releases. Sessions depend on these, so they must not wait
+   * behind other work.
+   */
   readonly replyQueue: WorkQueue
-  /** A page takes a hundred times as long as a request, so requests do not take turns with reads. */
+  /** The queue for reads. It is separate because a page takes a hundred times as long as a request. */
   readonly readQueue: WorkQueue
   readonly streamsMax: number
   readonly lateRenewals: LateRenewals
   readonly sessionBudget: SessionBudget
-  /** Peers with a live stream. */
+  /** Returns the peers that are connected in both directions. */
   readonly connected: () => ReadonlySet<number>
   /** The founding id of the cluster; 0 if it is not known yet. */
   readonly foundingId: () => number
-  /** Says which members keep the feature level from rising. */
   readonly levelProblem: () => string
-  /** The selectors of the keys and the name that a member needs now. The list is empty without TLS, or if it does not reply. */
+  /**
+   * Resolves with the revocation selectors of the keys and the name that a member uses. The list is empty
+   * without TLS, or if the member does not reply.
+   */
   readonly selectorsInUse: (member: ClusterMember) => Promise<readonly string[]>
   /** True while this node has an empty data directory, and no permission to found a cluster. */
   readonly isWaiting: () => boolean

@@ -1,14 +1,13 @@
-/** A backup of format 0 has today's header, frames and chunks. Only its values and records differ. */
+/** A backup of format 0 has the current header, frames and chunks. Only its values and records differ. */
 import { DamagedSnapshotError } from '../../replica/ports/snapshot.js'
 import type { StateRecord } from '../../replica/ports/state-record.js'
 import { convertRecord } from './records.js'
 import { contentOf, isOldValue } from './values.js'
 
-/** After the checksum of a chunk: its number in 6 bytes, and whether it is the last. */
+/** A chunk's checksum is followed by its number in 6 bytes, and then by a flag that marks the last chunk. */
 const IS_LAST_AT = 6
 const ROW_HEADER_BYTES = 8
 
-/** Reads the chunks of a backup of format 0, and returns their records as this version stores them. */
 export class OldUnpacker {
   readonly #id: string
   #isComplete = false
@@ -17,13 +16,13 @@ export class OldUnpacker {
     this.#id = id
   }
 
-  /** Undefined unless `chunk`, the first of a backup with this header, is of format 0. */
+  /** Returns undefined unless `chunk`, the first chunk of the backup, is of format 0. */
   static of({ index, term }: { index: number; term: number }, chunk: Buffer): OldUnpacker | undefined {
     const id = `snapshot ${index}/${term}`
     return isOldValue(id, chunk) ? new OldUnpacker(id) : undefined
   }
 
-  /** The checksum of the file covers the order of the chunks, and their totals. */
+  /** Does not check the order or the totals of the chunks, because the checksum of the file covers both. */
   take(chunk: Buffer): readonly StateRecord[] {
     const data = verified(this.#id, chunk)
     this.#isComplete = data[IS_LAST_AT] === 1

@@ -5,19 +5,21 @@ import { exists } from '../../storage/files/directory.js'
 import { LOG_DATABASE, WRITE_COUNTER } from '../../storage/log/index.js'
 import { REPLACEMENT } from '../../storage/node-disk/replace.js'
 
-/** The write counter of format 0, which every such directory has from its first start. */
+/** The file with the write counter. Every directory of format 0 has it from its first start. */
 export const WITNESS = 'witness'
 
-/** Whether a directory is of format 0, or its migration was interrupted before all new files were in place. */
+/**
+ * Whether a directory is of format 0, or its migration was interrupted before all new files were in place.
+ */
 async function needsMigration(directory: string): Promise<boolean> {
-  // Whoever opens the directory next reports why it can't be read.
+  // Errors are ignored here, because the code that opens the directory reports them.
   const names = await readdir(directory).catch((): string[] => [])
   return names.includes(WITNESS) && !names.includes(WRITE_COUNTER)
 }
 
 /**
- * Whether a directory is of format 0. It still is until a migration has begun to move its log away: the old version may have run
- * on it after a migration was interrupted.
+ * True if the directory is of format 0 and no migration has begun to move its log away. Until then, the old
+ * version may have run on it again after an interrupted migration.
  */
 export async function isOldDirectory(directory: string): Promise<boolean> {
   if (!(await needsMigration(directory))) return false

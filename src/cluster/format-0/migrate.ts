@@ -1,4 +1,4 @@
-// The native add-on, as in the nodes that wrote the data: without it, msgpackr drops byte order marks.
+// Loads the native add-on, which the old nodes used too. Without it, msgpackr drops byte order marks.
 import { withDisk } from '../../storage/node-disk/restore.js'
 import 'msgpackr'
 import { rename, rm } from 'node:fs/promises'
@@ -24,17 +24,17 @@ import { type OldDisk, readOldDisk } from './read-disk.js'
 import { convertRecord } from './records.js'
 import { OldMachine } from './replay/machine.js'
 
-/** In a migrated data directory: the original files, as a data directory of format 0. */
+/** The subdirectory in which a migration keeps the original files of format 0. */
 export const ORIGINAL = 'format-0'
-/** In a directory of format 0: a repair that the next start of the node was to complete. */
+/** In format 0, this name marks a repair that the node's next start would have completed. */
 const RESTORED = 'restored'
 /** A larger entry could not be sent to a peer. */
 const ENTRY_BYTES_MAX = BUFFER_BYTES_MAX - 2 * FRAME_BYTES
 
 /**
- * Converts the data directory of a stopped node from format 0. The node stays the same member on the same disk, with its
- * term, its vote, and every entry after its checkpoint: see `migrated-entry.ts`. The original is unchanged until the
- * new disk is durable and has been read again. Can be repeated after a crash at any point.
+ * Converts the data directory of a stopped node from format 0. The node keeps its member id, disk id, term
+ * and vote, and every entry after its checkpoint: see `migrated-entry.ts`. The original is unchanged until
+ * the new disk is durable and verified, so a migration can be repeated after a crash at any point.
  *
  * Resolves with false if the directory is not of format 0. Rejects with a `DataError`.
  */
@@ -48,7 +48,7 @@ export function migrateDirectory(directory: string): Promise<boolean> {
 }
 
 async function convert(directory: string): Promise<void> {
-  // No node can start on the directory while this is open.
+  // No node can start on the directory while the copy is open.
   const copy = await openReadOnlyCopy(directory)
   try {
     if (await exists(join(directory, RESTORED)))
@@ -64,8 +64,8 @@ async function convert(directory: string): Promise<void> {
 }
 
 /**
- * Removes the replacement that an interrupted migration has left. It is renamed first, because a part of it would be
- * taken for one that is half in place.
+ * Removes the replacement directory that an interrupted migration has left. It is renamed first, because a
+ * half-deleted one would look half installed.
  */
 async function discardReplacement(directory: string): Promise<void> {
   const discarded = join(directory, `${REPLACEMENT}.discarded`)
@@ -83,7 +83,8 @@ async function build(directory: string, old: OldDisk): Promise<void> {
   const entries = tail.map((entry) => convertEntry(machine, entry))
   await withDisk(directory, old, (disk) => write(disk, old, entries))
   await withDisk(directory, old, check)
-  // Until its entries are committed, this is how the node recognises a peer whose disk was emptied.
+  // The saved disk ids let the node recognise a peer with an emptied disk before its own entries are
+  // committed.
   const peerDisks = machine.state.disks.registered.map(({ node, disk }) => ({ member: node, disk }))
   const committed = (checkpoint ?? start)?.config
   const wasMember = committed !== undefined && membersOf(committed).includes(identity.nodeId)
@@ -103,7 +104,7 @@ function convertEntry(machine: OldMachine, entry: Entry): Entry {
 async function write(disk: LevelNodeDisk, old: OldDisk, entries: readonly Entry[]): Promise<void> {
   const { hardState, start, checkpoint, records } = old
   await disk.load(() => {})
-  // First, because no entry may be ahead of the term.
+  // The hard state is written first, because no entry may have a later term.
   await disk.log.write({ id: 0, hardState, truncateFrom: undefined, entries: [] })
   if (checkpoint !== undefined) {
     const draft = disk.records.begin(checkpoint)
@@ -114,7 +115,6 @@ async function write(disk: LevelNodeDisk, old: OldDisk, entries: readonly Entry[
   await disk.log.write({ id: 0, hardState: undefined, truncateFrom: undefined, entries })
 }
 
-/** Reads the new disk as a node will, and checks the machine before and after its log. */
 async function check(disk: LevelNodeDisk): Promise<void> {
   const restorer = new MachineRestorer()
   const { entries }: RecoveredDisk = await disk.load(restorer.take)
@@ -124,7 +124,7 @@ async function check(disk: LevelNodeDisk): Promise<void> {
   if (payloads.length > 0) checkMachine(new MigratedEntries().apply(machine, payloads))
 }
 
-/** The replacement has put the old databases in quarantine, which the next repair would overwrite. */
+/** Moves the old databases out of quarantine, where the next repair would overwrite them. */
 async function keepOriginal(directory: string): Promise<boolean> {
   const original = join(directory, ORIGINAL)
   if (!(await exists(original))) {

@@ -20,15 +20,14 @@ import { contentOf, isOldValue } from './values.js'
 const WITNESS_SLOTS_AT = [0, 4096]
 const WITNESS_BYTES = 11
 
-/** Everything in a data directory of format 0. Payloads and records are as they were stored. */
 export interface OldDisk extends RecoveredDisk {
   readonly identity: log.DiskIdentity
   readonly records: readonly StateRecord[]
 }
 
 /**
- * Reads and verifies the databases in `copy`, which it changes, against the write counter in `original`. Rejects with a
- * `DamagedDiskError`, or as `openDatabase`.
+ * Reads and verifies the databases in `copy`, which it may modify, against the write counter in `original`.
+ * Rejects with a `DamagedDiskError` or an error of `openDatabase`.
  */
 export async function readOldDisk(original: string, copy: string): Promise<OldDisk> {
   if (!(await exists(join(copy, LOG_DATABASE)))) throw log.missingFile(LOG_DATABASE)
@@ -41,7 +40,7 @@ export async function readOldDisk(original: string, copy: string): Promise<OldDi
   return disk
 }
 
-/** Apart from its first byte, each value of the log is laid out as today. */
+/** Apart from its first byte, each value of the log has the current layout. */
 async function readLog(directory: string): Promise<{ identity: log.DiskIdentity; loaded: LoadedLog }> {
   const reader = new LogReader()
   let identity: log.DiskIdentity | undefined
@@ -76,7 +75,6 @@ async function readCheckpoint(
   return { checkpoint: checkpoint?.start, records }
 }
 
-/** Closes the database. */
 async function rowsOf(
   database: Database,
   damaged: (key: string, what: string, options: ErrorOptions) => Error,

@@ -1,4 +1,7 @@
-/** The records of format 0, converted one by one. Keys begin with a letter for the kind; fields are in a fixed order. */
+/**
+ * Converts the records of format 0. The first letter of a key gives the kind of record, whose fields have a
+ * fixed order.
+ */
 import type { AcquireOptions, CommandReply, Mode, Refused } from '../../machine/commands/command.js'
 import { type MachineRecord, readMachineRecord, writeMachineRecord } from '../../machine/records/generated.js'
 import { pack, unpack } from '../../replica/msgpack.js'
@@ -18,7 +21,6 @@ export interface OldCounters {
 export const NO_OLD_OPTIONS = toOptions(['', false, 0, false, 0, 0, 0, null])
 export const FOUND: CommandReply = { kind: 'storedResult', token: 0, data: '' }
 
-/** A record of format 0 as this version stores it. */
 export function convertRecord({ key, value }: StateRecord): StateRecord {
   return encodeRecord(readRecord(key, unpack(value) as OldFields))
 }
@@ -86,12 +88,12 @@ export function readRecord(key: string, fields: OldFields): MachineRecord {
   }
 }
 
-/** The feature level in a record, by the numbering of format 0; undefined unless it is the summary. */
+/** Returns the feature level, as format 0 numbered it, or undefined if the record is not the summary. */
 export function oldLevelIn(key: string, fields: OldFields): number | undefined {
   return key === 'm' ? (fields[6] ?? 0) : undefined
 }
 
-/** The digest starts again, and the first leader gives the cluster its founding id. */
+/** The digest and the founding id are 0: the digest restarts, and the first leader assigns the id. */
 export function summaryOf({ at, nextSession, nextClaim, nextToken, revision }: OldCounters): MachineRecord {
   const [kind, format, level, digest, foundingId, awaitedAfter] = [1, 1, 1, 0, 0, 0]
   const counters = [nextSession, nextClaim, nextToken, revision]
@@ -99,7 +101,10 @@ export function summaryOf({ at, nextSession, nextClaim, nextToken, revision }: O
   return readMachineRecord([kind, format, level, at, digest, ...counters, foundingId, awaitedAfter])!
 }
 
-/** One node reads a refusal from its checkpoint, and another replays it. Without the message, both get the same. */
+/**
+ * The original message is dropped, so that a node that reads a refusal from its checkpoint and a node that
+ * replays it get the same record.
+ */
 export function refused(code: Refused['code']): Refused {
   return { kind: 'refused', code, message: 'refused before the cluster was migrated' }
 }

@@ -1,9 +1,8 @@
 import { CHECKSUM_BYTES, formatOf } from '../../storage/files/checksum.js'
 
-/** Values of format 0 have today's checksum, after this first byte. */
+/** A value of format 0 begins with this byte. Its checksum is computed as in the current format. */
 const FIRST_BYTE = 2
 
-/** Whether this is an intact value of format 0. */
 export function isOldValue(key: string, value: Buffer): boolean {
   return formatOf(key, value) === FIRST_BYTE
 }

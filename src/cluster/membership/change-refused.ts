@@ -1,6 +1,6 @@
 import type { ChangeCode } from '../../replica/ports/member-requests.js'
 
-/** An operation is refused. `message` says what to do next. */
+/** A refused membership operation. Its message says what to do next. */
 export class ChangeRefused extends Error {
   override readonly name = 'ChangeRefused'
 

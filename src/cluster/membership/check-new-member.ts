@@ -5,7 +5,6 @@ import { ChangeRefused } from './change-refused.js'
 import { checkAddresses } from './check-addresses.js'
 import type { Addresses } from './directory.js'
 
-/** Throws a `ChangeRefused` unless `id` can be added to these members. */
 export function checkNewMember(id: NodeId, addresses: Addresses, members: readonly MemberProgress[]): void {
   const incarnations = members.filter((each) => numberOf(each.id) === numberOf(id))
   const last = incarnations.at(-1)

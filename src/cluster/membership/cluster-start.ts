@@ -6,18 +6,22 @@ import { FIRST_POLICY } from './first-policy.js'
 import { restoredFoundingId } from './restored-founding-id.js'
 
 export interface ClusterStartParts {
-  /** Drawn at random: a whole number from 1 to 2^52. */
+  /** A random integer from 1 to 2^52. */
   readonly foundingId: number
   readonly wallMs: () => number
-  /** See `NodeConfig`. */
   readonly tokensFromClock?: boolean | undefined
-  /** A new cluster begins with access control. That needs TLS, by which clients have names. */
+  /**
+   * If true, a new cluster begins with access control. That requires TLS, which gives clients their names.
+   */
   readonly beginsClosed?: boolean | undefined
-  /** This node must not lead the cluster until its clock is set. */
+  /**
+   * Called if this node's clock is too far behind to found the cluster. The node must not lead until it is
+   * set.
+   */
   readonly onClockBehind: (error: ClockBehindError) => void
 }
 
-/** The first commands of a new or restored cluster, proposed by its leader: they give the cluster its founding id. */
+/** Supplies the first commands of a new or restored cluster, which give it its founding id. */
 export class ClusterStart {
   readonly #parts: ClusterStartParts
 
@@ -25,11 +29,10 @@ export class ClusterStart {
     this.#parts = parts
   }
 
-  /** The commands that the leader adds to the log, ahead of all requests. */
   commandsFor({ founding, claims, access }: ReadonlyMachine): Command[] {
     if (founding.id !== 0) return []
     const { wallMs, onClockBehind, beginsClosed } = this.#parts
-    // A cluster that was migrated from format 0 has no founding id either, and goes on counting.
+    // A cluster migrated from format 0 also lacks a founding id, but is not new: it continues its tokens.
     const isNew = !founding.isAwaited && claims.nextToken === 1
     const tokensFromClock = isNew && this.#parts.tokensFromClock === true
     const earliestMs = tokensFromClock ? earliestMsAfter(claims.nextToken) : founding.earliestMs

@@ -5,13 +5,12 @@ import type { Contact, IdentityStore } from '../../replica/ports/identity-store.
 import type { Hello } from '../transport/index.js'
 import type { ClusterMember } from './directory.js'
 
-/** Saves the other members as the contacts of this node, in place of all earlier ones. */
 export async function saveMembers(
   self: NodeId,
   members: readonly ClusterMember[],
   identity: IdentityStore,
 ): Promise<void> {
-  // While one incarnation replaces another, both are members. The later one counts.
+  // While one incarnation of a node replaces another, both are members. The later one's addresses are kept.
   const nodes = new Map(
     members.map(({ id, peer, client }) => [numberOf(id), { id: numberOf(id), peer, client }]),
   )
@@ -19,7 +18,7 @@ export async function saveMembers(
   await save([...nodes.values()], identity)
 }
 
-/** Adds the sender of a hello to the contacts. A node with an empty disk may know of no other. */
+/** Adds the sender of a hello to the contacts, because a node with an empty disk may know no other node. */
 export async function saveSender({ from, address, client }: Hello, identity: IdentityStore): Promise<void> {
   const { contacts = [] } = identity.facts
   const id = numberOf(from)

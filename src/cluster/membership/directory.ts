@@ -4,16 +4,14 @@ import { numberOf } from '../../platform/member-id.js'
 import { nodeSelector } from '../../platform/tls/certificate-names.js'
 import type { PeerDirectory } from '../transport/index.js'
 
-/** 'host:port' each. */
+/** The addresses of a node, each as 'host:port'. */
 export interface Addresses {
-  /** The other nodes connect to this address. */
   readonly peer: string
   readonly client: string
 }
 
 export interface ClusterMember extends Addresses {
   readonly id: NodeId
-  /** Otherwise it is a learner, which receives the log and has no vote. */
   readonly isVoter: boolean
 }
 
@@ -25,9 +23,9 @@ export interface DirectorySources {
 const UNKNOWN: Addresses = { peer: '', client: '' }
 
 /**
- * The members with their addresses. Raft has the members, the machine their addresses. Until an address is registered there, the one
- * that was known at the start is used: from the node's contacts, the configuration file, or the end of the log, which may not be
- * committed.
+ * Joins Raft's list of members with their addresses from the state machine. Until a member's address is
+ * registered there, the one known at startup is used. It comes from the node's contacts, the configuration
+ * file, or the possibly uncommitted end of the log.
  */
 export class Directory {
   readonly #self: NodeId
@@ -37,7 +35,7 @@ export class Directory {
   #peers: ReadonlySet<NodeId> = new Set()
   #revoked: ReadonlySet<string> = new Set()
 
-  /** `first`: the addresses known at the start. Of several for one member, the last counts. */
+  /** `first` lists the addresses known at startup. If a member appears twice, the last entry wins. */
   constructor(
     self: NodeId,
     first: readonly (Addresses & { readonly id: NodeId })[],
@@ -48,12 +46,15 @@ export class Directory {
     this.#sources = sources
   }
 
-  /** Whether this node is a member, as far as it knows: a removed node is the last to learn of it. */
+  /** True if this node believes that it is a member. A removed node may be the last to learn otherwise. */
   get isMember(): boolean {
     return this.#peers.has(this.#self)
   }
 
-  /** The selectors of the certificates to refuse, as of the last `refresh`. The selector of a node has no effect while it is a member. */
+  /**
+   * The selectors of the certificates to refuse, as of the last `refresh`. Node selectors of members are left
+   * out.
+   */
   get revoked(): ReadonlySet<string> {
     return this.#revoked
   }
@@ -76,7 +77,8 @@ export class Directory {
     ]
     if (areSame(now, this.#seen)) return false
     this.#seen = now
-    // Until a change is committed, the nodes that it removes are still needed: for its majorities, and if it is undone.
+    // Removed nodes stay peers until the change is committed, because it needs them for its majorities and
+    // may be undone.
     const before = status.configCommitted ? [] : this.#peers
     this.#peers = new Set([...before, ...membersOf(status.config)])
     const revoked = new Set(revocations.all.map(({ selector }) => selector))
@@ -85,7 +87,7 @@ export class Directory {
     return true
   }
 
-  /** Ordered by id. An unknown address is ''. */
+  /** Returns the members, ordered by id. An unknown address is ''. */
   members(): ClusterMember[] {
     const { config } = this.#sources.status
     const ids = membersOf(config).sort((a, b) => a - b)
@@ -97,12 +99,13 @@ export class Directory {
     return { peer, client }
   }
 
-  /** The peer address of each node to exchange messages with, as of the last `refresh`; '' if it is not known. */
+  /**
+   * The peer address of each node to exchange messages with, as of the last `refresh`; '' if it is not known.
+   */
   peers(): ReadonlyMap<NodeId, string> {
     return new Map([...this.#peers].map((id) => [id, this.addressesOf(id).peer]))
   }
 
-  /** The part of the peer directory that comes from Raft and the machine. */
   forPeers(): Omit<PeerDirectory, 'disks' | 'durableIndexes' | 'foundingId'> {
     const { machine, status } = this.#sources
     return {
@@ -117,7 +120,7 @@ export class Directory {
   }
 }
 
-/** This runs after every entry, so it calls no function for each figure. */
+/** A plain loop without callbacks, because this runs after every entry. */
 function areSame(now: readonly unknown[], seen: readonly unknown[]): boolean {
   for (let k = 0; k < now.length; k++) if (now[k] !== seen[k]) return false
   return true

@@ -6,7 +6,6 @@ import type { Directory } from './directory.js'
 
 export interface DiskRegistrationParts {
   readonly self: NodeId
-  /** The disk that this node is on. */
   readonly disk: number
   readonly replica: Replica
   readonly proposals: Proposals
@@ -16,14 +15,12 @@ export interface DiskRegistrationParts {
 /** Registers the disk of this node in the log, once, so that it is never mistaken for another (fault 17). */
 export class DiskRegistration {
   readonly #parts: DiskRegistrationParts
-  /** The command is in progress. */
   #isSubmitted = false
 
   constructor(parts: DiskRegistrationParts) {
     this.#parts = parts
   }
 
-  /** Leadership or the members may have changed. */
   onNews(): void {
     const { self, disk, replica, proposals, directory } = this.#parts
     const { machine, status } = replica

@@ -1,27 +1,35 @@
 const ROUNDS = 9
-/** A disk is much slower than another if a write takes more than twice as long, plus what a busy machine may add. */
+/**
+ * A disk counts as much slower than another if its writes take twice as long, plus a margin for a busy
+ * machine.
+ */
 const SLOWER_FACTOR = 2
 const SLOWER_MARGIN_MS = 5
 
-/** How long this node takes for a synced write: the median of the last rounds that had one, so that one stall does not count. */
+/**
+ * Measures how long this node takes for a synced write. It uses the median of recent rounds, so that a single
+ * stall does not count.
+ */
 export class DiskSpeed {
   readonly #timeWrite: () => Promise<number>
-  /** The mean of each round, oldest first. */
   #meansMs: number[] = []
   #round = { writes: 0, totalMs: 0 }
   #isProbing = false
 
-  /** `timeWrite` makes a synced write that changes nothing, and resolves with its time in ms. It must not reject. */
+  /**
+   * `timeWrite` makes a synced write that changes nothing, and resolves with its time in ms. It must not
+   * reject.
+   */
   constructor(timeWrite: () => Promise<number>) {
     this.#timeWrite = timeWrite
   }
 
-  /** In whole ms; undefined before the first write. */
+  /** The median write time in whole ms, or undefined before the first write. */
   get writeMs(): number | undefined {
     return [...this.#meansMs].sort((a, b) => a - b)[this.#meansMs.length >> 1]
   }
 
-  /** False if either time is unknown. */
+  /** True if a disk with this write time is not much slower than ours. False if either time is unknown. */
   isMatchedBy(otherMs: number | undefined): boolean {
     const { writeMs } = this
     return (
@@ -34,7 +42,10 @@ export class DiskSpeed {
     this.#round.totalMs += tookMs
   }
 
-  /** An idle cluster writes nothing. If a decision depends on the figure, a round without a write is followed by a probe. */
+  /**
+   * Ends a round. If it had no write, as in an idle cluster, and `isNeeded` is true, a probe write is timed
+   * instead.
+   */
   endRound(isNeeded: boolean): void {
     const { writes, totalMs } = this.#round
     this.#round = { writes: 0, totalMs: 0 }

@@ -10,13 +10,14 @@ export interface DurableIndexGossipParts {
   readonly clock: Clock
 }
 
-/** Between two reports to all peers. The first one after a pause is sent at once. */
+/** The minimum time between two reports to all peers. */
 const INTERVAL_MS = 100
 
 /**
- * Nodes report to each other up to which entry they have the committed log on disk. Committed entries are never truncated, so a node
- * whose log ends before that has restarted with an earlier copy of its disk (fault 26). It can't notice that by itself, because the
- * copy is consistent. The peers that have its report refuse it: see `rollback` in `hello.ts`.
+ * Nodes tell each other up to which index they have the committed log on disk. Committed entries are never
+ * truncated, so a node whose log ends before its reported index has restarted from an earlier copy of its
+ * disk (fault 26). The node can't notice this itself, because the copy is consistent, so its peers refuse it:
+ * see `rollback` in `hello.ts`.
  */
 export class DurableIndexGossip {
   readonly #parts: DurableIndexGossipParts
@@ -24,24 +25,21 @@ export class DurableIndexGossip {
   #lastSent: LogIndex = 0
   #persisted: LogIndex = 0
   #dueMs = Number.NEGATIVE_INFINITY
-  /** It runs while a report is held back. */
   #timer: Timer | undefined
 
   constructor(parts: DurableIndexGossipParts) {
     this.#parts = parts
   }
 
-  /** The highest index that each peer has reported to this process. */
   get byPeer(): ReadonlyMap<NodeId, LogIndex> {
     return this.#byPeer
   }
 
-  /** A report of a peer, which may be outdated. */
   onReceived(from: NodeId, { index }: DurableIndexItem): void {
     this.#byPeer.set(from, Math.max(index, this.#byPeer.get(from) ?? 0))
   }
 
-  /** This node has the committed log on disk up to here. */
+  /** Reports to the peers, at a limited rate, that the committed log is on disk up to `index`. */
   onPersisted(index: LogIndex): void {
     const { clock } = this.#parts
     this.#persisted = index
@@ -55,7 +53,6 @@ export class DurableIndexGossip {
     this.#timer?.cancel()
   }
 
-  /** This peer may not have any report yet. */
   onConnected(peer: NodeId): void {
     if (this.#lastSent > 0) this.#send(peer)
   }

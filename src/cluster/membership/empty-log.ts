@@ -4,9 +4,9 @@ import type { Replica } from '../../replica/replica.js'
 import type { Hello } from '../transport/index.js'
 
 /**
- * What a node knows of its cluster while its log is empty. Without the permission of `lockkeeper init` it has no members either, and
- * waits: it takes the log from any leader, but helps to elect none that would found a cluster. So a founding needs `init`, or a
- * restored backup, on a majority.
+ * What a node knows about its cluster while its log is empty. Unless `lockkeeper init` has run, the node has
+ * no members and waits: it accepts the log of any leader, but does not vote for a candidate that would found
+ * a cluster. So founding a cluster takes `init`, or a restored backup, on a majority of nodes.
  */
 export class EmptyLog {
   readonly #replica: Pick<Replica, 'status'>
@@ -27,17 +27,16 @@ export class EmptyLog {
     return this.isEmpty && this.#replica.status.config.voters.length === 0
   }
 
-  /** Whether a node of a founded cluster with this name has answered. */
   get clusterExists(): boolean {
     return this.#clusterExists
   }
 
-  /** The founding id of that cluster, as long as this node waits for it; otherwise 0. */
+  /** The founding id of the existing cluster that this node waits to join, or 0. */
   get awaitedFoundingId(): number {
     return this.isWaiting ? this.#foundingId : 0
   }
 
-  /** `foundingId` is 0 if the node has not said it. */
+  /** `foundingId` is 0 if the other node did not report it. */
   onClusterFound(foundingId: number): void {
     this.#clusterExists = true
     this.#foundingId ||= foundingId
@@ -50,8 +49,8 @@ export class EmptyLog {
   }
 
   /**
-   * Whether Raft may see this message. A candidate may have connected before the founding. If its log has grown since, it has had
-   * a leader, whom a majority with the permission has elected.
+   * True if Raft may see this message. A waiting node votes only for a candidate of a founded cluster. The
+   * hello of a candidate may predate the founding, so a log that has grown since also counts as proof.
    */
   admits(from: NodeId, message: Message): boolean {
     if (message.kind !== 'request_vote' || !this.isWaiting) return true

@@ -5,7 +5,9 @@ import type { Proposals } from '../../replica/proposals/proposals.js'
 import type { Replica } from '../../replica/replica.js'
 import type { ClusterStart } from './cluster-start.js'
 
-/** Every release that can be upgraded to this one knows this level, so a member that is not connected can come back to it. */
+/**
+ * The level assumed for a disconnected member. Every release that can be upgraded to this one supports it.
+ */
 const LEVEL_OF_ABSENT_MEMBER = 6
 
 export interface FeatureLevelParts {
@@ -13,13 +15,13 @@ export interface FeatureLevelParts {
   readonly replica: Pick<Replica, 'status' | 'hasAppliedTerm' | 'machine'>
   readonly proposals: Pick<Proposals, 'proposeOnce'>
   readonly clusterStart: ClusterStart
-  /** What the version of each peer with an open stream knows. */
+  /** Returns the highest feature level that each connected peer supports. */
   readonly levels: () => ReadonlyMap<NodeId, number>
 }
 
 /**
- * The leader raises the feature level of the cluster once every member, learners too, runs a version that knows it. From
- * that entry on peers refuse a node with an older one.
+ * On the leader, raises the feature level of the cluster once all members, including learners, support it.
+ * From that entry on, peers refuse nodes with older versions.
  */
 export class FeatureLevel {
   readonly #parts: FeatureLevelParts
@@ -29,8 +31,8 @@ export class FeatureLevel {
   }
 
   /**
-   * Leadership, the members or their versions may have changed. The command goes into the log of this leader or nowhere: if the next
-   * leader got it, a member might run the old version again by then.
+   * Call this when the leader, the members or their versions may have changed. The command is never passed on
+   * to the next leader, because by then a member might run the old version again.
    */
   onNews(): void {
     const { replica, proposals, clusterStart } = this.#parts
@@ -63,7 +65,8 @@ export class FeatureLevel {
     const known = levels()
     const ids = membersOf(replica.status.config)
     const { founding, claims, levelMax } = replica.machine
-    // No member of a new or restored cluster has served it with an older version. A migrated one has no founding id either.
+    // A new or restored cluster has never run an older version, so absent members do not hold it back. A
+    // migrated cluster also lacks a founding id, but does not count as new.
     const isBeginning = founding.id === 0 && (founding.isAwaited || claims.nextToken === 1)
     const ofAbsent = isBeginning ? levelMax : LEVEL_OF_ABSENT_MEMBER
     const ofPeers = ids.filter((id) => id !== self).map((id) => known.get(id) ?? ofAbsent)

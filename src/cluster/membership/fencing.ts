@@ -30,33 +30,35 @@ export class FencedOffError extends DataError {
   }
 }
 
-/** Replacing a disk is routine, and the node rejoins by itself. Going back to an earlier copy of a disk is always a mistake. */
+/**
+ * Replacing a disk is routine, so it is only a warning. Going back to an earlier copy of a disk is always a
+ * mistake.
+ */
 export function logLevelOf(fenceReason: FenceReason): 'warn' | 'error' {
   return fenceReason === 'other_disk' ? 'warn' : 'error'
 }
 
 export interface FencingParts {
   readonly self: NodeId
-  /** The disk that this node is on. */
   readonly disk: number
-  /** According to its whole log, committed or not. */
+  /** The disk id of each member according to this node's log, including uncommitted entries. */
   readonly disks: PeerDirectory['disks']
-  /** The nodes in its configuration file: they determine the majority as long as its log has no configuration. */
+  /** The nodes in the configuration file. They determine the majority until the log has a configuration. */
   readonly named: readonly NodeId[]
   readonly replica: Pick<Replica, 'status' | 'machine'>
   readonly identity: IdentityStore
-  /** From now on nothing may be sent to peers, and nothing accepted from them. */
   readonly fence: () => void
   readonly logger: Pick<Logger, 'warn' | 'error'>
-  /** With a `FencedOffError` the disk is lost; with any other error a report could not be saved. */
+  /** Gets a `FencedOffError` if the disk is lost, or any other error if a report could not be saved. */
   readonly onFatal: (error: unknown) => void
 }
 
 /**
- * Keeps a node that may have lost acknowledged data from voting (faults 17, 26). The report of one peer is enough for that, and it is
- * saved: on a disk that was reported the node never votes again, whichever nodes restart. But a peer may be wrong. So the disk is only
- * considered lost, and the node repaired, when as many nodes have reported it as are needed to elect a leader without this one.
- * Not all of them may remember the disk, so it is also considered lost when the other nodes are known to have a leader.
+ * Keeps a node that may have lost acknowledged data from voting (faults 17, 26). One peer's report fences the
+ * node off. The report is saved, so the node never votes again from this disk, even after restarts.
+ *
+ * But one peer may be wrong, so the node gives up its disk for repair only when a majority has reported it.
+ * Because not all peers may remember the disk, it also does so when the other nodes have a leader.
  */
 export class Fencing {
   readonly #parts: FencingParts
@@ -67,7 +69,7 @@ export class Fencing {
     this.#parts = parts
   }
 
-  /** To be called before anything is sent: earlier reports remain valid after a restart. */
+  /** Applies the reports that were saved before a restart. Call it before anything is sent. */
   begin(): void {
     this.onNews()
     const newest = this.#reports.at(-1)
@@ -76,14 +78,17 @@ export class Fencing {
     this.#saved(newest)
   }
 
-  /** A peer reports a lost disk. It is wrong if it knows another disk, and the log of this node has the present one. */
+  /**
+   * Handles a peer's report that this node has lost its disk. A report of `other_disk` is logged and ignored
+   * if this node's own log confirms the present disk.
+   */
   onReported(peer: NodeId, reason: string, fenceReason: FenceReason): void {
     const { self, disk, disks, logger } = this.#parts
     if (fenceReason === 'other_disk' && disks.get(self) === disk) logger.error({ reason }, CONTRADICTED)
     else this.onShown(peer, reason, fenceReason)
   }
 
-  /** A peer has shown a loss, whatever the log of this node says. */
+  /** Fences this node off and saves the peer's report, whatever this node's own log says. */
   onShown(peer: NodeId, reason: string, fenceReason: FenceReason): void {
     const { identity, onFatal } = this.#parts
     this.#fence(reason)
@@ -94,28 +99,33 @@ export class Fencing {
     saved.then(() => this.#saved(report), onFatal)
   }
 
-  /** Whether a peer has reported this disk. */
   get isFencedOff(): boolean {
     return this.#reports.length > 0
   }
 
-  /** Whether the disk is given up: the node must be repaired. */
+  /** True if the disk has been given up, and the node must be repaired. */
   get isLost(): boolean {
     return this.#isLost
   }
 
-  /** Why this node is fenced off; '' if it isn't. */
+  /** Why this node is fenced off, or '' if it is not. */
   get reason(): string {
     return this.#reason
   }
 
-  /** The other nodes have a leader. A majority has elected it without this node, which counts as much as its reports. */
+  /**
+   * Gives up a reported disk because the other nodes have a leader. A majority has elected it without this
+   * node, which counts as much as a majority of reports.
+   */
   othersLead(): void {
     const newest = this.#reports.at(-1)
     if (newest !== undefined) this.#lose(newest.fenceReason, newest.reason)
   }
 
-  /** The log may have another disk for this node. If that is not committed, the node is fenced off; if it is, the disk is lost. */
+  /**
+   * Checks whether the log registers another disk for this node. An uncommitted entry fences the node off,
+   * and a committed one means that the disk is lost.
+   */
   onNews(): void {
     const { self, disk, disks, replica } = this.#parts
     const isAnother = (known: number | undefined): boolean => known !== undefined && known !== disk
@@ -133,7 +143,7 @@ export class Fencing {
     return this.#parts.identity.facts.fenceReports
   }
 
-  /** As many nodes as are needed to elect a leader. This node is not among them. */
+  /** The number of reports from peers that proves the loss: a majority of the voters. */
   get #needed(): number {
     const { named, replica } = this.#parts
     const { voters } = replica.status.config
@@ -153,7 +163,10 @@ export class Fencing {
   }
 }
 
-/** Saves that a committed configuration has this node, once: a node that never was a member may be added again. */
+/**
+ * Records on disk that this node has been in a committed configuration. A rejoining node may add itself only
+ * if it never was.
+ */
 export async function noteMember(
   self: NodeId,
   { config, configCommitted }: Replica['status'],

@@ -2,7 +2,10 @@ import type { PolicyRole, SetAccessPolicy } from '../../machine/commands/command
 import { DEFAULT_USER_QUOTA } from '../../machine/commands/generated.js'
 import { ADMIN_ROLE, type PolicyVerb } from '../../machine/commands/policy.js'
 
-/** Turns access control on in a new cluster. Any role may read metrics, so that of Prometheus needs no rule. */
+/**
+ * Turns access control on in a new cluster. The role `metrics` needs no rule, because any role may read
+ * metrics.
+ */
 export const FIRST_POLICY: SetAccessPolicy = {
   op: 'setAccessPolicy',
   ifRevision: 0,

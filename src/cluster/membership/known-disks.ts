@@ -3,14 +3,13 @@ import type { IdentityStore } from '../../replica/ports/identity-store.js'
 import type { PeerDirectory } from '../transport/index.js'
 
 /**
- * The disk of each peer: the one in the log, or else the one that the peer first connected with, which is saved before anything is
- * received from it. A member's disk gets into the log only when all members have been connected once. Until then, this is how an
- * emptied disk is distinguished from that of the node that has acknowledged something to this one (fault 17).
+ * The disk id of each peer. It comes from the log, or else from the peer's first hello, and is then saved
+ * before anything else is received from that peer. The saved id reveals an emptied disk before the log has
+ * registered the original one (fault 17).
  */
 export class KnownDisks {
   readonly #logged: PeerDirectory['disks']
   readonly #identity: IdentityStore
-  /** By member. */
   readonly #saving = new Map<NodeId, Promise<void>>()
 
   constructor(logged: PeerDirectory['disks'], identity: IdentityStore) {
@@ -24,7 +23,10 @@ export class KnownDisks {
     )
   }
 
-  /** A member connects. Resolves when its disk is saved, before which it must not be accepted; undefined if it is known. */
+  /**
+   * Saves the disk id of a connecting member, which must not be accepted until the promise resolves. Returns
+   * undefined if an id is already saved.
+   */
   meet(member: NodeId, disk: number): Promise<void> | undefined {
     if (this.get(member) !== undefined) return this.#saving.get(member)
     const { facts } = this.#identity

@@ -19,16 +19,22 @@ export interface LeaderRequestsParts {
   readonly replica: Pick<Replica, 'status'>
   readonly transport: Pick<Transport, 'send' | 'connected'>
   readonly clock: Clock
-  /** Random, so that a reply to an earlier process of this node is not taken for one to this process. */
+  /**
+   * The first request number. It is random, so that replies to an earlier process of this node match no
+   * request.
+   */
   readonly firstNumber: number
 }
 
-/** Requests that wait for the leader; and on the leader, requests of peers in progress. */
+/** Limits the requests that this node has forwarded, and on the leader those that it is serving for peers. */
 const PENDING_MAX = 64
-/** Then the request or its reply is considered lost. */
+/** After this long, a request or its reply is considered lost. */
 const REPLY_MS = 10_000
 
-/** Not `BUSY`: any client can fill these places with lists, and operators and rejoining nodes must still reach the leader. */
+/**
+ * The code redirects to the leader instead of saying `BUSY`. Any client can use up the limit with list
+ * requests, and operators and rejoining nodes must still get through.
+ */
 const TOO_MANY: MemberReply = {
   kind: 'refused',
   code: 'NOT_LEADER',
@@ -38,8 +44,8 @@ const TOO_MANY: MemberReply = {
 type Success = Exclude<MemberReply, { kind: 'refused' }>
 
 /**
- * Takes the requests of operators to the leader, because through a tunnel or a load balancer they can't choose their node. The node
- * that received a request has authorized it. A request is forwarded once, and never sent again: that is up to the operator.
+ * Forwards membership requests to the leader, because an operator behind a tunnel or load balancer can't
+ * choose a node. The forwarding node has already authorized the request, and never retries it.
  */
 export class LeaderRequests {
   readonly #parts: LeaderRequestsParts
@@ -55,7 +61,9 @@ export class LeaderRequests {
     this.#nextNumber = parts.firstNumber
   }
 
-  /** Resolves and rejects as the operations of `MembershipService` do. `kind` is the reply that this request has. */
+  /**
+   * Resolves and rejects as the operations of `MembershipService` do. `kind` is the expected kind of reply.
+   */
   async ask<Kind extends Success['kind']>(
     request: MemberRequest,
     kind: Kind,
@@ -103,7 +111,7 @@ export class LeaderRequests {
     })
   }
 
-  /** 0 leaves the choice to this node. */
+  /** If `to` is 0, this node chooses the new leader. */
   async #transfer(to: NodeId): Promise<NodeId> {
     const { membership, preferredLeader } = this.#parts
     const leader = await membership.transfer(to || (preferredLeader.successor() ?? 0))

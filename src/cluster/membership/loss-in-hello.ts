@@ -4,22 +4,25 @@ import type { FenceReport } from '../../replica/ports/identity-store.js'
 import type { Hello } from '../transport/index.js'
 import { isFromBackup } from './restored-founding-id.js'
 
-/** What a node knows of itself. */
 export interface OwnView extends Pick<Status, 'config' | 'configIndex'> {
   readonly self: NodeId
   readonly disk: number
-  /** 0 if it is not known. */
+  /** The founding id, or 0 if it is not known. */
   readonly foundingId: number
-  /** See `Founding`. It is 0 or absent unless this node was restored, and its cluster is not founded as far as it knows. */
+  /**
+   * Nonzero only if this node was restored from a backup and has not seen its cluster founded: see
+   * `Founding`.
+   */
   readonly awaitedAfter?: number
 }
 
 /**
- * The loss of this node's data that a hello shows; undefined if it shows none. A node usually learns of a loss when its peers
- * refuse it. But it connects to nobody while it waits to join, or believes that it is the only member.
+ * Returns the loss of this node's data that a peer's hello reveals, if any. A node usually learns of a loss
+ * when its peers refuse it, but it connects to no peer while it waits to join or believes that it is the only
+ * member.
  *
- * Between two foundings, only a sole voter gives way: it needs nobody's consent to found a cluster, so one mistaken `init` is enough
- * for that. Which of two majorities has the right state is for an operator to decide.
+ * If the two founding ids differ, this node gives way only if it is a sole voter, which one mistaken `init`
+ * can cause. Between two majorities, an operator must decide.
  */
 export function lossInHello(hello: Hello, own: OwnView): Omit<FenceReport, 'node'> | undefined {
   if (hello.foundingId === 0) return undefined
@@ -41,7 +44,8 @@ export function lossInHello(hello: Hello, own: OwnView): Omit<FenceReport, 'node
     const reason = `${sender} knows this node on another disk, in a cluster of the same name with the founding id ${hello.foundingId}`
     return hello.knownDisk === 0 || hello.knownDisk === disk ? undefined : { fenceReason, reason }
   }
-  // A newer configuration alone proves nothing: this node may have sent it, and crashed before it was on its own disk.
+  // A newer configuration alone proves nothing, because this node may have sent it and crashed before writing
+  // it.
   const hasOtherLeader = hello.leader !== NOBODY && hello.leader !== self
   if (!hasOtherLeader || hello.configIndex <= configIndex) return undefined
   const reason = `${sender} follows node ${memberName(hello.leader)}, and this disk is from a time when this node was the only voter`

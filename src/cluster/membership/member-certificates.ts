@@ -14,7 +14,10 @@ import type { ClusterMember } from './directory.js'
 
 const PROBE_MS = 1_000
 
-/** Finds out which certificates the members use now. Open connections can't tell, because they outlast a renewal. */
+/**
+ * Finds out which certificates the members use now. Open connections can't tell, because they outlive the
+ * renewal of a certificate.
+ */
 export class MemberCertificates {
   readonly #config: Pick<NodeConfig, 'id' | 'nodes'>
   readonly #peer: CredentialFiles | undefined
@@ -26,7 +29,10 @@ export class MemberCertificates {
     this.#client = client
   }
 
-  /** A member replicates with its `peer` key. After the loss of its disk, it rejoins with its `client` key and the name in that. */
+  /**
+   * Returns the selectors that the member depends on. It replicates with its `peer` key, and after losing its
+   * disk rejoins with the key and name of its `client` certificate.
+   */
   async selectorsInUse(member: ClusterMember): Promise<string[]> {
     const number = numberOf(member.id)
     const listen = this.#config.nodes.find(({ id }) => id === number)?.listen
@@ -43,7 +49,9 @@ export class MemberCertificates {
   }
 }
 
-/** Resolves with undefined unless the server proves a certificate of a trusted authority in time. */
+/**
+ * Resolves with the server's certificate, or with undefined unless the server presents a trusted one in time.
+ */
 async function certificateAt(
   address: string,
   files: CredentialFiles,
@@ -56,7 +64,7 @@ async function certificateAt(
     servername: SERVER_NAME,
     ALPNProtocols: [protocol],
     rejectUnauthorized: true,
-    // Nothing is sent, so any name will do.
+    // No data is sent on this connection, so any server name will do.
     checkServerIdentity: () => undefined,
   }).on('error', () => undefined)
   try {

@@ -30,33 +30,34 @@ export interface MembershipParts {
   readonly electionTimeoutMs: number
 }
 
-/** A learner this close to the end of the leader's log can get a vote without delaying commits. */
+/** A learner at most this many entries behind the leader can become a voter without delaying commits. */
 const BEHIND_MAX = 256
-/** How long a change of the voters waits for their responses, in election timeouts. The round of a read may have to end first. */
+/**
+ * How many election timeouts a change of voters waits for them to respond. The heartbeat round of a read may
+ * have to finish first.
+ */
 const RESPONSE_TIMEOUTS = 2
 
-/** A command whose reply nobody needs gets this listener. */
 const NO_LISTENER: ReplyListener = { onReply: () => undefined, isGone: false }
 
 /**
- * The operations of operators on the cluster, which its leader performs one at a time: adding, moving, promoting and removing members, and
- * transferring leadership. Each resolves when it is committed, and rejects with a `ChangeRefused`. If the leader changes before,
- * an operation that has begun may still take effect.
+ * Adds, updates, promotes and removes members, and transfers leadership. The leader performs one operation at
+ * a time. Each resolves when it is committed, or rejects with a `ChangeRefused`. If the leader changes
+ * meanwhile, a rejected operation may still take effect.
  */
 export class MembershipService {
   readonly #parts: MembershipParts
-  /** Checks of pending conditions, to be repeated whenever something has changed. */
   readonly #checks = new Set<() => void>()
-  /** An operation is in progress, although the configuration may not have changed yet. */
+  /** True while an operation is in progress, even before the configuration changes. */
   #changing = false
-  /** The feature level in the last hello of each member, also if this node has refused that hello. */
+  /** The feature level in each member's last hello, even if this node refused that hello. */
   readonly #levels = new Map<NodeId, number>()
 
   constructor(parts: MembershipParts) {
     this.#parts = parts
   }
 
-  /** Call this when the leader, the members or the change in progress is no longer the same. */
+  /** Call this when the leader, the members or the change in progress has changed. */
   onStatus(): void {
     this.#checkAgain()
     this.forgetRemovedMembers()
@@ -68,14 +69,14 @@ export class MembershipService {
     for (const id of this.#levels.keys()) if (!members.includes(id)) this.#levels.delete(id)
   }
 
-  /** To be called after each step of Raft. */
   onStepped(): void {
     if (this.#checks.size > 0) this.#checkAgain()
   }
 
   /**
-   * The leader deletes the addresses and disks of nodes that are not members: they were removed, or their addition was not
-   * completed. So an operation may be interrupted at any step. To be called when addresses have been registered.
+   * On the leader, deletes the addresses and disk ids of non-members, which a removal or an incomplete
+   * addition has left. This cleanup makes it safe to interrupt an operation at any step. Call it when
+   * addresses have been registered.
    */
   forgetRemovedMembers(): void {
     const { replica, proposals } = this.#parts
@@ -88,7 +89,7 @@ export class MembershipService {
       if (!members.has(node)) proposals.proposeAsLeader({ op: 'forgetMember', node }, NO_LISTENER)
   }
 
-  /** The list was current at some moment between the call and its result. */
+  /** Lists the members in a linearizable read. */
   list(): Promise<MemberList> {
     return this.#readAsLeader(() => this.#list())
   }
@@ -107,8 +108,9 @@ export class MembershipService {
   }
 
   /**
-   * Adds a node as a learner. Does nothing if it is a member with these addresses. An earlier incarnation that is a voter stays
-   * one until this one is promoted, so the members show that the node has a vote however often its rejoining is interrupted.
+   * Adds a node as a learner. Does nothing if it is already a member with these addresses. An earlier
+   * incarnation keeps its vote until the new one is promoted, so an interrupted rejoin can still see that the
+   * node should be a voter.
    */
   async add(id: NodeId, addresses: Addresses): Promise<void> {
     const { peer, client } = this.#parts.directory.addressesOf(id)
@@ -124,7 +126,6 @@ export class MembershipService {
     })
   }
 
-  /** Changes the addresses of a member. */
   async update(id: NodeId, addresses: Addresses): Promise<void> {
     this.#mustLead()
     this.#mustBeMember(id)
@@ -132,7 +133,7 @@ export class MembershipService {
     await this.#exclusively(() => this.#propose({ op: 'setMemberAddresses', node: id, ...addresses }))
   }
 
-  /** Gives a vote to a learner that has caught up, in place of its earlier incarnation. Does nothing if it has one. */
+  /** Promotes a learner that has caught up, in place of its earlier incarnation. Does nothing for a voter. */
   async promote(id: NodeId): Promise<void> {
     if (await this.#isDone(this.#status.config.voters.includes(id))) return
     this.#mustLead()
@@ -160,8 +161,8 @@ export class MembershipService {
   }
 
   /**
-   * Transfers leadership to this voter, or, with `NOBODY`, to the connected one with the longest log. Resolves with the new leader, which
-   * may be another voter that has won the election.
+   * Transfers leadership to `to`, or for `NOBODY` to the connected voter with the longest log. Resolves with
+   * the new leader, which may be a different voter.
    */
   async transfer(to: NodeId): Promise<NodeId> {
     this.#mustLead()
@@ -174,7 +175,7 @@ export class MembershipService {
 
   #transferTo(transferee: NodeId): Promise<NodeId> {
     const { self, replica, transport } = this.#parts
-    // The attempt would hold back all writes for an election timeout.
+    // Trying to transfer to a disconnected node would block all writes for an election timeout.
     if (!transport.connected().has(transferee)) {
       throw new ChangeRefused(
         'NOT_READY',
@@ -215,7 +216,10 @@ export class MembershipService {
     }
   }
 
-  /** Also registers the addresses of other members that have none yet, because a node that joins may not have their configuration file. */
+  /**
+   * Also registers the addresses of other members that have none in the log, because the new node may not
+   * have them in its configuration file.
+   */
   async #registerAddresses(id: NodeId, addresses: Addresses): Promise<void> {
     const { directory, replica } = this.#parts
     const unknown = directory
@@ -250,7 +254,10 @@ export class MembershipService {
     }
   }
 
-  /** Without a majority of the new voters, the change would begin and never end, and the cluster would have no leader. */
+  /**
+   * Changes the members, after checking that a majority of the new voters is available. Otherwise the change
+   * would never complete, and the cluster would have no leader.
+   */
   async #changeTo(target: MemberSet): Promise<void> {
     this.#mustReachMajority(target.voters)
     await this.#exclusively(async () => {
@@ -260,7 +267,7 @@ export class MembershipService {
     })
   }
 
-  /** A node that is frozen or powered off stays connected for seconds, so only a new response shows that it runs. */
+  /** Waits for fresh responses, because a node that is frozen or powered off stays connected for seconds. */
   async #untilMajorityResponds(voters: readonly NodeId[]): Promise<void> {
     const { self, replica, clock, electionTimeoutMs } = this.#parts
     let end: 'refused' | 'late' | undefined
@@ -298,7 +305,10 @@ export class MembershipService {
     )
   }
 
-  /** Makes a request to Raft, and resolves with what `probe` returns once it has taken effect. Rejects if Raft ignores it. */
+  /**
+   * Makes a request to Raft, and resolves with the first defined result of `probe`. Rejects if Raft ignores
+   * the request.
+   */
   #request<T>(
     make: (onIgnored: (reason: IgnoredReason) => void) => void,
     probe: () => T | undefined,
@@ -336,20 +346,21 @@ export class MembershipService {
     })
   }
 
-  /** Returns undefined, for `#until` to continue, as long as this node leads. */
   #keepWaiting(): undefined {
     if (this.#status.role === 'leader') return undefined
     throw this.#notLeader('; the change may still take effect: see "lockkeeper members"')
   }
 
-  /** Whether the effect of an operation is there already and committed, on the leader, as of now. */
   async #isDone(isThere: boolean): Promise<boolean> {
     if (!isThere || this.isChanging()) return false
     await this.#readAsLeader(() => undefined)
     return true
   }
 
-  /** Calls `read` in the step in which the leadership is confirmed: only that is measured, and hundreds may follow each other. */
+  /**
+   * Confirms leadership, and calls `read` synchronously in the callback. Hundreds of reads may be confirmed
+   * together, and only time spent in the callback counts against the time slice.
+   */
   #readAsLeader<T>(read: () => T): Promise<T> {
     return new Promise((resolve, reject) => {
       this.#mustLead()
@@ -378,7 +389,10 @@ export class MembershipService {
     return new ChangeRefused('INVALID', `node ${memberName(id)} is not a ${what}; ${remedy}`)
   }
 
-  /** Peers refuse a node that is too old, so it would never catch up. */
+  /**
+   * Throws if the node's version is below the cluster's feature level. Peers refuse such a node, so it would
+   * never catch up.
+   */
   #mustKnowLevel(id: NodeId): void {
     const { level } = this.#parts.replica.machine
     const known = this.#levels.get(id) ?? level
@@ -388,7 +402,10 @@ export class MembershipService {
     throw new ChangeRefused('INVALID', `node ${memberName(id)} stays a learner, because ${cause}; ${remedy}`)
   }
 
-  /** Without an acknowledged entry, a node may not even run: at the beginning of a log, it is still close to its end. */
+  /**
+   * Requires at least one acknowledged entry, because in a short log even a node that never ran is not far
+   * behind.
+   */
   #mustBeCaughtUp(id: NodeId, lastIndex: number): void {
     const { replica } = this.#parts
     const match = replica.progress().find((follower) => follower.id === id)?.match ?? 0
@@ -471,7 +488,6 @@ function noMajority(count: number, voters: number, what: string): ChangeRefused 
   )
 }
 
-/** The members that are not an incarnation of the same node as `id`. */
 function otherNodes(members: readonly NodeId[], id: NodeId): NodeId[] {
   return members.filter((member) => numberOf(member) !== numberOf(id))
 }

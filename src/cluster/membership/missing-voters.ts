@@ -1,8 +1,9 @@
 import { incarnationOf, otherIncarnation } from '../../platform/member-id.js'
 
 /**
- * How many voters a cluster has, and how many it lacks. It is meant to have an odd number, and among them every node that rejoins. A
- * configuration file can't tell the number, because a running node does not read it again when the members change.
+ * Counts the voters that a cluster has and lacks. It should have an odd number, including every rejoining
+ * node. The configuration file is no guide, because a running node does not reread it when the members
+ * change.
  */
 export function countVoters(
   voters: readonly number[],

@@ -1,15 +1,21 @@
 import type { Clock } from '../../platform/clock.js'
 
-/** A node of another cluster is met far more often than this, for as long as it runs. */
+/**
+ * A meeting with another cluster is remembered this long. While that cluster runs, meetings are far more
+ * frequent.
+ */
 const REMEMBERED_MS = 60_000
 
 interface ClusterIdentity {
   readonly clusterId: string
-  /** It is 0 while it is not known. */
+  /** The founding id, or 0 while it is not known. */
   readonly foundingId: number
 }
 
-/** Knows whether this node has met another cluster of its name. That is only reported, since a stray node must not stop a real cluster. */
+/**
+ * Remembers whether this node has met another cluster with the same name. This is only reported, because a
+ * stray node must not stop a real cluster.
+ */
 export class OtherCluster {
   readonly #clock: Pick<Clock, 'nowMs'>
   readonly #own: () => ClusterIdentity
@@ -24,7 +30,6 @@ export class OtherCluster {
     return this.#clock.nowMs() - this.#metAtMs < REMEMBERED_MS
   }
 
-  /** Returns whether the node that was met belongs to such a cluster. */
   onMet({ clusterId, foundingId }: ClusterIdentity): boolean {
     const own = this.#own()
     const areKnown = foundingId !== 0 && own.foundingId !== 0

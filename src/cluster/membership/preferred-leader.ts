@@ -6,14 +6,14 @@ import type { Replica } from '../../replica/replica.js'
 import type { DiskSpeed } from './disk-speed.js'
 
 export interface LeaderPreference {
-  /** This is the priority of this node. Without one, it hands over only when it has to go. */
+  /** The priority of this node. Without one, the node hands over leadership only when it must. */
   readonly priority: number | undefined
-  /** The time between two reports, and between two decisions. */
+  /** The length of a round. The node reports and decides once per round. */
   readonly roundMs: number
 }
 
 export interface PreferredLeaderParts {
-  /** Without it, the node sends nothing and keeps its leadership. */
+  /** If undefined, the node sends no reports and keeps its leadership. */
   readonly preference: LeaderPreference | undefined
   readonly replica: Pick<Replica, 'status' | 'progress' | 'transferTo' | 'slowWriteMs'>
   readonly transport: Pick<Transport, 'send' | 'connected'>
@@ -24,7 +24,10 @@ export interface PreferredLeaderParts {
   readonly isChangingMembers: () => boolean
 }
 
-/** With the default timing, these are 6 s, which double up to 51 minutes, and two hours. */
+/**
+ * With the default timing, probation lasts 6 s and doubles up to 51 minutes. A peer's chances to lead are
+ * remembered for two hours.
+ */
 const PROBATION_ROUNDS = 10
 const DOUBLINGS_MAX = 9
 const MEMORY_ROUNDS = 12_000
@@ -33,13 +36,16 @@ const REPORT_ROUNDS = 2
 interface HealthyPeer {
   readonly priority: number
   readonly reportedIn: number
-  /** For how many rounds in a row it has kept up with this leader, and has been no worse. */
+  /**
+   * The number of consecutive rounds in which the peer has kept up with this leader and been as fit to lead.
+   */
   goodRounds: number
 }
 
 /**
- * Moves leadership to the healthy voter with the highest priority, if it is no worse than the leader. Each node reports its own
- * priority, so files that differ cause no cycle. Every recent chance that a peer had to lead doubles its probation.
+ * Moves leadership to the healthy voter with the highest priority, if its disk and connections are no worse
+ * than the leader's. Each node reports its own priority, so differing configuration files cause no cycle. A
+ * peer must first pass a probation, which doubles with each recent chance that it had to lead.
  */
 export class PreferredLeader {
   readonly #parts: PreferredLeaderParts
@@ -50,10 +56,10 @@ export class PreferredLeader {
   #round = 0
   #committedBefore: LogIndex = 0
   #lastIndexBefore: LogIndex = 0
-  /** The last round in which an entry of the round before was still uncommitted, because the writes of every majority are slow. */
+  /** The last round in which an entry from the round before was still uncommitted, a sign of slow disks. */
   #slowCommitIn = Number.NEGATIVE_INFINITY
   #lastLeader: NodeId = 0
-  /** Its chance is counted already. */
+  /** The target of this node's last transfer, whose chance to lead has already been counted. */
   #transferee: NodeId = 0
   /** The term whose leader an operator has chosen. */
   #chosenTerm = 0
@@ -98,7 +104,7 @@ export class PreferredLeader {
     const { preference, replica } = this.#parts
     const { id, leader } = replica.status
     if (preference?.priority === undefined || leader === 0 || leader === this.#lastLeader) return
-    // A leader that has made way for a better one has not failed.
+    // A leader that made way for a higher priority has not failed, so its chance is not counted against it.
     const ofLast = this.#chances.get(this.#lastLeader)
     const lastPriority = this.#healthy.get(this.#lastLeader)?.priority ?? Number.POSITIVE_INFINITY
     const priority = leader === id ? preference.priority : (this.#healthy.get(leader)?.priority ?? 0)
@@ -108,7 +114,7 @@ export class PreferredLeader {
     this.#transferee = 0
   }
 
-  /** An operator has chosen the present leader. It stays until the next election. */
+  /** Keeps the present leader until the next election, because an operator has chosen it. */
   keepLeader(): void {
     const { preference, replica, transport } = this.#parts
     const { id, leader, term } = replica.status
@@ -116,7 +122,10 @@ export class PreferredLeader {
     if (preference !== undefined && leader !== id) transport.send(leader, { kind: 'chosen', term })
   }
 
-  /** The best voter that can take over at once, for a leader that has to go. Undefined: the longest log decides. */
+  /**
+   * Returns the best voter to take over at once from a leader that must step down. If undefined, the voter
+   * with the longest log should.
+   */
   successor(): NodeId | undefined {
     const { commitIndex } = this.#parts.replica.status
     const current = this.#candidatesWith(commitIndex)
@@ -127,7 +136,6 @@ export class PreferredLeader {
     return preferred ?? [...current][0]
   }
 
-  /** True if this node leads and a peer outranks it, or if it outranks its leader. */
   #mayHandOver({ priority }: LeaderPreference): boolean {
     if (priority === undefined) return false
     const { id, leader } = this.#parts.replica.status
@@ -139,7 +147,7 @@ export class PreferredLeader {
     const { replica, transport, diskSpeed } = this.#parts
     const { id, leader } = replica.status
     if (leader === id) return
-    // Reports from an earlier time as the leader are outdated.
+    // Drop the reports that this node received as leader, which are outdated.
     this.#fitness.clear()
     if (leader !== 0)
       transport.send(leader, { kind: 'fitness', reaches: this.#reachedVoters(), writeMs: diskSpeed.writeMs })
@@ -150,7 +158,6 @@ export class PreferredLeader {
     return this.#parts.replica.status.config.voters.filter((id) => connected.has(id))
   }
 
-  /** True if the peer reaches every voter that this node reaches, and its disk is not much slower. */
   #isNoWorse(peer: NodeId): boolean {
     const { replica, diskSpeed } = this.#parts
     const fitness = this.#fitness.get(peer)
@@ -194,7 +201,7 @@ export class PreferredLeader {
     const { replica, logger, isChangingMembers } = this.#parts
     const { serving, transferring, term } = replica.status
     if (!serving || transferring || term === this.#chosenTerm || isChangingMembers()) return
-    // On slow disks, an election could cost holders their locks.
+    // Stay leader while disks are slow, because an election could cost holders their locks.
     if (replica.slowWriteMs !== undefined || this.#round - this.#slowCommitIn < PROBATION_ROUNDS) return
     const to = this.#bestAbove(ownPriority, (id, { goodRounds }) => goodRounds >= this.#probationOf(id))
     if (to === undefined) return
@@ -205,7 +212,10 @@ export class PreferredLeader {
     replica.transferTo(to, (reason) => logger.info({ to, reason }, 'the preferred node did not take over'))
   }
 
-  /** The voters that have this entry and are no worse than this node, the longest log first. Empty unless this node leads. */
+  /**
+   * Returns the voters that have the entry at `index` and are as fit as this node, longest log first. Only a
+   * leader finds any.
+   */
   #candidatesWith(index: LogIndex): ReadonlySet<NodeId> {
     const reached = this.#reachedVoters()
     const current = this.#parts.replica

@@ -27,15 +27,17 @@ export interface MembershipReconcilerParts {
   readonly loggedDisks: LoggedDisks
   readonly knownDisks: KnownDisks
   readonly durableIndexGossip: DurableIndexGossip
-  /** The members, their addresses or disks, the revocations, or the feature level has changed: clients must be notified. */
+  /**
+   * Called when the members, their addresses or disks, the revocations or the feature level change, so that
+   * clients can be notified.
+   */
   readonly onMembers: () => void
-  /** The identity facts can't be saved. */
   readonly onFailed: (error: unknown) => void
 }
 
 /**
- * What a node does by itself whenever the cluster may have changed: it updates its peer directory, registers its disk, and completes
- * what an interrupted operation has left.
+ * Reacts whenever the cluster may have changed: updates this node's peer directory, registers its disk, and
+ * cleans up after interrupted operations.
  */
 export class MembershipReconciler {
   readonly #parts: MembershipReconcilerParts
@@ -44,7 +46,7 @@ export class MembershipReconciler {
     this.#parts = parts
   }
 
-  /** The state machine has applied an entry, or was replaced by a peer's snapshot. */
+  /** Call this when the state machine has applied an entry, or was replaced by a peer's snapshot. */
   onApplied(): void {
     const { replica, identity, directory, onMembers, onFailed } = this.#parts
     if (!directory.refresh()) return
@@ -59,12 +61,15 @@ export class MembershipReconciler {
     membership.onStatus()
     this.onApplied()
     this.announce()
-    // Which peers are accepted depends on whether there is a leader.
+    // Update the peers in any case, because which of them are accepted depends on whether there is a leader.
     this.#updatePeers()
     noteMember(self, replica.status, identity).catch(onFailed)
   }
 
-  /** Everything that was committed before this term has been applied: what is missing now was not done, and is not just late. */
+  /**
+   * Does the work that must wait until all entries of earlier terms are applied. Before that, a missing
+   * change may only be late.
+   */
   onTermApplied(): void {
     const { self, replica, identity, directory, membership, fencing, onFailed } = this.#parts
     membership.forgetRemovedMembers()
@@ -73,19 +78,18 @@ export class MembershipReconciler {
       saveMembers(self, directory.members(), identity).catch(onFailed)
   }
 
-  /** Another node wants to connect to this one. */
   onHello(hello: Hello, isAccepted: boolean): void {
     const { self, replica, identity, fencing, onFailed } = this.#parts
     const foundingId = knownFoundingId(replica.machine, identity)
     const { awaitedAfter } = replica.machine.founding
     const own = { ...replica.status, self, disk: identity.facts.disk, foundingId, awaitedAfter }
     const loss = lossInHello(hello, own)
-    // The contact is saved first, because the repair that follows a report needs it.
+    // The contact is saved first, because the repair after a loss needs it.
     if (isAccepted || loss !== undefined) saveSender(hello, identity).catch(onFailed)
     if (loss !== undefined) fencing.onShown(hello.from, loss.reason, loss.fenceReason)
   }
 
-  /** This node has the committed log on disk up to here. To be called after each step of Raft. */
+  /** Call this after each step of Raft, with the index up to which the committed log is on disk. */
   onStepped(durableIndex: LogIndex): void {
     const { membership, loggedDisks, fencing, durableIndexGossip } = this.#parts
     membership.onStepped()
@@ -96,7 +100,6 @@ export class MembershipReconciler {
     durableIndexGossip.onPersisted(durableIndex)
   }
 
-  /** A peer has reported its version, or something above has changed. */
   announce(): void {
     this.#parts.fencing.onNews()
     this.#parts.featureLevel.onNews()

@@ -1,12 +1,15 @@
 /**
- * The founding id of a restored cluster also says from which backup it comes. So a node that was restored, and has not taken part
- * yet, can tell its own cluster from a living one of the same name, whose log its own might outrank.
+ * The founding id of a restored cluster also encodes which backup it comes from. So a freshly restored node
+ * can tell its own cluster from a live one of the same name, whose log it might otherwise overwrite.
  */
 import type { Founding } from '../../machine/cluster/founding.js'
 
 type AwaitedFounding = Pick<Founding, 'awaitedAfter'>
 
-/** A prime, because `awaitedAfter` is usually a multiple of a power of two. It leaves 28 random bits. */
+/**
+ * The modulus is a prime, because `awaitedAfter` is usually a multiple of a power of two. It leaves 28 random
+ * bits.
+ */
 const BACKUP_MARKS = 16_777_213
 
 export function restoredFoundingId(randomId: number, { awaitedAfter }: AwaitedFounding): number {

@@ -4,9 +4,9 @@ import { backupFile } from './backup/write.js'
 import type { ReplayedDisk } from './verify-disk.js'
 
 /**
- * Yields a backup file of everything that a stopped node has, for a cluster that has lost its majority. It includes the end of the log,
- * which may or may not be committed, and lacks what only other nodes had. P2 holds anyway: the tokens of a restored cluster come from
- * the clock, not from the counter in the file.
+ * Yields a backup of a stopped node, for a cluster that has lost its majority. It includes the possibly
+ * uncommitted end of the log, and lacks entries that only other nodes had. P2 still holds, because a restored
+ * cluster takes its tokens from the clock.
  */
 export async function* diskBackup({
   verified,

@@ -20,25 +20,27 @@ const EMPTY_MEMBER =
   'this member has an empty data directory, and waits for its data from the others. If its volume is only missing, mount it'
 
 interface ExistingCluster {
-  /** 0 if the node has not said it. */
+  /** The founding id, or 0 if the other node did not report it. */
   readonly foundingId: number
-  /** Whether this node is a member. */
   readonly isMember: boolean
 }
 
-/** The founded cluster of this name, if another node in the configuration shows one. */
+/**
+ * Asks the other configured nodes, and resolves with the founded cluster of this name if one of them belongs
+ * to it.
+ */
 export async function findCluster(config: NodeConfig): Promise<ExistingCluster | undefined> {
   const connector = createConnector(tlsOf(config), '')
   const ask = async (address: string): Promise<ExistingCluster | undefined> => {
     try {
       const { clusterId, topology } = await connector.call(address, 'getStatus', {}, REPLY_MS)
       const { foundingId = 0, members = [] } = topology ?? {}
-      // A node that waits itself only repeats what it has heard, which may be long ago.
+      // A node without members is waiting too, and the founding id that it has heard may be outdated.
       if (clusterId !== config.clusterId || foundingId === 0 || members.length === 0) return undefined
       return { foundingId, isMember: members.some(({ id }) => numberOf(id) === config.id) }
     } catch (error) {
       if (!(error instanceof LockkeeperError)) throw error
-      // Only a cluster that exists can have removed this node.
+      // A revoked certificate proves that the cluster exists and has removed this node.
       return error.message.includes(CERTIFICATE_REVOKED) ? { foundingId: 0, isMember: false } : undefined
     }
   }
@@ -51,8 +53,8 @@ export async function findCluster(config: NodeConfig): Promise<ExistingCluster |
 }
 
 /**
- * Looks after a node until it has a log entry. Resolves when it must start again, because `lockkeeper init` or `lockkeeper restore` has
- * run next to it, or when `signal` is aborted.
+ * Watches a node whose log is empty. Resolves when `lockkeeper init` or `lockkeeper restore` has prepared its
+ * directory, so that it must restart, or when `signal` is aborted.
  */
 export async function watchEmptyNode(
   config: NodeConfig,
@@ -72,7 +74,10 @@ export async function watchEmptyNode(
   await untilAborted(signal)
 }
 
-/** The members connect only to each other, so a node that has yet to be added must ask for its cluster. Never rejects. */
+/**
+ * Logs why this node waits. It must ask the other nodes for their cluster, because members connect only to
+ * each other. Never rejects.
+ */
 async function reportWaiting(
   config: NodeConfig,
   emptyLog: EmptyLog,

@@ -11,13 +11,13 @@ export interface FencedNode {
   readonly othersLead: () => void
 }
 
-/** Long enough for all peers that know of the lost disk to report it first. */
+/** This is long enough for all peers that know of the lost disk to report it before the first check. */
 const INTERVAL_MS = 15_000
 
 /**
- * Notifies a node that is fenced off when the other nodes have a leader. They elected it without this node, so everything that was
- * committed is on their disks, and nothing depends on the disk of this one. Without this, the node would stay fenced off forever
- * if too few peers remember what it acknowledged. Continues until `signal` is aborted.
+ * Tells a fenced-off node when the other nodes have a leader, until `signal` is aborted. They elected it
+ * without this node, so their disks hold everything that was committed. Without this check, the node would
+ * stay fenced off forever if too few peers remember what it acknowledged.
  */
 export async function watchFencedOff(
   config: NodeConfig,

@@ -13,7 +13,10 @@ import { tlsOf } from './other-nodes.js'
 
 const INTERVAL_MS = 5_000
 const REPLY_MS = 2_000
-/** A node that rejoins is not a member for a moment, between two incarnations. */
+/**
+ * A former member is reported only after this long, because a rejoining node may be briefly absent between
+ * two incarnations.
+ */
 const REJOIN_MS = 30_000
 
 const NOT_MEMBERS =
@@ -27,8 +30,9 @@ interface WatchedParts {
 }
 
 /**
- * Looks for nodes that the configuration names and that are not members, and asks them for their cluster, because peers connect
- * only to members. It logs each change of what it finds, until `signal` is aborted, and never rejects.
+ * Logs the configured nodes that are not members, and those among them that belong to another cluster of this
+ * name. It asks them directly, because peer connections go only to members. Runs until `signal` is aborted,
+ * and never rejects.
  */
 export async function watchListedNodes(
   config: NodeConfig,
@@ -54,7 +58,6 @@ export async function watchListedNodes(
   }
   const findNonMembers = (): NodeConfig['nodes'] =>
     nonMembers(membersOf(replica.status.config), systemClock.nowMs())
-  // This notes the members at the start.
   findNonMembers()
   for (;;) {
     await pause(systemClock, INTERVAL_MS, signal)
@@ -67,7 +70,6 @@ export async function watchListedNodes(
   }
 }
 
-/** Returns a function that selects the listed nodes that are not among `members`, and were not a short while ago. */
 export function nonMembersOf<Node extends { readonly id: number }>(
   listed: readonly Node[],
 ): (members: readonly NodeId[], nowMs: number) => Node[] {

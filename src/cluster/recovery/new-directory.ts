@@ -1,2 +1,1 @@
-/** What commands need to make the data directory of a node. */
 export { assertNoData, keepFilesPrivate, permitFounding } from '../../storage/node-disk/index.js'

@@ -12,8 +12,9 @@ export class CannotRejoinError extends DataError {
 }
 
 /**
- * Replaces the disk of this node by an empty one of its next incarnation. Resolves with false, and changes nothing, if the leader must
- * be asked again. Rejects as `nextIncarnationOf` throws, or as `reinitialiseNodeDisk`.
+ * Replaces this node's disk with an empty one for its next incarnation. Resolves with false, and changes
+ * nothing, if the leader must be asked again. Rejects with the errors of `nextIncarnationOf` and
+ * `reinitialiseNodeDisk`.
  */
 export async function beginNextIncarnation(
   config: NodeConfig,
@@ -34,8 +35,8 @@ export async function beginNextIncarnation(
 }
 
 /**
- * The member that a node without its data continues as, by the members that the leader lists, and whether it is to have a vote.
- * Undefined if the node is being removed: that may be undone. Throws a `CannotRejoinError`.
+ * Returns the member id under which a node that has lost its data rejoins, and whether it should vote.
+ * Returns undefined while the node's removal may still be undone. Throws a `CannotRejoinError`.
  */
 export function nextIncarnationOf(
   config: Pick<NodeConfig, 'id' | 'clusterId'>,

@@ -11,11 +11,12 @@ import { RUNS_ELSEWHERE, recordRunsElsewhere, runsElsewhere } from '../../storag
 import { othersOf, tlsOf } from './other-nodes.js'
 
 const RETRY_MS = 500
-/** A node is usually a member again within a few seconds. */
+/** A rejoin counts as stuck after this long. It usually takes a few seconds. */
 const STUCK_MS = 30_000
 /**
- * This many reports that another process runs as this node take 30 s. A process that has died stays connected for at most a third
- * of that. Reports are counted, because time without one proves nothing: this process may be frozen or cut off.
+ * This process gives up after 30 s of reports that another process runs as this node. A dead process stays
+ * connected for at most 10 s. Reports are counted instead of time, because this process may be frozen or cut
+ * off.
  */
 const ELSEWHERE_REPORTS_MAX = 30_000 / RETRY_MS
 
@@ -24,17 +25,19 @@ export type RejoinOutcome = 'rejoined' | 'removed' | 'runs elsewhere'
 
 export interface RejoiningNode {
   readonly member: number
-  /** Whether it is to have a vote, as the incarnation before it had. */
+  /** True if the node should become a voter, because its previous incarnation was one. */
   readonly votes: boolean
-  /** Whether a committed configuration has had it as a member, according to its own disk. */
+  /** True if the node's own disk records that it has been in a committed configuration. */
   readonly wasMember: () => boolean
 }
 
 /**
- * Makes this running node a member of its cluster again: it becomes a learner and, once it has caught up, takes over the vote of its
- * earlier incarnation. Each step can be repeated after a crash of any node. If an operator has removed the new incarnation, it stays
- * removed. Resolves when nothing is left to do or `signal` is aborted. Rejects with a `RunsElsewhereError` if another process keeps
- * running as this node.
+ * Makes this running node a member again: it becomes a learner, catches up, and takes over the vote of its
+ * earlier incarnation. Each step can be repeated after a crash of any node. If an operator has removed the
+ * new incarnation, it stays removed.
+ *
+ * Resolves when nothing is left to do or `signal` is aborted. Rejects with a `RunsElsewhereError` if another
+ * process keeps running as this node.
  */
 export async function rejoin(
   config: NodeConfig,
@@ -69,21 +72,26 @@ export async function rejoin(
   }
 }
 
-/** Rejects with a `RunsElsewhereError` if a process on this data directory has found its node running elsewhere. */
+/**
+ * Rejects with a `RunsElsewhereError` if a process on this data directory has found its node running
+ * elsewhere.
+ */
 export async function refuseCopy({ id, data }: NodeConfig): Promise<void> {
   if (await runsElsewhere(data)) throw new RunsElsewhereError(id, join(data, RUNS_ELSEWHERE))
 }
 
-/** Takes one step after the other, each by the members that the leader lists at that moment. */
+/** Performs a rejoin step by step. Each step is chosen from the leader's current list of members. */
 export class Rejoin {
   readonly #operator: Pick<Operator, 'members' | 'change'>
   readonly #config: Pick<NodeConfig, 'id' | 'peer' | 'client'>
   readonly #member: number
   readonly #votes: boolean
   readonly #wasMember: () => boolean
-  /** The leader has listed it, without a change in progress. */
   #isMember = false
-  /** How often another incarnation was connected, less how often none was. So a copy does not use a short absence of the real node. */
+  /**
+   * Counts up when another incarnation is connected, and down when none is. The rejoin waits for zero, so
+   * that a copy can't take over during a short absence of the real node.
+   */
   #elsewhereReports = 0
 
   constructor(
@@ -98,7 +106,10 @@ export class Rejoin {
     this.#wasMember = wasMember
   }
 
-  /** Whether an operator must look. A learner is not stuck: it may need long to fetch a large state. */
+  /**
+   * True if the rejoin needs an operator's attention. A learner is never stuck, because fetching a large
+   * state can take long.
+   */
   isStuckAfter(elapsedMs: number): boolean {
     return elapsedMs >= STUCK_MS && !this.#isMember && !this.#wasMember()
   }
@@ -108,7 +119,7 @@ export class Rejoin {
     const { members, changing } = await this.#operator.members()
     const own = members.find(({ id }) => id === this.#member)
     if (own === undefined && (this.#isMember || this.#wasMember())) return 'removed'
-    // A change that is not committed yet may be undone.
+    // Wait, because an uncommitted change may be undone.
     if (changing) return undefined
     this.#isMember ||= own !== undefined
     const others = members.filter(({ id }) => numberOf(id) === this.#config.id && id !== this.#member)
@@ -123,7 +134,6 @@ export class Rejoin {
     return undefined
   }
 
-  /** Another incarnation that is connected runs in another process, or has died a moment ago. */
   #onRunning({ id }: Incarnation): RejoinOutcome {
     if (++this.#elsewhereReports > ELSEWHERE_REPORTS_MAX) return 'runs elsewhere'
     throw new RefusedError(
@@ -132,7 +142,10 @@ export class Rejoin {
     )
   }
 
-  /** During an upgrade, the leader may be of a version that refuses the addresses until the earlier incarnation is removed. */
+  /**
+   * Adds this node as a learner. During an upgrade, an older leader may refuse its addresses until the
+   * earlier incarnation is removed.
+   */
   async #join(earlier: Incarnation | undefined): Promise<void> {
     try {
       await this.#add()

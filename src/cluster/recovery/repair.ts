@@ -10,24 +10,25 @@ import { PeerRecovery } from './from-peers/peer-recovery.js'
 import { beginNextIncarnation } from './next-incarnation.js'
 import { othersOf, tlsOf } from './other-nodes.js'
 
-/** Several election timeouts: if the other nodes can elect a leader without this one, they have one by then. */
+/** This spans several election timeouts, so the other nodes have elected a leader by then if they can. */
 const ELECTION_MS = 5_000
-/** Before the leader is asked again. */
 const RETRY_MS = 500
 
 const NO_LEADER = 'the other nodes have no leader that this node could rejoin: see docs/operate/disasters.md'
 
-/** Whether the node has lost acknowledged data: it must not vote as the same member. */
+/** True if the error means that the node has lost acknowledged data, and must not vote as the same member. */
 export function isIdentityLost(error: unknown): boolean {
   return error instanceof DamagedDiskError || error instanceof FencedOffError
 }
 
 /**
- * Repairs a node that has lost acknowledged data (`loss`), so that it can vote again. If the other nodes have a leader, this one
- * restarts with an empty disk as its next incarnation. If they have none, their disks may be damaged too: then this node restores
- * its disk from theirs, if that is possible, and continues as the same member. Retries until one of the two succeeds or `signal`
- * is aborted, and changes nothing before. Rejects as `beginNextIncarnation` and `PeerRecovery.attempt` do, and with `loss` if
- * no other node is known and the disk can't be restored.
+ * Repairs a node that has lost acknowledged data, so that it can vote again. If the other nodes have a
+ * leader, this node restarts with an empty disk as its next incarnation. Otherwise it tries to restore its
+ * disk from theirs, and continues as the same member. It retries, changing nothing, until one of the two
+ * succeeds or `signal` is aborted.
+ *
+ * Rejects with the errors of `beginNextIncarnation` and `PeerRecovery.attempt`, or with `loss` if no other
+ * node is known and the disk can't be restored.
  */
 export async function repair(
   config: NodeConfig,
@@ -54,22 +55,27 @@ export async function repair(
   }
 }
 
-/** The log of a node that is fenced off is intact, but not its own or outdated. Damaged identity facts are on no other disk. */
+/**
+ * Peers can't restore a fenced-off node, whose log is intact but wrong, or a damaged identity file, which no
+ * other disk has.
+ */
 function canBeRestored(loss: unknown): boolean {
   return !(loss instanceof FencedOffError || loss instanceof DamagedIdentityError)
 }
 
-/** Rejects with the reason of the signal when it is aborted. */
 function rejection(signal: AbortSignal): Promise<never> {
   const aborted = new Promise<never>((_, reject) => {
     signal.addEventListener('abort', () => reject(signal.reason), { once: true })
   })
-  // It may reject when nothing waits for it any more.
+  // Avoids an unhandled rejection if the signal is aborted after the repair has ended.
   aborted.catch(() => undefined)
   return aborted
 }
 
-/** Undefined if none is found within `ELECTION_MS`. */
+/**
+ * Resolves with the leader's view of the members, or with undefined if no leader is found within
+ * `ELECTION_MS`.
+ */
 export async function findLeader(operator: Operator, logger: Logger): Promise<LeaderView | undefined> {
   try {
     return await operator.members(ELECTION_MS)

@@ -1,4 +1,7 @@
-/** The last resort for a damaged disk that no peer can repair: what is intact becomes a new cluster, as a backup would. */
+/**
+ * Salvage is the last resort for a damaged disk that no peer can repair. The intact part becomes a new
+ * cluster, as a backup would.
+ */
 import { membersOf, NOBODY } from '../../../raft/index.js'
 import { DataError } from '../../platform/data-error.js'
 import { makeDirectory } from '../../storage/files/directory.js'
@@ -21,7 +24,10 @@ class SalvageError extends DataError {
   }
 }
 
-/** Gives `use` the newest state that the disk has without a gap. The directory is locked meanwhile. Rejects with a `DataError`. */
+/**
+ * Calls `use` with the newest state that the disk can reach without a gap in the log. The directory is locked
+ * meanwhile. Rejects with a `DataError`.
+ */
 export async function withIntactPart<T>(
   node: DiskOwner,
   use: (intact: ReplayedDisk) => Promise<T>,
@@ -47,7 +53,7 @@ export function salvageInPlace(
 ): Promise<Seeded & { readonly index: number }> {
   const { data: directory, clusterId, id: nodeId } = node
   return withIntactPart(node, async ({ machine, last }) => {
-    // The entry that has added a member may be among the lost ones.
+    // Contacts are checked too, because the entry that added another member may be among the lost ones.
     if (membersOf(last.config).length !== 1 || (await contactsIn(directory)).length > 0)
       throw new SalvageError(
         directory,

@@ -14,21 +14,20 @@ import { LockedDirectoryError, UnusableDirectoryError } from '../../storage/file
 import { openNodeDisk, openReadOnlyCopy, ownerOf } from '../../storage/node-disk/index.js'
 import { refuseOldDirectory } from '../format-0/directory.js'
 
-/** The content of a stopped node's data directory. */
 export interface VerifiedDisk {
   readonly kind: 'sound'
   readonly clusterId: string
   readonly nodeId: number
   readonly term: Term
   readonly checkpoint: { readonly index: LogIndex; readonly term: Term; readonly records: number } | undefined
-  /** The entries that the log still has; undefined if it has none. */
+  /** The range of entries in the log, or undefined if it is empty. */
   readonly log: { readonly from: LogIndex; readonly to: LogIndex } | undefined
-  /** The last entry. The figures below are as of this entry, although the end of the log may not be committed. */
+  /** The index of the last entry, which may be uncommitted. The fields below describe the state after it. */
   readonly applied: LogIndex
   readonly sessions: number
   readonly names: number
   readonly nextToken: number
-  /** The same on all nodes that have applied the same entries. */
+  /** The digest of the machine, which is equal on all nodes that have applied the same entries. */
   readonly digest: number
 }
 
@@ -36,13 +35,14 @@ export type Finding =
   | VerifiedDisk
   /** Something is lost or altered. `fault` says what, and what to do. */
   | { readonly kind: 'damaged'; readonly fault: string }
-  /** The directory could not be verified: it is in use, can't be read, is not a node's, or is of another version. */
+  /**
+   * The directory could not be verified: it is in use, can't be read, is not a node's, or is of another
+   * version.
+   */
   | { readonly kind: 'unchecked'; readonly reason: string }
 
-/** The temporary copy of a sound data directory. */
 export interface ReplayedDisk {
   readonly verified: VerifiedDisk
-  /** After the entry `last`, with which the log ends. */
   readonly machine: Machine
   readonly last: LogStart
   readonly records: RecordStore
@@ -51,9 +51,9 @@ export interface ReplayedDisk {
 type UseDisk = (replayed: ReplayedDisk) => Promise<void>
 
 /**
- * Reads everything in the data directory of a stopped node, verifies every checksum, replays the log and verifies the resulting
- * machine. Changes nothing there. A node that is started meanwhile reports that the directory is in use. If it is sound, `use` gets
- * the copy before that is deleted.
+ * Verifies the data directory of a stopped node without changing it: checks every checksum, replays the log,
+ * and checks the resulting machine. The directory is locked meanwhile. If it is sound, `use` is called with a
+ * temporary copy.
  */
 export async function verifyDisk(directory: string, use?: UseDisk): Promise<Finding> {
   try {
@@ -85,7 +85,10 @@ class BrokenMachineError extends Error {
 
 const DAMAGE = [DamagedDiskError, BrokenMachineError]
 const OF_OTHER_VERSION = [OtherFormatError, FeatureLevelError, PayloadError, RangeError]
-/** There may be no room for the copy. */
+/**
+ * These errors prevent verification without proving damage. `FailedDiskError` may mean that there is no room
+ * for the copy.
+ */
 const OBSTACLES = [LockedDirectoryError, UnusableDirectoryError, FailedDiskError, ...OF_OTHER_VERSION]
 
 async function verifyCopy(directory: string, use: UseDisk | undefined): Promise<Finding> {
@@ -115,7 +118,10 @@ async function verifyCopy(directory: string, use: UseDisk | undefined): Promise<
   }
 }
 
-/** Returns the machine after the log. Throws a `PayloadError` or a `FeatureLevelError` for entries of a later version. */
+/**
+ * Applies the log to the machine. Throws a `PayloadError` or a `FeatureLevelError` for entries of a later
+ * version.
+ */
 function replay(restored: Machine, { entries, checkpoint }: RecoveredDisk): Machine {
   const appliedIndex = checkpoint?.index ?? 0
   const migrated: Uint8Array[] = []

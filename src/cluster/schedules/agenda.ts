@@ -10,19 +10,21 @@ import type { Clock } from '../../platform/clock.js'
 import type { AppliedEntry } from '../../replica/applier.js'
 import { ScheduleTimes } from './due-times.js'
 
-/** Reading cron expressions must not block Raft, so one turn of the event loop does this much. */
+/** Limits the work in one turn of the event loop, so that evaluating cron expressions does not block Raft. */
 const SLICE = { ms: 4, schedules: 500 } as const
 
-/** Tells a leader when each schedule next has something to do. It lasts for one term, in which the machine is not replaced. */
+/**
+ * Tells the leader when each schedule next needs attention. An agenda lasts for one term of leadership,
+ * during which the machine is never replaced.
+ */
 export class Agenda {
   readonly #machine: ReadonlyMachine
   readonly #clock: Clock
   readonly #logger: Logger
-  /** Here `at` is a time of the wall clock. */
+  /** The `at` of these deadlines is wall-clock time, not cluster time. */
   readonly #times = new Deadlines()
   readonly #byName = new Map<string, Deadline>()
   readonly #nameOf = new Map<Deadline, string>()
-  /** Schedules whose place must be computed again. */
   readonly #changed = new Set<string>()
 
   constructor(machine: ReadonlyMachine, clock: Clock, logger: Logger) {
@@ -31,12 +33,12 @@ export class Agenda {
     this.#logger = logger
   }
 
-  /** This is a time of the wall clock. */
+  /** The wall-clock time at which the next schedule needs attention. */
   get nextMs(): number {
     return this.#times.first()?.at ?? Number.POSITIVE_INFINITY
   }
 
-  /** Returns whether there is something to review. */
+  /** Marks the schedules that an entry has affected. Returns true if any need a review. */
   onApplied({ scheduleNames, changes, otherNames }: AppliedEntry): boolean {
     for (const name of scheduleNames) this.#changed.add(name)
     if (this.#machine.schedules.size > 0) {
@@ -50,7 +52,7 @@ export class Agenda {
     for (const { name } of this.#machine.schedules.values()) this.#changed.add(name)
   }
 
-  /** Does one slice of the work. Returns true if none is left. */
+  /** Recomputes the times of changed schedules for one time slice. Returns true if none is left. */
   review(now: Moment): boolean {
     const mayGoOn = this.#slice(SLICE.schedules)
     for (const name of this.#changed) {
@@ -63,7 +65,10 @@ export class Agenda {
     return true
   }
 
-  /** The schedules return to the agenda when the command that advances them is applied. */
+  /**
+   * Removes and returns the due schedules. They rejoin the agenda when the command that advances them is
+   * applied.
+   */
   takeDue(now: Moment, max: number): ScheduleAdvance[] {
     const mayGoOn = this.#slice(max)
     const advances: ScheduleAdvance[] = []
@@ -113,7 +118,6 @@ export class Agenda {
     this.#nameOf.delete(deadline)
   }
 
-  /** Returns what to ask before each schedule. The first one is always allowed. */
   #slice(max: number): () => boolean {
     const untilMs = this.#clock.nowMs() + SLICE.ms
     let count = 0

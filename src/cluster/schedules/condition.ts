@@ -1,4 +1,4 @@
-/** How a schedule is. The command line, the web page and the metrics all show what `conditionOf` says. */
+/** The health of a schedule, as the command line, the web page and the metrics show it. */
 import { LIMITS } from '../../machine/commands/limits.js'
 import type { Moment, PendingRun } from '../../machine/records/generated.js'
 import type { ScheduleReading } from '../../machine/schedules/context.js'
@@ -7,7 +7,7 @@ import { hostCountOf, isReplaced, isRunning, type ScheduleEntry } from '../../ma
 import { msSince } from '../../machine/schedules/wall-clock.js'
 import { ScheduleTimes } from './due-times.js'
 
-/** `ScheduleCondition` in the contract says what each one means. */
+/** The meanings are documented at `ScheduleCondition` in lockkeeper.proto. */
 export type ConditionName =
   'clockSetBack' | 'paused' | 'hanging' | 'running' | 'overdue' | 'failed' | 'noHost' | 'due' | 'ok'
 
@@ -18,12 +18,12 @@ export function conditionOf(state: ScheduleReading, schedule: ScheduleEntry, now
   if (isRunning(schedule)) return isHanging(state, schedule, now) ? 'hanging' : 'running'
   if (owesRun(schedule, now)) return 'overdue'
   if (schedule.hasFailed) return 'failed'
-  // Hosts with their own scheduler are not connected between their runs.
+  // A schedule without times needs no host: hosts with their own scheduler disconnect between runs.
   if (schedule.times.length > 0 && hostCountOf(schedule) === 0) return 'noHost'
   return waitingRunOf(schedule) === undefined ? 'ok' : 'due'
 }
 
-/** True if runs do not begin although nobody has meant to prevent them. */
+/** True if runs fail to begin although nobody has paused the schedule. */
 export function isOverdue(condition: ConditionName): boolean {
   return condition === 'overdue' || condition === 'hanging' || condition === 'clockSetBack'
 }
@@ -40,7 +40,10 @@ function owesRun(schedule: ScheduleEntry, now: Moment): boolean {
   return owedSinceMs > 0 && !isReplaced && now.wallMs - owedSinceMs > LIMITS.overdueAfterMs
 }
 
-/** A job that often outlasts its period has long successes in its record, and so does not count as hanging. */
+/**
+ * True if the current run has delayed the next one for too long. It must also have taken twice as long as
+ * every recorded success, because some jobs often outlast their period.
+ */
 function isHanging(state: ScheduleReading, schedule: ScheduleEntry, now: Moment): boolean {
   const { start, everyMs, pending } = schedule.begun!
   const tookMs = msSince(start, now)

@@ -1,4 +1,4 @@
-/** When the cron expressions of a schedule are due. */
+/** Computes when the cron expressions of a schedule are due. */
 import type { ScheduleAdvance } from '../../machine/commands/command.js'
 import type { Moment, OfferedTime } from '../../machine/records/generated.js'
 import type { ScheduleReading } from '../../machine/schedules/context.js'
@@ -13,14 +13,17 @@ type DueTimes = Pick<ScheduleAdvance, 'dueMs' | 'times' | 'firstMissedMs' | 'las
 interface ReadTime {
   readonly key: string
   readonly cron: CronTimes
-  /** Only later times can become due. */
+  /** Only times after this one can become due. */
   readonly fromMs: number
 }
 
 const NOTHING_DUE: DueTimes = { dueMs: 0, times: [], firstMissedMs: 0, lastMissedMs: 0 }
 
 export class ScheduleTimes {
-  /** Why this node cannot read an expression that another one has accepted, as with an older table of zones. */
+  /**
+   * The errors of expressions that another node accepted but this node can't read, for example because its
+   * time zone data is older.
+   */
   readonly problems: string[] = []
   readonly #state: ScheduleReading
   readonly #schedule: ScheduleEntry
@@ -34,27 +37,32 @@ export class ScheduleTimes {
     this.#times = schedule.times.flatMap((time) => (time.cron === '' ? [] : (this.#read(time) ?? [])))
   }
 
-  /** The first time that has not been due. It may have passed, and is infinite without an expression. */
+  /**
+   * The earliest time that has not been made due yet, which may be in the past. Infinite if there is no
+   * expression.
+   */
   get nextMs(): number {
     return Math.min(...this.#times.map(({ cron, fromMs }) => cron.after(fromMs)))
   }
 
-  /** This is `nextMs` for people, who do not count an expression that a deployment has replaced. */
+  /** Like `nextMs`, but for display: it ignores expressions that a deployment has replaced. */
   get nextOfferedMs(): number {
     return Math.min(...this.#offered.map(({ cron, fromMs }) => cron.after(fromMs)))
   }
 
-  /** The first time after `wallMs` of the expressions that are not replaced. */
   offeredAfter(wallMs: number): number {
     return Math.min(...this.#offered.map(({ cron }) => cron.after(wallMs)))
   }
 
-  /** Returns the keys of the expressions that name this time, even if they are newer than it. */
+  /** Returns the keys of the expressions that match `timeMs`, including expressions added after that time. */
   keysNaming(timeMs: number): string[] {
     return this.#times.filter(({ cron }) => cron.latest(timeMs - 1, timeMs) === timeMs).map(({ key }) => key)
   }
 
-  /** The pending time with all expressions that name it, if one of them has come since it was due. Otherwise an edit would lose that run. */
+  /**
+   * The pending time with all expressions that match it, or undefined unless one of them was added after it
+   * became due. Without this, editing an expression would lose the pending run.
+   */
   get sharedTime(): DueTimes | undefined {
     const { pending } = this.#schedule
     if (!this.#state.rules.newExpressionTakesTime || !pending?.dueMs || pending.isManual) return undefined
@@ -64,7 +72,10 @@ export class ScheduleTimes {
       : { ...NOTHING_DUE, dueMs: pending.dueMs, times }
   }
 
-  /** Only the latest time that has come gets a run. */
+  /**
+   * The times that are due now. If several have passed, only the latest gets a run, and the others count as
+   * missed.
+   */
   get due(): DueTimes {
     const firstMs = this.nextMs
     if (firstMs > this.#now.wallMs) return this.sharedTime ?? NOTHING_DUE
@@ -74,7 +85,7 @@ export class ScheduleTimes {
     return { dueMs, times, firstMissedMs: firstMs, lastMissedMs: this.#latestUpTo(dueMs - 1) }
   }
 
-  /** The cluster time from which on the schedule is forgotten, if no host comes. */
+  /** The cluster time at which the schedule is forgotten unless a host offers it again. */
   get forgottenAt(): number {
     const keptAt = keptUntilAt(this.#schedule)
     if (keptAt > this.#now.at) return keptAt

@@ -17,25 +17,32 @@ export interface SchedulerParts extends VoterClocksParts {
   readonly logger: Logger
 }
 
-/** The wall clock of the machine is set again when it is wrong by more than this. */
+/** The leader sets the state machine's wall clock again when it is off by more than this. */
 const CLOCK_ERROR_MS_MAX = 1_000
 const NEVER = Number.POSITIVE_INFINITY
 
-/** What a node keeps while it leads. */
 interface SchedulingTerm {
   readonly term: number
   readonly sinceMs: number
   readonly agenda: Agenda
-  /** One command is in flight at a time, so a backlog of schedules takes turns with the requests of clients. */
+  /**
+   * One command is in flight at a time, so a backlog of schedules takes turns with the requests of clients.
+   */
   isProposing: boolean
-  /** The wall clock, less this node's monotonic clock, when the whole agenda was last reviewed. */
+  /** The wall clock minus this node's monotonic clock, as of the last review of the whole agenda. */
   reviewedOffsetMs: number
-  /** This is the same offset from when the machine's clock was last set, plus the time that the cluster clock had left uncounted. */
+  /**
+   * The wall clock minus the monotonic clock, plus `clockLagMs`, as of the last time that the state machine's
+   * clock was set. `NEVER` forces a new setting.
+   */
   loggedOffsetMs: number
   loggedDoubtMs: number
 }
 
-/** Every node tells its leader the time of day. The leader sets the wall clock of the machine, and proposes what schedules have to do. */
+/**
+ * Followers report their time of day to the leader. The leader sets the state machine's wall clock, and
+ * proposes the commands that advance due schedules.
+ */
 export class Scheduler {
   readonly #parts: SchedulerParts
   readonly #clocks: VoterClocks
@@ -61,7 +68,10 @@ export class Scheduler {
     this.#turnSoon()
   }
 
-  /** A peer counts the time from when it applies the last entry. If that is old, the peer needs a new one. */
+  /**
+   * Forces a new clock entry if the last entry is old, because a peer counts cluster time from the moment it
+   * applies that entry.
+   */
   onConnected(): void {
     const { replica } = this.#parts
     if (this.#leadership !== undefined && replica.clusterNow() - replica.machine.at > CLOCK_ERROR_MS_MAX)
@@ -91,7 +101,8 @@ export class Scheduler {
     const { replica, clock } = this.#parts
     if (this.#isStopped || !replica.machine.rules.hasSchedules) return
     const leadership = this.#currentLeadership()
-    // The cluster clock has not counted a stall. The new time must precede the requests that have waited in the sockets.
+    // A late wakeup means a stall, which the cluster clock has not counted. Log the new time before the
+    // requests that have waited in the sockets.
     if (leadership !== undefined && clock.nowMs() - this.#wakeMs > CLOCK_ERROR_MS_MAX)
       leadership.loggedOffsetMs = NEVER
     const sleepMs = Math.min(
@@ -122,7 +133,7 @@ export class Scheduler {
     return this.#leadership
   }
 
-  /** Returns for how long there is nothing to do, as the next method does. */
+  /** Reports the time to the leader. Like `#lead`, returns how long to sleep, in ms. */
   #follow(): number {
     const { term, leader } = this.#parts.replica.status
     const nowMs = this.#parts.clock.nowMs()

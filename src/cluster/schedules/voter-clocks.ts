@@ -13,18 +13,19 @@ export interface VoterClocksParts {
 
 export interface ClockReading {
   readonly wallMs: number
-  /** With an even number of clocks, the later of the two in the middle may be the right one. It is ahead by this much. */
+  /**
+   * How much later the true time may be. With an even number of clocks, this is the gap between the middle
+   * two.
+   */
   readonly doubtMs: number
 }
 
-/** Each node tells its leader the time this often. */
 export const CLOCK_REPORT_MS = 1_000
-/** A report counts for this long. */
 const REPORT_KEPT_MS = 10_000
 
 /**
- * The time of day as the voters have it. It is the median of their clocks, and of two the earlier, so one wrong clock starts no run early. A
- * report that was delayed makes a clock seem behind, and never ahead.
+ * The time of day according to the voters: the median of their clocks, or the earlier of the middle two, so
+ * that one wrong clock starts no run early. A delayed report makes a clock seem behind, never ahead.
  */
 export class VoterClocks {
   readonly #parts: VoterClocksParts
@@ -45,14 +46,15 @@ export class VoterClocks {
     this.#reports.set(from, { wallMs, receivedMs: this.#parts.clock.nowMs() })
   }
 
-  /** Reports of an earlier term may be older than a change of a clock. */
+  /** Drops all reports, because a clock may be changed before this node leads again. */
   forget(): void {
     this.#reports.clear()
   }
 
   /**
-   * Undefined until a majority has reported.
-   * @param needsAll waits for every connected voter, because a wrong clock that is behind decides among two
+   * Returns undefined until a majority has reported.
+   * @param needsAll also wait for every connected voter, because with only two reports a clock that is behind
+   * would win
    */
   read(needsAll: boolean): ClockReading | undefined {
     const { self, replica, transport, clock, wallMs } = this.#parts

@@ -5,7 +5,7 @@ import { decode, pack, unpack } from './frame.js'
 import { FrameError } from './frame-error.js'
 import { readMessage, readNodeItem, writeMessage, writeNodeItem } from './generated.js'
 
-/** A frame has the items of one turn: [format, item, item, …]. */
+/** A frame holds the items of one turn of the event loop: [format, item, item, …]. */
 const FORMAT = 1
 
 const ITEM_BYTES = 96
@@ -13,7 +13,7 @@ const ENTRY_BYTES = 24
 const CONFIG_BYTES = 16
 const NUMBER_BYTES = 9
 
-/** At least the bytes that the item takes in a frame. */
+/** Returns an upper bound on the item's size in a frame. */
 export function itemBytes(item: PeerItem): number {
   switch (item.kind) {
     case 'forward':
@@ -51,7 +51,10 @@ export function encodeItems(items: readonly PeerItem[]): Buffer {
   return pack(frame)
 }
 
-/** The items own their bytes. Throws a `FrameError` if any of them is malformed: then none of the frame is good. */
+/**
+ * The returned items share no memory with `frame`. Throws a `FrameError`, and so rejects the whole frame, if
+ * any item is malformed.
+ */
 export function decodeItems(frame: Uint8Array): PeerItem[] {
   const [format, ...items] = unpack(frame)
   if (format !== FORMAT)
@@ -59,7 +62,10 @@ export function decodeItems(frame: Uint8Array): PeerItem[] {
   return items.map(decodeItem)
 }
 
-/** Also throws a `FrameError` for commands of another node: it would get replies to requests that it never made. */
+/**
+ * Like `decodeItems`, but also throws if the peer forwards commands in the name of another node, which would
+ * get replies to requests that it never made.
+ */
 export function decodeItemsFrom(peer: NodeId, frame: Uint8Array): PeerItem[] {
   const items = decodeItems(frame)
   for (const item of items) {

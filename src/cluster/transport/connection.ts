@@ -8,20 +8,23 @@ import { FrameSocket } from './frame-socket.js'
 import { ANSWER_BYTES_MAX, BUFFER_BYTES_MAX, DIAL_MS, FRAME_BYTES } from './limits.js'
 
 export interface Dial {
-  /** It has begun to connect. */
+  /** A socket that has begun to connect. */
   readonly socket: Socket
   readonly hello: Buffer
 }
 
 export interface ConnectionHandlers {
   readonly onWelcome: () => void
-  /** Called once, unless `close` was called before. `fenceReason`: this node has lost acknowledged data. */
+  /**
+   * Called once, unless `close` was called first. `fenceReason` is set if the peer reports that this node has
+   * lost acknowledged data.
+   */
   readonly onEnd: (reason: string, fenceReason: FenceReason | undefined) => void
 }
 
 /**
- * One attempt to connect to a peer and, if that accepts it, one stream of items to it. While the socket is under
- * backpressure, items gather in the next frame, so that at most `BUFFER_BYTES_MAX` wait here.
+ * One attempt to connect to a peer and, once it is accepted, the stream of items to that peer. Under
+ * backpressure, items are buffered up to `BUFFER_BYTES_MAX`.
  */
 export class Connection {
   readonly #clock: Clock
@@ -32,7 +35,7 @@ export class Connection {
   readonly #deadline: Timer
   #items: PeerItem[] = []
   #itemBytes = 0
-  /** This is the size of the frame that has caused backpressure, or 0 without any. */
+  /** The size of the frame that caused backpressure, or 0 if there is none. */
   #frameBytes = 0
   #flushDue = false
 
@@ -52,7 +55,6 @@ export class Connection {
     return this.#welcomed
   }
 
-  /** Bytes that wait for the peer. */
   get bufferedBytes(): number {
     return this.#itemBytes + this.#frameBytes
   }

@@ -1,8 +1,9 @@
 /**
- * All messages between nodes, defined once. `npm run generate` writes `generated.ts` from it. What the
- * messages mean is said where their types are declared: in `raft/message.ts`, and in `ports/transport.ts`.
+ * Defines all messages between nodes. `npm run generate` writes `generated.ts` from this file. The messages
+ * are documented with their types, in `raft/message.ts` and `ports/transport.ts`.
  *
- * After the first release, what is new belongs to the next feature level, as in commands. It is not sent below that.
+ * As with commands, anything added after a release belongs to the next feature level, and is not sent below
+ * that level.
  */
 
 import {
@@ -23,7 +24,7 @@ import { BATCH_COMMANDS_MAX } from '../../replica/ports/proposal-batch.js'
 const COUNT = integer(0, Number.MAX_SAFE_INTEGER)
 const POSITIVE = integer(1, Number.MAX_SAFE_INTEGER)
 
-/** Raft decides whether a configuration is valid. */
+/** The codec does not validate a configuration, because Raft does. */
 const CONFIGURATION = struct('Configuration', {
   common: { voters: [list(COUNT)], outgoing: [list(COUNT)], learners: [list(COUNT)] },
 })
@@ -37,7 +38,10 @@ const LOG_START = struct('LogStart', {
   common: { index: [COUNT], term: [COUNT], config: [CONFIGURATION] },
 })
 
-/** Their numbers are below 16, and those of other items are not: an item of Raft is written as its message. */
+/**
+ * Raft messages have numbers below 16, and other items 16 or more, so a Raft message needs no wrapper in a
+ * frame.
+ */
 export const MESSAGE = union('Message', '', 'kind', '', {
   request_vote: {
     number: 1,
@@ -75,7 +79,7 @@ export const MESSAGE = union('Message', '', 'kind', '', {
   timeout_now: { number: 8, common: { term: [COUNT] } },
 })
 
-/** A number below 1 is for what the leader proposes by itself: a peer must not send it. */
+/** `first` must be positive, because lower numbers are reserved for the leader's own proposals. */
 const PROPOSAL_BATCH = struct('ProposalBatch', {
   common: { origin: [COUNT], first: [POSITIVE], count: [integer(1, BATCH_COMMANDS_MAX)], commands: [bytes] },
 })

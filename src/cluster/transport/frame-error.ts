@@ -1,4 +1,4 @@
-/** A peer has sent what no peer of this version sends. */
+/** A peer has sent data that violates this version's protocol. */
 export class FrameError extends Error {
   override readonly name = 'FrameError'
 }

@@ -1,7 +1,10 @@
 import { readUnsigned, writeUnsigned } from '../../protocol/schema/big-endian.js'
 import { FrameError } from './frame-error.js'
 
-/** On the wire, a frame is its type (1 byte), the length of its payload (4 bytes, big-endian), and the payload. */
+/**
+ * On the wire, a frame is its type (1 byte), the length of its payload (4 bytes, big-endian), and the
+ * payload.
+ */
 export const FRAME_TYPE = { data: 1, ping: 2, pong: 3, close: 4 } as const
 const HEADER_BYTES = 5
 const CHECK_SETUP =
@@ -15,14 +18,14 @@ export function withHeader(type: number, payload: Uint8Array): Buffer {
   return frame
 }
 
-/** Finds the frames in a stream of bytes. It copies only those that arrive in several pieces. */
+/** Splits a byte stream into frames. It copies only frames that arrive in several pieces. */
 export class FrameReader {
   readonly #header = Buffer.alloc(HEADER_BYTES)
   #headerBytes = 0
   #partial: Buffer | undefined
   #partialBytes = 0
 
-  /** `bytesMax`: of one payload. */
+  /** `bytesMax` limits the size of one payload. */
   constructor(public bytesMax: number) {}
 
   get bufferedBytes(): number {

@@ -8,30 +8,31 @@ import { readCloseReason, writeCloseReason } from './generated.js'
 import { HELLO_BYTES_MAX, LINGER_MS, OPEN_PINGS_MAX, PING_MS, SILENT_PINGS_MAX } from './limits.js'
 
 export interface FrameHandlers {
-  /** If it throws a `FrameError`, the connection is closed with that reason. */
+  /** If this handler throws a `FrameError`, the connection is closed with that reason. */
   readonly onFrame: (frame: Buffer) => void
-  /** Called once, whichever end closes. `fenceReason`: this node has lost acknowledged data. */
+  /**
+   * Called once, whichever end closes. `fenceReason` is set if the peer reports that this node has lost
+   * acknowledged data.
+   */
   readonly onEnd: (reason: string, fenceReason?: FenceReason) => void
-  /** How long a ping took to the other end and back. */
   readonly onRoundTrip?: (tookMs: number) => void
 }
 
-/** For the port that has accepted a socket. */
 export interface SocketObserver {
-  /** Incomplete frames take this many more bytes than before, or fewer if it is negative. */
+  /** Called with the change, positive or negative, in the bytes buffered for incomplete frames. */
   readonly onBuffered: (bytes: number) => void
-  /** This end has closed the connection, with a reason. */
   readonly onRefused: (reason: string, kind: string) => void
 }
 
 const EMPTY = Buffer.alloc(0)
 
 /**
- * One end of a TCP or TLS connection between nodes. Both ends send pings, so silence means that the other end is frozen or cut off. TCP
- * alone would take minutes to notice. After the hello any byte counts, because a frame can take long on a slow link, and pongs wait behind it.
+ * One end of a TCP or TLS connection between nodes. Both ends send pings, so silence means that the other end
+ * is frozen or cut off, which TCP alone would take minutes to notice. After the hello, any byte counts as a
+ * sign of life, because pongs can wait behind a large frame on a slow link.
  */
 export class FrameSocket {
-  /** May be replaced at any time, also between two frames of one read. */
+  /** The handlers may be replaced at any time, even between two frames of one read. */
   handlers: FrameHandlers
   readonly #socket: Socket
   readonly #clock: Clock
@@ -39,10 +40,12 @@ export class FrameSocket {
   readonly #reader = new FrameReader(HELLO_BYTES_MAX)
   #timer: Timer
   #isOpen = true
-  /** Counted, and not measured: if this process was frozen, frames may wait in the socket. */
+  /**
+   * Silence is counted in pings instead of time, because after this process was frozen, unread frames may
+   * wait in the socket.
+   */
   #silentPings = 0
   #openPings = 0
-  /** When the newest ping was sent. */
   #pingedAtMs = 0
   #isGreeted = false
   #unsentPongs = 0
@@ -62,25 +65,34 @@ export class FrameSocket {
     return this.#isOpen
   }
 
-  /** At first, frames may be no larger than a hello: the other end may be anybody. */
+  /**
+   * Raises the frame size limit. Until then it is the size of a hello, because the other end is not trusted
+   * yet.
+   */
   allowFrames(bytesMax: number): void {
     this.#reader.bytesMax = bytesMax
     this.#isGreeted = true
   }
 
-  /** `onWritten`: the operating system has accepted the frame, or the connection has ended. */
+  /** `onWritten` is called when the operating system has accepted the frame, or the connection has ended. */
   send(frame: Buffer, onWritten?: () => void): void {
     if (this.#isOpen) this.#write(FRAME_TYPE.data, frame, onWritten)
   }
 
-  /** Returns false if the socket has much left to write. Only then is `onDrained` called, when it has written that. */
+  /**
+   * Sends a frame. Returns false under backpressure, and only then calls `onDrained` once the socket has
+   * drained.
+   */
   stream(frame: Buffer, onDrained: () => void): boolean {
     if (!this.#isOpen || this.#write(FRAME_TYPE.data, frame)) return true
     this.#socket.once('drain', onDrained)
     return false
   }
 
-  /** Sends the reason to the other end. `kind`: reasons of one kind are logged rarely, though their details may differ. */
+  /**
+   * Sends the reason to the other end, and closes. Logging is rate-limited by `kind`, which groups similar
+   * reasons.
+   */
   close(reason: string, fenceReason?: FenceReason, kind = reason): void {
     if (!this.#isOpen) return
     this.#isOpen = false
@@ -91,7 +103,7 @@ export class FrameSocket {
     this.handlers.onEnd(reason)
   }
 
-  /** Drops what the operating system has not accepted yet. */
+  /** Closes at once, dropping data that the operating system has not accepted yet. */
   destroy(): void {
     this.#end('the connection was closed')
   }
@@ -147,12 +159,15 @@ export class FrameSocket {
 
   #onPong(): void {
     if (this.#openPings === 0) throw new FrameError('a pong without a ping')
-    // Pings that have waited together are one measurement.
+    // If several pings were outstanding, only the newest is measured.
     if (--this.#openPings === 0) this.handlers.onRoundTrip?.(this.#clock.nowMs() - this.#pingedAtMs)
   }
 }
 
-/** OpenSSL adds its own file names to the message. If several addresses were tried, there is only a code. */
+/**
+ * Prefers `reason`, because OpenSSL's message includes its source file names. An error from trying several
+ * addresses has only a code.
+ */
 function reasonOf({ reason, message, code }: NodeJS.ErrnoException & { readonly reason?: string }): string {
   return reason === undefined ? message || `connect ${code}` : `TLS: ${reason}`
 }

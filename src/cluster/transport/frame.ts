@@ -8,7 +8,7 @@ export function pack(tuple: readonly unknown[]): Buffer {
   return packr.pack(tuple)
 }
 
-/** Throws a `FrameError` if the bytes are not one msgpack array. This is checked before they are decoded. */
+/** Throws a `FrameError`, before decoding anything, unless the bytes are exactly one msgpack array. */
 export function unpack(frame: Uint8Array): readonly unknown[] {
   const problem = shapeProblem(frame)
   if (problem !== undefined) throw new FrameError(problem)

@@ -12,7 +12,6 @@ export type { Hello }
 /** Raise this when the previous version can no longer decode a frame. */
 const PROTOCOL_VERSION = 1
 
-/** The fields that a hello may lack. */
 const UNSAID = { client: '', knownDisk: 0, leader: 0, isFencedOff: false }
 
 export function encodeHello(
@@ -22,7 +21,6 @@ export function encodeHello(
   return pack(writeHello({ ...UNSAID, ...hello, version: PROTOCOL_VERSION, purpose }))
 }
 
-/** The response to a hello. From then on the receiver accepts items. */
 export function encodeWelcome(): Buffer {
   return pack([PROTOCOL_VERSION])
 }
@@ -38,29 +36,25 @@ export function decodeHello(frame: Uint8Array): Hello {
 
 /** The members of the cluster, as one node knows them. */
 export interface PeerDirectory {
-  /** 'host:port' of each member, '' if it is not known. */
+  /** The 'host:port' of each member, or '' if it is not known. */
   readonly addresses: ReadonlyMap<NodeId, string>
   /** The index of the log entry with this configuration. A greater one is newer. */
   readonly configIndex: LogIndex
-  /** The commit index. A configuration beyond it may have been replaced by one with a lower index. */
+  /** The commit index. A configuration beyond it may yet be replaced by one with a lower index. */
   readonly commitIndex?: LogIndex
-  /** This node leads or has a leader, from which it learns of new members. */
+  /** True if this node leads or has a leader, and so learns of new members. */
   readonly isLed: boolean
-  /** This is the leader that the node has. */
   readonly leader?: NodeId
-  /** This has the present disk of each member, if it is known. */
+  /** The current disk id of each member, where it is known. */
   readonly disks: Pick<ReadonlyMap<NodeId, number>, 'get'>
-  /** This says up to which entry each member has reported so far that it has the committed log on disk. */
+  /** The highest index up to which each member has reported having the committed log on disk. */
   readonly durableIndexes: ReadonlyMap<NodeId, LogIndex>
-  /** The selectors of revoked certificates. */
   readonly revoked?: ReadonlySet<string>
-  /** The feature level of the cluster. */
   readonly level: number
   /** The founding id of the cluster; 0 if it is not known yet. */
   readonly foundingId: number
 }
 
-/** A node has this directory until it knows its cluster. */
 export const EMPTY_PEER_DIRECTORY: PeerDirectory = {
   addresses: new Map(),
   configIndex: 0,
@@ -71,7 +65,6 @@ export const EMPTY_PEER_DIRECTORY: PeerDirectory = {
   foundingId: 0,
 }
 
-/** The fields of a hello to `peer` that come from the directory. */
 export function knownTo(
   { configIndex, foundingId, leader = 0, disks }: PeerDirectory,
   peer: NodeId,
@@ -86,18 +79,21 @@ export interface Receiver {
 }
 
 export interface HelloRefusal {
-  /** The reason also says what to do about it. */
+  /** The reason for the refusal, and what to do about it. */
   readonly reason: string
-  /** The sender is a member that has lost acknowledged data, and must not continue as this member. */
+  /** Set if the sender has lost acknowledged data, and must not continue as the same member. */
   readonly fenceReason: FenceReason | undefined
 }
 
 /**
- * Why the sender of this hello is refused; undefined if it is accepted. It need not be a member as far as this node
- * knows: this node may be joining, or may have missed a change of the members. But a node with a leader learns of new
- * members from that, and must not mix its log with that of another cluster of the same name. A cluster that was created
- * or restored again has the same name and another founding id. Its terms and indexes are not comparable, and what its
- * nodes know of disks is not used.
+ * Returns why the sender of this hello is refused, or undefined if it is accepted.
+ *
+ * An unknown sender may be accepted, because this node may be joining or may have missed a membership change.
+ * A node that has a leader learns of new members from that leader instead, so its log can't mix with that of
+ * another cluster of the same name.
+ *
+ * A sender with another founding id is always refused, because its terms, indexes and disk ids are not
+ * comparable.
  */
 export function refusal(hello: Hello, receiver: Receiver): HelloRefusal | undefined {
   const { clusterId, self, peerDirectory } = receiver
@@ -111,7 +107,8 @@ export function refusal(hello: Hello, receiver: Receiver): HelloRefusal | undefi
       `node ${from} belongs to another cluster with the name '${clusterId}': its founding id is ${hello.foundingId}, and that of node ${own} is ${foundingId}. One of the two was created or restored without the other. Keep the nodes with the state that you need, and start the others with an empty data directory`,
     )
   }
-  // This comes before all checks of what the sender can't know if its disk is empty.
+  // The disk is checked first, because a sender with an emptied disk could fail the later checks for that
+  // reason alone.
   const loss = lostDisk(hello, peerDirectory)
   if (loss !== undefined) return loss
   if (hello.to !== self)
@@ -131,7 +128,10 @@ export function refusal(hello: Hello, receiver: Receiver): HelloRefusal | undefi
   )
 }
 
-/** True if the sender may know a newer configuration than this node, which has no other leader to learn it from. */
+/**
+ * True if the sender may know a newer configuration than this node, which has no other leader to learn it
+ * from.
+ */
 export function mayBeAhead(hello: Hello, { self, peerDirectory }: Receiver): boolean {
   const { addresses, configIndex, commitIndex = configIndex, isLed, leader } = peerDirectory
   const hasOtherLeader = isLed && leader !== hello.from && addresses.has(self)
@@ -139,10 +139,9 @@ export function mayBeAhead(hello: Hello, { self, peerDirectory }: Receiver): boo
 }
 
 /**
- * Why the sender of this hello is refused although it is a member: it had reported more entries on disk (fault 26). An
- * earlier copy of its disk is back; or the disk is empty, which this node can't tell apart if it does not know the
- * sender's disk. The sender's own log may have its disk in both cases, and proves nothing. To be checked only when a
- * hello arrives: what a node reports is on its disk before it sends any later hello.
+ * Refuses a member whose log ends before the index that it had reported as durable (fault 26). The reason is
+ * `earlier_copy` unless this node knows another disk id for it, because an emptied disk then looks the same.
+ * Call this only when a hello arrives, because later reports may exceed the `lastIndex` of an older hello.
  */
 export function rollback(
   { from, disk, lastIndex }: Hello,
@@ -156,8 +155,9 @@ export function rollback(
 }
 
 /**
- * Why the sender of this hello must not read the intact parts of this node's disk; undefined if it may. The sender may
- * not know its incarnation, so nodes are identified by their numbers. A node without a leader may have missed the addition of the sender.
+ * Returns why the sender may not read the intact parts of this node's disk, or undefined if it may. Nodes are
+ * compared by number, because the sender may not know its incarnation. A node without a leader accepts
+ * unknown senders, whose addition it may have missed.
  */
 export function recoveryRefusal(
   hello: Hello,
@@ -174,7 +174,10 @@ export function recoveryRefusal(
   )
 }
 
-/** Whether another node of a cluster with this name means this node, as whichever incarnation. */
+/**
+ * True if the hello comes from another node with this cluster name, and is addressed to any incarnation of
+ * this node.
+ */
 export function isMeantFor(hello: Hello, { clusterId, self }: Pick<Receiver, 'clusterId' | 'self'>): boolean {
   return identityMismatch(hello, clusterId, self) === undefined && numberOf(hello.from) !== numberOf(self)
 }
@@ -199,9 +202,9 @@ function refused(reason: string): HelloRefusal {
 }
 
 /**
- * The disk of the sender is known, and this is another: its data directory was emptied, or replaced by another (fault
- * 17). Or its node has rejoined as a later incarnation. If the sender has a log then, it is a copy from before (fault 26).
- * That log confirms the disk, so the sender would not believe a report of another one.
+ * Refuses a sender whose disk is not the known one (fault 17), or whose node has rejoined as a later
+ * incarnation. In the second case, a sender with a log runs on an old copy (fault 26). It is told
+ * `earlier_copy`, because its own log confirms its disk id and it would ignore `other_disk`.
  */
 function lostDisk(
   { from, disk, lastIndex }: Hello,

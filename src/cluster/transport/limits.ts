@@ -1,41 +1,45 @@
-/** What a peer may cost this node, in bytes and milliseconds. */
+/** Limits on the memory and time that a peer may cost this node. */
 
-/** No item is added to a frame of this size. A single item always fits. */
+/** A frame takes no more items once it has reached this size. A single item always fits. */
 export const FRAME_BYTES = 1024 * 1024
-/** Waiting for one peer, with the frame in progress. Further items are dropped: Raft sends them again. */
+/**
+ * The most that is buffered for one peer, including the frame in progress. Further items are dropped, and
+ * Raft sends them again.
+ */
 export const BUFFER_BYTES_MAX = 16 * 1024 * 1024
-/** What fits into the buffer fits into a frame; the rest is for the frame's own few bytes. */
+/** A frame can hold a full buffer, plus its own overhead. */
 export const FRAME_BYTES_MAX = BUFFER_BYTES_MAX + 1024
 export const HELLO_BYTES_MAX = 1024
-/** Of a welcome, or of the reason why a peer closes the connection. */
+/** The size limit of a welcome, or of the reason why a peer closes the connection. */
 export const ANSWER_BYTES_MAX = 4 * 1024
 
-/** Between two pings. */
 export const PING_MS = 2_500
 /** A connection on which nothing arrives for this many pings is closed. */
 export const SILENT_PINGS_MAX = 3
-/** Pongs that the operating system has not accepted yet. On a slow link, they wait behind a frame. */
+/** The limit on pongs that wait to be written, as they do behind a large frame on a slow link. */
 export const OPEN_PINGS_MAX = 24
-/** For the other end to read why its connection is closed. */
+/** How long a closing connection stays open, so that the other end can read the reason. */
 export const LINGER_MS = 1_000
-/** From dialling to the welcome. */
+/** The time allowed from dialling to the welcome. */
 export const DIAL_MS = 2_000
-/** From accepting a connection to its hello. */
+/** The time allowed from accepting a connection to its hello. */
 export const HELLO_MS = 5_000
 
-/** Of a node that only responds to recovery requests. */
+/** The connection limit of a node that only serves recovery requests. */
 export const RECOVERY_CONNECTIONS_MAX = 64
-/** Incomplete frames and unread responses, of all peers together. */
+/** The memory limit for the incomplete frames and unread responses of all peers together. */
 export const PARTS_BYTES_MAX = 8 * FRAME_BYTES_MAX
 
-/** Until a peer has responded to a recovery request, which it reads from its disk. */
+/** The time allowed for a peer to answer a recovery request from its disk. */
 export const RECOVERY_RESPONSE_MS = 10_000
-/** From one recovery request to the next: an open checkpoint keeps LevelDB from deleting what was replaced since. */
+/**
+ * The time allowed between two recovery requests. It is limited because an open checkpoint keeps LevelDB from
+ * deleting old data.
+ */
 export const RECOVERY_IDLE_MS = 60_000
 
 /** A removed member stays connected for this long, so that it learns of its removal. */
 export const CLOSE_NOTICE_MS = 1_000
-/** Peers whose hello is remembered. */
 export const INBOUND_PEERS_MAX = 64
 
 export const BACKOFF_FIRST_MS = 50

@@ -1,20 +1,22 @@
-/** Which certificates of peers a node accepts, for the real transport and the simulated one. */
+/** Decides which peer certificates a node accepts. The real and the simulated transport share this code. */
 import type { NodeId } from '../../../raft/index.js'
 import { numberOf } from '../../platform/member-id.js'
 import { nodeSelector, nodesIn, otherNodeProblem } from '../../platform/tls/certificate-names.js'
 import { type Hello, mayBeAhead, type Receiver } from './hello.js'
 
-/** What TLS has proven about the other end of a connection. */
 export interface PeerCertificate {
-  /** The alternative names of its subject, as Node.js writes them. */
+  /** The subject alternative names, as Node.js formats them. */
   readonly names: string | undefined
-  /** The selector of its key. */
+  /** The revocation selector of the certificate's key. */
   readonly key: string
 }
 
 export const KEY_REVOKED = 'the key in its peer certificate is revoked: give that node a new certificate'
 
-/** Why this certificate is not accepted as that of `peer`, whichever end has opened the connection. */
+/**
+ * Returns why the certificate is not accepted for `peer`, or undefined if it is. Both ends of a connection
+ * check this.
+ */
 export function certificateProblem(
   { names, key }: PeerCertificate,
   peer: NodeId,
@@ -23,7 +25,10 @@ export function certificateProblem(
   return peerDirectory.revoked?.has(key) ? KEY_REVOKED : otherNodeProblem(names, clusterId, numberOf(peer))
 }
 
-/** Why the sender of this hello is refused for its certificate. One that several nodes share outlasts the removal of each. */
+/**
+ * Returns why the sender's certificate is refused, if it is. Removing a node does not revoke a certificate
+ * that several nodes share.
+ */
 export function senderProblem(
   certificate: PeerCertificate,
   hello: Hello,
@@ -33,7 +38,10 @@ export function senderProblem(
   return certificateProblem(certificate, hello.from, receiver) ?? removal
 }
 
-/** A removed number may have been added again, and its node may be the only one from which this node can learn that. */
+/**
+ * Returns why the sender is refused as a removed node, if it is. A sender with a newer configuration is
+ * accepted, because it may have been added again, and this node may have no other way to learn that.
+ */
 export function removalProblem(hello: Hello, receiver: Receiver): string | undefined {
   const node = numberOf(hello.from)
   if (!receiver.peerDirectory.revoked?.has(nodeSelector(node))) return undefined

@@ -11,18 +11,16 @@ import { tlsOptionsOf } from '../../platform/tls/tls-options.js'
 import { EMPTY_PEER_DIRECTORY, type Hello, type Receiver } from './hello.js'
 import { certificateProblem, KEY_REVOKED, type PeerCertificate, senderProblem } from './peer-certificate.js'
 
-/** Any valid host name: peers are recognized by the node in their certificates, not by their addresses. */
+/** The TLS server name is arbitrary, because peers are identified by the node in their certificates. */
 export const SERVER_NAME = 'node.lockkeeper'
-/** For ALPN. */
 export const PEER_PROTOCOL = 'lockkeeper-peer'
 
 /**
- * How peers prove who they are: each certificate names a node and its cluster. Without files of this node's own, peers
- * use plain TCP, and are believed.
+ * Authenticates peers by their certificates, each of which names a node and its cluster. If this node has no
+ * credential files, it uses plain TCP and trusts its peers.
  */
 export class PeerIdentity {
   readonly files: CredentialFiles | undefined
-  /** The selector of the key at the other end of each open connection. */
   readonly #keys = new Map<Socket, string>()
   #receiver: Receiver
   #used: { readonly credentials: Credentials; readonly context: SecureContext } | undefined
@@ -34,7 +32,7 @@ export class PeerIdentity {
 
   /** With TLS, the socket fails unless the node at 'host:port' proves that it is `peer`. */
   connect(address: string, peer: NodeId): Socket {
-    // It may come from the log, and `connect` would throw.
+    // An address from the log may be malformed, and `connect` would throw.
     if (parseAddress(address) === undefined)
       return new Socket().destroy(new Error('the address is not host:port'))
     const socket = connectTo(address, connect)
@@ -44,7 +42,7 @@ export class PeerIdentity {
       secureContext: this.#contextOf(this.files.current()),
       servername: SERVER_NAME,
       ALPNProtocols: [PEER_PROTOCOL],
-      // The default depends on an environment variable.
+      // Set explicitly, because an environment variable can change the default.
       rejectUnauthorized: true,
       checkServerIdentity: (_, { raw }) => {
         const shown = summaryOf(certificateIn(raw))
@@ -63,7 +61,10 @@ export class PeerIdentity {
     return this.#used.context
   }
 
-  /** Why the other end of this connection is not accepted as the sender of `hello`. If it is, the connection lasts until its key is revoked. */
+  /**
+   * Returns why the connection's certificate is refused for the sender of `hello`, or undefined. An accepted
+   * connection is closed if its key is revoked later.
+   */
   admit({ certificate, socket }: AcceptedConnection, hello: Hello): string | undefined {
     if (this.files === undefined) return undefined
     if (certificate === undefined) return 'it has shown no certificate'

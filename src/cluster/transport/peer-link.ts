@@ -13,14 +13,13 @@ export interface PeerLinkOptions {
   readonly peer: NodeId
   readonly address: string
   /**
-   * Its address in the configuration file, which is tried in turn with `address`. When most nodes have moved, they must find each
-   * other before a new address can be committed.
+   * The peer's address in the configuration file, which is tried in turn with `address`. If most nodes have
+   * moved, they must find each other before a new address can be committed.
    */
   readonly configured: string | undefined
-  /** Called for each attempt. */
   readonly dial: (address: string) => Dial
   readonly clock: Clock
-  /** Uniform in [0, 1). */
+  /** Returns a uniform random number in [0, 1). */
   readonly random: () => number
   readonly logger: Logger
   readonly onConnected: (peer: NodeId) => void
@@ -31,7 +30,6 @@ export interface PeerLinkOptions {
 const MOVED =
   'this peer is at the address in the configuration file, but the cluster has another: if it has moved, run "lockkeeper members update"'
 
-/** Keeps a connection to one peer, and reconnects until it is stopped. */
 export class PeerLink implements OutboundLink {
   readonly #options: PeerLinkOptions
   #connection: Connection | undefined
@@ -39,9 +37,7 @@ export class PeerLink implements OutboundLink {
   #attempts = 0
   #retry: Timer | undefined
   #address: string
-  /** The address of the present attempt, or of the next. */
   #dialed: string
-  /** The last failure of each address. */
   readonly #reported = new Map<string, string>()
   #dropping = false
 
@@ -88,7 +84,6 @@ export class PeerLink implements OutboundLink {
     this.#connection = undefined
   }
 
-  /** Closes the connection, drops everything that waits to be sent, and connects again. */
   redial(): void {
     this.stop()
     this.#welcomedAt = undefined
@@ -117,7 +112,6 @@ export class PeerLink implements OutboundLink {
     if (fenceReason !== undefined) onFencedOff(peer, reason, fenceReason)
   }
 
-  /** Once for each reason, not for each attempt. */
   #report(reason: string): void {
     if (reason === this.#reported.get(this.#dialed)) return
     this.#reported.set(this.#dialed, reason)

@@ -23,27 +23,28 @@ import type { RecoveryServer } from './recovery-server.js'
 export interface PeerListenerOptions {
   readonly connectionsMax: number
   readonly identity: PeerIdentity
-  /** As of now. */
   readonly receiver: () => Receiver
-  /** For peers whose disks are damaged. */
   readonly recovery: RecoveryServer
   readonly clock: Clock
   readonly logger: Logger
   readonly onItem: (from: NodeId, item: PeerItem) => void
   readonly onHello: (hello: Hello, isAccepted: boolean) => void
-  /** The peer is accepted once this resolves; undefined: at once. */
+  /**
+   * Saves the peer's disk id. The peer is accepted when the promise resolves, or at once if there is none.
+   */
   readonly remember: (hello: Hello) => Promise<void> | undefined
-  /** A peer has been accepted. When its connection ends, `onGone` is called, unless it has opened a newer one. */
+  /**
+   * Called when a peer has been accepted. `onGone` follows when its connection ends, unless it has opened a
+   * newer one.
+   */
   readonly onGreeted: (hello: Hello) => void
   readonly onRoundTrip: (peer: NodeId, tookMs: number) => void
   readonly onGone: (peer: NodeId) => void
 }
 
-/** Accepts peers, refuses everybody else, and delivers what peers send. */
 export class PeerListener {
   readonly #options: PeerListenerOptions
   readonly #port: PeerPort
-  /** The connection of each accepted peer. */
   readonly #sockets = new Map<NodeId, FrameSocket>()
 
   constructor(options: PeerListenerOptions) {
@@ -68,18 +69,19 @@ export class PeerListener {
     this.#port.close()
   }
 
-  /** Closes the connection of a peer that would be refused now. */
   disconnect(peer: NodeId, { reason, fenceReason }: HelloRefusal): void {
     this.#sockets.get(peer)?.close(reason, fenceReason)
   }
 
-  /** Closes the connection of a peer that has broken the protocol. It may open another. */
   breach(peer: NodeId, reason: string): void {
     const name = memberName(peer)
     this.#sockets.get(peer)?.close(`node ${name} breaks the protocol: ${reason}`, undefined, `breach ${name}`)
   }
 
-  /** A peer sends nothing before it is welcomed, so it can wait until its disk has been saved. */
+  /**
+   * Welcomes an accepted peer once its disk id is saved. The delay is safe, because a peer sends nothing
+   * before the welcome.
+   */
   #greet(socket: FrameSocket, hello: Hello): void {
     const isAccepted = this.#isWelcome(socket, hello)
     if (isMeantFor(hello, this.#options.receiver())) this.#options.onHello(hello, isAccepted)

@@ -13,7 +13,10 @@ export interface PeerPortOptions {
   readonly identity: PeerIdentity
   readonly clock: Clock
   readonly logger: Logger
-  /** With TLS, the sender has proven who it is. The socket is to be closed, or to get handlers and the welcome. */
+  /**
+   * Called after TLS, if enabled, has authenticated the sender. It must close the socket, or set its handlers
+   * and send the welcome.
+   */
   readonly onHello: (socket: FrameSocket, hello: Hello) => void
 }
 
@@ -82,7 +85,7 @@ export class PeerPort {
     if (problem !== undefined) return socket.close(problem)
     socket.handlers = BEFORE_WELCOME
     this.#options.onHello(socket, hello)
-    // Until now, it would have been closed to make room for a new connection.
+    // From here on, the listener must not close this connection to make room for a new one.
     if (socket.isOpen) connection.retain()
   }
 }
@@ -94,7 +97,7 @@ function limitsOf(connectionsMax: number): ConnectionLimits {
     bufferedBytesMax: PARTS_BYTES_MAX,
     bufferedBytesPerConnectionMax: 2 * FRAME_BYTES_MAX,
     silentMsMax: HELLO_MS,
-    // Pings find a peer that is silent or does not read.
+    // These timeouts are not needed, because pings detect a peer that is silent or does not read.
     idleMsMax: Number.POSITIVE_INFINITY,
     writeMsMax: Number.POSITIVE_INFINITY,
   }

@@ -15,9 +15,12 @@ import { removalProblem } from './peer-certificate.js'
 /** The connection that a node opens to one peer, and reopens until it is stopped. */
 export interface OutboundLink {
   readonly connected: boolean
-  /** Takes this as the address of the peer, if that needs no new connection. Returns whether it has. */
+  /**
+   * Changes the peer's address if that needs no new connection, and returns whether the link has that
+   * address.
+   */
   adopt(address: string): boolean
-  /** The peer is known to run: connects now, and not when the backoff ends. */
+  /** Connects at once, skipping the backoff. Use it when the peer is known to be running. */
   dialNow(): void
   stop(): void
 }
@@ -26,22 +29,24 @@ export interface PeerTableOptions {
   readonly self: NodeId
   readonly clusterId: string
   readonly clock: Clock
-  /** Closes the connection that this peer has opened. */
   readonly disconnect: (peer: NodeId, refused: HelloRefusal) => void
 }
 
 /**
- * Which peers a node is connected to, for the real transport and the simulated one. It has a link to every member. If it has accepted a peer that
- * is not a member as far as it knows, it has a link to the address in the peer's hello, as long as the peer is connected.
+ * Tracks a node's connections to peers, for both the real and the simulated transport. There is a link to
+ * every member. An accepted peer that is not a known member gets a link to the address in its hello, for as
+ * long as it stays connected.
  */
 export class PeerTable<L extends OutboundLink> {
   readonly #options: PeerTableOptions
   readonly #links = new Map<NodeId, L>()
   readonly #inbound = new Map<NodeId, Hello>()
-  /** Each peer that is to be disconnected has its own timer, so that later changes of the members do not postpone it. */
+  /**
+   * Each peer that is to be disconnected has its own timer, so that later changes of the members do not
+   * postpone it.
+   */
   readonly #removals = new Map<NodeId, Timer>()
   #directory = EMPTY_PEER_DIRECTORY
-  /** Set from `start` to `stop`. */
   #dial: ((peer: NodeId, address: string) => L) | undefined
 
   constructor(options: PeerTableOptions) {
@@ -52,7 +57,6 @@ export class PeerTable<L extends OutboundLink> {
     return this.#links
   }
 
-  /** The hello of each peer that is connected to this node. */
   get inbound(): ReadonlyMap<NodeId, Hello> {
     return this.#inbound
   }
@@ -66,7 +70,10 @@ export class PeerTable<L extends OutboundLink> {
     return { clusterId, self, peerDirectory: this.#directory }
   }
 
-  /** Both directions count. A node that has lost its disk still accepts this one, but can never vote again. */
+  /**
+   * Returns the peers that are connected in both directions and not fenced off. A node that has lost its disk
+   * still accepts connections, but can't vote.
+   */
   connected(): ReadonlySet<NodeId> {
     const connected = new Set<NodeId>()
     for (const [peer, link] of this.#links)
@@ -74,7 +81,6 @@ export class PeerTable<L extends OutboundLink> {
     return connected
   }
 
-  /** The highest feature level that each connected peer knows. */
   levels(): ReadonlyMap<NodeId, number> {
     return new Map([...this.#inbound.values()].map(({ from, level }) => [from, level]))
   }
@@ -85,7 +91,10 @@ export class PeerTable<L extends OutboundLink> {
     this.#dialNew()
   }
 
-  /** A node that is no longer a member is disconnected after a moment; one that is on the wrong disk at once. */
+  /**
+   * Applies a new directory. A removed member is disconnected after a short delay, and a peer with the wrong
+   * disk at once.
+   */
   update(directory: PeerDirectory): void {
     this.#directory = directory
     for (const hello of [...this.#inbound.values()]) {
@@ -96,9 +105,9 @@ export class PeerTable<L extends OutboundLink> {
     this.#removeLater()
   }
 
-  /** A peer has connected, and is accepted. Returns false if there are too many to remember it. */
+  /** Records the hello of an accepted peer. Returns false if too many are recorded already. */
   onGreeted(hello: Hello): boolean {
-    // The peer has restarted, and gets no response before this node has connected to it.
+    // The peer may have restarted. Dial it at once, because responses travel on this node's own connection.
     this.#links.get(hello.from)?.dialNow()
     if (this.#inbound.size >= INBOUND_PEERS_MAX) return false
     this.#inbound.set(hello.from, hello)
@@ -106,7 +115,6 @@ export class PeerTable<L extends OutboundLink> {
     return true
   }
 
-  /** The connection that this peer has opened has ended. */
   onGone(peer: NodeId): void {
     this.#inbound.delete(peer)
     this.#removeLater()
@@ -119,7 +127,6 @@ export class PeerTable<L extends OutboundLink> {
     this.#links.clear()
   }
 
-  /** The address in the cluster's state comes before that in the peer's hello. */
   #addressOf(peer: NodeId): string {
     return this.#directory.addresses.get(peer) || this.#inbound.get(peer)?.address || ''
   }
@@ -129,14 +136,15 @@ export class PeerTable<L extends OutboundLink> {
     for (const peer of new Set([...this.#directory.addresses.keys(), ...this.#inbound.keys()])) {
       const address = this.#addressOf(peer)
       const known = this.#links.get(peer)
-      // An earlier incarnation of this node stays a member until this one has caught up.
+      // Compare node numbers, so that this node does not dial its own earlier incarnation, which may still be
+      // a member.
       if (numberOf(peer) === numberOf(this.#options.self) || address === '' || known?.adopt(address)) continue
       known?.stop()
       this.#links.set(peer, this.#dial(peer, address))
     }
   }
 
-  /** A peer that is connected gets a moment to learn that it was removed. One that is not is not dialed again. */
+  /** Drops removed peers. A connected peer first gets a moment to learn of its removal. */
   #removeLater(): void {
     if (this.#dial === undefined) return
     for (const [peer, link] of this.#links) if (!link.connected) this.#unlinkIfUnknown(peer)
@@ -163,7 +171,10 @@ export class PeerTable<L extends OutboundLink> {
     this.#links.delete(peer)
   }
 
-  /** Why an accepted peer would be refused now. One that was accepted because it may become the leader may stay, unless it was removed. */
+  /**
+   * Returns why an accepted peer would be refused now. A peer that was accepted for its newer configuration
+   * may stay even after this node has found a leader, unless it was removed.
+   */
   #refusalOf(peer: NodeId): HelloRefusal | undefined {
     const hello = this.#inbound.get(peer)
     if (hello === undefined) return undefined

@@ -17,7 +17,7 @@ import { encodeHello } from './hello.js'
 import { FRAME_BYTES_MAX, RECOVERY_RESPONSE_MS } from './limits.js'
 import type { PeerIdentity } from './peer-identity.js'
 
-/** A damaged disk may not contain any of this. */
+/** Placeholders for the fields of the hello that a damaged disk may have lost. */
 const UNKNOWN = { configIndex: 0, level: 0, disk: 0, lastIndex: 0, foundingId: 0 }
 
 export interface RecoveryCall {
@@ -25,19 +25,20 @@ export interface RecoveryCall {
   readonly identity: PeerIdentity
   readonly from: NodeId
   readonly to: NodeId
-  /** 'host:port' of the peer. */
   readonly address: string
 }
 
-/** A peer can't be reached, refuses, does not respond in time, or not as expected. */
+/** A peer is unreachable, refuses a request, times out, or sends a malformed response. */
 export class RecoveryPeerError extends Error {
   override readonly name = 'RecoveryPeerError'
 }
 
-/** What a peer has on its disk. Every request rejects with a `RecoveryPeerError` if the peer fails. */
+/**
+ * Reads the intact parts of a peer's disk. Every request rejects with a `RecoveryPeerError` if the peer
+ * fails.
+ */
 export class RecoveryPeer implements IntactParts {
   readonly #socket: FrameSocket
-  /** The request in progress. */
   #awaited: { resolve(response: Buffer): void; reject(error: Error): void } | undefined
 
   private constructor({ address, identity, to }: RecoveryCall) {

@@ -29,15 +29,14 @@ import { PeerPort } from './peer-port.js'
 export interface RecoveryServerOptions {
   readonly clusterId: string
   readonly self: NodeId
-  /** As of now. A node that restores its own disk does not know the members. */
+  /** Returns the current directory. A node that is restoring its own disk has none. */
   readonly peerDirectory?: () => PeerDirectory
   readonly identity: PeerIdentity
-  /** On the disk of this node. */
   readonly parts: IntactParts
   readonly logger: Logger
 }
 
-/** Gives peers whose disks are damaged what is intact on the disk of this node. */
+/** Serves the intact parts of this node's disk to peers whose disks are damaged. */
 export class RecoveryServer {
   readonly #options: RecoveryServerOptions
 
@@ -45,7 +44,7 @@ export class RecoveryServer {
     this.#options = options
   }
 
-  /** For a node that does nothing else at its peer port. Rejects with a `ListenError`. */
+  /** Opens a peer port that serves only recovery requests. Rejects with a `ListenError`. */
   async listen(address: string): Promise<PeerPort> {
     const port = new PeerPort({
       ...this.#options,
@@ -64,7 +63,7 @@ export class RecoveryServer {
     if (!this.#isWelcome(socket, hello)) return
     const session = new RecoverySession(socket, this.#options)
     socket.handlers = {
-      // The peer may have been removed since its hello.
+      // Each request is checked again, because the peer may have been removed since its hello.
       onFrame: (frame) => {
         if (this.#isWelcome(socket, hello)) session.onFrame(frame)
       },
@@ -82,7 +81,6 @@ export class RecoveryServer {
   }
 }
 
-/** The requests of one peer, one at a time. */
 class RecoverySession {
   readonly #socket: FrameSocket
   readonly #options: RecoveryServerOptions
@@ -136,5 +134,7 @@ class RecoverySession {
   }
 }
 
-/** The request is invalid, or what this node has can't be read, or was replaced meanwhile. */
+/**
+ * These errors are not logged: the request is invalid, or the data is unreadable or was replaced meanwhile.
+ */
 const EXPECTED_ERRORS = [FrameError, NoSuchChunkError, DamagedDiskError, FailedDiskError, ClosedSnapshotError]

@@ -2,17 +2,19 @@ import type { NodeId } from '../../../raft/index.js'
 import type { Logger } from '../../platform/log/logger.js'
 import { memberName } from '../../platform/member-id.js'
 
-/** Half a minute of pings. Fewer may be due to a stall, or a snapshot. */
+/**
+ * A warning is logged after this many slow pings in a row, which take half a minute. Fewer may be due to a
+ * stall or a snapshot.
+ */
 export const SLOW_IN_A_ROW = 12
 
-/** How long a message takes to each connected peer and back. */
 export class RoundTrips {
   readonly #slowMs: number
   readonly #logger: Logger
   readonly #slow = new Map<NodeId, number>()
   readonly #latestMs = new Map<NodeId, number>()
 
-  /** What takes longer than `slowMs` endangers the leader, and is logged. */
+  /** Repeated round trips above `slowMs` are logged, because they can cause needless elections. */
   constructor(slowMs: number, logger: Logger) {
     this.#slowMs = slowMs
     this.#logger = logger

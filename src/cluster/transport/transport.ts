@@ -19,28 +19,30 @@ import { RoundTrips } from './round-trips.js'
 export interface TransportOptions {
   readonly self: NodeId
   readonly clusterId: string
-  /** 'host:port' where peers connect to this node. Its hello has it, for peers that do not know this node yet. */
+  /**
+   * The 'host:port' at which peers reach this node. It is sent in the hello, for peers that do not know this
+   * node yet.
+   */
   readonly address: string
-  /** 'host:port' where it listens for them. */
   readonly listen: string
-  /** 'host:port' where clients reach this node. Its hello has it, for a peer that has to rejoin and knows no other node. */
+  /**
+   * The 'host:port' at which clients reach this node. It is sent in the hello, for a rejoining peer that
+   * knows no other node.
+   */
   readonly client?: string
   /** The nodes in the configuration file, by their numbers: see `PeerLinkOptions.configured`. */
   readonly nodes?: readonly { readonly id: number; readonly peer: string }[]
-  /** Of other nodes, and of anybody else. */
+  /** The limit on all connections to the peer port, whoever opens them. */
   readonly connectionsMax: number
-  /** The highest feature level that this version knows. */
   readonly level: number
-  /** The disk that this node is on. */
   readonly disk: number
-  /** What is intact on this disk, for peers that have to restore theirs. */
+  /** The intact parts of this node's disk, which peers may read to restore theirs. */
   readonly parts: IntactParts
-  /** Of this node, for peers; undefined: peers use plain TCP. */
+  /** This node's peer certificate and key. If undefined, peers use plain TCP. */
   readonly credentials?: CredentialFiles | undefined
-  /** A peer is too far away if a message to it and back takes longer than this, in ms: see `RoundTrips`. */
   readonly roundTripMsMax: number
   readonly clock: Clock
-  /** Uniform in [0, 1). */
+  /** Returns a uniform random number in [0, 1). */
   readonly random: () => number
   readonly logger: Logger
 }
@@ -48,17 +50,18 @@ export interface TransportOptions {
 export interface PeerHandlers {
   readonly onItem: (from: NodeId, item: PeerItem) => void
   readonly onConnected: (peer: NodeId) => void
-  /** The connection to the peer's process broke. */
   readonly onDisconnected: (peer: NodeId) => void
-  /** A node of a cluster with this name has sent a hello to this node, or to another incarnation of it. */
+  /** Called when a node with this cluster name sends a hello to any incarnation of this node. */
   readonly onHello: (hello: Hello, isAccepted: boolean) => void
-  /** A peer has connected to this node: its address and feature level are known. */
+  /** Called when a peer has connected to this node, so that its address and feature level are known. */
   readonly onGreeted: () => void
-  /** A peer reports that this node has lost acknowledged data. */
+  /** Called when a peer reports that this node has lost acknowledged data. */
   readonly onFencedOff: (peer: NodeId, reason: string, fenceReason: FenceReason) => void
-  /** Saves on which disk a member is. The member is accepted once this resolves; undefined if it is saved already. */
+  /**
+   * Saves a member's disk id. The member is accepted when the promise resolves. Returns undefined if an id is
+   * already saved.
+   */
   readonly remember: (peer: NodeId, disk: number) => Promise<void> | undefined
-  /** The last index of this node's log, as of now. */
   readonly lastIndex: () => LogIndex
 }
 
@@ -123,18 +126,17 @@ export class PeerTransport implements Transport {
     this.#peers.start((peer, address) => this.#dial(peer, address, handlers))
   }
 
-  /** To be called when the members, their addresses or their disks have changed. */
   update(peerDirectory: PeerDirectory): void {
     this.#peers.update(peerDirectory)
     this.#identity.update(this.#peers.receiver)
-    // Peers that were accepted before this node knew that they are members.
+    // Save the disk ids of peers that were accepted before they were known to be members.
     if (this.#handlers !== undefined)
       for (const hello of this.#peers.inbound.values()) void this.#remember(hello, this.#handlers)
   }
 
   /**
-   * From now on nothing is sent to peers or accepted from them, and what waits to be sent is dropped. This node still
-   * connects to its peers, because they report whether its disk is the one that they know.
+   * Stops sending and accepting items, and drops those that are buffered. This node keeps dialling its peers,
+   * so that they can still report a lost disk.
    */
   fence(): void {
     if (this.#isFenced) return
@@ -142,7 +144,10 @@ export class PeerTransport implements Transport {
     for (const link of this.#peers.links.values()) link.redial()
   }
 
-  /** Drops also what is above the cluster's feature level: a peer that does not know it would end the connection. */
+  /**
+   * Drops an item above the cluster's feature level, because a peer that can't decode it would close the
+   * connection.
+   */
   send(to: NodeId, item: PeerItem): void {
     const { kind } = item.kind === 'raft' ? item.message : item
     if (this.#isFenced || this.#levels[kind] > this.#peers.directory.level) return
@@ -157,17 +162,15 @@ export class PeerTransport implements Transport {
     return this.#isFenced ? new Set() : this.#peers.connected()
   }
 
-  /** Of the peer port; undefined before it listens. */
+  /** The connection statistics of the peer port, or undefined before `start`. */
   get figures(): ConnectionFigures | undefined {
     return this.#listener?.figures
   }
 
-  /** How long a message takes to each connected peer and back, in ms. */
   roundTripsMs(): ReadonlyMap<NodeId, number> {
     return this.#roundTrips.latestMs
   }
 
-  /** The highest feature level that each connected peer knows. */
   levels(): ReadonlyMap<NodeId, number> {
     return this.#peers.levels()
   }

@@ -7,18 +7,17 @@ import type { ServedClients } from '../served-clients.js'
 import type { ServiceContext } from '../service-context.js'
 import { ANONYMOUS, type ClientIdentity } from './client-identity.js'
 
-/** Timers can't be longer than 24 days, and the clock may be set meanwhile. */
+/** A long wait is split up, because a timer can't exceed 24 days and the wall clock may be set meanwhile. */
 const TIMER_MS_MAX = 60 * 60 * 1_000
 
-/** Which credentials a node needs, and accepts. */
 export interface CredentialRules {
-  /** Whether clients need a name, as they do with TLS. */
+  /** True if clients need a name, as they do with TLS. */
   readonly isNameRequired: boolean
   readonly acceptsJwt: boolean
 }
 
 /**
- * Decides who the client of a call is, by what it has shown the gateway.
+ * Identifies the client of a call by the credential that it presented to the gateway.
  *
  * @throws RefusalError `UNAUTHENTICATED`, or `NO_LEADER` if another node may know its token
  */
@@ -40,7 +39,8 @@ export function identityOf(
     return { name, roles: [], tokenHash: shown[1] }
   }
   const identity = shown[0] === 'none' ? ANONYMOUS : { name: shown[1], roles: shown[2], tokenHash: '' }
-  // Reads and watches don't pass through the log with its limits, and their cost grows with each role.
+  // Check the size of the identity here, because reads and watches bypass the log's validation, and each role
+  // adds to their cost.
   const problem = checkPrincipalFields(identity)
   if (problem !== undefined)
     throw unauthenticated(
@@ -51,12 +51,14 @@ export function identityOf(
   return identity
 }
 
-/** These are refused anyway if the cluster accepts no tokens, and the message can say so. */
 function needsStaticToken([kind]: ShownCredential): boolean {
   return kind === 'none' || kind === 'static'
 }
 
-/** `UNAUTHENTICATED` is final for most clients, and they lose their locks. */
+/**
+ * A node that may be behind refuses with `NO_LEADER`, because most clients treat `UNAUTHENTICATED` as final
+ * and lose their locks.
+ */
 function unknownToken({ isUpToDate }: ServedClients, message: string): RefusalError {
   if (isUpToDate) return unauthenticated(message)
   const problem = 'this node has not caught up, and may not know the newest tokens'
@@ -64,8 +66,8 @@ function unknownToken({ isUpToDate }: ServedClients, message: string): RefusalEr
 }
 
 /**
- * When the credential expires, calls `halt` at once, and `end` in a step of `connection`: many streams may have the same token. Returns how
- * to cancel that; undefined if the credential ends only with the connection.
+ * When a JWT expires, calls `halt` at once, and `end` in a queued step of `connection`, because many streams
+ * may share the token. Returns a function that cancels both, or undefined for other credentials.
  */
 export function atExpiry(
   context: Pick<ServiceContext, 'clock' | 'replyQueue'>,

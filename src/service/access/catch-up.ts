@@ -5,10 +5,13 @@ import type { ServiceContext } from '../service-context.js'
 import type { ClientIdentity } from './client-identity.js'
 
 const RETRY_MS = 50
-/** A call waits this long for the node, which covers an election. */
+/** How long a call waits for this node to catch up. It is long enough for an election. */
 const WAIT_MS = 1_500
 
-/** Operators need these to repair a cluster that has no leader, and new nodes to find it. */
+/**
+ * Operators need these methods to repair a cluster that has no leader, and new nodes need them to find the
+ * cluster.
+ */
 const FOR_REPAIRS: ReadonlySet<LinkedMethod> = new Set([
   'getStatus',
   'metrics',
@@ -27,7 +30,10 @@ export const EMPTY_NODE = new RefusalError(
   'this node has an empty data directory, and waits; use another node, or see "lockkeeper status" for what to do',
 )
 
-/** A node that starts may have missed changes of the access policy, and revocations. It has them after its first confirmed read. */
+/**
+ * Holds calls back after a start, until the node's first confirmed read. Before that, the node may have
+ * missed revocations and changes of the access policy.
+ */
 export class CatchUp {
   readonly #context: Pick<ServiceContext, 'replica' | 'clock'>
   readonly #waiters = new Set<() => void>()
@@ -38,7 +44,6 @@ export class CatchUp {
     this.#context = context
   }
 
-  /** To be called whenever the node may have got a leader. */
   onStatus(): void {
     const { replica, clock } = this.#context
     if (this.#isStopped || this.#state !== 'behind' || replica.status.leader === 0) return
@@ -50,7 +55,10 @@ export class CatchUp {
     })
   }
 
-  /** A client without a name has no credential to check. A stream is served only after its hello has passed through the log. */
+  /**
+   * True if the call must wait until this node has caught up. A client without a name has no credential to
+   * check, and an Attach stream waits for its hello to pass through the log anyway.
+   */
   holdsBack(method: LinkedMethod, client: ClientIdentity): boolean {
     if (this.#state === 'done' || client.name === '' || method === 'attach') return false
     const { rules } = this.#context.replica.machine.access
@@ -61,7 +69,7 @@ export class CatchUp {
     return !(repairs && FOR_REPAIRS.has(method))
   }
 
-  /** Resolves when the node has caught up, or in time to refuse a call whose client waits this long. */
+  /** Resolves when the node has caught up, or else early enough to refuse the call before its deadline. */
   wait(remainingMs: number): Promise<void> {
     return new Promise((resolve) => {
       const end = (): void => {

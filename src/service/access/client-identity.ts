@@ -3,22 +3,20 @@ import { DEFAULT_PRINCIPAL } from '../../machine/commands/generated.js'
 import { CERTIFICATE_REVOKED, RefusalError } from '../../protocol/refusal.js'
 import type { ServiceContext } from '../service-context.js'
 
-/** The identity of a client, and how it has shown it. */
 export interface ClientIdentity extends Principal {
-  /** SHA-256 of a static token, as hex; empty for other credentials. */
+  /** The SHA-256 of the client's static token in hex, or empty for other credentials. */
   readonly tokenHash: string
-  /** The selectors that match the certificate of its connection, if that has one. */
+  /** The revocation selectors that match the client's certificate, if it has one. */
   readonly selectors?: readonly string[]
 }
 
-/** A client without a credential. */
 export const ANONYMOUS: ClientIdentity = { name: '', roles: [], tokenHash: '' }
 
-/** Made once: thousands of streams may have the same token. */
+/** These errors are shared, because thousands of streams may be refused at once. */
 const REVOKED = new RefusalError('UNAUTHENTICATED', 'this token has been revoked')
 const SHUT_OUT = new RefusalError('UNAUTHENTICATED', CERTIFICATE_REVOKED)
 
-/** `UNAUTHENTICATED` if the client has shown a static token or a certificate that is revoked by now. */
+/** Returns an `UNAUTHENTICATED` refusal if the client's static token or certificate has been revoked. */
 export function revocationOf(
   { name, tokenHash, selectors }: ClientIdentity,
   { replica, directory }: Pick<ServiceContext, 'replica' | 'directory'>,
@@ -29,7 +27,10 @@ export function revocationOf(
     : REVOKED
 }
 
-/** What the log has of it. Codecs recognize the constant for clients without a credential. */
+/**
+ * Returns the part of an identity that goes into the log. Anonymous clients get a shared constant, which
+ * codecs recognize.
+ */
 export function principalOf({ name, roles }: ClientIdentity): Principal {
   return name === '' && roles.length === 0 ? DEFAULT_PRINCIPAL : { name, roles }
 }

@@ -4,12 +4,15 @@ import { RefusalError } from '../../protocol/refusal.js'
 import type { ServiceContext } from '../service-context.js'
 import { type ClientIdentity, revocationOf } from './client-identity.js'
 
-/** A permission for a name, '' for what concerns none; or any role at all. A holder may have lost its last role. */
+/**
+ * What a call requires: a permission on a name ('' if no name is involved), or any role at all. Some calls
+ * accept an open session instead, because a holder may have lost its last role.
+ */
 type Need = readonly [verb: PolicyVerb, name: string] | 'a role' | 'a role or a session'
 
 /**
- * What each call needs. `in the log`: the state machine decides when it applies the command. The others are checked
- * against the state that they show or change.
+ * What each call requires. `in the log` means that the state machine decides when it applies the command.
+ * Other calls are checked against the state that they read or change.
  */
 const NEEDS: { readonly [M in AnyMethod]: 'in the log' | ((request: RequestTo<M>) => Need) } = {
   openSession: 'in the log',
@@ -33,7 +36,7 @@ const NEEDS: { readonly [M in AnyMethod]: 'in the log' | ((request: RequestTo<M>
   forgetSchedule: 'in the log',
   getName: ({ name }) => ['read', name],
   listClaims: ({ name }) => ['read', name],
-  // The responses of these two have only the names that the caller may read.
+  // These two calls return only the names that the caller may read.
   listNames: () => 'a role',
   listSchedules: () => 'a role',
   listSessions: () => ['read', ''],
@@ -48,35 +51,36 @@ const NEEDS: { readonly [M in AnyMethod]: 'in the log' | ((request: RequestTo<M>
   removeMember: () => ['members', ''],
   transferLeadership: () => ['members', ''],
   getAccessPolicy: () => ['admin', ''],
-  // It is checked before the log as well, because a policy is large, and the log keeps what it refuses.
+  // A policy is also checked before it is proposed, because it is large, and refused commands stay in the
+  // log.
   setAccessPolicy: () => ['admin', ''],
-  // The permission `force` is not enough, because it can be denied for some of the names that the session holds.
+  // The permission `force` is not enough, because it can be denied for some of the names that the session
+  // holds.
   endSession: () => ['admin', ''],
   setResultQuota: () => ['admin', ''],
   // Only an administrator sees other users.
   listResultUsers: () => 'a role',
-  // Each key is checked as well.
+  // The permission is also checked for each key.
   forgetResults: ({ prefix }) => ['force', prefix],
   revokeCertificates: () => ['admin', ''],
   listRevocations: () => ['admin', ''],
   getDiagnostics: () => ['admin', ''],
   setLogLevel: () => ['admin', ''],
   checkAccess: ({ user }) => (user === '' ? 'a role' : ['admin', '']),
-  // The names in these are checked one by one: see `KeysQuery`.
+  // The names in these requests are checked one by one: see `KeysQuery`.
   readKeys: () => 'a role or a session',
   watchKeys: () => 'a role',
   getLease: () => 'a role or a session',
   swap: 'in the log',
   grantLease: 'in the log',
-  // They need nothing but a lease of the same user.
+  // These two calls require only that the lease belongs to the same user.
   renewLease: 'in the log',
   revokeLease: 'in the log',
 }
 
-/** A snapshot that is installed while a call waits brings another machine. */
+/** The machine is looked up at each check, because a snapshot may replace it while a call waits. */
 type CurrentState = Pick<ServiceContext, 'replica' | 'directory'>
 
-/** Whether the access policy allows one call. */
 export class Permission {
   readonly #state: CurrentState
   readonly #principal: ClientIdentity
@@ -100,7 +104,7 @@ export class Permission {
     return new Permission(state, principal, need === 'in the log' ? undefined : need(request))
   }
 
-  /** To be called when this node's state is at least as new as the call. @throws RefusalError */
+  /** Call this once this node's state is at least as new as the call. @throws RefusalError */
   check(): void {
     this.#isChecked = true
     if (this.#need === undefined) return
@@ -117,7 +121,7 @@ export class Permission {
     if (refused !== undefined) throw RefusalError.of(refused)
   }
 
-  /** To be called before a response leaves: a handler that forgets the check must not reply. */
+  /** Call this before sending a response, so that a handler that forgets `check` can't reply. */
   assertChecked(): void {
     if (!this.#isChecked) throw new Error('this call has not checked its permission')
   }

@@ -3,8 +3,8 @@ import { createHash } from 'node:crypto'
 const BITS = 53n
 
 /**
- * The key that the cluster knows for a session. It depends on the name of the principal, so another client can't use
- * the session, even if it has learned the key. `owner`: that name. If it is empty, the key stays as it is.
+ * Returns the session key as the cluster stores it, hashed with the name of its `owner`. So another user
+ * can't use the session even after learning the key. An empty `owner` leaves the key unchanged.
  */
 export function boundKey(key: number, owner: string): number {
   if (owner === '' || key === 0) return key

@@ -1,7 +1,7 @@
 import { BytePool, PoolShare } from '../../collections/byte-pool.js'
 import { NODE_LIMITS } from '../../protocol/node-limits.js'
 
-/** The replies and notices that wait to be sent on all streams of a node. */
+/** Counts the bytes of unsent replies and notices on all streams of a node. */
 export class NodeBuffer {
   readonly #pool = new BytePool(NODE_LIMITS.unread)
   readonly #shares = new WeakMap<object, PoolShare>()
@@ -13,7 +13,7 @@ export class NodeBuffer {
   }
 }
 
-/** The part of one stream, which counts in the share of its connection. */
+/** Counts the unsent bytes of one stream against the share of its connection. */
 export class StreamBuffer {
   readonly #share: PoolShare
   #bytes = 0
@@ -31,12 +31,17 @@ export class StreamBuffer {
     this.#bytes = bytes
   }
 
-  /** While this is true, the stream keeps the credit of its requests, so that no more of them come. */
+  /**
+   * While this is true, the stream withholds credit, so that the gateway forwards no more of its requests.
+   */
   get isFull(): boolean {
     return this.#bytes > 0 && this.#share.isFull
   }
 
-  /** Grants after a wait and notices need no credit, and can exceed the limit. This is true if the node has no room for more. */
+  /**
+   * True if this stream is full and the whole node has no room left. Notices and delayed grants can cause
+   * that, because they need no credit.
+   */
   get isOverflowing(): boolean {
     return this.isFull && this.#share.pool.isExhausted
   }

@@ -1,9 +1,15 @@
 import type { Replica } from '../../replica/replica.js'
 
-/** Clients renew a session when a third of its TTL has passed. With less than this part left, a renewal is late. */
+/**
+ * A renewal is late if less than this fraction of the TTL is left. Clients normally renew when two thirds are
+ * left.
+ */
 const PART_LEFT = 1 / 3
 
-/** Counts the renewals that this node has received late: the client, its network or this node is slow, and may soon lose sessions. */
+/**
+ * Counts the renewals that reach this node late. They warn that a client, the network or this node is slow
+ * enough to lose sessions soon.
+ */
 export class LateRenewals {
   readonly #replica: Pick<Replica, 'machine' | 'clusterNow'>
   #count = 0

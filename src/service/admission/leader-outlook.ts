@@ -2,20 +2,23 @@ import type { Timer } from '../../platform/clock.js'
 import { RefusalError } from '../../protocol/refusal.js'
 import type { ServiceContext } from '../service-context.js'
 
-/** Streams to peers that restart are back by then. */
+/** Connections to restarted peers are restored within this time. */
 const RECONNECT_MS = 500
-/** An election is over by then, even after a split vote. */
+/** An election ends within this time, even after a split vote. */
 const ELECTION_MS = 3_000
 const CHECK_EVERY_MS = 250
 
-/** Knows when it is pointless to wait for a leader at this node: calls are then refused, so that their clients try another node. */
+/**
+ * Decides when it is pointless to wait for a leader at this node. Calls are then refused, so that their
+ * clients try another node.
+ */
 export class LeaderOutlook {
   readonly #context: ServiceContext
   readonly #onHopeless: (refusal: RefusalError) => void
   #leaderlessSinceMs: number | undefined
   #timer: Timer | undefined
 
-  /** `onHopeless` is called for the calls that wait. New ones are refused with `refusal`. */
+  /** `onHopeless` should refuse the calls that are already waiting. New calls must check `refusal`. */
   constructor(context: ServiceContext, onHopeless: (refusal: RefusalError) => void) {
     this.#context = context
     this.#onHopeless = onHopeless
@@ -35,7 +38,6 @@ export class LeaderOutlook {
     return new RefusalError('NO_LEADER', `no leader with a majority is known: ${reach}; ${remedy}`)
   }
 
-  /** There may be a leader now, or none any longer. */
   onStatus(): void {
     const { clock, replica } = this.#context
     if (replica.status.leader !== 0) this.stop()

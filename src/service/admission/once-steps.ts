@@ -1,16 +1,19 @@
-/** A node that is short of room refuses to begin work that is done once, and lets it end. Otherwise its key would become unknown. */
+/**
+ * A node that is short of room refuses to begin a `once`, but lets a running one finish. Otherwise its
+ * outcome would become unknown.
+ */
 import type { Command } from '../../machine/commands/command.js'
 import type { ReadonlyMachine } from '../../machine/readonly-machine.js'
 import { isNew, takesNeedlessSlot } from '../../replica/command-traits/growth.js'
 import type { Reserves } from '../reserves/reserves.js'
 
-/** Whether it asks for a key that no caller has yet, in order to store a result for it. */
+/** True if the request begins a `once` on a key that is not in use, and so will store a new result. */
 export function takesNewKey(request: Command, machine: ReadonlyMachine): boolean {
   if (request.op !== 'acquire' || request.options.fingerprint === undefined) return false
   return isNew(request, machine) && machine.claims.queues.get(request.names[0]!) === undefined
 }
 
-/** Whether a run that has had its key needs it to go on, or to be recorded. */
+/** True if the request continues a `once` that has already begun, or records its outcome. */
 export function finishesWork(request: Command, machine: ReadonlyMachine): boolean {
   const { claims } = machine
   if (request.op === 'release') {
@@ -26,7 +29,10 @@ export function finishesWork(request: Command, machine: ReadonlyMachine): boolea
   return holder?.session === request.session && holder.work?.run === request.work.run
 }
 
-/** While memory is short, work is recorded as done without its result, so that results never take the room of locks. */
+/**
+ * While memory is low, makes the command record the work as done but drop its result, so that results never
+ * crowd out locks.
+ */
 export function withinMemory(command: Command, reserves: Reserves, machine: ReadonlyMachine): Command {
   if (command.op !== 'finish' && command.op !== 'release') return command
   if (command.result === undefined || !machine.rules.sharesResultRoom) return command

@@ -1,11 +1,17 @@
 import type { WorkQueue } from '../../platform/work-queue.js'
 import type { RefusalError } from '../../protocol/refusal.js'
 
-/** Calls or streams that are in progress. Thousands may have to be refused at once, which is done in steps of `queue`. */
+/**
+ * The calls or streams in progress. Refusals are made in steps of `queue`, because thousands may be due at
+ * once.
+ */
 export class OpenCalls<Call extends { refuse(refusal: RefusalError): void }> {
   readonly #queue: WorkQueue
   readonly #all = new Set<Call>()
-  /** Those that wait for their step, each once: a client can cause refusals faster than they are made. */
+  /**
+   * The refusals that wait for their step. Each call has at most one, because a client can cause refusals
+   * faster than they are sent.
+   */
   readonly #refusals = new Map<Call, RefusalError>()
   #isRefusing = false
 
@@ -30,7 +36,10 @@ export class OpenCalls<Call extends { refuse(refusal: RefusalError): void }> {
     this.#refusals.delete(call)
   }
 
-  /** Refuses those that have a refusal, unless they end before, or already wait for another one. Returns them. */
+  /**
+   * Schedules the refusal of each call for which `refusalOf` returns one, and returns those calls. A call
+   * that is already due to be refused is skipped.
+   */
   refuse(refusalOf: (call: Call) => RefusalError | undefined): readonly Call[] {
     const refused: Call[] = []
     for (const call of this.#all) {
@@ -45,7 +54,7 @@ export class OpenCalls<Call extends { refuse(refusal: RefusalError): void }> {
 
   #refuseInSteps(): void {
     this.#isRefusing = true
-    // It also reaches those that are added later.
+    // The iterator also visits refusals that are added later.
     const waiting = this.#refusals.entries()
     this.#queue.add(this, () => {
       const { done, value } = waiting.next()

@@ -1,15 +1,19 @@
 import type { Clock } from '../../platform/clock.js'
 import type { ConnectedClient } from '../access/caller.js'
 
-/** A renewal spends at most this part of its caller's time on waiting for others. */
+/**
+ * A renewal spends at most this fraction of its caller's remaining time waiting to be batched with others.
+ */
 const WAIT_SHARE = 1 / 10
 /** A call that comes this soon after a reply has probably waited for that reply. */
 const IN_A_ROW_MS = 100
 
-/** How long a renewal that is a call may wait. A program may renew many sessions one after the other, and their waits would add up. */
+/**
+ * Decides how long a unary renewal may wait to be batched with others. Renewals in a row on one connection do
+ * not wait, because their delays would add up.
+ */
 export class RenewalPatience {
   readonly #clock: Pick<Clock, 'nowMs'>
-  /** When a renewal was last answered on each connection. */
   readonly #repliedMs = new WeakMap<object, number>()
 
   constructor(clock: Pick<Clock, 'nowMs'>) {

@@ -7,12 +7,11 @@ import type { ClientIdentity } from '../access/client-identity.js'
 import type { ServiceContext } from '../service-context.js'
 
 const SECOND_MS = 1_000
-/** The requests of each user in the present second. */
+/** Limits the requests per second of each user on this node. */
 export class RequestRates {
   readonly #context: Pick<ServiceContext, 'replica'> & { readonly clock: Pick<Clock, 'nowMs'> }
   readonly #countByUser = new Map<string, number>()
   #sinceMs = 0
-  /** Requests that were refused. */
   refused = 0
 
   constructor(context: Pick<ServiceContext, 'clock' | 'replica'>) {
@@ -20,8 +19,8 @@ export class RequestRates {
   }
 
   /**
-   * `BUSY` if the quota of the user does not allow this request now. `name`: of a call, or of an operation. A call that stands for
-   * several `requests` is not counted if it is refused: they then come one by one.
+   * Counts the request, or returns `BUSY` if it exceeds the user's quota. A refused swap that stands for
+   * several `requests` is not counted in `refused`, because they are then sent one by one.
    */
   refusalOf(name: AnyMethod, principal: ClientIdentity, request?: object): RefusalError | undefined {
     const { policy, rules } = this.#context.replica.machine.access

@@ -1,4 +1,7 @@
-/** The machine reads no cron expression, so a node checks what depends on one before it proposes a command. */
+/**
+ * The machine never parses cron expressions, so a node checks everything that depends on them before it
+ * proposes a command.
+ */
 import { ScheduleTimes } from '../../cluster/schedules/due-times.js'
 import type { Command, Offer, Principal, Refused, RunSchedule } from '../../machine/commands/command.js'
 import { refuse } from '../../machine/commands/refusals.js'
@@ -16,8 +19,9 @@ const UNKNOWN_TIME = refuse(
 )
 
 /**
- * A stranger costs no search, and learns nothing about the schedule: that request goes to the machine, which refuses it. This node must not,
- * because its policy may be outdated, and a copy of the request may already be in the log (P5).
+ * Checks the cron expression or the due time in a command. An unauthorized request skips the check, so it
+ * costs no search and reveals nothing, and is left for the machine to refuse. This node must not refuse it,
+ * because its policy may be outdated, and a copy may already be in the log (P5).
  */
 export function scheduleRefusal(
   command: Command,
@@ -35,7 +39,10 @@ export function scheduleRefusal(
   return undefined
 }
 
-/** Each run needs a new offer, so an ambiguous expression that the schedule already has stays allowed. */
+/**
+ * Refuses an invalid or ambiguous expression. An ambiguous one that the schedule already has stays allowed,
+ * because hosts offer it again for each run.
+ */
 function checkExpression(
   name: string,
   offer: Offer,
@@ -52,7 +59,10 @@ function checkExpression(
   return problem === undefined ? undefined : refuse('INVALID', `cron '${offer.cron}' ${problem}`)
 }
 
-/** A mistyped time would give the run new keys of `once`, and so repeat what the failed run has done. */
+/**
+ * Refuses a time at which the schedule was never due. A mistyped time would give the run new `once` keys, so
+ * it would repeat what the failed run has done.
+ */
 function checkEarlierTime({ name, dueMs }: RunSchedule, machine: ReadonlyMachine): Refused | undefined {
   const schedule = machine.schedules.get(name)
   if (schedule === undefined || schedule.runs.some((run) => run.dueMs === dueMs || run.firstDueMs === dueMs))

@@ -7,17 +7,20 @@ import { traitsOf } from '../../replica/command-traits/command-traits.js'
 import type { ReplyListener } from '../../replica/proposals/proposals.js'
 import type { Replica } from '../../replica/replica.js'
 
-/** Users with fewer sessions than this share a further part of the budget, so that no other user can lock out an operator. */
+/**
+ * Users with fewer than `sessions` sessions may exceed the budget by `part`, so that no other user can lock
+ * out an operator.
+ */
 const SPARE = { sessions: 16, part: 1 / 10 } as const
 
-/** The share of a session that is on its way to the log. It passes the reply on, and is released by that. */
 interface SessionReservation extends ReplyListener, Linked<SessionReservation> {
   release(): void
 }
 
 /**
- * Limits the renewals per second that the sessions and leases of the whole cluster need, because after a failover one node may
- * serve them all. Only new ones are refused. A node does not see the openings that other nodes have in flight.
+ * Limits the renewals per second that all sessions and leases of the cluster need, because after a failover
+ * one node may serve them all. Only new sessions are refused. A node does not see those that other nodes are
+ * still opening.
  */
 export class SessionBudget {
   readonly #replica: Pick<Replica, 'machine'>
@@ -36,12 +39,13 @@ export class SessionBudget {
     )
   }
 
-  /** Undefined if the command opens nothing that counts. */
+  /** Reserves budget for a new session or lease. Returns undefined if the command opens neither. */
   reserve(command: Command, listener: ReplyListener): SessionReservation | RefusalError | undefined {
     const { machine } = this.#replica
     const opened = traitsOf(command).opened(command, machine)
     if (opened === undefined) return undefined
-    // The command of a client that has left may be dropped without a reply.
+    // Release the reservations of clients that have left, because their commands may be dropped without a
+    // reply.
     while (this.#reservations.oldest?.isGone) this.#reservations.oldest.release()
     const { sessions } = machine
     const { user } = opened

@@ -9,9 +9,9 @@ import { finishesWork, takesNewKey, withinMemory } from './once-steps.js'
 import { reservedNameRefusal } from './reserved-names.js'
 
 /**
- * Proposes a command, or returns a refusal. If there is no room, that is always `BUSY`, which invites a retry: the command may be a copy
- * of one in the log, and only the state machine knows the reply to that. A renewal with a `waitMsMax` may bypass the log, and wait that long
- * for others.
+ * Proposes a command, or returns a refusal. Lack of room is always `BUSY`, which invites a retry, because the
+ * command may be a copy of one that is already in the log. With `waitMsMax`, a renewal may bypass the log,
+ * and wait that long to be batched with others.
  */
 export function submit(
   {
@@ -96,7 +96,10 @@ function createsSchedule(command: Command, machine: ReadonlyMachine): boolean {
   return isNew(command, machine) && machine.schedules.get(command.names[0]!) === undefined
 }
 
-/** The machine does not know which node holds the feature level back. */
+/**
+ * Rewrites an `UNSUPPORTED` reply to say which node holds the feature level back, which the machine does not
+ * know.
+ */
 function explainingLevel(listener: ReplyListener, levelProblem: () => string): ReplyListener {
   return {
     get isGone() {

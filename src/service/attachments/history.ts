@@ -2,9 +2,11 @@ import { hashOfKey } from '../../collections/linear-hash-map.js'
 import type { NameChange } from '../../machine/names/name-change.js'
 import { Listeners } from './listeners.js'
 
-/** Changes that a node remembers for those who watch. */
 export const CHANGES_MAX = 8_192
-/** Characters of data in those changes, and four for each permit number. No quota counts them, and a single claim that is updated can fill the history. */
+/**
+ * Limits the characters of data in the history, with four for each permit number. No quota counts this data,
+ * and updates of a single claim can fill the history.
+ */
 export const DATA_LENGTH_MAX = 8 * 1024 * 1024
 
 /** The revisions of the first and the last change of a name in one log entry. */
@@ -14,33 +16,34 @@ export interface ChangedRevisions {
 }
 
 /**
- * The latest changes of all names that this node has applied, for watches. There is never a gap: if the state machine
- * skips changes, because it starts from a checkpoint or installs a peer's snapshot, earlier changes are dropped.
+ * The latest changes of all names, kept for watches. The history never has a gap: if the state machine skips
+ * revisions, as after a snapshot, earlier changes are dropped.
  */
 export class ChangeHistory {
-  /** Called each time that half of the history has been replaced: watchers of quiet names should report their progress. */
+  /**
+   * Called whenever half of the history has been replaced, so that watchers of quiet names can be sent the
+   * current revision.
+   */
   onHalfReplaced: () => void = () => undefined
-  /** A change is at its revision modulo the size of the ring. */
   readonly #ring = new Array<NameChange | undefined>(CHANGES_MAX)
   /**
-   * Of the names in the ring. To compare a long name with all of them would take 4 ms, and to hash them all at once 60 ms. So each is
-   * hashed when it is added, where the budget of its log entry counts its length.
+   * The hash of each name in the ring, because comparing a long name with all of them would take 4 ms. A name
+   * is hashed when it is added, within the budget of its log entry, because hashing all at once would take 60
+   * ms.
    */
   readonly #hashes = new Int32Array(CHANGES_MAX)
   readonly #hashSeed: number
   readonly #watchers: Listeners<string, ChangedRevisions>
   #oldest = 1
   #newest = 0
-  /** Characters of data in all changes of the ring. */
   #dataLength = 0
 
-  /** `hashSeed`: see `LinearHashMap`. */
   constructor(hashSeed: number) {
     this.#hashSeed = hashSeed
     this.#watchers = new Listeners(hashSeed)
   }
 
-  /** To be called with the changes of each batch, in the order in which the state machine applied them. */
+  /** Call this with the changes of each batch, in the order in which the state machine applied them. */
   onChanges(changes: readonly NameChange[]): void {
     if (changes.length === 0) return
     const before = this.#newest
@@ -72,7 +75,7 @@ export class ChangeHistory {
     return this.#watchers.add(name, wake)
   }
 
-  /** Once for each name: it may have thousands of changes, and as many watchers. */
+  /** Notifies once per name, because a name may have thousands of changes and as many watchers. */
   #wakeWatchersOf(changes: readonly NameChange[]): void {
     const byName = new Map<string, ChangedRevisions>()
     for (const { name, revision } of changes)
@@ -109,7 +112,6 @@ function dataLengthOf({ claim }: NameChange): number {
   return claim.data.length + 4 * claim.permitNumbers.length
 }
 
-/** The number of half rings up to a revision. It changes each time that half of the ring has been filled. */
 function half(revision: number): number {
   return Math.floor((2 * revision) / CHANGES_MAX)
 }

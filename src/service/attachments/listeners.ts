@@ -1,16 +1,13 @@
 import { LinearHashMap } from '../../collections/linear-hash-map.js'
 
-/** Functions that are called when something happens to a key. */
 export class Listeners<Key extends number | string, Value> {
   readonly #byKey: LinearHashMap<Set<(value: Value) => void>>
   #size = 0
 
-  /** `hashSeed`: see `LinearHashMap`. */
   constructor(hashSeed: number) {
     this.#byKey = new LinearHashMap(hashSeed)
   }
 
-  /** The number of listeners, of all keys. */
   get size(): number {
     return this.#size
   }
@@ -41,7 +38,6 @@ export class Listeners<Key extends number | string, Value> {
     if (listeners !== undefined) for (const listener of listeners) listener(value)
   }
 
-  /** Notifies the listeners of a key for the last time, and removes them. */
   notifyLast(key: Key, value: Value): void {
     const listeners = this.#byKey.get(String(key))
     if (listeners === undefined) return

@@ -2,11 +2,14 @@ import { LinearHashMap } from '../../collections/linear-hash-map.js'
 import { type Linked, LinkedList } from '../../collections/linked-list.js'
 import type { Notice, SessionId, Token } from '../../machine/commands/command.js'
 
-/** Beyond this, the requests to the sessions that have waited for longest are forgotten, which includes those that have ended. */
+/**
+ * Beyond this many requests, those of the longest-inactive sessions are forgotten, which includes sessions
+ * that have ended.
+ */
 const REQUESTS_MAX = 10_000
-/** Holders ask often, so the others follow soon. */
+/** A reply carries at most this many requests. Holders renew often, so the rest follow soon. */
 const REQUESTS_PER_REPLY_MAX = 64
-/** To forget all 10,000 in one renewal took up to 25 ms. */
+/** Limits the cleanup in one renewal, because forgetting 10,000 requests at once takes up to 25 ms. */
 export const FORGOTTEN_PER_REPLY_MAX = 1_000
 
 interface RememberedRequest extends Linked<RememberedRequest> {
@@ -15,21 +18,20 @@ interface RememberedRequest extends Linked<RememberedRequest> {
 
 interface AskedSession extends Linked<AskedSession> {
   readonly id: SessionId
-  /** In the order in which they are returned next. */
+  /** The session's requests, in the order in which `next` will return them. */
   readonly requests: LinkedList<RememberedRequest>
 }
 
 /**
- * Requests to release a claim, for holders without a stream, which ask now and then. Each node remembers those that it has applied
- * since it was started.
+ * Keeps release requests for holders that have no stream, and so fetch them with their renewals. A node knows
+ * only the requests that it has applied since its start.
  */
 export class ReleaseRequests {
-  /** By their last request or reply, the oldest first. */
+  /** The sessions, ordered by their last request or reply, oldest first. */
   readonly #sessions = new LinkedList<AskedSession>()
   readonly #bySession: LinearHashMap<AskedSession>
   readonly #byClaim: LinearHashMap<RememberedRequest>
 
-  /** `hashSeed`: see `LinearHashMap`. */
   constructor(hashSeed: number) {
     this.#bySession = new LinearHashMap(hashSeed)
     this.#byClaim = new LinearHashMap(hashSeed)
@@ -50,14 +52,15 @@ export class ReleaseRequests {
     if (this.#byClaim.size > REQUESTS_MAX) this.#forgetFirst(this.#sessions.oldest!)
   }
 
-  /** The claims that they are for may have been released. */
+  /** True if the session has requests, even if their claims have been released since. */
   has(session: SessionId): boolean {
     return this.#byClaim.size > 0 && this.#bySession.get(String(session)) !== undefined
   }
 
   /**
-   * The requests for one reply, of claims that are still held. If there are more, the next call returns the next ones.
-   * Requests for other claims are forgotten, up to `FORGOTTEN_PER_REPLY_MAX` of them: the reply ends there.
+   * Returns the requests for one reply, for claims that are still held. If there are more, later calls return
+   * them in rotation. Requests for other claims are forgotten, and the scan stops after
+   * `FORGOTTEN_PER_REPLY_MAX` of those.
    */
   next(session: SessionId, isHeld: (token: Token) => boolean): readonly Notice[] {
     const asked = this.#bySession.get(String(session))

@@ -26,21 +26,20 @@ export const UNUSED: UsageCounts = {
 }
 
 /**
- * Statistics are kept in two generations of this many names. When the new one is full, it replaces the old one, and
- * names that were used in neither are dropped.
+ * Statistics are kept in two generations of this many names. When the new generation is full, it replaces the
+ * old one, so names that were not used meanwhile are dropped.
  */
 const NAMES_MAX = 5_000
 
 /**
- * Counts how names are used, from the changes that this node applies. It shows which locks are waited for, and for how
- * long.
+ * Counts how names are used, from the changes that this node applies. It shows which locks are waited for,
+ * and for how long.
  */
 export class UsageStatistics {
   readonly #hashSeed: number
   #newGeneration: LinearHashMap<MutableCounts>
   #oldGeneration: LinearHashMap<MutableCounts>
 
-  /** `hashSeed`: see `LinearHashMap`. */
   constructor(hashSeed: number) {
     this.#hashSeed = hashSeed
     this.#newGeneration = new LinearHashMap(hashSeed)

@@ -4,20 +4,22 @@ import { Listeners } from './listeners.js'
 const KEPT_MAX = 16_384
 
 /**
- * The newest names that may have become free, for the watches of prefixes. Each watch reads them at its own pace, so
- * applying an entry costs one call for each watch, however many names it frees.
+ * A ring of the latest names that may have become free, for prefix watches. Each watch reads the ring at its
+ * own pace, so applying an entry costs one call per watch, however many names it frees.
  */
 export class VacatedNames {
   readonly #byHead: Listeners<string, number>
   readonly #ring: string[] = []
   #end = 0
 
-  /** `hashSeed`: see `LinearHashMap`. */
   constructor(hashSeed: number) {
     this.#byHead = new Listeners(hashSeed)
   }
 
-  /** Calls `listener` with the position of new names, some of which may have the prefix. Returns a function that removes it. */
+  /**
+   * Calls `listener` with the ring position of new names, which may or may not have the prefix. Returns a
+   * function that removes the listener.
+   */
   listen(prefix: string, listener: (position: number) => void): () => void {
     return this.#byHead.add(headOf(prefix), listener)
   }

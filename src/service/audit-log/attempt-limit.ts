@@ -1,15 +1,15 @@
 import type { Clock, Timer } from '../../platform/clock.js'
 
 const INTERVAL_MS = 60_000
-/** Of one client in an interval. Further ones are counted. */
+/** The most attempts that are recorded for one client in an interval. Further ones are only counted. */
 const ATTEMPTS_MAX = 30
-/** Clients that are counted separately. All further ones share one count. */
+/** The most clients that are counted separately. All further clients share one count. */
 const CLIENTS_MAX = 64
 const OTHERS = '(others)'
 
 /**
- * Limits how often attempts that had no effect are recorded: otherwise a client could replace the whole audit log by
- * them.
+ * Limits how many attempts without effect are recorded. Otherwise a client could push everything else out of
+ * the audit log.
  */
 export class AttemptLimit {
   readonly #clock: Clock
@@ -23,7 +23,6 @@ export class AttemptLimit {
     this.#onExceeded = onExceeded
   }
 
-  /** Counts an attempt. Returns whether to record it. */
   admit(client: string): boolean {
     this.#interval ??= this.#clock.after(INTERVAL_MS, () => this.stop())
     const isSeparate = this.#attempts.has(client) || this.#attempts.size < CLIENTS_MAX
@@ -33,7 +32,6 @@ export class AttemptLimit {
     return attempts <= ATTEMPTS_MAX
   }
 
-  /** Ends the interval. The next attempt begins another one. */
   stop(): void {
     this.#interval?.cancel()
     this.#interval = undefined

@@ -15,9 +15,8 @@ import {
 } from './chain.js'
 
 export interface AuditFileLimits {
-  /** A file that would grow beyond this is followed by the next one. */
+  /** A new file is started when the current one would exceed this size. */
   readonly maxFileBytes: number
-  /** The oldest files beyond this are deleted. */
   readonly maxFiles: number
 }
 
@@ -27,13 +26,12 @@ interface CurrentFile {
   readonly end: ChainEnd
 }
 
-/** The files of the audit log of one node. Only one process may write to them, one call after the other. */
+/** The files of one node's audit log. Only one process may write to them, and calls must not overlap. */
 export class AuditFiles {
   readonly #directory: string
   readonly #limits: AuditFileLimits
-  /** Undefined until the end of the chain is known from the disk. */
   #current: CurrentFile | undefined
-  /** Of an incomplete line that was removed, until the log says so. */
+  /** The size of an incomplete line that was removed, kept until the removal has been recorded in the log. */
   #removedBytes = 0
 
   constructor(directory: string, limits: AuditFileLimits) {
@@ -42,8 +40,8 @@ export class AuditFiles {
   }
 
   /**
-   * Appends records, as `recordOf` makes them, to the chain. Rejects if that fails: then none of them is in the log,
-   * and they can be appended again.
+   * Appends records from `recordOf` to the chain. If it rejects, none of them is in the log, and they can be
+   * appended again.
    */
   async append(records: readonly string[]): Promise<void> {
     const current = this.#current ?? (await this.#open())
@@ -64,7 +62,8 @@ export class AuditFiles {
     try {
       await appendFile(path, text, { mode: 0o600 })
     } catch (error) {
-      // What was written of it is removed. If that fails, too, the next call looks at what is on the disk.
+      // Remove the partial write. If that fails too, the next call reads the end of the chain from disk
+      // again.
       await truncate(path, bytes).catch(() => {
         this.#current = undefined
       })
@@ -110,11 +109,11 @@ function chain(
 
 interface FileEnd {
   readonly lines: number
-  /** With its line end. */
+  /** The last complete line, including its newline. */
   readonly lastLine: Buffer
-  /** Up to the last line end. */
+  /** The size of the file up to its last newline. */
   readonly bytes: number
-  /** Bytes after that. */
+  /** The number of bytes after the last newline. */
   readonly surplus: number
 }
 

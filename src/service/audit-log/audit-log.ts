@@ -5,19 +5,18 @@ import type { AuditFiles } from './audit-files.js'
 import { recordOf } from './chain.js'
 
 /**
- * Characters of records that wait to be written. Newer ones are then dropped. Any client can cause routine records, so those must
- * leave room for the others.
+ * The most characters of records that may wait to be written. Further records are dropped. Routine records
+ * have a lower limit, because any client can cause them.
  */
 const WAITING_LENGTH_MAX = { routine: 4 * 1024 * 1024, important: 5 * 1024 * 1024 } as const
-/** Characters that a value of a record takes with its name, in addition to its text. */
+/** The estimated characters that a value and its field name take in a record, in addition to its text. */
 const VALUE_LENGTH = 16
-/** Written at once: to encode and hash this much takes a few milliseconds. */
+/** The characters written in one batch. Encoding and hashing this much takes a few milliseconds. */
 const BATCH_LENGTH = 64 * 1024
 const RETRY_MS = 1_000
 
 interface WaitingRecord {
   readonly fields: object
-  /** Of the wall clock. */
   readonly timeMs: number
   readonly length: number
 }
@@ -29,15 +28,15 @@ export interface AuditLogParts {
 }
 
 /**
- * Writes records to the audit log in the background. If the disk is slow or fails, they wait in memory, up to a limit;
- * the log then says how many were dropped.
+ * Writes records to the audit log in the background. If the disk is slow or fails, they wait in memory, up to
+ * a limit; the log then says how many were dropped.
  */
 export class AuditLog {
   readonly #parts: AuditLogParts
   readonly #waiting = new Fifo<WaitingRecord>()
   #waitingLength = 0
   #dropped = 0
-  /** What is being written, or was when that failed. */
+  /** The batch that is being written, or that must be retried after a failure. */
   #batch: readonly string[] = []
   #isWriting = false
   #written = Promise.resolve()
@@ -47,7 +46,10 @@ export class AuditLog {
     this.#parts = parts
   }
 
-  /** `fields` must not change afterwards. They are encoded later, because one log entry can cause thousands of records. */
+  /**
+   * `fields` must not change afterwards. They are encoded later, because one log entry can cause thousands of
+   * records.
+   */
   record(fields: object, kind: keyof typeof WAITING_LENGTH_MAX = 'important'): void {
     const length = lengthOf(fields)
     if (this.#waitingLength > 0 && this.#waitingLength + length > WAITING_LENGTH_MAX[kind]) this.#drop()
@@ -116,7 +118,6 @@ export class AuditLog {
   }
 }
 
-/** Roughly, as JSON. */
 function lengthOf(value: unknown): number {
   let length = VALUE_LENGTH
   if (typeof value === 'string') length += value.length

@@ -22,20 +22,30 @@ export type AuditedMethod = keyof typeof METHODS
 export type AuditedResult = CodeName | 'OK'
 
 export interface EndAudit {
-  /** To be called once, when the call has ended. `response`: of the contract, encoded or not. */
+  /** Call this once, when the call has ended. `response` is the call's response message, encoded or not. */
   (result: AuditedResult, response?: unknown): void
-  /** The request waits as this claim. Its names replace those of the request, which no limit would count. */
+  /**
+   * Call this when the request begins to wait as `claim`. The record then shares the claim's names instead of
+   * keeping the request's copy, which no memory limit counts.
+   */
   readonly onQueued: (claim: ClaimId) => void
 }
-/** To be called for each call of a client, and each operation in its Attach stream, which has the `session` with its bound key. */
+/**
+ * Call this for each call of a client, and for each operation in an Attach stream. A stream passes its
+ * `session`, with the bound key.
+ */
 export type BeginAudit = (method: AuditedMethod, request: object, session?: SessionCredentials) => EndAudit
 
-/** Besides interventions and refused attempts: nothing else, or everything that changes a lock. */
+/**
+ * Interventions and calls refused for lack of permission are always recorded. `all` adds every operation that
+ * changes a lock.
+ */
 export type AuditedOperations = 'interventions' | 'all'
 
 /**
- * What is recorded of each call. Interventions always are; they are named by the permission that they need. The others
- * are recorded with `operations: all`, or only if they are refused for want of a permission.
+ * When each call is recorded. An intervention, shown here by the permission that it needs, is always
+ * recorded. `with all` needs the setting `operations: all`. Any call is recorded if it is refused for lack of
+ * permission.
  */
 const RECORDED: { readonly [M in AuditedMethod]: PolicyVerb | 'with all' | 'if refused' } = {
   attach: 'if refused',
@@ -43,7 +53,7 @@ const RECORDED: { readonly [M in AuditedMethod]: PolicyVerb | 'with all' | 'if r
   keepAlive: 'if refused',
   keepAliveSessions: 'if refused',
   closeSession: 'with all',
-  // With `steal` it is an intervention.
+  // An acquire with `steal` is an intervention.
   acquire: 'with all',
   acquireAny: 'with all',
   release: 'with all',
@@ -78,7 +88,7 @@ const RECORDED: { readonly [M in AuditedMethod]: PolicyVerb | 'with all' | 'if r
   endSession: 'admin',
   setResultQuota: 'admin',
   listResultUsers: 'if refused',
-  // With `confirmed` it is an intervention.
+  // A `forgetResults` with `confirmed` is an intervention.
   forgetResults: 'if refused',
   revokeCertificates: 'admin',
   listRevocations: 'if refused',
@@ -101,7 +111,7 @@ const NO_PERMISSION: ReadonlySet<AuditedResult> = new Set([
   'UNAUTHENTICATED',
   'SESSION_FOREIGN',
 ])
-/** The client knows of no effect, but there may be one. */
+/** After these results, the call may still have taken effect. */
 const UNCERTAIN: ReadonlySet<AuditedResult> = new Set([
   'CANCELLED',
   'TIMEOUT',
@@ -111,8 +121,8 @@ const UNCERTAIN: ReadonlySet<AuditedResult> = new Set([
 ])
 
 /**
- * Fields that are recorded unless they have their default value. No others: they may be secret, or large. A text among them must only
- * take effect if it is no longer than a name: see `isTooLarge`.
+ * The request fields that are recorded, unless they have their default value. Other fields may be secret or
+ * large. List a text field only if a value longer than a name makes the call fail: see `isTooLarge`.
  */
 const REQUEST_FIELDS = [
   'steal',
@@ -147,16 +157,15 @@ const RESPONSE_FIELDS = [
   'dueMs',
 ]
 
-/** These calls may have more names than one claim. */
 const NAMES_MAX: { readonly [M in AuditedMethod]?: number } = {
   swap: LIMITS.swapKeysMax,
   acquireAny: LIMITS.candidateNamesMax,
 }
 
-/** The limit is in characters. Nothing has checked how long the texts of a refused request are. */
+/** The most characters recorded for the details of a refused request, whose size nothing else has checked. */
 const REFUSED_DETAILS_MAX = 1_000
 
-/** How a hold has ended. A holder that closes its session gives up its locks itself. */
+/** The event that is recorded for each way in which a hold can end. Closing a session counts as a release. */
 const END_EVENTS: { readonly [Reason in NameChange['reason']]?: string } = {
   released: 'lock released',
   closed: 'lock released',
@@ -169,7 +178,7 @@ interface SessionFields {
   readonly label: string
 }
 
-/** It lacks the request, which may be large, because it is kept for as long as its claim waits. */
+/** What the audit keeps of a call while it waits. The request itself is omitted, because it may be large. */
 interface AuditedCall {
   readonly client: ClientIdentity
   readonly address: string
@@ -181,17 +190,16 @@ interface AuditedCall {
     readonly confirmed?: boolean
     readonly prefix?: string
   }
-  /** A call that sets the policy has the one from when it began, and the one in its request. */
+  /** For a call that sets the access policy: the policy when the call began, and the requested one. */
   readonly policy: { readonly before: WholePolicy; readonly after: AccessPolicy } | undefined
 }
 
-/** Records in the audit log what the clients of this node do. */
 export class Audit {
   readonly #context: ServiceContext
   readonly #log: Pick<AuditLog, 'record'>
   readonly #recordsAll: boolean
   readonly #attempts: AttemptLimit
-  /** An earlier process has recorded the entries up to here. */
+  /** The entries up to this index are skipped, because an earlier process has recorded them. */
   readonly #replayedIndex: number
 
   constructor(context: ServiceContext, log: Pick<AuditLog, 'record'>, operations: AuditedOperations) {
@@ -205,12 +213,11 @@ export class Audit {
     if (this.#recordsAll) context.attachments.onEachChange((change) => this.#onChange(change))
   }
 
-  /** Writes the summary of the attempts that have exceeded the rate limit since the last one. */
+  /** Records how many attempts the rate limit has left out in the current interval. */
   stop(): void {
     this.#attempts.stop()
   }
 
-  /** `address`: of the client, with its port. */
   of(client: ClientIdentity, address: string): BeginAudit {
     return (method, request, attached) => {
       const { rules: before } = this.#context.replica.machine.access
@@ -250,8 +257,9 @@ export class Audit {
   }
 
   /**
-   * Looks now, because the session may be over when the call ends, and then again, because this node may lag. Without the check of the
-   * key, a client could put the session of another into the log. `owner`: see `boundKey`.
+   * Returns a function that gives the session of a call. It is looked up now, because it may end before the
+   * call does, and again later if this node lags. The key is checked, so that a client can't put another's
+   * session into the log. For `owner`, see `boundKey`.
    */
   #sessionOf(shown: SessionCredentials | undefined, owner: string): AuditedCall['session'] {
     if (shown === undefined) return () => undefined
@@ -264,7 +272,10 @@ export class Audit {
     }
   }
 
-  /** Otherwise it is refused in any case, although the client may not wait for the reply. */
+  /**
+   * False if the call is certain to be refused, as too large or not permitted, even though the client has not
+   * seen a reply.
+   */
   #mayBePerformed(
     { client, method, details, policy }: AuditedCall,
     kind: (typeof RECORDED)[AuditedMethod],
@@ -279,12 +290,11 @@ export class Audit {
     )
   }
 
-  /** A claim that is released or changed is named by its token. */
   #namesIn(request: {
     names?: readonly string[]
     name?: string
     earlier?: { name: string }
-    /** The number that opens a session is secret. */
+    /** A numeric key is a session's secret, and must not be recorded. */
     key?: string | number
     token?: number
     keys?: readonly KeyId[]
@@ -302,7 +312,7 @@ export class Audit {
     const { token, names, session } = claim
     const event = END_EVENTS[reason]
     const applied = this.#context.replica.appliedIndex
-    // A claim has a change for each of its names, and gets one line.
+    // A claim has a change for each of its names, but only the first is recorded.
     if (event === undefined || token === undefined || name !== names[0] || applied <= this.#replayedIndex)
       return
     const holder = { session, label: sessionLabel, ...(claim.label !== '' && { claimLabel: claim.label }) }
@@ -323,8 +333,8 @@ function decoded(method: AuditedMethod, response: unknown): object {
 }
 
 /**
- * A call may end before anything else has checked its size. This runs for hundreds of replies in a turn, so it only looks at lengths:
- * a search for unprintable characters takes 0.3 ms for the names of one claim.
+ * Checks sizes, because a call may end before it has been validated. Only lengths are checked: this runs
+ * hundreds of times in a turn, and a search for unprintable characters takes 0.3 ms per claim.
  */
 function isTooLarge({ names, ...fields }: AuditedCall['details'], namesMax: number): boolean {
   const isTooLong = (value: unknown): boolean =>

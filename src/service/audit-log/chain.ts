@@ -1,15 +1,15 @@
 /**
- * The chain of an audit log. Each line is a JSON object that begins with the hash of the line before it, across files.
- * Each file is named after the number of its first line.
+ * An audit log is a hash chain. Each line is a JSON object that begins with the hash of the previous line,
+ * even across files. Each file is named after the number of its first line.
  */
 import { createHash } from 'node:crypto'
 import { readdir } from 'node:fs/promises'
 
-/** The line that comes next. */
+/** The number and the `prev` field of the next line to be written. */
 export interface ChainEnd {
-  /** Of the first line: 1. */
+  /** Lines are numbered from 1. */
   readonly seq: number
-  /** Hash of the line before it; '' for the first line. */
+  /** The hash of the previous line, or '' for the first line. */
   readonly prev: string
 }
 
@@ -19,17 +19,15 @@ const DIGITS = 15
 const FILE_NAME = /^(\d{15})\.jsonl$/
 export const LINE_END = 0x0a
 
-/** What a line says, and the time, as a JSON object. */
 export function recordOf(fields: object, timeMs = Date.now()): string {
   return JSON.stringify({ time: new Date(timeMs).toISOString(), ...fields })
 }
 
-/** Makes a record the next line of the chain. Returns it with its line end. */
 export function chained({ seq, prev }: ChainEnd, record: string): string {
   return `{"prev":"${prev}","seq":${seq},${record.slice(1)}\n`
 }
 
-/** SHA-256 of a whole line with its line end, as hex: what `tail -n 1 FILE | sha256sum` prints. */
+/** Returns the SHA-256 of a line and its newline in hex, as `tail -n 1 FILE | sha256sum` prints it. */
 export function hashOf(line: string | Uint8Array): string {
   return createHash('sha256').update(line).digest('hex')
 }
@@ -48,7 +46,7 @@ export async function auditFilesIn(directory: string): Promise<string[]> {
   return names.filter((name) => FILE_NAME.test(name)).sort()
 }
 
-/** The whole lines of a file, each with its line end. What follows the last line end is left out. */
+/** Yields the complete lines of a file, each with its newline. */
 export function* linesOf(content: Buffer): Generator<Buffer, void> {
   let start = 0
   for (let end = content.indexOf(LINE_END); end >= 0; end = content.indexOf(LINE_END, start)) {

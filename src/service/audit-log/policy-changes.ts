@@ -1,7 +1,10 @@
 import type { Policy, PolicyRole, ResultLimit } from '../../machine/commands/command.js'
 import { POLICY_VERBS, tokenId } from '../../machine/commands/policy.js'
 
-/** What a new access policy removes ('- …') and adds ('+ …'). About as long as the two policies at most: no name is repeated for each rule. */
+/**
+ * Lists what a new access policy removes ('- …') and adds ('+ …'). A role's rules share one line, so the list
+ * is not much longer than the two policies.
+ */
 export function policyChanges(before: Policy, after: Policy): string[] {
   return [
     ...onlyIn(before, after).map((each) => `- ${each}`),
@@ -9,7 +12,6 @@ export function policyChanges(before: Policy, after: Policy): string[] {
   ]
 }
 
-/** The same for the limits of results. */
 export function resultLimitChanges(
   before: readonly ResultLimit[] = [],
   after: readonly ResultLimit[] = [],
@@ -58,7 +60,7 @@ function limitsOf(role: PolicyRole | undefined): string[] {
   )
 }
 
-/** Rules are compared by their fields, because to compare the texts of 8,000 rules takes 20 ms. */
+/** Rules are compared by their fields, because comparing the texts of 8,000 rules takes 20 ms. */
 function rulesOnlyIn({ rules }: PolicyRole, other: PolicyRole | undefined): string[] {
   const kindsByPrefix = new Map<string, number>()
   for (const rule of other?.rules ?? [])
@@ -68,7 +70,6 @@ function rulesOnlyIn({ rules }: PolicyRole, other: PolicyRole | undefined): stri
     .map(({ effect, verb, prefix }) => `${effect} ${verb} ${quoted(prefix)}`)
 }
 
-/** One bit for each effect and verb. */
 function kindOf({ effect, verb }: PolicyRole['rules'][number]): number {
   return 1 << (2 * POLICY_VERBS.indexOf(verb) + Number(effect === 'deny'))
 }

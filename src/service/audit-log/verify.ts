@@ -5,17 +5,18 @@ import { auditFilesIn, CHAIN_START, firstSeqOf, hashOf, linesOf } from './chain.
 export interface VerifiedAuditLog {
   readonly files: number
   readonly lines: number
-  /** Number of the first line: above 1 if older files have been deleted. */
+  /** The number of the first line, which is above 1 if older files have been deleted. */
   readonly from: number
-  /** Of the last line. */
+  /** The hash of the last line. */
   readonly hash: string
-  /** Each begins with file and line. Empty if the chain is whole. */
+  /** The breaks in the chain. Each message begins with the file and line. */
   readonly problems: readonly string[]
 }
 
 /**
- * Checks that each line of an audit log has the hash of the line before it. An incomplete line at the end is left out:
- * the node may be writing it. Undefined if the directory has no audit log; rejects if a file can't be read.
+ * Checks that each line of an audit log has the hash of the previous line. An incomplete last line is
+ * ignored, because the node may be writing it. Resolves with undefined if the directory has no audit log, and
+ * rejects if a file can't be read.
  */
 export async function verifyAuditLog(directory: string): Promise<VerifiedAuditLog | undefined> {
   const names = await auditFilesIn(directory)
@@ -30,13 +31,11 @@ export async function verifyAuditLog(directory: string): Promise<VerifiedAuditLo
   return lines === 0 ? undefined : { files: names.length, lines, from, hash, problems }
 }
 
-/** Takes the lines one after the other. */
 class ChainCheck {
   readonly problems: string[] = []
   lines = 0
-  /** Of the line before; undefined if it was deleted with its file. */
+  /** The hash of the previous line, or undefined if that line's file has been deleted. */
   hash: string | undefined
-  /** The number that the next line should have. */
   #seq: number
   #placeBefore = 'the beginning'
 

@@ -12,7 +12,6 @@ import { policyMessage, ruleMessage } from '../messages/policy-messages.js'
 import type { StateReads } from '../requests/state-reads.js'
 import type { ServedClients } from '../served-clients.js'
 
-/** The calls that read the access policy, by name. Each rejects with a `RefusalError`. */
 export class AccessCalls {
   readonly #servedClients: ServedClients
   readonly #reads: StateReads

@@ -11,7 +11,7 @@ import type { ServedClients } from '../served-clients.js'
 /** Resolves when the part has been written to the client. */
 type PutPart = (part: BackupResponse) => Promise<void>
 
-/** Sends backups, a part at a time, each when the one before has been written to the client. */
+/** Sends backups. Each part is sent only after the previous one has been written to the client. */
 export class Backups {
   readonly #servedClients: ServedClients
   readonly #reads: StateReads
@@ -89,7 +89,10 @@ export class Backups {
     }
   }
 
-  /** The node has installed a peer's snapshot meanwhile, or can't read its own: either way another node may do better. */
+  /**
+   * Turns a failure to read the checkpoint into `BUSY`, which sends the client to another node. The
+   * checkpoint may be unreadable, or replaced by a peer's snapshot.
+   */
   async #unlessUnreadable<T>(work: Promise<T>): Promise<T> {
     try {
       return await work
@@ -99,7 +102,10 @@ export class Backups {
     }
   }
 
-  /** A client that reads too slowly is cut off: until the end of the backup, the node keeps a copy of its checkpoint. */
+  /**
+   * Cuts off a client that reads too slowly, because the node keeps a copy of its checkpoint until the backup
+   * ends.
+   */
   #withDeadlines(put: PutPart): PutPart {
     const { clock } = this.#servedClients.context
     const { backupBytesPerSecondMin, backupLagMsMax } = NODE_LIMITS

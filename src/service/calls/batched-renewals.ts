@@ -13,10 +13,9 @@ import { propose } from '../requests/proposal.js'
 import { resumptionOf } from '../requests/session-commands.js'
 import type { ServedClients } from '../served-clients.js'
 
-/** Single commands of one call that are in progress at a time. Each counts as a call of the node. */
+/** The most role updates that one call proposes at a time. Each counts as an open call of the node. */
 const SINGLES_AT_ONCE = 100
 
-/** The call that renews many sessions with one command. */
 export class BatchedRenewals {
   readonly #servedClients: ServedClients
 
@@ -31,7 +30,7 @@ export class BatchedRenewals {
     const wrongCount = checkCount('sessions', sessions.length, 1, LIMITS.renewalsMax)
     if (wrongCount !== undefined) throw RefusalError.of(wrongCount)
     const { name } = caller.principal
-    // No session has the greatest id. The id 0 would make the whole command invalid.
+    // An id of 0 would make the whole command invalid, so it is replaced by an id that no session has.
     const bound = sessions.map(({ id, key }) => ({
       session: id || Number.MAX_SAFE_INTEGER,
       key: boundKey(key, name),
@@ -44,7 +43,7 @@ export class BatchedRenewals {
     return LockkeeperService.keepAliveSessions.responseSerialize({ ttlMs, idsWithNotices })
   }
 
-  /** Resolves with the TTL of each session; 0 if it was not renewed. */
+  /** Resolves with the TTL of each session, or 0 for one that was not renewed. */
   async #renew(sessions: readonly RenewedSession[], caller: Caller): Promise<number[]> {
     const reply = await propose(this.#servedClients, caller, { op: 'keepAliveSessions', sessions })
     if (reply.kind === 'refused') throw RefusalError.of(reply)
@@ -52,7 +51,10 @@ export class BatchedRenewals {
     return [...reply.ttlsMs]
   }
 
-  /** Gives the sessions the roles that the credential has now, as `KeepAlive` does. This node knows them by now. */
+  /**
+   * Gives the sessions the current roles of the caller's credential, as `KeepAlive` does. After the renewal,
+   * this node knows all of them.
+   */
   async #updateRoles(sessions: readonly SessionCredentials[], caller: Caller): Promise<void> {
     const { replica } = this.#servedClients.context
     if (!replica.machine.access.policy.isEnabled) return
@@ -66,7 +68,6 @@ export class BatchedRenewals {
     )
   }
 
-  /** One line for the call, like that of a refused `KeepAlive`. */
   #auditForeign(bound: readonly RenewedSession[], { audit }: Caller): void {
     const { sessions } = this.#servedClients.context.replica.machine
     if (bound.some(({ session, key }) => (sessions.get(session)?.key ?? key) !== key))

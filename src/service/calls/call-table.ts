@@ -29,11 +29,14 @@ import { RevocationCalls } from './revocation-calls.js'
 import { ScheduleCalls } from './schedule-calls.js'
 import { WriteCalls } from './write-calls.js'
 
-/** Resolves with the response, encoded or not. One that may be large must be encoded: see `encodedInStep`. */
+/**
+ * Each handler resolves with its response, encoded or not. A response that may be large must be encoded: see
+ * `encodedInStep`.
+ */
 type UnaryHandlers = {
   readonly [M in UnaryMethod]: (request: RequestTo<M>, caller: Caller) => Promise<unknown>
 }
-/** Each response is made when `put` has written the one before. */
+/** A handler makes each response only after `put` has written the previous one. */
 type StreamingHandlers = {
   readonly [M in StreamingMethod]: (
     request: RequestTo<M>,
@@ -42,14 +45,17 @@ type StreamingHandlers = {
   ) => Promise<void>
 }
 
-/** The calls of the contract, all but Attach, whatever carries them. Each rejects with a `RefusalError`. */
+/**
+ * Routes every call except Attach to its handler, whatever the protocol. Every handler refuses a call by
+ * rejecting with a `RefusalError`.
+ */
 export class CallTable {
   readonly #servedClients: ServedClients
   readonly #policyRequests: PolicyRequests
   readonly #unary: UnaryHandlers
   readonly #streaming: StreamingHandlers
 
-  /** `randomKey` gives secrets from 1 to 2^53 - 1. */
+  /** `randomKey` returns secret integers from 1 to 2^53 - 1. */
   constructor(
     servedClients: ServedClients,
     randomKey: () => number,
@@ -61,7 +67,7 @@ export class CallTable {
     this.#policyRequests = new PolicyRequests(servedClients, reads)
     const watches = new Watches(servedClients, reads)
     const { watchKeys, watchFreed, ...unaryKeyCalls } = keyCalls(servedClients, reads, watches, randomKey)
-    // The public fields of each are the handlers of the calls with their names.
+    // The public fields of these objects are handlers, each named after its call.
     this.#unary = {
       ...new WriteCalls(servedClients, reads, randomKey).handlers,
       ...new Inspection(servedClients, reads, portsStatus),
@@ -88,7 +94,7 @@ export class CallTable {
     return Buffer.isBuffer(response) ? response : await this.#encoded(method, response, client)
   }
 
-  /** It encodes in a step that is measured, because the responses of hundreds of calls may be ready together. */
+  /** Encodes in a step of the read queue, because the responses of hundreds of calls may be ready at once. */
   #encoded(method: UnaryMethod, response: unknown, client: ConnectedClient): Promise<Buffer> {
     const { readQueue } = this.#servedClients.context
     const definition = METHODS[method] as { responseSerialize: (response: unknown) => Buffer }
@@ -127,7 +133,7 @@ export class CallTable {
 
   #callerOf<M extends AnyMethod>(method: M, request: RequestTo<M>, client: ConnectedClient): Caller {
     const { connection, principal, audit, remainingMs, onGone, onQueued } = client
-    // `PolicyRequests` has checked the rate already, before it decoded the request.
+    // For `setAccessPolicy`, `PolicyRequests` has already checked the rate.
     const tooMany =
       method === 'setAccessPolicy'
         ? undefined
@@ -138,7 +144,6 @@ export class CallTable {
   }
 }
 
-/** Tells the audit log, if there is one, how the call ends. */
 function audited<T>(
   method: AnyMethod,
   request: object,
@@ -159,12 +164,15 @@ async function endedWith<T>(end: EndAudit, perform: () => Promise<T>): Promise<T
   }
 }
 
-/** The fields of reads that have a name, or the beginning of one. `user` has the name of a client, which is shorter. */
+/** The request fields that hold a name or a prefix. `user` holds a client's name, which is never longer. */
 const NAME_FIELDS = ['name', 'prefix', 'after', 'resource', 'user'] as const
 
-/** Reads have no command that `validateCommand` checks, and keep their request while they wait. Throws a `RefusalError`. */
+/**
+ * Throws a `RefusalError` for an invalid name. Reads need this check, because they bypass `validateCommand`
+ * and keep their request in memory while they wait.
+ */
 function checkRequestNames(request: object): void {
-  // A request for an earlier run has its name in that field.
+  // A request to repeat an earlier run has its name inside `earlier`.
   const named = (request as { earlier?: object }).earlier ?? request
   for (const field of NAME_FIELDS) {
     const value = (named as Record<string, unknown>)[field]

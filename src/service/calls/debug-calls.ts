@@ -12,20 +12,17 @@ import type { Caller } from '../access/caller.js'
 import { encodedInStep } from '../requests/call-step.js'
 import type { ServedClients } from '../served-clients.js'
 
-/** Collects what the process of a node knows about itself. `signal` ends the profile early. */
 export type Diagnose = (profileMs: number, signal: AbortSignal) => Promise<GetDiagnosticsResponse>
 
 /**
- * The calls for finding out what is wrong with this node, by name. They are needed most when there is no leader, so they are checked
- * against the access policy that this node has; if that may be old, a client with a name needs `admin`.
- * Each rejects with a `RefusalError`.
+ * Handles the calls that debug this node. They must work without a leader, so they are checked against this
+ * node's own access policy. If that policy may be outdated, a client with a name needs `admin`.
  */
 export class DebugCalls {
   readonly #servedClients: ServedClients
   readonly #diagnose: Diagnose | undefined
   #isCollecting = false
 
-  /** A simulated node has no `diagnose`. */
   constructor(servedClients: ServedClients, diagnose: Diagnose | undefined) {
     this.#servedClients = servedClients
     this.#diagnose = diagnose
@@ -68,7 +65,8 @@ export class DebugCalls {
       )
       const diagnostics = await this.#diagnose(profileMs, end.signal)
       end.signal.throwIfAborted()
-      // Before the next call may begin: only encoded responses count towards the limits of the port.
+      // Encode the response before another call may collect, because only encoded responses count towards the
+      // port's limits.
       const { readQueue } = this.#servedClients.context
       return await encodedInStep(readQueue, caller, LockkeeperService.getDiagnostics, () => diagnostics)
     } finally {
@@ -77,7 +75,10 @@ export class DebugCalls {
     }
   }
 
-  /** After a restart, a node may not know that access control is enabled. Clients without a name exist only without TLS. */
+  /**
+   * Requires `admin` while this node is behind, because it may not know yet that access control is enabled.
+   * Clients without a name are exempt, since they exist only without TLS.
+   */
   #checkIfBehind({ principal }: Caller): void {
     if (this.#servedClients.isUpToDate || principal.name === '') return
     if (this.#servedClients.context.replica.machine.access.rules.decide(principal, 'admin', '').isAllowed)

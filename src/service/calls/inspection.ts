@@ -35,9 +35,12 @@ import type { ServedClients } from '../served-clients.js'
 import { encodedPage, pageSizeOf } from './pages.js'
 
 const CLOCK_DIFFERENCE_MS_MAX = 10_000
-/** To convert this many permit numbers to JSON takes as long as one name. */
+/** Converting this many permit numbers to JSON takes as long as converting one name. */
 const PERMITS_PER_ITEM = 32
-/** Even a claim with one name has many fields to encode, and slow pages make a follower fall behind its log. */
+/**
+ * A claim counts as at least this many items of a page. It has many fields to encode, and slow pages make a
+ * follower fall behind.
+ */
 const CLAIM_ITEMS_MIN = 3
 const CLAIM_LISTS: ReadonlyMap<ClaimRole, ClaimListKind> = new Map([
   [ClaimRole.HOLDER, 'holders'],
@@ -48,13 +51,15 @@ const ROLES = { follower: NodeRole.FOLLOWER, candidate: NodeRole.CANDIDATE, lead
 const HIDDEN = { none: HiddenNames.UNSPECIFIED, some: HiddenNames.SOME, all: HiddenNames.ALL } as const
 const RESOURCES = { disk: ResourceKind.DISK, memory: ResourceKind.MEMORY } as const
 
-/** What the process may have open, and what its ports have. */
 export type PortsStatus = Pick<
   GetStatusResponse,
   'clientPort' | 'peerPort' | 'descriptorsMax' | 'certificateExpiresMs'
 >
 
-/** The calls that change nothing, by name. Those about the state are linearizable; the status is this node's own view. */
+/**
+ * The handlers of the calls that inspect the cluster. Reads of the state are linearizable, and the status is
+ * this node's own view.
+ */
 export class Inspection {
   readonly #servedClients: ServedClients
   readonly #reads: StateReads
@@ -76,7 +81,10 @@ export class Inspection {
       return LockkeeperService.getName.responseSerialize({ name: state, schedule })
     })
 
-  /** A page is empty only if no readable name follows, because its last name is where the next one begins. */
+  /**
+   * Skips pages that have no readable name, because a client needs the last name of a page to ask for the
+   * next.
+   */
   readonly listNames = async (request: ListNamesRequest, caller: Caller): Promise<Buffer> => {
     const query = { prefix: request.prefix, limit: pageSizeOf(request), principal: caller.principal }
     let after: string | undefined = request.after
@@ -175,7 +183,10 @@ export class Inspection {
     }
   }
 
-  /** Only a node that follows a leader, and has applied its entries, knows the wall clock of the cluster. */
+  /**
+   * Returns how far this node's wall clock is ahead of the cluster's, if the difference is large. Only a node
+   * that is up to date with a leader can tell.
+   */
   #clockAheadMs(): number | undefined {
     const { replica, wallMs } = this.#servedClients.context
     const { leader, term, commitIndex } = replica.status
@@ -185,7 +196,6 @@ export class Inspection {
     return Math.abs(aheadMs) > CLOCK_DIFFERENCE_MS_MAX ? aheadMs : undefined
   }
 
-  /** Responses to list are made an item at a time, and so already encoded. */
   #page<View>(
     caller: Caller,
     pageIn: (machine: ReadonlyMachine) => ViewPage<View>,
@@ -208,7 +218,7 @@ export class Inspection {
       pageIn,
       (views, hasMore) => {
         const { rules } = this.#servedClients.context.replica.machine.access
-        // Only the last part of a page has no names.
+        // `hidden` is set only in the last part of an encoded page, which has no names.
         const hidden = HIDDEN[views.length === 0 ? rules.hiddenFrom(caller.principal, prefix) : 'none']
         return ListNamesResponse.encode({
           names: views.map((view) => this.#nameState(view, caller)),
@@ -237,7 +247,6 @@ export class Inspection {
   }
 }
 
-/** How many items of a page its claims and attributes count as. */
 function itemsInName({
   holders,
   waiters,
@@ -250,7 +259,6 @@ function itemsInName({
   return [holders, waiters, members].flat().reduce((sum, claim) => sum + itemsOf(claim), attributes)
 }
 
-/** How many items of a page the claim counts as. */
 function itemsOf({ names, permitNumbers }: ClaimView): number {
   return Math.max(CLAIM_ITEMS_MIN, workOfNames(names) + (permitNumbers?.length ?? 0) / PERMITS_PER_ITEM)
 }

@@ -28,13 +28,15 @@ import { revokeWithRemoval } from './revocation-calls.js'
 /** How long a call without a deadline waits for its change. */
 const CHANGE_TIMEOUT_MS = 60_000
 
-/** The calls about the members of the cluster, by name. Each rejects with a `RefusalError`. */
 export class MemberCalls {
   readonly #servedClients: ServedClients
   readonly #leader: LeaderRequests
   readonly #reads: StateReads
   #listsAsked = 0
-  /** The list that was asked for last, of those that have arrived. Thousands of calls may wait for their step, and don't each keep their own. */
+  /**
+   * The newest member list that has arrived. It is shared, so that thousands of waiting calls don't each keep
+   * a copy.
+   */
   #newest: { readonly number: number; readonly list: MemberList } | undefined
 
   constructor(servedClients: ServedClients, reads: StateReads) {
@@ -99,7 +101,7 @@ export class MemberCalls {
   }
 
   #listFor({ permission }: Caller): ListMembersResponse {
-    // Again, because the list may be newer than the first check.
+    // Check again, because the policy may have changed while the list was fetched.
     permission.check()
     const { leader, lastIndex, members, changing } = this.#newest!.list
     return {
@@ -118,7 +120,10 @@ export class MemberCalls {
     }
   }
 
-  /** Checks the size of the addresses here already, so that they can't fill the connection to the leader. */
+  /**
+   * Checks the addresses before forwarding them, so that oversized ones can't fill the connection to the
+   * leader.
+   */
   async #setAddresses(
     op: 'add' | 'update',
     { id, peerAddress: peer, clientAddress: client }: AddMemberRequest,
@@ -128,8 +133,9 @@ export class MemberCalls {
   }
 
   /**
-   * Without access control, the leader can change the members before anything else works. Another node may not know yet that access
-   * control is on.
+   * Checks the permission, and makes the change. Without access control, the leader skips the confirmed read,
+   * so that members can be changed when nothing else works. A follower may not know yet that access control
+   * is on.
    */
   async #change<T>(caller: Caller, change: () => Promise<T>): Promise<T> {
     const { machine, status } = this.#servedClients.context.replica
@@ -138,7 +144,10 @@ export class MemberCalls {
     return await this.#within(caller, change)
   }
 
-  /** Waits as long as the caller's deadline leaves time to refuse the call. A change that has begun continues without the caller. */
+  /**
+   * Waits for `change`, but refuses the call shortly before the caller's deadline. A change that has begun
+   * continues without the caller.
+   */
   #within<T>(caller: Caller, change: () => Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
       const call = new TimedCall(this.#servedClients, caller, CHANGE_TIMEOUT_MS, notCommittedYet, reject)

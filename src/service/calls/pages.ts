@@ -1,14 +1,16 @@
 import type { ViewPage } from '../../machine/inspection/views.js'
 import { NODE_LIMITS } from '../../protocol/node-limits.js'
 
-/** Items and the names of their claims together: a page with this many takes some milliseconds. */
+/**
+ * The most items in a page, counting the names of their claims. A full page takes a few milliseconds to make.
+ */
 const ITEMS_MAX = 1_000
 const PAGE_SIZE_DEFAULT = 100
 
 /**
- * The response with as much of the page as fits a message, and at least one item, encoded. Each item is encoded once, as a response that has
- * nothing else: one after the other they are the encoding of the response that has them all. `itemsIn`: how many more items one counts as. Names that
- * the caller may not see take no bytes, but their permission is checked.
+ * Encodes as much of the page as fits into a message, and at least one item. Each item is encoded as a
+ * response of its own, and protobuf merges the concatenated parts. `itemsIn` returns how many extra items one
+ * counts as, including hidden names, which take no bytes but need a permission check.
  */
 export function encodedPage<View>(
   page: ViewPage<View>,

@@ -10,8 +10,9 @@ import type { ServedClients } from '../served-clients.js'
 const NO_POLICY = { ifRevision: 0, policy: undefined }
 
 /**
- * Admits calls of `SetAccessPolicy`. To decode such a request may take 10 ms, and fifty times its size in memory. So it is decoded
- * only if the quota and the permission of its client allow the call, and at most two are in progress. Until then the port counts its bytes.
+ * Admits calls of `SetAccessPolicy`. Decoding such a request can take 10 ms and fifty times its size in
+ * memory. So it is decoded only after the client's rate and permission are checked, and at most two are in
+ * progress at once.
  */
 export class PolicyRequests {
   readonly #servedClients: ServedClients
@@ -24,8 +25,9 @@ export class PolicyRequests {
   }
 
   /**
-   * Calls `perform` when this node's state is at least as new as the request, and settles with its result. If the request is not
-   * admitted, this is recorded in the audit log, and the promise rejects with a `RefusalError`.
+   * Calls `perform` when this node's state is at least as new as the request, and settles with its result. If
+   * the request is not admitted, this is recorded in the audit log, and the promise rejects with a
+   * `RefusalError`.
    */
   async admit<Request>(
     client: ConnectedClient,

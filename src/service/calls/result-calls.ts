@@ -18,7 +18,7 @@ import type { ServedClients } from '../served-clients.js'
 const USERS_SHOWN_MAX = 10
 const NOTHING = Buffer.alloc(0)
 
-/** The calls with which an operator finds out who has stored results, and deletes them. Each rejects with a `RefusalError`. */
+/** Handles the calls with which an operator finds out who has stored results, and deletes them. */
 export class ResultCalls {
   readonly #servedClients: ServedClients
   readonly #reads: StateReads
@@ -70,7 +70,9 @@ export class ResultCalls {
   }
 }
 
-/** There may be many users, so only the largest are ever sorted. */
+/**
+ * Returns the users with the most result bytes. There may be many users, so only the top few are ever sorted.
+ */
 function largest(usages: Iterable<Readonly<UserUsage>>): Readonly<UserUsage>[] {
   const shown: Readonly<UserUsage>[] = []
   for (const usage of usages) {

@@ -16,7 +16,6 @@ import { propose } from '../requests/proposal.js'
 import type { StateReads } from '../requests/state-reads.js'
 import type { ServedClients } from '../served-clients.js'
 
-/** The calls about revoked certificates, by name. Each rejects with a `RefusalError`. */
 export class RevocationCalls {
   readonly #servedClients: ServedClients
   readonly #reads: StateReads
@@ -45,7 +44,10 @@ export class RevocationCalls {
       return LockkeeperService.listRevocations.responseSerialize({ revocations })
     })
 
-  /** A cluster that has shut out its majority could not undo that, and a member that can't call the others can't rejoin. */
+  /**
+   * Refuses a selector that matches a member. A cluster that has shut out its majority could not undo that,
+   * and a member that can't call the others can't rejoin.
+   */
   async #checkMembers(selector: string): Promise<void> {
     const { clusterId, directory, selectorsInUse } = this.#servedClients.context
     if (directory.revoked.has(selector)) return
@@ -71,8 +73,8 @@ export class RevocationCalls {
 }
 
 /**
- * Revokes the certificates of a member that is about to be removed. That takes effect with the removal, so no crash can come
- * between the two. For a node that rejoins, it undoes what an earlier removal has left.
+ * Revokes the certificates of a member that is about to be removed. The revocation takes effect only with the
+ * removal, so no crash can separate the two. With `rejoins`, it undoes an earlier revocation instead.
  */
 export async function revokeWithRemoval(
   servedClients: ServedClients,
@@ -81,7 +83,7 @@ export async function revokeWithRemoval(
 ): Promise<void> {
   const { replica, directory } = servedClients.context
   const selector = nodeSelector(numberOf(id))
-  // Clients without a name exist only without TLS.
+  // A caller without a name means that the cluster has no TLS, and so no certificates to revoke.
   if (caller.principal.name === '' || !directory.peers().has(id)) return
   if (replica.machine.revocations.has(selector) === rejoins)
     await revoke(servedClients, caller, { selector, note: 'removed from the cluster', undo: rejoins })

@@ -10,11 +10,14 @@ import type { StateReads } from '../requests/state-reads.js'
 import type { ServedClients } from '../served-clients.js'
 import { encodedPage, pageSizeOf } from './pages.js'
 
-/** Computing its next time takes as long as encoding this many runs. */
+/** Computing the next time of one expression takes as long as encoding this many runs. */
 const ITEMS_PER_TIME = 10
 
 interface SchedulesPage extends ViewPage<ScheduleEntry> {
-  /** Defined if the page is empty although more may follow. The search goes on from this name, which the client must not see. */
+  /**
+   * The name at which the search continues, if the page is empty but more may follow. The client must not see
+   * this name.
+   */
   readonly skippedTo: string | undefined
 }
 
@@ -27,7 +30,10 @@ export class ScheduleCalls {
     this.#reads = reads
   }
 
-  /** A page is empty only if no readable schedule follows, because its last name is where the next one begins. */
+  /**
+   * Skips pages that have no readable schedule, because a client needs the last name of a page to ask for the
+   * next.
+   */
   readonly listSchedules = async (request: ListSchedulesRequest, caller: Caller): Promise<Buffer> => {
     const { replica } = this.#servedClients.context
     const encode = (shown: readonly ScheduleEntry[], hasMore: boolean): Uint8Array => {

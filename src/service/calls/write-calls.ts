@@ -20,7 +20,6 @@ import { openingOf, resumptionOf } from '../requests/session-commands.js'
 import type { StateReads } from '../requests/state-reads.js'
 import type { ServedClients } from '../served-clients.js'
 
-/** Each resolves with the encoded response. */
 type Handlers = {
   readonly [N in OperationName]: (request: OperationRequests[N], caller: Caller) => Promise<Buffer>
 } & {
@@ -30,20 +29,19 @@ type Handlers = {
   readonly setAccessPolicy: (request: SetAccessPolicyRequest, caller: Caller) => Promise<Buffer>
 }
 
-/** The unary calls that change something, by name. Each rejects with a `RefusalError`. */
+/** Handles the unary calls that change state. */
 export class WriteCalls {
   readonly #servedClients: ServedClients
   readonly #reads: StateReads
   readonly #randomKey: () => number
 
-  /** `randomKey` gives secrets from 1 to 2^53 - 1. */
+  /** `randomKey` returns secret integers from 1 to 2^53 - 1. */
   constructor(servedClients: ServedClients, reads: StateReads, randomKey: () => number) {
     this.#servedClients = servedClients
     this.#reads = reads
     this.#randomKey = randomKey
   }
 
-  /** Each operation of an Attach stream is a call of its own, too. */
   get handlers(): Handlers {
     const operations = OPERATION_NAMES.map((name) => [
       name,
@@ -91,7 +89,7 @@ export class WriteCalls {
     return LockkeeperService.setResultQuota.responseSerialize({})
   }
 
-  /** This node's state is at least as new as the call: see `PolicyRequests`. */
+  /** Needs no confirmed read, because `PolicyRequests` has already made one. */
   async #setAccessPolicy({ ifRevision, policy }: SetAccessPolicyRequest, caller: Caller): Promise<Buffer> {
     caller.permission.check()
     const by = principalOf(caller.principal)
@@ -130,8 +128,8 @@ export class WriteCalls {
   }
 
   /**
-   * Gives a session the roles that the credential of its client has now. They may have changed since it was opened. A
-   * node that does not know the session yet waits for it.
+   * Gives a session the current roles of its client's credential, which may have changed since it was opened.
+   * If this node does not know the session yet, it first catches up by proposing a renewal.
    */
   async #updateRoles(session: SessionCredentials, caller: Caller): Promise<void> {
     const { replica } = this.#servedClients.context
@@ -146,7 +144,7 @@ export class WriteCalls {
   }
 }
 
-/** Renewals and the end of a session have neither slot nor seq. */
+/** Slot and seq default to 0, because requests that renew or close a session have neither. */
 function numbersOf(
   request: {
     readonly session: SessionCredentials | undefined

@@ -8,7 +8,7 @@ import { propose } from '../requests/proposal.js'
 import type { ServedClients } from '../served-clients.js'
 import { checkTimeLeft, LATE_WRITE } from './late-writes.js'
 
-/** A request is repeated this often if the machine has not performed it for a reason that passes. */
+/** The most attempts for a request that the machine refuses for a temporary reason. */
 const ATTEMPTS_MAX = 20
 const RETRY_MS = 10
 
@@ -16,25 +16,26 @@ type MakeWrite = (numbers: RequestId, notAfter: number | undefined) => Swap | Gr
 
 interface AdapterSession {
   readonly key: number
-  /** 0 until it is open. */
+  /** The session id, or 0 until the session is open. */
   id: number
-  /** Calls that are using it. */
   users: number
-  /** One counter for all slots, so that a slot can be used again even if its last request never got a reply. */
+  /**
+   * All slots share one seq counter, so that a slot can be reused even if its last request never got a reply.
+   */
   seq: number
   slotCount: number
   readonly freeSlots: number[]
 }
 
 /**
- * The adapter sessions of this node, one for each principal. The state machine performs a request of such a session once,
- * however often its batch is in the log: otherwise a late copy could take a lock again after its release.
+ * The sessions through which this node proposes the writes of the Redis and etcd adapters, one per principal.
+ * A session makes the machine perform each request only once. Otherwise a late duplicate could take a lock
+ * again after its release.
  */
 export class AdapterSessions {
   readonly #servedClients: ServedClients
   readonly #randomKey: () => number
   readonly #byPrincipal = new Map<string, AdapterSession>()
-  /** Sessions that have expired are forgotten when there are this many. */
   #sizeToPrune = 0
 
   constructor(servedClients: ServedClients, randomKey: () => number) {
@@ -42,7 +43,10 @@ export class AdapterSessions {
     this.#randomKey = randomKey
   }
 
-  /** Resolves with the reply. Rejects with a `RefusalError`, for which `wasNotDone` is right. */
+  /**
+   * Resolves with the reply, or rejects with a `RefusalError`. Use `wasNotDone` to tell whether a rejected
+   * write certainly had no effect.
+   */
   async perform(caller: Caller, write: TimedWrite, make: MakeWrite): Promise<CommandReply> {
     const { clock, replica } = this.#servedClients.context
     let notAfter: number | undefined
@@ -52,8 +56,9 @@ export class AdapterSessions {
       for (let attempt = 1; attempt <= ATTEMPTS_MAX; attempt++) {
         if (!this.#isOpen(session)) await beforeProposing(this.#open(session, caller))
         const leftMs = checkTimeLeft(write, clock)
-        // While an adapter session is open, the leader logs its time about every 300 ms. An older time only shortens the limit.
-        // Later attempts keep it, because the clock of a suspended machine may have stood still.
+        // `machine.at` is recent, because the leader logs its time about every 300 ms while an adapter
+        // session is open. An older time only shortens the limit. Retries keep the first deadline, because
+        // the clock of a suspended host may have stood still.
         notAfter ??= replica.machine.at + leftMs
         const reply = await this.#attempt(session, caller, (numbers) => make(numbers, notAfter))
         if (reply.kind === 'refused' && reply.code === 'TIMEOUT') throw LATE_WRITE
@@ -86,7 +91,7 @@ export class AdapterSessions {
     }
   }
 
-  /** Calls that arrive meanwhile send the same command, and get the same session. */
+  /** Concurrent calls send the same command, and so get the same session. */
   async #open(session: AdapterSession, caller: Caller): Promise<void> {
     const label = `adapters of node ${this.#servedClients.context.nodeId}`
     const principal = principalOf(caller.principal)
@@ -121,7 +126,7 @@ export class AdapterSessions {
   }
 }
 
-/** For a step that comes before a write is proposed. */
+/** Awaits a step that precedes the proposal of a write, and marks its refusals as having had no effect. */
 export async function beforeProposing<T>(step: Promise<T>): Promise<T> {
   try {
     return await step
@@ -130,7 +135,10 @@ export async function beforeProposing<T>(step: Promise<T>): Promise<T> {
   }
 }
 
-/** `NO_LEADER` and `STOPPING` leave the outcome open, and `NOT_LEADER` does not: see `wasNotDone`. */
+/**
+ * Converts `NO_LEADER` and `STOPPING`, which leave the outcome unknown, to `NOT_LEADER`, which means that
+ * nothing was done: see `wasNotDone`.
+ */
 function asNotProposed(error: unknown): unknown {
   const isOpen = error instanceof RefusalError && (error.code === 'NO_LEADER' || error.code === 'STOPPING')
   return isOpen ? new RefusalError('NOT_LEADER', error.message) : error

@@ -6,7 +6,10 @@ import { KeyReads } from './key-reads.js'
 import { Leases } from './leases.js'
 import { Swaps } from './swaps.js'
 
-/** The handlers of the calls of adapters, by name. `randomKey` gives secrets from 1 to 2^53 - 1. */
+/**
+ * Returns the handlers of the calls that the Redis and etcd adapters make. `randomKey` returns secret
+ * integers from 1 to 2^53 - 1.
+ */
 export function keyCalls(
   servedClients: ServedClients,
   reads: StateReads,

@@ -1,4 +1,4 @@
-/** Converts between the calls of adapters and what the machine has of keys. */
+/** Converts between the messages of the Redis and etcd adapters and the keys in the state machine. */
 import type { KeyStep, Principal } from '../../machine/commands/command.js'
 import { checkCount, checkInteger, checkText } from '../../machine/commands/fields.js'
 import { LIMITS } from '../../machine/commands/limits.js'
@@ -38,7 +38,8 @@ const NO_PUT = { value: undefined, isBinary: false, lease: '', ttlMs: undefined 
 export function toStep({ name, key, seen, write }: SwappedKey): KeyStep {
   if (write?.kind !== 'put') return { name, key, seen, action: write?.kind ?? 'compare', ...NO_PUT }
   const { lifetime } = write
-  // To the machine, a TTL of 0 is none at all, and a put without a lease keeps the present one.
+  // Reject a TTL of 0 and an empty lease here. The machine would read them as "no expiry" and "keep the
+  // present lease".
   const problem =
     lifetime.kind === 'ttl'
       ? checkInteger('the TTL in ms', lifetime.ttlMs, 1, KEY_LIMITS.keyTtlMsMax)
@@ -47,7 +48,8 @@ export function toStep({ name, key, seen, write }: SwappedKey): KeyStep {
         : undefined
   if (problem !== undefined) throw RefusalError.of(problem)
   const text = write.value?.toString('utf8')
-  // U+FFFD stands for bytes that are not UTF-8, and the data of a claim can't have it.
+  // Invalid UTF-8 decodes to U+FFFD, which the data of a claim may not contain, so such a value is stored as
+  // base64.
   const isBinary = text?.includes('\ufffd') ?? false
   return {
     name,
@@ -61,7 +63,7 @@ export function toStep({ name, key, seen, write }: SwappedKey): KeyStep {
   }
 }
 
-/** @throws RefusalError if it is invalid in any state */
+/** @throws RefusalError if the query exceeds a size limit */
 export function checkQuery({ keys, queues }: KeysQuery): void {
   const checkName = (name: string) => checkText('name', name, 1, LIMITS.nameBytesMax)
   let problem =
@@ -74,7 +76,10 @@ export function checkQuery({ keys, queues }: KeysQuery): void {
   if (problem !== undefined) throw RefusalError.of(problem)
 }
 
-/** What this node has now, as far as the principal may see it. @throws RefusalError */
+/**
+ * Reads the keys and queues from this node's current state, as far as the principal may see them. @throws
+ * RefusalError
+ */
 export function snapshotOf(
   replica: Pick<Replica, 'machine' | 'clusterNow'>,
   principal: Principal,
@@ -88,7 +93,6 @@ export function snapshotOf(
   }
 }
 
-/** Makes the parts of one response. */
 class KeyReader {
   readonly #machine: Replica['machine']
   readonly #now: number

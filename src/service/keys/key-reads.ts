@@ -21,7 +21,6 @@ import { checkQuery, snapshotOf } from './key-messages.js'
 
 const SLOW_CONSUMER = new RefusalError('BUSY', 'this watch has fallen too far behind; watch again')
 
-/** The calls that read and watch keys, by name. */
 export class KeyReads {
   readonly #servedClients: ServedClients
   readonly #reads: StateReads
@@ -42,7 +41,10 @@ export class KeyReads {
     return guess ?? (await this.#reads.read(caller, () => this.#encoded(request, caller, 'read')))
   }
 
-  /** Each response is made when `put` has written the one before. Never resolves; rejects when the watch ends. */
+  /**
+   * Sends the state of the keys after each change, one response at a time. Never resolves, and rejects when
+   * the watch ends.
+   */
   readonly watchKeys = async (
     query: WatchKeysRequest,
     caller: Caller,
@@ -74,7 +76,7 @@ export class KeyReads {
     return await this.#watches.run(caller, start, { needsLeader, onPolicyChanged: () => wake() })
   }
 
-  /** It settles as `watchKeys` does. */
+  /** Sends the names under a prefix as they become free. Never resolves, and rejects when the watch ends. */
   readonly watchFreed = async (
     { prefix }: WatchFreedRequest,
     caller: Caller,
@@ -117,14 +119,20 @@ export class KeyReads {
     })
   }
 
-  /** A node without a leader must send the client elsewhere, and an outdated policy could refuse a client wrongly. */
+  /**
+   * True if the watch can skip the confirmed read. A node without a leader must send the client elsewhere,
+   * and an outdated access policy could refuse it wrongly.
+   */
   #mayWatchAtOnce({ fromRevision = 0 }: WatchKeysRequest): boolean {
     const { machine, status } = this.#servedClients.context.replica
     const hasReached = fromRevision > 0 && machine.revision >= fromRevision
     return hasReached && status.leader !== NOBODY && !machine.access.policy.isEnabled
   }
 
-  /** Undefined if this node would refuse: its access policy may be out of date. */
+  /**
+   * Reads the possibly stale local state. Returns undefined instead of refusing, because the access policy
+   * may be outdated.
+   */
   #guess(query: KeysQuery, caller: Caller): Buffer | undefined {
     try {
       caller.permission.check()
@@ -135,7 +143,10 @@ export class KeyReads {
     }
   }
 
-  /** A guess omits no key for want of a permission, because its policy may be out of date. */
+  /**
+   * Encodes the result of a query. A `guess` never omits a key for lack of permission, because the policy may
+   * be outdated.
+   */
   #encoded(query: KeysQuery, { principal }: Caller, use: 'guess' | 'read' | 'watch'): Buffer {
     const { replica } = this.#servedClients.context
     const checkWatched = (watched: readonly { readonly name: string }[]): void => {
@@ -161,7 +172,7 @@ export class KeyReads {
   }
 }
 
-/** Applies `omitsRefused` to the keys for which `check` throws a refusal. */
+/** If the query has `omitsRefused`, drops the keys that `check` refuses. Throws if it refuses them all. */
 function keptOf(query: KeysQuery, check: (id: KeyId) => void): KeysQuery {
   if (!query.omitsRefused) return query
   let refusal: RefusalError | undefined
@@ -184,7 +195,7 @@ function checkKept(query: KeysQuery): void {
   checkQuery(keptOf(query, (id) => checkQuery({ keys: [id], queues: [] })))
 }
 
-/** Sends one response at a time, and one more after any number of wakeups meanwhile. */
+/** Sends one response at a time. Any number of wakeups during a send cause one more response. */
 class PacedSender {
   readonly #schedule: (step: () => boolean) => QueuedWork
   readonly #send: () => Promise<void>

@@ -7,7 +7,7 @@ export const LATE_WRITE = new RefusalError(
   `this node could not get it to the leader within ${KEY_LIMITS.writeMsMax} ms; use another node`,
 )
 
-/** Returns the whole milliseconds that a write has left. @throws RefusalError if it has none */
+/** Returns the whole milliseconds left until the write's deadline. @throws RefusalError if it has passed */
 export function checkTimeLeft({ deadlineMs = Number.POSITIVE_INFINITY }: TimedWrite, clock: Clock): number {
   const leftMs = Math.floor(deadlineMs - hostMs(clock))
   if (leftMs <= 0) throw LATE_WRITE

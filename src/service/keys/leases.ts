@@ -19,12 +19,21 @@ import type { AdapterSessions } from './adapter-sessions.js'
 import { checkTimeLeft } from './late-writes.js'
 
 const LEASE_ID = /^-?[1-9]\d{0,18}$/
-/** A client renews after a third of the TTL. If it is refused this share of the TTL later, it still has time for another node. */
+/**
+ * How long a renewal may wait for a slow commit, as a fraction of the TTL. A client renews after a third of
+ * the TTL, so it then still has time to try another node.
+ */
 const SLOW_RENEWAL_SHARE = 0.45
-/** A steady lease has at least this share of its TTL left, because with less the leader logs its deadline. */
+/**
+ * A steady lease has no deadline in the log. It has at least this fraction of its TTL left, because with less
+ * the leader would log one.
+ */
 const STEADY_SHARE_MIN = 1 / 2
 
-/** The calls for leases, by name. A lease is a session whose key only the nodes know, so they check whose it is. */
+/**
+ * The handlers of the lease calls. A lease is a session whose key only the nodes know, so the nodes check its
+ * owner.
+ */
 export class Leases {
   readonly #servedClients: ServedClients
   readonly #reads: StateReads
@@ -68,7 +77,10 @@ export class Leases {
     return this.#perform('keepAlive', { lease }, { ...caller, slowCommitMs })
   }
 
-  /** A client may use the id again. The command names the session, so it needs no deadline in the log. */
+  /**
+   * The command needs no deadline, because it names the session: a late copy can't revoke a new lease with
+   * the same id.
+   */
   readonly revokeLease = (request: LeaseRequest & TimedWrite, caller: Caller): Promise<Buffer> =>
     this.#perform('closeSession', request, caller)
 
@@ -85,7 +97,10 @@ export class Leases {
       })
     })
 
-  /** Only the leader knows the last renewal of a steady lease. A holder may plan its work by this time, so it must not be too long. */
+  /**
+   * Returns a lower bound on the time that the lease has left, because a holder may plan its work by it. Only
+   * the leader knows the last renewal of a steady lease.
+   */
   #leftMsMin(session: ReadonlySession): number {
     const now = this.#servedClients.context.replica.clusterNow()
     if (!isSteady(session)) return Math.max(0, session.expiry.at - now)
@@ -94,7 +109,10 @@ export class Leases {
     return Math.floor(Math.max(ttlMs * STEADY_SHARE_MIN, ttlMs - Math.max(0, silentMs)))
   }
 
-  /** This node may not know the lease yet, or may still know an earlier one with the same id. */
+  /**
+   * Renews or revokes a lease. If the first attempt finds no lease, it looks again in up-to-date state,
+   * because this node may not know the lease yet, or may know an earlier one with the same id.
+   */
   async #perform(
     op: 'keepAlive' | 'closeSession',
     request: LeaseRequest & TimedWrite,
@@ -106,7 +124,7 @@ export class Leases {
     const known = this.#open(lease)
     const isOwn = known?.principal.name === caller.principal.name
     if (isOwn && (await this.#isPerformed(op, known, caller))) return this.#encoded(lease, known.ttlMs)
-    // A reply from the log is as new as a confirmed read.
+    // If the attempt above went through the log, its reply has already brought this node up to date.
     if (!isOwn) await this.#reads.confirm(caller)
     const session = this.#own(lease, caller)
     const isOther = session !== undefined && !(isOwn && session.id === known.id)
@@ -122,7 +140,7 @@ export class Leases {
     const { id, key } = session
     const beganAt = this.#servedClients.context.replica.clusterNow()
     const reply = await propose(this.#servedClients, caller, { op, session: id, key })
-    // A client would take any other refusal for the end of its lease.
+    // `BUSY` is thrown instead of returning false, which would tell the client that its lease has ended.
     if (reply.kind === 'refused' && reply.code === 'BUSY') throw RefusalError.of(reply)
     if (reply.kind === 'refused') return false
     if (op === 'keepAlive') this.#renewedAt.set(session, beganAt)
@@ -135,7 +153,10 @@ export class Leases {
     return session === undefined || isOver(session, at) ? undefined : session
   }
 
-  /** This node's state must be at least as new as the call. @throws RefusalError */
+  /**
+   * Returns the caller's open lease. This node's state must be at least as new as the call. @throws
+   * RefusalError if another user owns it
+   */
   #own(lease: LeaseId, { principal }: Caller): ReadonlySession | undefined {
     const session = this.#open(lease)
     if (session !== undefined && session.principal.name !== principal.name)

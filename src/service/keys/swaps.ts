@@ -23,7 +23,10 @@ const ANY_NUMBERS = { session: 1, key: 1, slot: 0, seq: 1 } as const
 const encoded = KEY_CALLS.swap.responseSerialize
 const NOT_TRIED: SwapResponse = { outcome: 'changed', revision: 0, keys: [] }
 
-/** The call `swap`. One that would fail is answered by a confirmed read, so clients that poll write nothing to the log. */
+/**
+ * Handles the call `swap`. A swap that would fail is answered by a confirmed read, so clients that poll write
+ * nothing to the log.
+ */
 export class Swaps {
   readonly #servedClients: ServedClients
   readonly #reads: StateReads
@@ -84,7 +87,7 @@ export class Swaps {
     return { outcome: 'applied', revision: reply.revision, keys }
   }
 
-  /** Whether it writes something, and this node's state, which may be old, gives no reason against it. */
+  /** True if the swap writes something, and may succeed according to this node's possibly stale state. */
   #mayApply(steps: readonly KeyStep[], caller: Caller): boolean {
     if (this.#refusalOf(steps, caller) !== undefined) return false
     return steps.some(isWrite) && steps.every((step) => this.#isAsSeen(step) || this.#mayBeFreeSoon(step))
@@ -99,14 +102,17 @@ export class Swaps {
     return this.#servedClients.context.replica.machine.keys.modRevisionOf(name, key) === seen
   }
 
-  /** The TTL of the key has passed, and the entry of the swap may be the first one to say so. */
+  /**
+   * True if the step creates a key whose TTL has passed. The swap's own log entry may be the one that expires
+   * the key.
+   */
   #mayBeFreeSoon(step: KeyStep): boolean {
     const { replica } = this.#servedClients.context
     const view = createsKey(step) ? replica.machine.keys.get(step.name, step.key) : undefined
     return view !== undefined && view.expiresAt <= replica.clusterNow()
   }
 
-  /** The response, if the confirmed state decides it; otherwise `NOTHING`. */
+  /** Returns the response if the confirmed state decides it, or `NOTHING` if the swap must be proposed. */
   #withoutLog(steps: readonly KeyStep[], caller: Caller): Buffer {
     const { machine } = this.#servedClients.context.replica
     const denied = this.#refusalOf(steps, caller)
@@ -126,7 +132,10 @@ export class Swaps {
     return { outcome: 'changed', revision, keys }
   }
 
-  /** A write to another user's key is an intervention. This node has each key as the swap has seen it. */
+  /**
+   * Begins an audit record for each write to another user's key, which counts as an intervention. This node's
+   * keys are at the revisions that the swap expects.
+   */
   #auditForced(steps: readonly KeyStep[], note: string, { audit, principal }: Caller): EndAudit[] {
     if (audit === undefined) return []
     const { keys } = this.#servedClients.context.replica.machine

@@ -20,12 +20,12 @@ export interface CallDispatcherParts {
   readonly credentialRules: CredentialRules
   /** Undefined if the node has no audit log. */
   readonly audit?: Audit | undefined
-  /** A simulated node has none. */
+  /** Undefined on a simulated node. */
   readonly catchUp?: CatchUp
-  /** For the admin port. A simulated node has none. */
+  /** The data for the admin port. Undefined on a simulated node. */
   readonly admin?: {
     readonly metrics: () => Promise<string>
-    /** The metrics that tell no more than `readiness`. */
+    /** The subset of the metrics that reveals no more than `readiness` does. */
     readonly healthMetrics: () => Promise<string>
     readonly readiness: () => readonly Check[]
   }
@@ -45,7 +45,10 @@ export class CallDispatcher implements LinkServer {
     this.#parts = parts
   }
 
-  /** The selectors of the certificates whose connections are to be closed. It is the same object until they may have changed. */
+  /**
+   * The selectors of revoked certificates, whose connections must be closed. A change always yields a new
+   * set.
+   */
   get revoked(): ReadonlySet<string> {
     return this.#parts.servedClients.context.directory.revoked
   }
@@ -143,7 +146,7 @@ export class CallDispatcher implements LinkServer {
     else respond(call, await this.#parts.service.call(method as UnaryMethod, decode, client))
   }
 
-  /** Each response waits until the client has asked for it. */
+  /** Serves a streaming call. Each response waits until the client has asked for it. */
   async #stream(
     call: LinkedCall,
     method: StreamingMethod,
@@ -180,7 +183,7 @@ export class CallDispatcher implements LinkServer {
     }
   }
 
-  /** For those who may see the status of the node. They are collected once for all who ask at the same time. */
+  /** Serves the metrics to a client that may call `getStatus`. Concurrent requests share one collection. */
   async #serveMetrics(call: LinkedCall, client: ConnectedClient): Promise<void> {
     const { service, admin } = this.#parts
     await service.call('getStatus', () => ({}), client)
@@ -199,7 +202,6 @@ export class CallDispatcher implements LinkServer {
   }
 }
 
-/** A call of `Attach`, as its stream needs it. */
 class AttachCall implements ClientStream {
   cancelExpiry: (() => void) | undefined
 

@@ -1,4 +1,7 @@
-/** The credit that a frame from the gateway has used. It is returned when all that hold it have released it. */
+/**
+ * The flow-control credit that one frame from the gateway has used. It is returned when the last holder
+ * releases it.
+ */
 export class Charge {
   readonly #onSettled: () => void
   /** The first holder is the step that processes the frame. */

@@ -17,22 +17,24 @@ import { Charge } from './charge.js'
 import { type CallLink, LinkedCall, LinkedConnection } from './linked-call.js'
 
 export interface LinkServer {
-  /** Users take turns in these. */
   readonly queues: Readonly<Record<CallPurpose | 'reads', WorkQueue>>
   open(call: LinkedCall, start: LinkedStart): void
 }
 
 export interface GatewayLinkOptions {
   readonly clock: Clock
-  /** Returns false if the gateway has much left to read. Call `onDrained` when it has read that. */
+  /** Returns false under backpressure. Call `onDrained` when the gateway has caught up. */
   readonly write: (bytes: Buffer) => boolean
-  /** While there is none, calls are refused. */
+  /** Returns undefined while the node can't serve yet. Calls are then refused. */
   readonly server: () => LinkServer | undefined
   readonly onControl: (message: unknown) => void
 }
 
 const LOADING = new RefusalError('NO_LEADER', 'this node loads its data, or is being repaired by its peers')
-/** No connection waits for less credit than this, so less is sent only along with other frames. */
+/**
+ * Less credit than this is sent only along with other frames, because no connection can be waiting for so
+ * little.
+ */
 const URGENT_CREDIT = Math.min(...Object.values(NODE_LIMITS.credit).map(({ shareBytesMin }) => shareBytesMin))
 
 /** The core's end of the link to a gateway: see `protocol/link.ts`. */
@@ -63,13 +65,12 @@ export class GatewayLink implements CallLink {
     this.#writer = new CallFrameWriter({ soon }, (bytes) => {
       if (this.#isClosed || options.write(bytes)) return
       this.#blocked ??= []
-      // Pages would pile up in the link, with the replies to renewals behind them.
+      // Pause reads, or their pages would pile up in the link and delay the replies to renewals.
       this.#pausedQueue ??= options.server()?.queues.reads
       this.#pausedQueue?.setPaused(true)
     })
   }
 
-  /** Bytes from the gateway. */
   receive(piece: Buffer): void {
     if (!this.#isClosed) this.#reader.read(piece)
   }
@@ -85,7 +86,10 @@ export class GatewayLink implements CallLink {
     for (const call of blocked) call.continueIfWanted()
   }
 
-  /** The gateway has ended. Its calls are cancelled in steps, because there may be a hundred thousand. */
+  /**
+   * Call this when the gateway has ended. Its calls are cancelled in steps, because there may be a hundred
+   * thousand.
+   */
   close(): void {
     this.#isClosed = true
     this.#pausedQueue?.setPaused(false)

@@ -8,7 +8,7 @@ import type { Charge } from './charge.js'
 export class LinkedConnection extends UserConnection {
   calls = 0
 
-  /** Until a call shows a name, the user is the host of `address`. */
+  /** Until a call presents a name, the client's host identifies the user for fair scheduling. */
   constructor(
     readonly number: number,
     address: string,
@@ -17,10 +17,12 @@ export class LinkedConnection extends UserConnection {
   }
 }
 
-/** What a call needs of its link. */
 export interface CallLink {
   send(type: number, call: number, payload: Uint8Array): void
-  /** Returns true if the call has to wait until the gateway has read more. Its `continueIfWanted` is called then. */
+  /**
+   * Returns true if the call has to wait until the gateway has read more. Its `continueIfWanted` is called
+   * then.
+   */
   blocks(call: LinkedCall): boolean
   remove(call: LinkedCall): void
 }
@@ -29,7 +31,6 @@ export interface CallLink {
 export class LinkedCall {
   readonly number: number
   readonly connection: LinkedConnection
-  /** Gets the further requests of the call. */
   receiver: { receive(frame: Uint8Array, charge: Charge): void } | undefined
   readonly #link: CallLink
   #onGone: (() => void)[] = []
@@ -49,7 +50,7 @@ export class LinkedCall {
     return this.#state === 'open'
   }
 
-  /** `onWritten` is called when the client may be sent the next response, which may be at once, or never. */
+  /** `onWritten` is called when the next response may be sent, which may be at once, or never. */
   send(response: Uint8Array, onWritten?: () => void): void {
     if (this.#state !== 'open') return
     this.#link.send(FRAME.message, this.number, response)
@@ -57,7 +58,6 @@ export class LinkedCall {
     this.continueIfWanted()
   }
 
-  /** Without a refusal, the call has succeeded. */
   end(refusal?: RefusalError): void {
     if (!this.#finish('ended')) return
     this.#link.send(
@@ -67,7 +67,9 @@ export class LinkedCall {
     )
   }
 
-  /** The client has left. With a refusal, it is sent away instead. Either way, the work for it stops. */
+  /**
+   * Stops the work for the call. Without `refusal` the client has left, and with one it is sent that refusal.
+   */
   cancel(refusal?: RefusalError): void {
     const actions = this.#onGone
     if (refusal !== undefined) this.end(refusal)
@@ -82,7 +84,10 @@ export class LinkedCall {
     else if (this.#state === 'cancelled') queueMicrotask(action)
   }
 
-  /** From now on the call waits for others, and only the limits on the number of calls count it. */
+  /**
+   * Returns the credit of a call that begins a long wait. From then on, only the limits on the number of
+   * calls count it.
+   */
   returnCredit(): void {
     this.#charge?.release()
     this.#charge = undefined

@@ -1,4 +1,3 @@
-/** Converts an `Acquire` to its command, and the reply of the machine to its response. */
 import type {
   AcquireOptions,
   Command,
@@ -22,7 +21,7 @@ const ONCE_IS_GONE = refuse(
   'the work was not started, because the mode CLAIM_MODE_ONCE does not record that work has begun; use CLAIM_MODE_WORK, or a client of 0.10.0 or later',
 )
 
-/** It copies field by field, because object spread on this path takes a quarter of the CPU time of a busy leader. */
+/** Copies field by field, because object spread on this path takes a quarter of a busy leader's CPU time. */
 export function toAcquire(
   { session, key, slot, seq }: RequestId,
   request: AcquireRequest,
@@ -56,7 +55,9 @@ function toWork({ run = 0, ttlMs = 0, description = '', repeatable = false }: Ac
   return { run, ttlMs, description, repeatable }
 }
 
-/** Returns the shared constant if all are defaults: codecs and validation recognize it, and skip the options. */
+/**
+ * Returns a shared constant if all options have their defaults, so that codecs and validation can skip them.
+ */
 function toOptions(request: AcquireRequest): AcquireOptions {
   const options: AcquireOptions = {
     owner: request.owner,
@@ -72,7 +73,7 @@ function toOptions(request: AcquireRequest): AcquireOptions {
   return isDefaultAcquireOptions(options) ? DEFAULT_ACQUIRE_OPTIONS : options
 }
 
-/** Undefined for one of a later version. */
+/** Returns undefined for a mode that this version does not know. */
 function toMode({ mode, permits, capacity }: AcquireRequest): Mode | undefined {
   switch (mode) {
     case ClaimMode.UNSPECIFIED:
@@ -107,7 +108,10 @@ export function toAcquireResponse(reply: CommandReply): AcquireResponse | undefi
   return { token: 0, permitNumbers: [], storedResult: { token: reply.token, data: reply.data } }
 }
 
-/** A field that the mode would ignore shows that the caller means another mode, and expects what that one promises. */
+/**
+ * Refuses fields that the mode would ignore, because the caller probably expects the guarantees of another
+ * mode.
+ */
 function checkFields(request: AcquireRequest): Refused | undefined {
   const { mode } = request
   if (mode === ClaimMode.ONCE) return ONCE_IS_GONE

@@ -6,10 +6,16 @@ import { RefusalError } from '../../protocol/refusal.js'
 import { REQUEST_LIMITS } from '../../protocol/request-limits.js'
 import { RequestReader } from '../../protocol/request-reader.js'
 
-/** The limit of a policy is in bytes of JSON. There, every field takes at least ten bytes, except for a role of a user. */
+/**
+ * Derived from the size limit of a policy in JSON, where every field except a user's role takes at least ten
+ * bytes.
+ */
 const POLICY_FIELDS_MAX = LIMITS.userRolesMax + Math.floor(LIMITS.policyBytesMax / 10)
 
-/** Three for each session, and room for more sessions than are allowed, so that the refusal can name the limit. */
+/**
+ * Each session takes three fields. The limit leaves room for too many sessions, so that the refusal can name
+ * the session limit.
+ */
 const RENEWAL_FIELDS_MAX = 4 * LIMITS.renewalsMax
 const FIELDS_MAX: { readonly [M in AnyMethod]?: number } = {
   setAccessPolicy: POLICY_FIELDS_MAX,
@@ -25,11 +31,11 @@ export function malformedRefusal(): RefusalError {
 }
 
 /**
- * Returns a function that decodes the request once, in bounded time, and throws a `RefusalError` if it can't. The gateway
- * itself has encoded the requests of calls that are not in the contract.
+ * Returns a function that decodes the request in bounded time, or throws a `RefusalError`. Call it only once.
+ * Calls that are not in lockkeeper.proto need no bound, because the gateway itself has encoded them.
  */
 export function decodedLater(method: AnyMethod, received: Buffer): () => never {
-  // Only a policy waits before it is decoded.
+  // Only a policy waits before it is decoded, so only it is copied to avoid keeping a larger buffer alive.
   let bytes: Buffer | undefined = method === 'setAccessPolicy' ? copyIfSmallView(received) : received
   return () => {
     const request = bytes!
@@ -46,7 +52,7 @@ export function decodedLater(method: AnyMethod, received: Buffer): () => never {
 function decodeBounded(method: AnyMethod, bytes: Buffer): unknown {
   const reader = new RequestReader(bytes)
   const fieldsMax = FIELDS_MAX[method] ?? REQUEST_LIMITS.fieldsMax
-  // The generated functions also take a reader.
+  // The cast is safe, because the generated decoders also accept a reader.
   const request = reader.limited(fieldsMax, () =>
     METHODS[method].requestDeserialize(reader as unknown as Buffer),
   )

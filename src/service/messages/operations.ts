@@ -1,6 +1,6 @@
 /**
- * The operations that change something: converts requests of clients to commands, and replies of the machine to responses.
- * Unary calls and Attach streams share them.
+ * Converts the requests of operations that change state to commands, and the machine's replies to responses.
+ * Unary calls and Attach streams share this code.
  */
 import type { Command, CommandReply, Notice, Refused, RequestId } from '../../machine/commands/command.js'
 import { refuse } from '../../machine/commands/refusals.js'
@@ -24,13 +24,15 @@ import { toRunSchedule } from './schedule-messages.js'
 export type FinalReply = Exclude<CommandReply, { kind: 'queued' }>
 
 interface Conversion<Request, Response> {
-  /** The numbers are those of the session and its slot; the ones in the request itself are ignored. */
+  /** The session, key, slot and seq come from `numbers`. Those in the request are ignored. */
   readonly toCommand: (numbers: RequestId, request: Request) => Command | Refused
-  /** Undefined if the reply is to another kind of request, which the slot remembers. */
+  /**
+   * Returns undefined if the reply does not fit this operation, as when the slot has stored the reply to
+   * another request.
+   */
   readonly toResponse: (reply: FinalReply) => Response | undefined
 }
 
-/** One entry for each operation. */
 const CONVERSIONS: {
   readonly [N in OperationName]: Conversion<OperationRequests[N], OperationResponses[N]>
 } = {
@@ -122,7 +124,6 @@ const CONVERSIONS: {
 
 export const OPERATION_NAMES = Object.keys(CONVERSIONS) as readonly OperationName[]
 
-/** Refuses a request that no command could express. */
 export function toCommand<N extends OperationName>(
   name: N,
   numbers: RequestId,
@@ -133,18 +134,18 @@ export function toCommand<N extends OperationName>(
 
 const OTHER_REPLY = refuse('STALE_REQUEST', 'another request had this slot and seq; use the next seq')
 
-/** What a call returns. @throws RefusalError */
+/** Converts a reply to the response of a unary call. @throws RefusalError */
 export function toResponse<N extends OperationName>(name: N, reply: FinalReply): OperationResponses[N] {
   const response = CONVERSIONS[name].toResponse(reply)
   if (response === undefined) throw refusalIn(reply)
   return response
 }
 
-/** What a stream sends. */
 export function toResult(name: OperationName, reply: FinalReply): OperationResult {
   const value = CONVERSIONS[name].toResponse(reply)
   if (value !== undefined) return { $case: name, value } as OperationResult
-  // This creates no error, because its stack takes longer than all the rest, and thousands of waits may end together.
+  // No `RefusalError` is created, because capturing its stack is slow, and thousands of waits may end
+  // together.
   return { $case: 'refusal', value: toRefusal(refusedOf(reply)) }
 }
 
@@ -152,7 +153,10 @@ export function refusalIn(reply: FinalReply): RefusalError {
   return RefusalError.of(refusedOf(reply))
 }
 
-/** A reply that is not for this request is refused: the slot may remember another request. */
+/**
+ * A reply that is not itself a refusal belongs to another request with the same slot and seq, and becomes
+ * `STALE_REQUEST`.
+ */
 function refusedOf(reply: FinalReply): Refused {
   return reply.kind === 'refused' ? reply : OTHER_REPLY
 }
@@ -181,7 +185,8 @@ function toFinish({ session, key, slot, seq }: RequestId, request: FinishRequest
 
 function toRelease({ session, key, slot, seq }: RequestId, request: ReleaseRequest): Command {
   const { token, successor, cooldownMs, result: data, resultTtlMs } = request
-  // A result without a TTL is kept here, and validation refuses it: if it were dropped silently, the work would be done again.
+  // A result without a TTL is passed on for validation to refuse. If it were dropped silently, the work would
+  // be done again.
   const result = data === '' && resultTtlMs === 0 ? undefined : { result: data, resultTtlMs }
   return { op: 'release', session, key, slot, seq, token, successor, cooldownMs, result, dropsResult: false }
 }

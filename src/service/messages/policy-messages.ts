@@ -1,4 +1,3 @@
-/** The access policy as the contract has it, and as the state machine does. */
 import type { PolicyRule, SetAccessPolicy, UserQuota } from '../../machine/commands/command.js'
 import { checkCount } from '../../machine/commands/fields.js'
 import { DEFAULT_USER_QUOTA, isDefaultUserQuota } from '../../machine/commands/generated.js'
@@ -12,17 +11,17 @@ import {
 } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import { RefusalError } from '../../protocol/refusal.js'
 
-/** No more rules fit into a policy, because each takes over 40 bytes as JSON. */
+/** No more rules than this fit into a policy, because each takes over 40 bytes as JSON. */
 const RULES_MAX = Math.floor(LIMITS.policyBytesMax / 40)
 
-/** The state machine keeps the limits of results next to the policy. */
+/** The access policy with the limits of stored results, which the state machine keeps separately. */
 export type WholePolicy = Pick<SetAccessPolicy, 'policy' | 'resultLimits'>
 
-/** @throws RefusalError if its lists are too long, or it has values that this version does not know */
+/** @throws RefusalError if a list is too long, or a value is unknown to this version */
 export function toPolicy(message: AccessPolicy | undefined): WholePolicy {
   if (message === undefined) throw new RefusalError('INVALID', 'policy is missing')
   const { enabled, roles, users, tokens } = message
-  // To copy 50,000 empty ones would take longer than to decode them.
+  // Check the counts first, because copying 50,000 empty elements would take longer than decoding them.
   const tooMany =
     checkCount('roles', roles.length, 0, LIMITS.rolesMax) ??
     checkCount('users', users.length, 0, LIMITS.usersMax) ??
@@ -46,7 +45,7 @@ export function toPolicy(message: AccessPolicy | undefined): WholePolicy {
   return { policy, resultLimits: limits.length === 0 ? undefined : limits }
 }
 
-/** Codecs recognize the constant for a role without limits. */
+/** Returns a shared constant for a role without limits, because codecs recognize it. */
 function toQuota(quota: AccessQuota | undefined): UserQuota {
   if (quota === undefined || isDefaultUserQuota(quota)) return DEFAULT_USER_QUOTA
   const { sessions, names, waiters, watches, requestsPerSecond } = quota

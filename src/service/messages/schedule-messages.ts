@@ -1,4 +1,4 @@
-/** Converts the offers of hosts, and the reports that they get. */
+/** Converts the messages of hosts: their offers to run a schedule, and the reports that they get. */
 import type {
   Offer,
   Refused,
@@ -18,13 +18,13 @@ import {
   ScheduleReportKind,
 } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 
-/** The log gets a cron expression in our own spelling. */
+/** Cron expressions are normalized before they go into the log. */
 export function toOffer({ schedule, run = 0, repeatable = false }: AcquireRequest): Offer | Refused {
   if (schedule === undefined)
     return refuse('INVALID', 'the mode CLAIM_MODE_SCHEDULE needs the field schedule')
   const { everyMs, atLeastMs, queueWhenLate: queues } = schedule
   const timeZone = schedule.timeZone || (schedule.cron === '' ? '' : 'UTC')
-  // Validation refuses an expression that is too long.
+  // An overlong expression is left as it is, for validation to refuse.
   const isRewritten = schedule.cron !== '' && schedule.cron.length <= 2 * LIMITS.cronBytesMax
   try {
     const cron = isRewritten ? ownSpellingOf(schedule.cron) : schedule.cron
@@ -44,7 +44,10 @@ export function toRunSchedule(
   return refuse('INVALID', 'no run was started; give either name, or earlier with its own name and due_ms')
 }
 
-/** What has happened, for the line of a run, a report or an obstacle. None of them shows more than a host may know. */
+/**
+ * The text for each reason, as used in runs, reports and obstacles. No text reveals more than a host may
+ * know.
+ */
 export const CAUSES: Readonly<Record<RunReason, string>> = {
   '': '',
   suspended: 'its name is suspended',
@@ -65,7 +68,10 @@ export const CAUSES: Readonly<Record<RunReason, string>> = {
   givenBack: 'its host stopped it early, and left it to be repeated',
 }
 
-/** Without its time, a new run would have other keys of `once` than the one that it makes up for. */
+/**
+ * The suggested command includes `--due`, so that the new run gets the same `once` keys as the run that it
+ * replaces.
+ */
 function startIt(dueMs: number): string {
   const due = dueMs === 0 ? '' : ` --due ${new Date(dueMs).toISOString()}`
   return `start it with "lockkeeper schedules run NAME${due}" if it is still needed`

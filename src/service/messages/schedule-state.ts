@@ -1,4 +1,3 @@
-/** A schedule in the messages of the contract. */
 import {
   type ConditionName,
   conditionOf,
@@ -84,7 +83,7 @@ export function scheduleState(schedule: ScheduleEntry, machine: ReadonlyMachine,
   }
 }
 
-/** Returns 0 if there is none. */
+/** Returns the wall-clock time of the next run, or 0 if there is none. */
 function nextTimeOf(state: ScheduleReading, schedule: ScheduleEntry, now: Moment): number {
   const awaitsPeriod = waitingRunOf(schedule) === undefined && !areReplaced(schedule, [PERIOD_KEY])
   const periodMs = awaitsPeriod ? now.wallMs + periodLeftMs(schedule, now) : Number.POSITIVE_INFINITY

@@ -1,4 +1,4 @@
-/** The state of the machine in the messages of the contract. `now` is the cluster's clock, in ms. */
+/** Converts the state of the machine to protobuf messages. `now` is the cluster time in ms. */
 
 import type { ClaimView, NameView, SessionView } from '../../machine/inspection/views.js'
 import type { NameChange } from '../../machine/names/name-change.js'
@@ -18,12 +18,15 @@ import { NODE_LIMITS } from '../../protocol/node-limits.js'
 import { MARKERS } from '../../protocol/schema/work-keys.js'
 import type { UsageStatistics } from '../attachments/usage.js'
 
-/** The holders, the waiters and the members each get this much, which has room for the largest claim. Everything else in a name is small. */
+/**
+ * The holders, the waiters and the members of a name each get this many bytes, which is enough for the
+ * largest claim. The other fields of a name are small.
+ */
 const CLAIMS_BYTES_MAX = NODE_LIMITS.pageBytesMax / 4
-/** The overhead of a text, and the numbers of a claim with theirs. */
+/** The encoding overhead of one string. `REST_BYTES` covers all numeric fields of a claim. */
 const TEXT_BYTES = 4
 const REST_BYTES = 160
-/** A name counts at least this much, because each needs a check of the permission. */
+/** A name counts as at least this many bytes, because each needs a permission check. */
 const NAME_BYTES_MIN = 128
 
 export function nameState(
@@ -37,7 +40,8 @@ export function nameState(
   const { reasons } = machine
   const key = reasons.unknownKeyIn(name)
   const unknownKey = key === name || (key !== undefined && isShown(key)) ? key : undefined
-  // A settlement of 0.9.0 has left the marker in place, and is stored next to it.
+  // Release 0.9.0 left the `unknown` marker in place when it settled a key, and stored the outcome
+  // separately.
   const storedResult =
     view.storedResult?.data === MARKERS.unknown ? reasons.recordOf(name) : view.storedResult
   return {
@@ -49,7 +53,7 @@ export function nameState(
     members: firstClaims(view.members, now, isShown),
     memberCount: view.memberCount,
     cooldownLeftMs: leftMs(view.cooldownUntil, now),
-    // 0 says that it has no end.
+    // A `leftMs` of 0 means that the suspension has no end.
     suspension: suspension && {
       leftMs: suspension.until === undefined ? 0 : Math.max(1, suspension.until - now),
       note: suspension.note,
@@ -79,7 +83,7 @@ const INTERVENTION_KINDS = {
   settle: InterventionKind.SETTLE,
 } as const
 
-/** `isShown`: whether the client may see this name of the claim. */
+/** `isShown` says which names of the claim the client may see. */
 export function claimState(claim: ClaimView, now: number, isShown: (name: string) => boolean): ClaimState {
   const { mode } = claim
   const ttlMs = ttlLeftMs(claim, now)
@@ -113,7 +117,9 @@ const CLAIM_MODES = {
   member: ClaimMode.MEMBER,
 } as const
 
-/** A change as it is sent to a watch. The label of the session is known while that is open. */
+/**
+ * Converts a change to the message that a watch sends. The session's label is empty if the session is gone.
+ */
 export function changeState(
   change: NameChange,
   machine: ReadonlyMachine,
@@ -165,7 +171,6 @@ export function sessionState(view: SessionView, now: number, showsUser: boolean)
   }
 }
 
-/** The first of these claims: as many as leave room for the others in one message. */
 function firstClaims(
   views: readonly ClaimView[],
   now: number,
@@ -186,7 +191,7 @@ type Texts = Pick<
   'sessionLabel' | 'label' | 'names' | 'data' | 'owner' | 'traceParent' | 'permitNumbers'
 >
 
-/** An upper bound that is cheaper than to encode the claim. */
+/** Returns an upper bound on the claim's encoded size, which is cheaper than encoding it. */
 export function bytesMaxOf({
   sessionLabel,
   label,
@@ -203,7 +208,6 @@ export function bytesMaxOf({
   return bytes
 }
 
-/** 0 if there is no deadline. */
 function leftMs(until: number | undefined, now: number): number {
   return until === undefined ? 0 : Math.max(0, until - now)
 }

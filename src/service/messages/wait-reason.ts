@@ -13,7 +13,7 @@ const UNITS = [
   [1_000, 's'],
 ] as const
 
-/** Says nothing about a name that the caller may not read. `now` is the cluster's clock. */
+/** Explains a wait without revealing any name that the caller may not read. `now` is the cluster time. */
 export function waitReason(
   { asker, obstacles, ownHold }: ExplainedWait,
   machine: ReadonlyMachine,
@@ -55,7 +55,9 @@ function textOf(obstacle: Obstacle, who: (blocker: Blocker) => string, now: numb
   }
 }
 
-/** A label or a note is another client's text, so it must not begin a line of its own in the caller's log. */
+/**
+ * Escapes control characters, so that another client's label or note can't forge a line in the caller's log.
+ */
 function escaped(text: string): string {
   return JSON.stringify(text)
     .slice(1, -1)

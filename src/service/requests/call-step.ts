@@ -3,8 +3,9 @@ import { CALLER_LEFT } from '../../protocol/refusal.js'
 import { type ConnectedClient, listenWhileWaiting } from '../access/caller.js'
 
 /**
- * Calls `action` in a step of the client's connection, and settles as it does. If the client leaves first, the step is removed and the promise
- * rejects with `CALLER_LEFT`: otherwise the queue would keep the call in memory, which the port then no longer counts.
+ * Calls `action` in a queued step of the client's connection, and settles with its outcome. If the client
+ * leaves first, the step is removed and the promise rejects with `CALLER_LEFT`, so that the queue keeps no
+ * memory that the port has stopped counting.
  */
 export function inCallStep<T>(
   queue: WorkQueue,
@@ -28,7 +29,10 @@ export function inCallStep<T>(
   })
 }
 
-/** Makes and encodes a response in one step of its call. One that was made earlier would wait in memory that no limit counts. Rejects as `inCallStep`. */
+/**
+ * Makes and encodes a response in a single step, because an unencoded response would wait in memory that no
+ * limit counts. Rejects as `inCallStep` does.
+ */
 export function encodedInStep<Response>(
   queue: WorkQueue,
   client: Pick<ConnectedClient, 'connection' | 'onGone'>,

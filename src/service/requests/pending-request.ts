@@ -6,11 +6,13 @@ import type { EndAudit } from '../audit-log/audit.js'
 import type { Charge } from '../link/charge.js'
 import type { FinalReply } from '../messages/operations.js'
 
-/** The stream or call that a request came from. */
 export interface RequestSource {
-  /** It has ended. The claim keeps its place: the same request, repeated at any node, finds it. */
+  /**
+   * True if the stream or call has ended. The claim keeps its place, and repeating the request at any node
+   * finds it.
+   */
   readonly isGone: boolean
-  /** The request is in the log, and its claim waits in the queue. */
+  /** Called when the request has been applied, and its claim waits in the queue. */
   onQueued(request: PendingRequest, claim: ClaimId): void
   /** Called once, unless the source is gone by then. */
   onReply(request: PendingRequest, reply: FinalReply): void
@@ -18,16 +20,14 @@ export interface RequestSource {
 
 const NO_SOURCE: RequestSource = { isGone: true, onQueued: () => undefined, onReply: () => undefined }
 
-/** A command on its way to its reply: through the log, and through the queue if it has to wait. */
+/** A command that awaits its reply, first from the log and then, if it is queued, from the lock's queue. */
 export class PendingRequest implements ReplyListener {
   readonly #attachments: Attachments
   #source: RequestSource
   #stopListening: (() => void) | undefined
-  /** Set when it waits in a queue. */
   claim: ClaimId | undefined
-  /** A request of a stream holds its credit until it is answered or queued. */
+  /** The credit that a request from a stream holds until it is answered or queued. */
   charge: Charge | undefined
-  /** Its neighbours in `StreamRequests`. */
   previous: PendingRequest | undefined
   next: PendingRequest | undefined
 
@@ -58,7 +58,10 @@ export class PendingRequest implements ReplyListener {
     this.#source.onQueued(this, reply.claim)
   }
 
-  /** Stops waiting. The command may wait for the log much longer, and must not keep its call or stream in memory. A claim stays in the queue. */
+  /**
+   * Stops waiting, and drops the reference to the call or stream, because the command may wait for the log
+   * much longer. A queued claim keeps its place.
+   */
   leave(): void {
     this.#source = NO_SOURCE
     this.#stopListening?.()

@@ -13,24 +13,26 @@ import { TimedCall } from './timed-call.js'
 
 /** How long a call without a deadline waits for a leader. */
 const LEADER_TIMEOUT_MS = 10_000
-/** Copies of an acquire that may wait on one node, with the first. A grant notifies all of them at once, but counts as the work of one. */
+/**
+ * The most copies of one acquire, including the original, that may wait on one node. A grant notifies all
+ * copies at once, but is budgeted as the work of one.
+ */
 export const REQUESTS_PER_CLAIM_MAX = 4
 const TOO_MANY_COPIES: Refused = refuse(
   'BUSY',
   `${REQUESTS_PER_CLAIM_MAX} earlier calls with this slot and seq wait on this node; cancel them, or repeat this one later`,
 )
 
-/** For a command that was proposed, and may yet be applied. */
 const UNKNOWN_OUTCOME = new RefusalError(
   'NO_LEADER',
   'this node has not seen the reply; the request may have taken effect',
 )
 
 /**
- * Resolves with the reply to a command, in a step of the caller's connection. It waits for the log as long as the
- * caller's deadline leaves time to say so, and in a queue as long as it takes. Rejects with a `RefusalError`.
- * `onProposed` is called if the command is on its way to the log: from then on, `wasNotDone` is false for
- * every rejection.
+ * Proposes a command, and resolves with its reply in a step of the caller's connection. It waits for the log
+ * until shortly before the caller's deadline, and in a lock's queue without limit. Rejects with a
+ * `RefusalError`. `onProposed` is called once the command is on its way to the log. After that, `wasNotDone`
+ * is false for every rejection.
  */
 export function propose(
   servedClients: ServedClients,
@@ -57,7 +59,8 @@ export function propose(
         call.respond(context.replyQueue, () => resolve(TOO_MANY_COPIES))
       },
       onReply: (_, reply) => {
-        // A snapshot may have skipped the first copy, and this may be the refusal of a later one.
+        // After a snapshot the outcome is unknown: the snapshot may include the first copy of the command,
+        // and this reply may be the refusal of a later copy.
         if (context.replica.machine !== machine) return call.refuse(UNKNOWN_OUTCOME)
         if (reply.kind === 'renewed' || reply.kind === 'renewedEach') servedClients.patience.onRenewed(caller)
         call.removeTimeout()

@@ -3,8 +3,8 @@ import type { QueuedWork } from '../../platform/work-queue.js'
 import type { ServiceContext } from '../service-context.js'
 
 /**
- * A timer of a call or stream. Thousands may be due at the same moment, so `action` is a step of `owner` in the reply queue, after
- * the replies that were due before. The timer can be cancelled until that step.
+ * A timer that runs `action` as a step of `owner` in the reply queue, because thousands of timers may be due
+ * at once. It can be cancelled until that step runs.
  */
 export function queuedTimer(
   { clock, replyQueue }: Pick<ServiceContext, 'clock' | 'replyQueue'>,

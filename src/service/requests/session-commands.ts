@@ -5,7 +5,7 @@ import type { SessionCredentials } from '../../protocol/lockkeeper/v1/lockkeeper
 import { type ClientIdentity, principalOf } from '../access/client-identity.js'
 import { boundKey } from '../access/session-key.js'
 
-/** `key`: as the client has chosen it. */
+/** `key` is the session key as the client chose it, before `boundKey` is applied. */
 export function openingOf(
   { key, ttlMs, label }: Pick<OpenSession, 'key' | 'label' | 'ttlMs'>,
   identity: ClientIdentity,
@@ -15,8 +15,8 @@ export function openingOf(
 }
 
 /**
- * Renews a session for a client that has connected again. If its credential has other roles by now, the session is
- * opened again with its own key, which replaces them.
+ * Returns the command that resumes a session for a client that has reconnected. This is a renewal, unless the
+ * client's roles have changed. Then the session is opened again with the same key, which replaces its roles.
  */
 export function resumptionOf(
   { id, key }: SessionCredentials,
@@ -25,7 +25,7 @@ export function resumptionOf(
 ): Command {
   const bound = boundKey(key, identity.name)
   const known = sessions.get(id)
-  // A session that is over would be replaced by a new one.
+  // Only an open session may be opened again. For an expired one, that would create a new session.
   const isOpen = known?.key === bound && known.expiry.at > at
   const isSame = !isOpen || isDeepStrictEqual(known.principal, principalOf(identity))
   return isSame ? { op: 'keepAlive', session: id, key: bound } : openingOf({ ...known, key }, identity)

@@ -9,13 +9,13 @@ const RETRY_MS = 50
 const NOTHING = Buffer.alloc(0)
 
 interface Read {
-  /** Undefined once the call is refused or cancelled: it refers to the request, which the port then no longer counts. */
+  /** Cleared when the call is refused or cancelled, so that the request can be garbage-collected. */
   answer: (() => void) | undefined
 }
 
 /**
- * Linearizable reads of this node's state. Those of one turn of the event loop are confirmed together, and answered in slices, one of each
- * connection after the other.
+ * Linearizable reads of this node's state. All reads of one turn of the event loop are confirmed together,
+ * and are answered in time slices in which connections take turns.
  */
 export class StateReads {
   readonly #servedClients: ServedClients
@@ -26,8 +26,8 @@ export class StateReads {
   }
 
   /**
-   * Resolves with the encoded response that `make` returns, which is called when this node's state is at least as new
-   * as the request, and allows it. Rejects with what it throws, or with a `RefusalError`.
+   * Calls `make` once this node's state is at least as new as the request and the caller's permission is
+   * checked. Resolves with the encoded response. Rejects with what `make` throws, or with a `RefusalError`.
    */
   read(caller: Caller, make: () => Buffer): Promise<Buffer> {
     return new Promise((resolve, reject) => {
@@ -46,7 +46,8 @@ export class StateReads {
   }
 
   /**
-   * Resolves when this node's state is at least as new as the request, and allows it. Rejects with a `RefusalError`.
+   * Resolves once this node's state is at least as new as the request and the caller's permission is checked.
+   * Rejects with a `RefusalError`.
    */
   async confirm(caller: Caller): Promise<void> {
     await this.read(caller, () => NOTHING)
@@ -62,7 +63,8 @@ export class StateReads {
     const pending = this.#pending
     this.#pending = []
     replica.confirmRead((isConfirmed) => {
-      // The entry that founds a new cluster also sets its feature level. An earlier answer would ask for an upgrade.
+      // Wait for the entry that founds a new cluster, because it also sets the feature level. An earlier
+      // answer would wrongly ask for an upgrade.
       if (isConfirmed && replica.machine.founding.id !== 0) for (const read of pending) read.answer?.()
       else clock.after(RETRY_MS, () => this.#repeat(pending))
     })

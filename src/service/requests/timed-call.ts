@@ -6,9 +6,14 @@ import type { ClientIdentity } from '../access/client-identity.js'
 import type { OpenCall, ServedClients } from '../served-clients.js'
 import { queuedTimer } from './queued-timer.js'
 
-/** The part of the caller's time after which a refusal still reaches it. */
+/**
+ * A call times out after this fraction of the caller's time, so that the refusal still arrives before the
+ * deadline.
+ */
 const TIMEOUT_SHARE = 0.8
-/** If the cluster commits entries that this node cannot apply for this long, another node serves the caller sooner. */
+/**
+ * If this node stays behind the cluster's commits for this long, another node would serve the caller sooner.
+ */
 const BEHIND_MS_MAX = 250
 
 interface WaitingCall {
@@ -19,18 +24,21 @@ interface WaitingCall {
   responding: QueuedWork | undefined
 }
 
-/** A call that waits for the cluster, as long as its caller's deadline leaves time to refuse it. */
+/** A call that waits for the cluster, and is refused shortly before its caller's deadline. */
 export class TimedCall implements OpenCall {
   readonly needsLeader = true
   isBrief = true
   readonly principal: ClientIdentity
   readonly #connection: unknown
-  /** Undefined when the call is over: a set that it has left can keep it until the next full collection, but not its request. */
+  /**
+   * Cleared when the call is over, so that a stale reference to the call does not keep its request in memory.
+   */
   #waiting: WaitingCall | undefined
 
   /**
-   * `onFailed` is called once if the node can't serve the call, the caller leaves, the time is over, or `respond` fails; `late` returns
-   * the refusal for a call that has run out of time. Without a deadline the call waits `timeoutMs`. @throws RefusalError
+   * `onFailed` is called once if the node can't serve the call, the caller leaves, the time runs out, or
+   * `respond` fails. `late` makes the refusal for a timeout. Without a deadline, the call waits
+   * `timeoutMs`. @throws RefusalError
    */
   constructor(
     servedClients: ServedClients,
@@ -63,12 +71,14 @@ export class TimedCall implements OpenCall {
     }
   }
 
-  /** From now on it waits as long as it takes. */
   removeTimeout(): void {
     this.#waiting?.timeout.cancel()
   }
 
-  /** Ends the call in a step of its connection, unless it is refused before. The queue measures `action`. If that throws, the call fails. */
+  /**
+   * Ends the call and runs `action` in a queued step of its connection, unless the call is refused first. If
+   * `action` throws, the call fails.
+   */
   respond(queue: WorkQueue, action: () => void): void {
     const waiting = this.#waiting
     if (waiting === undefined) return
@@ -91,7 +101,6 @@ export class TimedCall implements OpenCall {
     waiting.onFailed(refusal)
   }
 
-  /** The call has its response. */
   end(): void {
     const waiting = this.#waiting
     this.#waiting = undefined

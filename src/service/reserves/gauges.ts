@@ -5,13 +5,14 @@ const BYTES_PER_MIB = 1024 * 1024
 const DISK_EVERY_MS = 1_000
 const DISK_RESERVE_BYTES_MIN = 128 * BYTES_PER_MIB
 const DISK_RESERVE_CHECKPOINTS = 16
-/** Clients can add some 50 MB of locks per second. */
+/** Memory is measured often, because clients can add about 50 MB of locks per second. */
 const MEMORY_EVERY_MS = 100
 
 /**
- * The reserve lets a node continue when nothing new is accepted: renewals and releases are also logged and
- * checkpointed, and LevelDB writes compacted data before it deletes the old files. A few requests may change the whole
- * state, which is then written as well. `heldBytes`: of the state in memory, which takes less on disk.
+ * The disk reserve lets a node continue when it accepts nothing new. Renewals and releases are still logged
+ * and checkpointed, and LevelDB writes compacted data before it deletes old files. A few requests may rewrite
+ * the whole state, so the reserve includes `heldBytes`, the state's size in memory, which exceeds its size on
+ * disk.
  */
 export function diskGauge(
   checkpointBytes: number,
@@ -30,7 +31,10 @@ export function diskGauge(
   }
 }
 
-/** Half of the heap, so that a node has room for the whole state when it restarts or installs a snapshot. */
+/**
+ * The reserve is half of the heap, so that a node has room for the whole state when it restarts or installs a
+ * snapshot.
+ */
 export function memoryGauge(limitBytes: number, measure: () => number): Gauge {
   const reserveBytes = Math.floor(limitBytes * MEMORY_RESERVE_SHARE)
   return { resource: 'memory', measure, reserveBytes, leaderBytesMin: 0, everyMs: MEMORY_EVERY_MS }

@@ -11,17 +11,19 @@ import {
 import type { LowItem, Resource, Transport } from '../../replica/ports/transport.js'
 import type { Replica } from '../../replica/replica.js'
 
-/** Measures how much of a resource this node has free. */
 export interface Gauge {
   readonly resource: Resource
   readonly measure: () => number | Promise<number>
   readonly reserveBytes: number
   /**
-   * With less, a leader transfers its leadership. Clients must not be able to cause that by growing the state: the next leader has the same
-   * state, so they could keep leadership moving.
+   * A leader with fewer free bytes than this transfers its leadership. Growing the state must not trigger
+   * that, because the next leader has the same state, and clients could keep leadership moving.
    */
   readonly leaderBytesMin: number
-  /** The time between two measurements near the reserve. It is shorter than the time in which clients could use up the reserve. */
+  /**
+   * The time between two measurements when the free space is near the reserve. Clients must not be able to
+   * use up the reserve within it.
+   */
   readonly everyMs: number
 }
 
@@ -34,7 +36,6 @@ export interface ReservesParts {
   readonly logger: Pick<Logger, 'warn' | 'info'>
 }
 
-/** The last measurement of a gauge. */
 export interface Reading {
   readonly resource: Resource
   readonly freeBytes: number
@@ -42,14 +43,20 @@ export interface Reading {
 }
 
 const BYTES_PER_MIB = 1024 * 1024
-/** A node that is low reports it with every measurement. Some reports may be lost or late. */
+/**
+ * A report of a shortage stays valid for this long. A low node repeats it with every measurement, but some
+ * reports may be lost or late.
+ */
 const REPORT_VALID_MS = 3_000
-/** While a leader transfers its leadership it accepts no proposals, and the transfer may fail. */
+/** Transfers are tried only this often, because each blocks proposals and may fail. */
 const TRANSFER_EVERY_MS = 30_000
-/** This is ten times as fast as clients can add to the state. */
+/** The assumed worst-case growth: ten times as fast as clients can add to the state. */
 const GROWTH_BYTES_PER_MS_MAX = 500_000
 const SLEEP_MS_MAX = 1_000
-/** Large results can use up a margin between two ordinary measurements. */
+/**
+ * While stored results are large, memory is measured this often, because they can use up the margin between
+ * two ordinary measurements.
+ */
 const RESULTS_EVERY_MS = 20
 
 interface ShortageText {
@@ -81,22 +88,22 @@ interface ShortageReport {
 }
 
 /**
- * Protects the reserves of disk space (fault 29) and memory. A node with less than its reserve reports that to the
- * others. All nodes refuse requests that add to the state while no majority is available without a node that is low. So
- * one such node stops nobody, and releases and renewals still have the reserve. A leader whose disk is nearly full
- * transfers its leadership if another node is not low.
+ * Protects the reserves of disk space (fault 29) and memory. A node that is below its reserve tells its
+ * peers. All nodes refuse requests that grow the state while no available majority has room. So one low node
+ * stops nobody, and the reserve is left for releases and renewals. A leader whose disk is nearly full
+ * transfers its leadership to a node that has room.
  *
- * Memory is reported a little earlier, so that the sessions which use it up can be refused before all others are. While stored results
- * take much of it, it is reported earlier still, so that they stop growing before any lock is refused.
+ * Low memory is reported early, so that stored results stop growing first, then large sessions, and only then
+ * everything else.
  */
 export class Reserves {
   readonly #parts: ReservesParts
-  /** The nodes that are low or nearly so, by their last report. Includes this node. */
+  /** The last report of each node, including this one, that is low or nearly low on the resource. */
   readonly #low = { disk: new Map<NodeId, ShortageReport>(), memory: new Map<NodeId, ShortageReport>() }
   readonly #readings = new Map<Resource, Reading>()
   readonly #timers = new Map<Gauge, Timer>()
   #nextTransferMs = Number.NEGATIVE_INFINITY
-  /** The warnings that this node has logged and not taken back. */
+  /** The shortages that this node has logged, and that have not ended yet. */
   readonly #warned = new Set<ShortageText>()
   #stopped = false
 
@@ -114,17 +121,18 @@ export class Reserves {
     for (const timer of this.#timers.values()) timer.cancel()
   }
 
-  /** A peer has reported that it is low, or nearly so. */
   onReceived(from: NodeId, item: LowItem): void {
     this.#low[item.resource].set(from, { item, receivedMs: this.#parts.clock.nowMs() })
   }
 
-  /** Returns the readings of this node. */
   get readings(): readonly Reading[] {
     return [...this.#readings.values()]
   }
 
-  /** Why requests that add to the state are refused now, and what to do; undefined if they are accepted. Begins with a noun. */
+  /**
+   * Why requests that grow the state are refused, and what to do, or undefined if they are accepted. The text
+   * fits after "because of".
+   */
   get shortage(): string | undefined {
     if (this.#low.disk.size === 0 && this.#low.memory.size === 0) return undefined
     const [disk, memory] = [this.#lowNodes('disk'), this.#lowNodes('memory')]
@@ -135,21 +143,30 @@ export class Reserves {
     return shortages.join('; and ')
   }
 
-  /** Describes the shortage if memory comes near the reserve. That begins earlier than `shortage`. */
+  /**
+   * Describes the shortage if too many nodes are close to their memory reserve. This begins earlier than
+   * `shortage`.
+   */
   get nearShortage(): string | undefined {
     if (this.#low.memory.size === 0) return undefined
     const low = this.#lowNodes('memory', isNearReserve)
     return this.#hasMajorityWithout((id) => low.has(id)) ? undefined : describe(RESOURCES.memory, low)
   }
 
-  /** Describes the shortage if stored results fill the heap of too many nodes. That begins earlier than `nearShortage`. */
+  /**
+   * Describes the shortage if stored results fill the heap of too many nodes. That begins earlier than
+   * `nearShortage`.
+   */
   get resultShortage(): string | undefined {
     if (this.#low.memory.size === 0) return undefined
     const low = this.#lowNodes('memory', (item) => this.#isFullOfResults(item))
     return this.#hasMajorityWithout((id) => low.has(id)) ? undefined : describe(RESULTS, low)
   }
 
-  /** Why this node accepts no new schedule. A record outlasts its hosts by a month, so records must never take the room of locks. */
+  /**
+   * Why this node accepts no new schedule, or undefined. A schedule outlasts its hosts by a month, so
+   * schedules must never crowd out locks.
+   */
   get scheduleShortage(): string | undefined {
     const { self, replica } = this.#parts
     const { schedules, resultQuota } = replica.machine
@@ -159,7 +176,10 @@ export class Reserves {
     return `low memory for schedules on node ${self}, which has ${schedules.size}: retire some with "lockkeeper schedules forget", use once for jobs that do not recur, or start the nodes with a larger heap (--max-old-space-size)`
   }
 
-  /** Describes the shortage if this node has less than half of its reserve of memory free, whatever the other nodes have. */
+  /**
+   * Describes the shortage if this node's free memory is below half of its reserve, whatever the other nodes
+   * have.
+   */
   get criticalShortage(): string | undefined {
     const { self } = this.#parts
     const report = this.#low.memory.get(self)
@@ -167,7 +187,10 @@ export class Reserves {
     return describe(RESOURCES.memory, new Map([[self, report]]))
   }
 
-  /** Also true if there is no majority at all: then the missing majority is the problem to report. */
+  /**
+   * True if an available majority is not low. Also true if no majority is available at all, because then that
+   * is the problem to report.
+   */
   #hasMajorityWithout(isLow: (id: NodeId) => boolean): boolean {
     const { self, replica, transport } = this.#parts
     const { config } = replica.status
@@ -218,7 +241,7 @@ export class Reserves {
       )
   }
 
-  /** Far above its reserve, a gauge sleeps for as long as clients need at least to get there. */
+  /** Far above its reserve, a gauge sleeps for the least time that clients would need to reach it. */
   #sleepMs(gauge: Gauge): number {
     const { resource, reserveBytes, everyMs } = gauge
     const spareBytes = (this.#readings.get(resource)?.freeBytes ?? 0) - reserveBytes - 2 * MARGIN_BYTES_MAX
@@ -238,7 +261,8 @@ export class Reserves {
     const item: LowItem = { kind: 'low', resource, freeBytes, reserveBytes }
     const wasReported = this.#low[resource].delete(self)
     if (isLow || isFullOfResults) this.onReceived(self, item)
-    // The first reading with room is sent too, or the peers would refuse requests until the last report has expired.
+    // The first reading after a shortage is sent too, or peers would refuse requests until the last report
+    // expires.
     else if (!wasReported) return
     for (const peer of transport.connected()) transport.send(peer, item)
     if (freeBytes < leaderBytesMin && replica.status.role === 'leader') this.#transferLeadership()

@@ -28,26 +28,24 @@ import { type GreetedStream, StreamHello } from './stream-hello.js'
 import { StreamRequests } from './stream-requests.js'
 import { type SendingStream, StreamSender } from './stream-sender.js'
 
-/** Shared by all streams of a node. */
 export interface StreamParts {
   readonly service: ServiceContext
   readonly topology: () => Topology
   readonly sessionStreams: SessionStreams
   readonly rates: RequestRates
-  /** Replies that have not been sent. */
   readonly outgoing: NodeBuffer
   /** Why the node has no room for the stream of a new session; undefined if it has. */
   readonly openingRefusal: () => RefusalError | undefined
-  /** The stream receives nothing more. */
   readonly onOver: (stream: AttachedStream) => void
 }
 
-/** The numbers of this many permits take as much memory as the rest of a reply. */
+/** This many permit numbers take as much memory as the rest of a reply. */
 const SMALL_GRANT_PERMITS_MAX = 16
 const LEAVES_PER_STEP = 64
 
 /**
- * The Attach stream of one client: a hello, then requests and their replies, each by its slot and seq, in any order.
+ * The Attach stream of one client. After the hello it carries requests and replies in any order, matched by
+ * slot and seq.
  */
 export class AttachedStream implements RequestSource, GreetedStream, SendingStream, WelcomedStream {
   readonly #parts: StreamParts
@@ -55,15 +53,17 @@ export class AttachedStream implements RequestSource, GreetedStream, SendingStre
   readonly #client: ClientStream
   readonly #pending = new StreamRequests()
   readonly #sender: StreamSender
-  /** This is set until the welcome. */
+  /** Defined until the stream is welcomed. */
   #hello: StreamHello | undefined
-  /** This is set from the welcome on. */
+  /** Defined once the stream is welcomed. */
   #session: SessionCredentials | undefined
   #cuttingOff: QueuedWork | undefined
   #repeatingLosses: QueuedWork | undefined
-  /** No more requests are processed, and those in progress get no reply. */
+  /** Once true, no more requests are processed, and those in progress get no reply. */
   #isClosing = false
-  /** Its timer and its requests are released. That is later than `isClosing` only after `halt`. */
+  /**
+   * True once the stream's timer and requests have been released. `halt` sets `isClosing` without doing that.
+   */
   #hasStoppedReceiving = false
 
   constructor(parts: StreamParts, client: ClientStream) {
@@ -82,7 +82,10 @@ export class AttachedStream implements RequestSource, GreetedStream, SendingStre
     return this.#isClosing
   }
 
-  /** The gateway has cut the client's frames into small ones. An unexpected error ends this stream, and not the node. */
+  /**
+   * Processes a whole frame at once, because the gateway has cut the client's frames into small ones. An
+   * unexpected error ends only this stream.
+   */
   receive(frame: Uint8Array, charge: Charge): void {
     const reader = new RequestReader(frame)
     try {
@@ -93,17 +96,23 @@ export class AttachedStream implements RequestSource, GreetedStream, SendingStre
     } catch (error) {
       this.refuse(internalRefusal(this.#context.logger, error))
     }
-    // Requests that were refused at once have replies too.
+    // The frame's credit also waits for buffer space, because even requests that were refused at once have
+    // replies.
     this.#sender.release(charge.hold())
   }
 
-  /** The client has left, or can't be reached. Its session stays open until its TTL has passed. */
+  /**
+   * Call this when the client has left or can't be reached. Its session stays open until its TTL has passed.
+   */
   onClosed(): void {
     this.#stopReceiving()
     this.#sender.discard()
   }
 
-  /** From now on it does nothing for its client. The stream must be ended later: that takes too long for thousands of streams at once. */
+  /**
+   * Stops serving the client at once. The caller must end the stream later, because ending thousands of
+   * streams together takes too long.
+   */
   halt(): void {
     this.#isClosing = true
     this.#hello?.leave()
@@ -118,14 +127,14 @@ export class AttachedStream implements RequestSource, GreetedStream, SendingStre
     this.#sender.endAfterReplies({ refusal })
   }
 
-  /** An encoded frame. Before the welcome it has no effect: that has a topology of its own. */
+  /** Sends an encoded topology frame. Does nothing before the welcome, which carries its own topology. */
   sendTopology(topology: Uint8Array): void {
     if (this.#session === undefined || this.#isClosing) return
     this.#sender.outgoing.topology(topology)
     this.#sender.sendSoon()
   }
 
-  // ---- called by its hello, its sender, its session and its requests
+  // ---- Callbacks for the stream's hello, sender, session and requests
 
   get openingRefusal(): RefusalError | undefined {
     return this.#parts.openingRefusal()
@@ -136,7 +145,8 @@ export class AttachedStream implements RequestSource, GreetedStream, SendingStre
     this.#session = { id: session.id, key: boundKey(session.key, this.#client.principal.name) }
     this.#hello?.cancelTimeout()
     this.#hello = undefined
-    // This must not happen while the entry is applied, which may have a thousand hellos. This step comes before the one that sends the welcome.
+    // Losses are repeated in a later step, because the entry being applied may hold a thousand hellos. That
+    // step still runs before the one that sends the welcome.
     if (this.#losses().length > 0)
       this.#repeatingLosses = this.#schedule(() => {
         for (const loss of this.#losses()) this.onNotice(loss)
@@ -159,7 +169,6 @@ export class AttachedStream implements RequestSource, GreetedStream, SendingStre
     this.#sender.sendSoon()
   }
 
-  /** What was decided before the session ended is sent first. */
   onSessionEnded(reason: 'expired' | 'closed'): void {
     if (this.#isClosing) return
     this.#stopReceiving()
@@ -180,8 +189,8 @@ export class AttachedStream implements RequestSource, GreetedStream, SendingStre
   }
 
   /**
-   * Connections take turns, and then their streams: a client gets no more time by opening more streams. Each step must be cancelled
-   * when the stream closes, because closed streams count towards no limit.
+   * Queues a step under the stream's connection, so a client gets no more time by opening more streams.
+   * Cancel the step when the stream closes, because closed streams count towards no limit.
    */
   #schedule(step: () => void): QueuedWork {
     return this.#context.replyQueue.add(this.#client.connection, () => {
@@ -232,8 +241,9 @@ export class AttachedStream implements RequestSource, GreetedStream, SendingStre
   }
 
   /**
-   * A stored result goes to all its waiters at once, and one release can grant thousands of permits. That may be more than can be
-   * buffered. The requests are then refused with `BUSY`, and get their replies when they are repeated.
+   * Replaces a large reply with `BUSY` while the buffer overflows. The client gets the reply when it repeats
+   * the request. Overflows happen because a stored result goes to all waiters at once, and one release can
+   * grant thousands of permits.
    */
   #resultOf({ operation }: PendingRequest, reply: FinalReply): OperationResult {
     if (!this.#sender.buffer.isOverflowing || !isLarge(reply)) return toResult(operation!, reply)
@@ -241,8 +251,8 @@ export class AttachedStream implements RequestSource, GreetedStream, SendingStre
   }
 
   /**
-   * Repeats the notice of a loss after its grant: a late or repeated grant may be of a claim that was lost meanwhile, and the client could
-   * not match the first notice to a claim.
+   * Repeats the notice of a loss after the grant of the same claim. A late or repeated grant may arrive after
+   * the first notice, which the client then could not match to any claim.
    */
   #repeatLosses(token: number): void {
     for (const loss of this.#losses()) if (loss.token === token) this.onNotice(loss)
@@ -252,7 +262,7 @@ export class AttachedStream implements RequestSource, GreetedStream, SendingStre
     return this.#context.replica.machine.sessions.get(this.#session!.id)?.losses ?? []
   }
 
-  /** It waits for a later step, because one log entry can have notices for thousands of streams. */
+  /** Cuts the stream off in a later step, because one log entry can have notices for thousands of streams. */
   #cutOffSoon(when: string): void {
     const { bytes } = this.#sender.buffer
     this.halt()

@@ -2,20 +2,18 @@ import { ClientHello, NumberedRequest } from '../../protocol/lockkeeper/v1/lockk
 import { REQUEST_LIMITS } from '../../protocol/request-limits.js'
 import type { RequestReader } from '../../protocol/request-reader.js'
 
-/** One field of a frame. `unreadable`: the bytes that follow are not a message. */
+/** One field of a frame. `unreadable` means that the remaining bytes are malformed. */
 export type FramePart =
   | { readonly kind: 'hello'; readonly hello: ClientHello }
   | { readonly kind: 'request'; readonly request: NumberedRequest }
   | { readonly kind: 'end' }
   | { readonly kind: 'unreadable' }
 
-/** Number and wire type of the fields of an `AttachRequest`. */
 const HELLO_TAG = (1 << 3) | 2
 const REQUESTS_TAG = (2 << 3) | 2
 const END: FramePart = { kind: 'end' }
 const UNREADABLE: FramePart = { kind: 'unreadable' }
 
-/** Decodes the next field that this version knows. */
 export function nextPart(reader: RequestReader): FramePart {
   try {
     while (reader.pos < reader.len) {
@@ -30,7 +28,10 @@ export function nextPart(reader: RequestReader): FramePart {
   }
 }
 
-/** Throws if no valid message is as long: to decode megabytes takes too long. */
+/**
+ * Decodes a nested message. Throws at once if it is longer than any valid message, because decoding megabytes
+ * takes too long.
+ */
 function messageIn<Message>(
   reader: RequestReader,
   type: { decode(reader: RequestReader, length: number): Message },

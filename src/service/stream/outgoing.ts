@@ -11,7 +11,7 @@ import {
 import { type OperationResult, operationTraitsOf } from '../../protocol/operations.js'
 import type { StreamBuffer } from '../admission/buffered-bytes.js'
 
-/** A frame with more than this is full: it takes a fraction of a millisecond to encode. */
+/** A frame is full at this size, which takes a fraction of a millisecond to encode. */
 const FRAME_BYTES = 128 * 1024
 /** What a reply or a notice takes in memory, in addition to its texts. */
 const REST_BYTES = 128
@@ -23,16 +23,18 @@ const EMPTY: AttachResponse = {
   notices: [],
 }
 
-/** The newest notice of a kind and token replaces the one before it. Not a Map: those of many streams could grow in one turn. */
+/**
+ * The newest notice of a kind and token replaces the previous one. A Map is avoided, because the Maps of many
+ * streams could all resize in one turn.
+ */
 interface UnsentNotices {
-  /** In the order in which they are sent. */
   readonly keys: Fifo<string>
   readonly byKey: LinearHashMap<ClaimNotice>
 }
 
 /**
- * What is still to be sent to one client. It is encoded a frame at a time, when the frame before has been written: until then it is mostly
- * text that the machine has in memory anyway.
+ * What is still to be sent to one client. A frame is encoded only after the previous one has been written,
+ * because unencoded replies mostly share their strings with the machine.
  *
  * Replies come before notices: if a claim was granted and lost in one turn, the grant is sent first.
  */
@@ -40,12 +42,11 @@ export class Outgoing {
   readonly #buffer: StreamBuffer
   #replies = new Fifo<NumberedReply>()
   readonly #hashSeed: number
-  /** Undefined while there are none, as on most streams. */
+  /** Undefined while there are no notices, as on most streams. */
   #notices: UnsentNotices | undefined
   #welcome: Welcome | undefined
   #topology: Uint8Array | undefined
 
-  /** `hashSeed`: see `LinearHashMap`. */
   constructor(buffer: StreamBuffer, hashSeed: number) {
     this.#buffer = buffer
     this.#hashSeed = hashSeed
@@ -57,7 +58,7 @@ export class Outgoing {
     return first === undefined && isIdle && this.#notices === undefined
   }
 
-  /** Sent before everything else. */
+  /** The welcome is sent before everything else. */
   welcome(welcome: Welcome): void {
     this.#welcome = welcome
   }
@@ -77,12 +78,11 @@ export class Outgoing {
     this.#buffer.bytes += bytesOfNotice(notice) - (before === undefined ? 0 : bytesOfNotice(before))
   }
 
-  /** A frame that `topologyFrame` has encoded. It replaces one that has yet to be sent. */
+  /** Takes a frame from `topologyFrame`, which replaces any unsent one. */
   topology(frame: Uint8Array): void {
     this.#topology = frame
   }
 
-  /** Undefined if there is nothing to send. */
   nextFrame(): Uint8Array | undefined {
     if (this.isEmpty) return undefined
     const welcome = this.#welcome
@@ -96,7 +96,7 @@ export class Outgoing {
     const topology = this.#topology
     if (topology === undefined || isFull()) return frame
     this.#topology = undefined
-    // Two encoded messages in a row are the encoding of both together.
+    // Protobuf merges concatenated messages into one.
     return frame.length === 0 ? topology : Buffer.concat([frame, topology])
   }
 
@@ -133,7 +133,7 @@ export class Outgoing {
   }
 }
 
-/** Encoded once for all streams of a node. */
+/** The returned frame is shared by all streams of a node. */
 export function topologyFrame(topology: Topology): Uint8Array {
   return AttachResponse.encode({ ...EMPTY, topology }).finish()
 }

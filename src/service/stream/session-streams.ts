@@ -4,8 +4,8 @@ import { RefusalError } from '../../protocol/refusal.js'
 import type { SessionEvent } from '../attachments/attachments.js'
 
 /**
- * On one node. A client needs one stream, and another while it replaces a connection. Every notice goes to all streams of
- * its session, and the outcome of a claim to all that have repeated its request.
+ * The most streams of a session on one node. A client needs a second one while it replaces a connection. More
+ * would multiply the notices and replies, which go to every stream.
  */
 const STREAMS_PER_SESSION_MAX = 2
 
@@ -17,10 +17,12 @@ export interface WelcomedStream {
 
 /** The streams of each session. If there are too many, the oldest one is ended. */
 export class SessionStreams {
-  /** Oldest first. The lists are replaced and never changed, because streams leave while they are notified. */
+  /**
+   * Each list has the oldest stream first. It is replaced instead of modified, because streams leave while
+   * they are notified.
+   */
   readonly #bySession: LinearHashMap<readonly WelcomedStream[]>
 
-  /** `hashSeed`: see `LinearHashMap`. */
   constructor(hashSeed: number) {
     this.#bySession = new LinearHashMap(hashSeed)
   }

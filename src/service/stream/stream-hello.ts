@@ -13,21 +13,23 @@ import type { ServiceContext } from '../service-context.js'
 import type { ClientStream } from './client-stream.js'
 import type { FramePart } from './frame-parts.js'
 
-/** From the opening of the stream to the welcome: for clients that send no hello, and clusters without a leader. */
+/**
+ * The time allowed from opening a stream to its welcome. It runs out if the client sends no hello, or the
+ * cluster has no leader.
+ */
 const WELCOME_MS = 10_000
 const CLUSTER_ID = /^[\w.-]{1,64}$/
 const OTHER_FOUNDING = 'this node is alone in another cluster of the same name; see "lockkeeper status"'
 
-/** The stream that waits for the outcome of its hello. */
 export interface GreetedStream {
-  /** Why it may not open a new session; undefined if it may. */
+  /** Why the stream may not open a new session, or undefined if it may. */
   readonly openingRefusal: RefusalError | undefined
-  /** `session` has the key as the client has chosen it. */
+  /** `session` has the key as the client chose it, before `boundKey` is applied. */
   onWelcomed(session: SessionCredentials, ttlMs: number): void
   refuse(refusal: RefusalError): void
 }
 
-/** A stream from its beginning until its welcome: the hello opens a session, or resumes one. */
+/** Handles a stream until its welcome. The client's hello opens or resumes a session. */
 export class StreamHello {
   readonly #context: ServiceContext
   readonly #client: ClientStream
@@ -54,7 +56,6 @@ export class StreamHello {
       this.#stream.refuse(invalid('send a hello in the first frame, and nothing more before the welcome'))
   }
 
-  /** The stream is not welcomed after this. */
   leave(): void {
     this.#pending?.leave()
   }
@@ -63,7 +64,10 @@ export class StreamHello {
     this.#timeout.cancel()
   }
 
-  /** A renewal goes through the log: a welcome proves that the session was open when the hello arrived. */
+  /**
+   * Even a resumed session is renewed through the log, so a welcome proves that the session was open when the
+   * hello arrived.
+   */
   #processHello(hello: ClientHello): void {
     const { session = { id: 0, key: 0 }, ttlMs, label } = hello
     const refusal = this.#refusalOf(hello, session)
@@ -86,7 +90,10 @@ export class StreamHello {
     return id === 0 ? this.#stream.openingRefusal : undefined
   }
 
-  /** A node that lags may not know the session yet. It then compares the session's roles with the client's after the renewal, and repeats it if they differ. */
+  /**
+   * A lagging node may not know the session's roles before the renewal. So it compares them with the client's
+   * afterwards, and resumes again if they differ.
+   */
   #resume(session: SessionCredentials): void {
     const commandNow = () => resumptionOf(session, this.#client.principal, this.#context.replica.machine)
     this.#submit(commandNow(), (reply) => {
@@ -116,7 +123,9 @@ export class StreamHello {
   }
 }
 
-/** An invalid cluster id is left out of the message: it may be long, and gRPC sends the message in a header. */
+/**
+ * An invalid cluster id is left out of the message: it may be long, and gRPC sends the message in a header.
+ */
 function wrongCluster(own: string, named: string): RefusalError {
   const theirs = CLUSTER_ID.test(named) ? `'${named}'` : 'the one that the hello names'
   return new RefusalError(

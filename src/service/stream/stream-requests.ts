@@ -3,7 +3,10 @@ import { PagedMap } from '../../collections/paged-map.js'
 import type { ClaimId } from '../../machine/commands/command.js'
 import type { PendingRequest } from '../requests/pending-request.js'
 
-/** The requests of a stream that have no reply yet. Not in Sets: one log entry could make those of all streams grow. */
+/**
+ * The requests of a stream that have no reply yet. A Set is avoided, because one log entry could make the
+ * Sets of all streams resize at once.
+ */
 export class StreamRequests {
   readonly #all = new LinkedList<PendingRequest>()
   /** The claims that wait in a queue, by slot. Undefined until one does, as on most streams. */
@@ -21,7 +24,7 @@ export class StreamRequests {
     this.#all.append(request)
   }
 
-  /** If it is a copy of a request that waits already, it is dropped: one reply is enough. */
+  /** Drops the request if it is a copy of one that already waits, because one reply is enough. */
   onQueued(request: PendingRequest, claim: ClaimId): void {
     this.#queued ??= new PagedMap()
     if (this.#queued.get(request.slot) !== claim) return this.#queued.set(request.slot, claim)

@@ -9,29 +9,27 @@ import type { ServiceContext } from '../service-context.js'
 import type { ClientStream } from './client-stream.js'
 import { Outgoing } from './outgoing.js'
 
-/** What follows everything else: a last frame, or a refusal. */
+/** How a stream ends after its last reply: with a final frame, or with a refusal. */
 interface StreamEnding {
   readonly frame?: Uint8Array
   readonly refusal?: RefusalError
 }
 
-/** The stream whose frames are sent. */
 export interface SendingStream {
-  /** The client is a slow consumer. `when` completes a message. */
+  /** Ends the stream of a slow consumer. `when` completes the message "the client left N bytes unread …". */
   cutOff(when: string): void
 }
 
 /** Sends the frames of one stream, one at a time and no faster than its client reads them. */
 export class StreamSender {
   readonly buffer: StreamBuffer
-  /** `sendSoon` must follow each addition. */
+  /** Call `sendSoon` after adding anything to this queue. */
   readonly outgoing: Outgoing
   readonly #context: ServiceContext
   readonly #client: ClientStream
   readonly #stream: SendingStream
   #due: QueuedWork | undefined
   #isSending = false
-  /** The credit that is kept while the buffer is full. */
   #withheld: Charge[] | undefined
   #unreadTimer: Timer | undefined
   #ending: StreamEnding | undefined
@@ -50,7 +48,7 @@ export class StreamSender {
     else this.#watchReader()
   }
 
-  /** Releases the charge of a request that is answered, as soon as there is room for further replies. */
+  /** Returns the credit of an answered request as soon as the buffer has room for further replies. */
   release(charge: Charge): void {
     if (!this.buffer.isFull) return charge.release()
     this.#withheld ??= []
@@ -67,7 +65,6 @@ export class StreamSender {
     this.#client.end(refusal)
   }
 
-  /** Nothing more is sent. */
   discard(): void {
     this.#unreadTimer?.cancel()
     this.#due?.cancel()
@@ -77,7 +74,6 @@ export class StreamSender {
     this.#ending = undefined
   }
 
-  /** One step of the reply queue. */
   #sendNext(): false {
     const { outgoing } = this
     this.#due = undefined
@@ -109,7 +105,10 @@ export class StreamSender {
     this.#withheld = undefined
   }
 
-  /** A client that reads, however slowly, is not cut off. */
+  /**
+   * Cuts the client off if a single frame stays unwritten for too long. A slow but steady reader is not cut
+   * off.
+   */
   #watchReader(): void {
     const { unreadMsMax: ms } = NODE_LIMITS
     this.#unreadTimer ??= queuedTimer(this.#context, this.#client.connection, ms, () =>

@@ -2,7 +2,7 @@ import type { WorkQueue } from '../../platform/work-queue.js'
 import type { Topology } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import { topologyFrame } from './outgoing.js'
 
-/** Each takes a few microseconds. */
+/** Sending the topology to one stream takes a few microseconds. */
 export const TOPOLOGIES_PER_STEP = 256
 
 interface TopologyReceiver {
@@ -10,8 +10,9 @@ interface TopologyReceiver {
 }
 
 /**
- * Gives the newest topology to all streams, in steps. After a change, a round that is in progress goes on with the new one, and another round
- * follows. If it began again instead, constant changes would keep the last streams from getting any.
+ * Sends the newest topology to all streams, in steps. After a change, the round in progress continues with
+ * the new topology, and another round follows. If rounds restarted instead, constant changes would starve the
+ * last streams.
  */
 export class TopologyUpdates {
   readonly #streams: Iterable<TopologyReceiver>
@@ -26,8 +27,9 @@ export class TopologyUpdates {
   }
 
   /**
-   * Call it for every change, also without streams. Unless a round is in progress, the first streams get it at once. The same topology
-   * is not sent twice: a round for many thousands of streams delays their renewals.
+   * Call this for every change, even if there are no streams. Unless a round is in progress, the first
+   * streams get the topology at once. An unchanged topology is not sent, because a round over thousands of
+   * streams delays their renewals.
    */
   send(topology: Topology): void {
     const frame = topologyFrame(topology)

@@ -7,35 +7,38 @@ import type {
   WatchedName,
 } from './watched-name.js'
 
-/** The call of a watch. */
 export interface WatchingCall {
-  /** Watches on the same connection share its turns of the work queue. */
+  /** Watches on the same connection share that connection's turns in the work queue. */
   readonly connection: unknown
   readonly put: (response: Buffer) => Promise<void>
-  /** A response can't be made or put. */
   readonly onFailed: (error: unknown) => void
 }
 
 /**
- * One client that watches one name, at its own pace: one response is in progress at a time, and the next is made of the changes that are
- * in the history then. So a client that does not read costs no more than that response. If the changes that it is missing are dropped
- * meanwhile, it gets the state instead.
+ * One client's watch of one name. One response is in progress at a time, and the next is built from the
+ * history when it is due. So a client that does not read costs only one response. If the history has dropped
+ * changes that the client lacks, it gets the full state instead.
  */
 export class Watch implements NameWatcher {
   readonly #context: WatchContext
   readonly #name: WatchedName
-  /** Undefined when the watch has ended: the port no longer counts the call, and a round may still refer to the watch. */
+  /**
+   * Cleared when the watch ends, so that a notification round that still refers to the watch does not keep
+   * the call in memory.
+   */
   #call: WatchingCall | undefined
   #queued: QueuedWork | undefined
-  /** Everything up to here has been sent; undefined: nothing yet. */
+  /** The revision up to which everything has been sent, or undefined before the first response. */
   #sent: number | undefined
-  /** The first change of the name that may not have been sent, and up to where there may be others. */
+  /** The name's unsent changes, if any, lie between the revisions `#next` and `#last`. */
   #next: number | undefined
   #last: number
   #isReminderDue = false
   #isBusy = false
 
-  /** Sends the state at once, or the changes after the revision, even if there are none. */
+  /**
+   * The first response is the state, or with `afterRevision` the changes since then, even if there are none.
+   */
   constructor(
     context: WatchContext,
     name: WatchedName,
@@ -101,18 +104,20 @@ export class Watch implements NameWatcher {
     this.#sendIfDue()
   }
 
-  /** Undefined if there is nothing to send. */
+  /** Returns undefined if there is nothing to send. */
   #response(): EncodedResponse | undefined {
     const { attachments, replica } = this.#context
     const { revision } = replica.machine
     const isReminderDue = this.#isReminderDue
     this.#isReminderDue = false
     if (this.#sent === undefined || !attachments.history.covers(this.#sent, revision))
-      // Clients apply the changes to the state, so it must have every claim that will leave. Each that leaves notifies this watch.
+      // Send the state only when the name has no leftover claims, because the state omits them and clients
+      // would see unknown claims leave. Each removal wakes this watch again.
       return replica.machine.hasLeftovers(this.#name.name) ? undefined : this.#name.state()
     if (this.#next !== undefined) return this.#name.changes(this.#next, this.#last)
     const isBehind = isReminderDue && this.#sent < revision
-    // Not the revision alone: changes up to it may wait for the next round.
+    // A reminder includes the changes up to its revision, because their notification may still wait for the
+    // next round.
     return isBehind ? this.#name.changes(this.#sent + 1, revision) : undefined
   }
 }

@@ -14,7 +14,7 @@ export type WatchContext = Pick<ServiceContext, 'attachments' | 'clock' | 'repli
 export interface EncodedResponse {
   readonly bytes: Buffer
   readonly revision: number
-  /** The first change that did not fit. */
+  /** The revision of the first change that did not fit, if any. */
   readonly rest: number | undefined
 }
 
@@ -26,39 +26,44 @@ export interface NotificationRound {
 }
 
 export interface NameWatcher {
-  /** The name has changed, or it is time for a reminder. */
   notify(round: NotificationRound): void
 }
 
-/** Bytes of changes in one response, which has at least one change. */
+/** A response takes no more changes once it exceeds this size. It always has room for one. */
 const RESPONSE_BYTES_MAX = 256 * 1024
-/** How often watchers of a quiet name get the current revision, so that they can resume from there at another node. */
+/**
+ * How often watchers of a quiet name get the current revision, so that they can resume from there at another
+ * node.
+ */
 const REMINDER_MS = 10_000
 /**
- * Responses are kept for other watchers, which are notified at about the same time: some lag a little. Not for longer,
- * because thousands of names may be watched.
+ * Up to four responses are cached for other watchers, which are notified at about the same time. They are
+ * kept only briefly, because thousands of names may be watched.
  */
 const RESPONSES_KEPT = 4
 const KEPT_MS = 20
 
-/** A name and its watchers. A change costs little here: watchers are notified in rounds, one per step of the work queue. */
+/**
+ * A name and its watchers. A change only schedules a round of notifications, which reaches one watcher per
+ * step of the work queue.
+ */
 export class WatchedName {
   readonly #context: WatchContext
   readonly #watches = new Set<NameWatcher>()
   readonly #stopListening: () => void
   readonly #responses: (EncodedResponse & { readonly from: number; readonly rules: AccessRules })[] = []
-  /** Valid until something is applied. */
+  /** The cached state, which is valid until the next entry is applied. */
   #state: { readonly response: EncodedResponse; readonly index: number } | undefined
-  /** Runs while a response is kept. */
+  /** The timer that clears the cached responses. */
   #keeping: Timer | undefined
   /** The name has not changed after this revision. */
   #changedAt: number
   #nextRound: NotificationRound | undefined
-  /** Undefined between rounds. */
+  /** The queued round of notifications, or undefined between rounds. */
   #notifying: QueuedWork | undefined
   #reminder: Timer
 
-  /** All of its watchers see the same, of all names of a claim. */
+  /** All watchers share the permissions of `viewer`, which decide whether they see a claim's other names. */
   constructor(
     context: WatchContext,
     readonly name: string,
@@ -89,12 +94,10 @@ export class WatchedName {
     this.#notifying?.cancel()
   }
 
-  /** Sends the current revision to its watchers. */
   remind(): void {
     this.#wake(undefined)
   }
 
-  /** The state of the name. */
   state(): EncodedResponse {
     const { attachments, replica } = this.#context
     const { appliedIndex: index, machine } = replica
@@ -107,7 +110,7 @@ export class WatchedName {
     return response
   }
 
-  /** The changes from the revision `from` on, up to `last` at least, or as many as fit. */
+  /** Returns the changes from revision `from` up to at least `last`, or as many as fit into one response. */
   changes(from: number, last: number): EncodedResponse {
     const { rules } = this.#context.replica.machine.access
     const kept = this.#responses.find(
@@ -147,13 +150,13 @@ export class WatchedName {
         return encoded({ state: undefined, changes, revision: change.revision - 1 }, change.revision)
       const message = changeState(change, replica.machine, now, this.#isShown)
       changes.push(message)
-      // Also for the names that are left out.
+      // Hidden names count too, because each costs a permission check.
       bytes += bytesMaxOf({ ...message.claim!, names: change.claim.names })
     }
     return encoded({ state: undefined, changes, revision: replica.machine.revision }, undefined)
   }
 
-  /** Undefined: for a reminder. */
+  /** Schedules a round of notifications, or a reminder if `changed` is undefined. */
   #wake(changed: ChangedRevisions | undefined): void {
     this.#changedAt = changed?.last ?? this.#changedAt
     const { first, last, isReminder } = this.#nextRound ?? { first: undefined, last: 0, isReminder: false }
@@ -164,7 +167,10 @@ export class WatchedName {
     this.#notifying ??= this.#context.workQueue.add(this, this.#rounds())
   }
 
-  /** Watchers may come and go meanwhile. Those that know more than this round ignore it. */
+  /**
+   * Returns a step that notifies one watcher per call. Watchers may come and go between steps, and one that
+   * is already ahead of the round ignores it.
+   */
   #rounds(): () => boolean {
     let round = this.#takeRound()
     let watches = this.#watches.values()

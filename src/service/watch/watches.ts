@@ -10,11 +10,9 @@ import type { OpenCall, ServedClients } from '../served-clients.js'
 import { Watch } from './watch.js'
 import { WatchedName } from './watched-name.js'
 
-/** The watches of all clients, and the names that they watch. */
 export class Watches {
   readonly #servedClients: ServedClients
   readonly #reads: StateReads
-  /** By the name, and who may see what of its claims. */
   readonly #names = new Map<string, WatchedName>()
   readonly #countByUser = new Map<string, number>()
   #isReminderDue = false
@@ -25,7 +23,10 @@ export class Watches {
     servedClients.context.attachments.history.onHalfReplaced = () => this.#remindAll()
   }
 
-  /** Each response is made when `put` has written the one before. Never resolves; rejects with a `RefusalError` when the watch ends. */
+  /**
+   * Makes each response only after `put` has written the previous one. Never resolves, and rejects with a
+   * `RefusalError` when the watch ends.
+   */
   readonly watch = async (
     { name, afterRevision }: WatchRequest,
     caller: Caller,
@@ -38,7 +39,8 @@ export class Watches {
       const watch = new Watch(this.#servedClients.context, watched, afterRevision, {
         connection: caller.connection,
         put: (response) => {
-          // A change of the policy ends the watch, but in a step that may wait behind thousands of others.
+          // Check before each response, because the step that ends the watch after a policy change may wait
+          // behind thousands of others.
           caller.permission.check()
           return put(response)
         },
@@ -52,8 +54,8 @@ export class Watches {
   }
 
   /**
-   * Counts a watch of any kind in the quota of its user until it ends, and then rejects. `start` begins it, and returns how to
-   * stop it. It must not call `end` before it has returned.
+   * Runs a watch of any kind within its user's quota, and rejects when the watch ends. `start` begins the
+   * watch and returns a function that stops it. `start` must not call `end` synchronously.
    */
   run(
     caller: Caller,
@@ -83,7 +85,10 @@ export class Watches {
     })
   }
 
-  /** In steps, because there may be thousands. If that takes long, one more pass follows. */
+  /**
+   * Reminds the watchers of all names in steps, because there may be thousands. A call during a pass causes
+   * one more pass.
+   */
   #remindAll(): void {
     if (this.#isReminderDue || this.#names.size === 0) return
     this.#isReminderDue = true
@@ -110,7 +115,7 @@ export class Watches {
     if (this.#names.get(key) === watched) this.#names.delete(key)
   }
 
-  /** Without access control, all clients see the same. */
+  /** Without access control, all clients share one viewer, and so share cached responses. */
   #viewerOf({ principal }: Caller): Principal {
     const { policy } = this.#servedClients.context.replica.machine.access
     return policy.isEnabled ? principalOf(principal) : DEFAULT_PRINCIPAL

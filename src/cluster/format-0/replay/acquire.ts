@@ -1,4 +1,4 @@
-/** An acquire of format 0. The order of its checks decided the reply. */
+/** Replays an acquire of format 0. The order of the checks determines the reply. */
 import type { CommandReply, Mode } from '../../../machine/commands/command.js'
 import { FOUND, NO_OLD_OPTIONS, type OldFields, refused, toOptions } from '../records.js'
 import { closesDeadlock } from './deadlock.js'
@@ -35,7 +35,6 @@ export function acquire(lifecycle: OldLifecycle, command: OldFields): CommandRep
   return { kind: 'queued', claim: claim.id }
 }
 
-/** It has no id yet. */
 function claimOf(
   [, session, , slot, seq, names, mode, waitMs, label, terms]: OldFields,
   at: number,
@@ -82,7 +81,10 @@ function checkRoom(state: OldState, claim: OldClaim): CommandReply | undefined {
   return undefined
 }
 
-/** A semaphore is used with one capacity, and work that is done once with one fingerprint. */
+/**
+ * Returns what all claims on a name must agree on: the capacity of a semaphore, or the fingerprint of a
+ * `once`.
+ */
 function useOf({ mode, options }: OldClaim): number | string | undefined {
   return mode.kind === 'permits' ? mode.capacity : options.fingerprint
 }

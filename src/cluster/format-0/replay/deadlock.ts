@@ -1,13 +1,19 @@
-/** The search for deadlocks of format 0. Its order and its limits decided which claims were refused. */
+/** The deadlock search of format 0. Its order and its limits determine which claims are refused. */
 import type { OldLifecycle } from './lifecycle.js'
 import type { OldClaim, OldQueue } from './state.js'
 
 const LOOKS_MAX = 1_000
 const DEPTH_MAX = 200
-/** Below this feature level, a semaphore blocked only if all its holders were stuck, and cycles were not followed. */
+/**
+ * Below this feature level, a semaphore blocked only if all its holders were stuck, and cycles were not
+ * followed.
+ */
 const CYCLES_SINCE = 3
 
-/** `origin`: it leads back to the task of the new claim. `cycle`: to a claim that is being examined. */
+/**
+ * Where a chain of waits leads: back to the task of the new claim (`origin`), or to a claim that is still
+ * being examined (`cycle`).
+ */
 type Blockage = 'origin' | 'cycle' | undefined
 
 /** Whether this claim, which has just entered its queues, makes its task wait for itself. */
@@ -47,7 +53,10 @@ class OldSearch {
     return found
   }
 
-  /** A semaphore blocks only if the claims that never leave it take too many permits. */
+  /**
+   * Examines what blocks `waiter` in one queue. A semaphore blocks it only if stuck claims take too many
+   * permits.
+   */
   #in(queue: OldQueue, waiter: OldClaim, depth: number): Blockage {
     const { mode } = waiter
     if (mode.kind !== 'permits')
@@ -94,7 +103,7 @@ class OldSearch {
     return task?.waiting ?? (claim.token === undefined ? [claim] : [])
   }
 
-  /** Counts one look. */
+  /** Counts one step of the search, and returns true if the limit is exceeded. */
   #isSpent(): boolean {
     return ++this.#looks > LOOKS_MAX
   }

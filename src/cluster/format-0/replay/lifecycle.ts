@@ -1,15 +1,17 @@
-/** How claims were granted and ended in format 0: everything that an entry made possible, in that entry. */
+/** Grants and ends claims as format 0 did: all consequences of an entry take effect in that same entry. */
 import type { CommandReply } from '../../../machine/commands/command.js'
 import type { Intervention } from '../../../machine/records/generated.js'
 import { refused } from '../records.js'
 import type { OldClaim, OldQueue, OldSession, OldState } from './state.js'
 
-/** `lost`: by expiry or by force, which starts the lock delay. `cancelled` leaves no cooldown. */
+/**
+ * A claim is `lost` by expiry or by force, which starts the lock delay. A `cancelled` claim leaves no
+ * cooldown.
+ */
 type OldLeaveReason = 'lost' | 'cancelled' | 'other'
 
 const LOSSES_MAX = 64
 const INTERVENTIONS_MAX = 256
-/** The level from which changes of names were counted. */
 const REVISIONS_SINCE = 2
 
 export class OldLifecycle {
@@ -40,12 +42,11 @@ export class OldLifecycle {
     return grantOf(claim)
   }
 
-  /** The first waiters of these queues may have become grantable. */
   reconsider(queues: readonly OldQueue[]): void {
     for (const { waiters } of queues) if (waiters[0] !== undefined) this.#candidates.push(waiters[0])
   }
 
-  /** Grants in rounds, each in the order of arrival. Claims that a grant lets in belong to the next round. */
+  /** Grants in rounds, each in order of arrival. A claim that a grant unblocks belongs to the next round. */
   grantCandidates(): void {
     while (this.#candidates.length > 0) {
       const round = this.#candidates.sort((a, b) => a.id - b.id)
@@ -74,7 +75,6 @@ export class OldLifecycle {
     this.coolDown(claim.names, Math.max(claim.since + minHoldMs, delayedUntil))
   }
 
-  /** Removes a claim without any trace. */
   retract(claim: OldClaim): void {
     this.state.removeClaim(claim)
     this.reconsider(this.state.queuesOf(claim))
@@ -94,7 +94,6 @@ export class OldLifecycle {
     this.state.removeSession(session)
   }
 
-  /** A longer cooldown stays. */
   coolDown(names: readonly string[], untilAt: number): void {
     const { state } = this
     for (const name of names) {
@@ -110,7 +109,6 @@ export class OldLifecycle {
     }
   }
 
-  /** The claim that waits to replace this holder. */
   upgradeOf({ names, token }: OldClaim): OldClaim | undefined {
     const [first] = this.state.queue(names[0]!).waiters
     return first?.options.upgradeToken === token ? first : undefined

@@ -1,6 +1,6 @@
 /**
- * Replays a log of format 0 by the rules under which its clients got their replies. Today's machine can't: it spreads
- * large changes over several entries, and so draws other tokens. These rules never change.
+ * Replays a log of format 0 by the rules under which its clients got their replies. These rules never change.
+ * The current machine would issue different tokens, because it spreads large changes over several entries.
  *
  * Requests are not validated, because a node of format 0 did that before it proposed them.
  */
@@ -22,7 +22,7 @@ export class OldMachine {
   readonly state: OldState
   readonly #lifecycle: OldLifecycle
 
-  /** `checkpoint`: its records in format 0; none for a log that begins with entry 1. */
+  /** `checkpoint` holds records of format 0. It is empty if the log begins with entry 1. */
   constructor(checkpoint: readonly StateRecord[]) {
     let level = 0
     const records = checkpoint.map(({ key, value }) => {
@@ -36,8 +36,8 @@ export class OldMachine {
   }
 
   /**
-   * Returns the records that the entry has changed. `payload`: [1, at, origin, first, count, commands, origin, …], with the
-   * commands of each batch as msgpack.
+   * Returns the records that the entry has changed. The payload is [1, at, origin, first, count, commands,
+   * origin, …], with the commands of each batch as msgpack.
    */
   apply(payload: Uint8Array): StateRecordChange[] {
     const [, at, ...batches] = unpack(payload) as OldFields

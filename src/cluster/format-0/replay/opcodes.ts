@@ -1,4 +1,7 @@
-/** A command of format 0 is an array that begins with one of these. A request continues with session, key, slot and seq. */
+/**
+ * A command of format 0 is an array that begins with its opcode. In a request, session, key, slot and seq
+ * follow.
+ */
 export const OPCODE = {
   openSession: 1,
   keepAlive: 2,
@@ -20,7 +23,6 @@ export const OPCODE = {
   resume: 18,
 } as const
 
-/** Below this feature level, a command had no effect. */
 export function levelOf(opcode: number): number {
   if (opcode < OPCODE.registerDisk) return 0
   return opcode === OPCODE.registerDisk ? 1 : 2

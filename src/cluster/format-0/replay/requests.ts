@@ -1,4 +1,4 @@
-/** The requests of sessions in format 0, each performed once for its slot and seq. */
+/** Performs the requests of sessions as format 0 did, once for each slot and seq. */
 import type { CommandReply } from '../../../machine/commands/command.js'
 import { FOUND, type OldFields, refused } from '../records.js'
 import { ATTRIBUTES_MAX, acquire, DATA_LENGTH_MAX, RANK_FIRST } from './acquire.js'
@@ -20,7 +20,6 @@ export function performRequest(lifecycle: OldLifecycle, command: OldFields): voi
     lifecycle.remember({ session, slot, seq }, isCancel ? refused('CANCELLED') : dispatch(lifecycle, command))
 }
 
-/** False if the reply is not that of a successful acquire. */
 function undo(lifecycle: OldLifecycle, reply: CommandReply): boolean {
   if (reply.kind !== 'queued' && reply.kind !== 'granted') return reply.kind === 'storedResult'
   const claim = lifecycle.state.claims.get(reply.claim)
@@ -110,7 +109,10 @@ function downgrade(lifecycle: OldLifecycle, claim: OldClaim): CommandReply {
   return DONE
 }
 
-/** The last field is the duration of a suspension, or the token of one claim; 0 stands for all holders. */
+/**
+ * The last field of the command is the duration of a suspension, or else the token of a claim, where 0 means
+ * all holders.
+ */
 function intervene(
   lifecycle: OldLifecycle,
   [opcode, session, , , , name, note, last]: OldFields,

@@ -1,4 +1,4 @@
-/** The state of the machine of format 0, kept as today's records. It notes which of them an entry changes. */
+/** The state of the format 0 machine, kept as current records. It tracks which records an entry changes. */
 import { Deadlines } from '../../../machine/deadlines.js'
 import type {
   ClaimRecord,
@@ -21,16 +21,16 @@ export type OldAttribute = CooldownRecord | SuspensionRecord | StoredResultRecor
 export interface OldSession {
   record: SessionRecord
   readonly slots: Map<number, SlotRecord>
-  /** In the order of their ids. */
+  /** The session's claims, ordered by id. */
   readonly claims: Set<OldClaim>
-  /** By owner, in the order of their ids. */
+  /** The claims of each owner, ordered by id. */
   readonly tasks: Map<string, { readonly all: Set<OldClaim>; readonly waiting: Set<OldClaim> }>
 }
 
 export class OldQueue {
-  /** In the order of their tokens. Members of a group are only counted. */
+  /** The holders, ordered by token. Members of a group are only counted. */
   readonly holders = new Set<OldClaim>()
-  /** By rank, then by id. */
+  /** The waiters, highest rank first, and then by id. */
   readonly waiters: OldClaim[] = []
   members = 0
   permitsTaken: Set<number> | undefined
@@ -57,7 +57,6 @@ export class OldQueue {
 
 export class OldState {
   readonly counters: OldCounters = { at: 0, nextSession: 1, nextClaim: 1, nextToken: 1, revision: 0 }
-  /** The level has the numbering of format 0. */
   level = 0
   readonly sessions = new Map<number, OldSession>()
   readonly sessionsByKey = new Map<number, OldSession>()
@@ -69,12 +68,11 @@ export class OldState {
   members: MembersRecord = { kind: 'members', all: [] }
   disks: DisksRecord = { kind: 'disks', registered: [] }
   interventions: InterventionsRecord = { kind: 'interventions', all: [] }
-  /** This is the total length of the data of all claims and stored results. */
+  /** The total length of the data of all claims and stored results. */
   dataLength = 0
   readonly #queues = new Map<string, OldQueue>()
   readonly #changed = new Map<string, MachineRecord | undefined>()
 
-  /** `records`: those of a checkpoint, in any order. */
   constructor(records: readonly MachineRecord[]) {
     const claims: OldClaim[] = []
     for (const record of records) if (record.kind === 'session') this.putSession(record)
@@ -108,12 +106,11 @@ export class OldState {
     return this.sessions.get(session)!
   }
 
-  /** The record is new or has changed. */
   touch(record: MachineRecord): void {
     this.#changed.set(keyOf(record), record)
   }
 
-  /** What has changed since the last call, with the summary. */
+  /** Returns the records that have changed since the last call, always including the summary. */
   takeChanges(): StateRecordChange[] {
     this.touch(summaryOf(this.counters))
     const changes = [...this.#changed].map(([key, record]) => ({
@@ -149,7 +146,6 @@ export class OldState {
     this.touch(record)
   }
 
-  /** Replaces the attribute of this kind that the name has. */
   putAttribute(record: OldAttribute): void {
     const queue = this.queue(record.name)
     const known = queue[record.kind]
@@ -183,7 +179,6 @@ export class OldState {
     if (claim.waitLimit !== undefined) this.deadlines.add('wait', claim.id, claim.waitLimit.at)
   }
 
-  /** Gives a waiter the next token, and the lowest free permits. */
   grant(claim: OldClaim): void {
     this.#stopWaiting(claim)
     claim.token = this.counters.nextToken++

@@ -1,9 +1,9 @@
 /**
- * The file of a backup. Lengths are 32 bits, big-endian:
+ * The layout of a backup file. Lengths are 32 bits, big-endian:
  *
  *     "LKBACKUP", format: 32 bits
  *     length, header as JSON
- *     length, chunk of the snapshot; for each chunk, in order. Each has a checksum of its own, the last has the totals
+ *     length, snapshot chunk; repeated for each chunk. Each has its own checksum, and the last has the totals
  *     SHA-256 of everything before
  */
 export const MAGIC = 'LKBACKUP'
@@ -15,20 +15,18 @@ export const DIGEST_BYTES = 32
 
 export interface BackupHeader {
   readonly clusterId: string
-  /** The last log entry that it contains. */
   readonly index: number
   readonly term: number
-  /** The token of the next grant at that moment. */
+  /** The next fencing token at the time of the backup. */
   readonly nextToken: number
-  /** The cluster's clock in ms. */
+  /** The cluster time in ms. */
   readonly at: number
-  /** When it was taken, in ISO 8601, by the wall clock of the node that sent it. */
+  /** When the backup was taken, in ISO 8601, by the wall clock of the node that sent it. */
   readonly takenAt: string
-  /** Of the software that took it. */
   readonly version: string
 }
 
-/** A file is not a backup, or not as it was written. The message says what to do. */
+/** The file is not a backup, or has been altered. The message says what to do. */
 export class DamagedBackupError extends Error {
   override readonly name = 'DamagedBackupError'
 }

@@ -1,25 +1,25 @@
 import { createHash } from 'node:crypto'
 import { DIGEST, DIGEST_BYTES, damaged, LENGTH_BYTES, MAGIC, PREFACE_BYTES } from './format.js'
 
-/** Reads the frames of a backup in one pass, so that it can come from a pipe. The last bytes are the checksum. */
+/**
+ * Reads the frames of a backup in one pass, so that it can come from a pipe. The last bytes are the checksum.
+ */
 export class Frames {
   readonly #parts: AsyncIterator<Uint8Array>
   readonly #digest = createHash(DIGEST)
   #buffered: Uint8Array[] = []
   #bufferedBytes = 0
   #takenBytes = 0
-  /** Why the bytes could not be read, which says nothing about the backup. */
+  /** The error of the source, if reading failed. It does not mean that the backup is damaged. */
   sourceError: unknown
 
   constructor(
-    /** For messages. */
     readonly name: string,
     parts: AsyncIterable<Uint8Array>,
   ) {
     this.#parts = parts[Symbol.asyncIterator]()
   }
 
-  /** Returns the format. */
   async preface(): Promise<number> {
     if (!(await this.#has(PREFACE_BYTES)))
       throw damaged(this.name, `it has ${this.#bufferedBytes} bytes, too few for a backup`)
@@ -53,7 +53,7 @@ export class Frames {
     await this.#parts.return?.()
   }
 
-  /** Whether this many bytes come before the checksum. */
+  /** Reads ahead, and resolves with true if at least `length` bytes remain before the final checksum. */
   async #has(length: number): Promise<boolean> {
     while (this.#bufferedBytes < length + DIGEST_BYTES) {
       const { done, value } = await this.#parts.next().catch((error: unknown) => {

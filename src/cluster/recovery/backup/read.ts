@@ -10,12 +10,12 @@ import { OldUnpacker } from '../../format-0/backup.js'
 import { type BackupHeader, damaged, FORMAT } from './format.js'
 import { Frames } from './frames.js'
 
-/** A path, which may be that of a pipe; or the bytes, with a name for messages. */
+/** The path of a file or pipe, or a stream of bytes with a name for error messages. */
 export type BackupSource = string | { readonly name: string; readonly parts: AsyncIterable<Uint8Array> }
 
 export interface VerifiedBackup {
   readonly header: BackupHeader
-  /** Of the cluster that was backed up; 0 if it had none. */
+  /** The founding id of the cluster that was backed up, or 0 if it had none. */
   readonly foundingId: number
   readonly bytes: number
   /** SHA-256 of the file in hexadecimal, as `sha256sum` prints it. */
@@ -23,7 +23,7 @@ export interface VerifiedBackup {
 }
 
 export interface ReadBackup extends VerifiedBackup {
-  /** With its counters, its clock, and all that a restore needs: see `AFTER_RESTORE`. */
+  /** The machine, with only the records that a restore keeps: see `AFTER_RESTORE`. */
   readonly machine: Machine
 }
 
@@ -31,14 +31,14 @@ type BackupContent = Pick<ReadBackup, 'header' | 'machine'>
 type IsWanted = (key: string) => boolean
 
 /**
- * Reads a whole backup, once from start to end, and verifies that it is as it was written. Rejects with a
- * `DamagedBackupError`, an `OtherFormatError`, or as the source does.
+ * Reads and verifies a whole backup in one pass. Rejects with a `DamagedBackupError`, an `OtherFormatError`,
+ * or the error of the source.
  */
 export function readBackup(source: BackupSource): Promise<ReadBackup> {
   return read(source, (key) => !isDroppedByRestore(key))
 }
 
-/** As `readBackup`, in memory that does not grow with the backup. */
+/** Verifies a backup as `readBackup` does, but in constant memory. */
 export function verifyBackup(source: BackupSource): Promise<VerifiedBackup> {
   return read(source, (key) => key === SUMMARY_KEY)
 }
@@ -64,7 +64,7 @@ async function read(source: BackupSource, isWanted: IsWanted): Promise<ReadBacku
   }
 }
 
-/** What may be wrong, though the checksum of the file is right. */
+/** These errors mean that the content is damaged even though the file's checksum matches. */
 const FORMAT_ERRORS = [DamagedSnapshotError, RangeError, SyntaxError]
 
 async function parse(format: number, frames: Frames, isWanted: IsWanted): Promise<BackupContent> {

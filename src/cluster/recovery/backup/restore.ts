@@ -7,35 +7,38 @@ import { seedNodeDisk } from '../../../storage/node-disk/index.js'
 import { type BackupSource, nameOf, readBackup } from './read.js'
 import { SameClusterError } from './same-cluster-error.js'
 
-/** One node of a new cluster that begins with a backup. */
 export interface RestoreTarget {
-  /** The name of the new cluster, which must not be that of the backup's. */
+  /** The name of the new cluster, which must differ from the name in the backup. */
   readonly clusterId: string
   readonly nodeId: number
-  /** All voters of the new cluster. */
   readonly voters: readonly number[]
-  /** Its data directory, which must be missing or unused: see `seedNodeDisk`. */
+  /** The node's data directory, which must be missing or unused: see `seedNodeDisk`. */
   readonly directory: string
-  /** Paths that may lie in the directory, such as the backup itself. */
+  /** Paths that are allowed to exist in the directory, such as the backup itself. */
   readonly expected?: readonly string[]
-  /** The wall clock. It is read after the backup, which may be taken only while it is piped into this process. */
+  /**
+   * The wall clock. It is read after the backup, because a piped backup may be taken only after this process
+   * has started.
+   */
   readonly wallMs: () => number
 }
 
 export interface Restored extends Seeded {
-  /** The cluster that was backed up. */
+  /** The name of the cluster that was backed up. */
   readonly from: string
   readonly takenAt: string
   readonly index: number
 }
 
 export interface Seeded {
-  /** A lower bound of the new cluster's tokens: the first one comes from the clock of its first leader, which starts later. */
+  /**
+   * A lower bound for the new cluster's tokens. The first token comes from the clock of its first leader,
+   * which starts later.
+   */
   readonly nextToken: number
   readonly kept: Kept
 }
 
-/** How many of each the new cluster has. */
 export interface Kept {
   readonly hasAccessControl: boolean
   readonly roles: number
@@ -48,10 +51,10 @@ export interface Kept {
 }
 
 /**
- * Makes the data directory of one node from a backup. All nodes of the new cluster begin with the same state, which has
- * no sessions and no claims: see `Machine.restoredCluster`. Nothing is written unless the backup is intact.
- * Rejects with a `DamagedBackupError`, a `SameClusterError`, a `ClockBehindError`, an `UnusableDirectoryError`, a
- * `LockedDirectoryError`, or the system's error if the backup can't be read.
+ * Makes the data directory of one node from a backup. All nodes of the new cluster begin with the same state,
+ * which has no sessions and no claims: see `Machine.restoredCluster`. Nothing is written unless the backup is
+ * intact. Rejects with a `DamagedBackupError`, a `SameClusterError`, a `ClockBehindError`, an
+ * `UnusableDirectoryError`, a `LockedDirectoryError`, or the system's error if the backup can't be read.
  */
 export async function restoreBackup(source: BackupSource, target: RestoreTarget): Promise<Restored> {
   const { header, machine } = await readBackup(source)
@@ -66,7 +69,10 @@ export async function restoreBackup(source: BackupSource, target: RestoreTarget)
   return { from: clusterId, takenAt, index, ...(await seedSuccessor(successor, { index, term }, target)) }
 }
 
-/** Writes the disk of a node that begins with `successor`. Rejects with a `ClockBehindError`, or as `seed` does. */
+/**
+ * Writes the disk of a node whose first state is `successor`. Rejects with a `ClockBehindError` or an error
+ * of `seed`.
+ */
 export async function seedSuccessor(
   successor: Machine,
   { index, term }: LogPosition,

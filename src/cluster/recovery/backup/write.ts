@@ -2,7 +2,10 @@ import { createHash } from 'node:crypto'
 import type { SnapshotSource } from '../../../replica/ports/snapshot.js'
 import { type BackupHeader, DIGEST, FORMAT, LENGTH_BYTES, MAGIC } from './format.js'
 
-/** Yields the file in parts of at most 256 KiB, or one record. Rejects as `source` does. */
+/**
+ * Yields the backup file in parts of at most 256 KiB, unless a single record is larger. Errors of `source`
+ * propagate.
+ */
 export async function* backupFile(header: BackupHeader, source: SnapshotSource): AsyncGenerator<Buffer> {
   const digest = createHash(DIGEST)
   const hashed = (part: Buffer): Buffer => {

@@ -18,7 +18,10 @@ import { otherNodesOf } from '../other-nodes.js'
 import { UnrestorableError } from './restoration.js'
 import { restoreDisk } from './restore-disk.js'
 
-/** Another attempt may succeed: peers start or are repaired, and an operator makes room on the disk or frees the port. */
+/**
+ * After these errors another attempt may succeed, because peers may start or be repaired, and an operator may
+ * free disk space or the port.
+ */
 const TEMPORARY = [
   DamagedDiskError,
   DamagedSnapshotError,
@@ -32,14 +35,13 @@ const TEMPORARY = [
 
 interface OpenDisk {
   readonly recoverable: RecoverableDisk
-  /** Where peers can read it. */
   readonly port: PeerPort
 }
 
 /**
- * Restores the damaged disk of a node to exactly what it contained, from its recoverable data and the disks of its peers. Those
- * may be damaged too, at other entries, so this node meanwhile gives its peers what it has. Once restored, the node continues as
- * the same member, bound by everything that it acknowledged. If the disk can't be restored, it is not changed.
+ * Restores a damaged disk to exactly what it contained, from its intact parts and the disks of peers.
+ * Meanwhile this node serves its intact parts to peers, whose disks may be damaged elsewhere. The node then
+ * continues as the same member. A disk that can't be restored is left unchanged.
  */
 export class PeerRecovery {
   readonly #config: NodeConfig
@@ -55,8 +57,8 @@ export class PeerRecovery {
   }
 
   /**
-   * Resolves with whether the disk is restored. If not, the reason is logged, once for each, and another attempt may succeed.
-   * Rejects if it can't.
+   * Resolves with true if the disk is restored, or with false after a temporary failure, which is logged
+   * unless it repeats the last one. Rejects on any other error.
    */
   async attempt(): Promise<boolean> {
     const peers: RecoveryPeer[] = []
@@ -110,7 +112,6 @@ export class PeerRecovery {
     )
   }
 
-  /** Returns the numbers of the nodes that respond. */
   async #connect(peers: RecoveryPeer[]): Promise<number[]> {
     const { id: from, clusterId } = this.#config
     const connected: number[] = []
@@ -126,7 +127,7 @@ export class PeerRecovery {
     return connected
   }
 
-  /** Of a peer that fails, nothing is used; the others may have what is missing. */
+  /** Wraps a peer so that a failed request returns nothing, because other peers may have what is missing. */
   #skippingFailures(peer: RecoveryPeer): IntactParts {
     const skip = (error: unknown): undefined => {
       if (!(error instanceof RecoveryPeerError)) throw error

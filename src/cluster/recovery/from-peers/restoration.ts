@@ -8,7 +8,7 @@ import { before, decodeChecksummed, type LogEnd } from '../../../storage/log/ind
 /** Where a restored log may begin: the checkpoint contains what was committed up to `start`. */
 export interface RecoveryBase {
   readonly start: LogStart
-  /** Undefined: there is nothing before `start`. */
+  /** The checkpoint, or undefined if nothing precedes `start`. */
   readonly checkpoint: SnapshotSource | undefined
 }
 
@@ -23,12 +23,14 @@ export class UnrestorableError extends Error {
 }
 
 /**
- * Reassembles a log of which the end is known. The last entry determines all others (Log Matching): an entry with the right index
- * and term is the right entry, whichever source it comes from. If no source has an entry, a checkpoint of that entry or a later
- * one replaces it. It contains what was committed, so what this log had up to there is in it, or was never committed and never
- * will be. The same is true of the entries that this log had after the checkpoint's: the way back from the last entry passed the
- * checkpoint's index and found another term, so they follow an entry that was never committed.
- * Otherwise rejects with an `UnrestorableError`: the entry may have been committed.
+ * Reassembles a log backwards from its known last entry. By Log Matching, an entry with the right index and
+ * term is the right entry, whichever source has it.
+ *
+ * If no source has an entry, a checkpoint at that index or later replaces the whole log. No committed entry
+ * is lost: those up to its index are in the checkpoint. If this log went further, it had another term at that
+ * index, so its later entries follow one that was never committed.
+ *
+ * Without such a checkpoint, rejects with an `UnrestorableError`, because the entry may have been committed.
  */
 export async function restoreLog(
   { hardState, last }: LogEnd,
@@ -56,7 +58,6 @@ export async function restoreLog(
   return { ...later, hardState: withTermOf(later.start, hardState), entries: [] }
 }
 
-/** From the first source that has the entry at `last`. */
 async function logUpTo(last: LogPosition, sources: readonly IntactParts[]) {
   for (const source of sources) {
     const found = matchingEntries(await source.logUpTo(last), last)
@@ -65,7 +66,6 @@ async function logUpTo(last: LogPosition, sources: readonly IntactParts[]) {
   return []
 }
 
-/** Up to the first that is altered, or not the expected entry. */
 function matchingEntries(newestFirst: readonly Uint8Array[], last: LogPosition) {
   const entries = []
   let at = last
@@ -89,7 +89,6 @@ function newest(bases: readonly RecoveryBase[]): RecoveryBase | undefined {
   )
 }
 
-/** A node that has a checkpoint is at least in its term. */
 function withTermOf({ term }: LogStart, hardState: HardState): HardState {
   return term > hardState.term ? { term, vote: NOBODY } : hardState
 }

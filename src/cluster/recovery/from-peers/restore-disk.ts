@@ -9,8 +9,9 @@ import { type RecoveryBase, type RestoredLog, restoreLog, UnrestorableError } fr
 export type DiskOwner = Pick<NodeConfig, 'data' | 'clusterId' | 'id'>
 
 /**
- * Restores the damaged disk of a node from its recoverable data and from `peers`. Rejects, and changes nothing, with an
- * `UnrestorableError` unless the content of the disk is certain, with a `ForeignDataError`, or as `peers` do.
+ * Restores a damaged disk from its intact parts and from `peers`. On failure it changes nothing, and rejects
+ * with a `ForeignDataError`, an error of a peer, or an `UnrestorableError` if the disk's content is
+ * uncertain.
  */
 export async function restoreDisk(
   node: DiskOwner,
@@ -40,7 +41,6 @@ export async function restoreDisk(
   }
 }
 
-/** Throws a `ForeignDataError` unless the disk is that of an incarnation of this node. */
 export function assertOwner(identity: Identity, { data, clusterId, id }: DiskOwner): void {
   if (identity.clusterId === clusterId && numberOf(identity.nodeId) === id) return
   const owner = `node ${memberName(identity.nodeId)} of cluster '${identity.clusterId}'`
